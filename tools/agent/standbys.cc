@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // standbys.cc — see component.h: the two sinks, which keep a warm standby of a database and of a
 // directory.
-#include <linux/ioprio.h>
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -94,9 +93,11 @@ std::vector<Alarm> StandbyAlarms(std::string_view state, const std::string& erro
 // threads that it starts. If it is not allowed, the sink works all the same.
 void LowerPriority() {
   constexpr int kNice = 10;
-  const int lowest = IOPRIO_PRIO_VALUE(IOPRIO_CLASS_BE, 7);
+  // The values are those of ioprio_set(2). Some versions of <linux/ioprio.h> are not valid C++.
+  constexpr int kWhoProcess = 1, kClassBestEffort = 2, kClassShift = 13;
+  const int lowest = kClassBestEffort << kClassShift | 7;
   const bool lowered = setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kNice) == 0 &&
-                       syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, lowest) == 0;
+                       syscall(SYS_ioprio_set, kWhoProcess, 0, lowest) == 0;
   if (!lowered) spdlog::info("documents sink: it works with normal priority");
 }
 
