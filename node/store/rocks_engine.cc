@@ -17,6 +17,7 @@
 #include "node/service/mutex.h"
 #include "node/service/random.h"
 #include "node/store/keys.h"
+#include "node/store/wal_file.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 
@@ -204,6 +205,7 @@ Status RocksEngine::OpenDatabase(const RocksOptions& options) {
 
 rocksdb::Status RocksEngine::TryOpen(const RocksOptions& options, WalState wal) {
   rocksdb::DBOptions db_options = DatabaseOptions(options, options.create_if_missing);
+  db_options.env = ZeroAheadEnv();
   background_ = std::make_shared<BackgroundErrors>();
   db_options.listeners.push_back(background_);
   std::vector<std::string> names = {rocksdb::kDefaultColumnFamilyName};

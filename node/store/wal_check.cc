@@ -91,7 +91,7 @@ class Scanner {
     if (piece.size == 0 || begins == in_write_) {
       damaged_ = true;
       damaged_at_ = in_write_ ? write_at_ : offset_ + at;
-      missing_ = RunsPastEnd(rest, block.size());
+      missing_ = LacksSector(block, at);
       return at;
     }
     if (begins) write_at_ = offset_ + at;
@@ -99,24 +99,25 @@ class Scanner {
     return at + piece.size;
   }
 
-  // Whether the end of the file cuts off the fragment at the beginning of `rest`.
-  static bool RunsPastEnd(std::string_view rest, size_t block_bytes) {
-    if (block_bytes == kBlockBytes) return false;
-    if (rest.size() < kHeaderBytes) return true;
-    size_t length = static_cast<unsigned char>(rest[4]) |
-                    static_cast<size_t>(static_cast<unsigned char>(rest[5])) << 8;
-    return kHeaderBytes + length > rest.size();
+  // Whether a part of the fragment at `at` has not reached the disk. Zeros behind the fragment say
+  // nothing, because they are written in advance (wal_file.h).
+  static bool LacksSector(std::string_view block, size_t at) {
+    ByteReader header(block.substr(at));
+    header.U32();
+    size_t end = at + kHeaderBytes + header.U8();
+    end += size_t{header.U8()} << 8;
+    if (end > block.size() && block.size() < kBlockBytes) return true;
+    for (size_t size = 0; at < std::min(end, block.size()); at += size) {
+      size = kSectorBytes - at % kSectorBytes;
+      if (AllZero(block.substr(at, size))) return true;
+    }
+    return false;
   }
 
-  // Searches behind damage: does another write begin there, and is a sector missing?
+  // Searches behind damage: does another write begin there?
   void LookBehind(std::string_view block, size_t from) {
     zeros_ = zeros_ && AllZero(block.substr(from));
-    for (size_t at = from; at < block.size() && !missing_;) {
-      size_t end = std::min(block.size(), (at / kSectorBytes + 1) * kSectorBytes);
-      missing_ = AllZero(block.substr(at, end - at));
-      at = end;
-    }
-    for (size_t at = from; at < block.size() && !follows_; ++at) {
+    for (size_t at = from; at < block.size() && !follows_ && !zeros_; ++at) {
       Piece piece = ParsePiece(block.substr(at));
       // A first fragment always fills its block. Anything else only looks like one by chance.
       follows_ = (piece.type == kFull && piece.size >= kHeaderBytes + kBatchHeaderBytes) ||

@@ -67,12 +67,18 @@ class DamagedWal : public testing::Test {
     const std::string file = OnlyWal(original());
     // Noise keeps its size when it is compressed.
     for (size_t payload : payloads) {
-      start_.push_back(std::filesystem::file_size(file));
       ASSERT_OK(WriteOne(**store, log_.Append({Put("a", "b", Noise(payload, payload))})));
     }
+    crashed_ = ReadFile(file);
     store->reset();
     wal_ = ReadFile(file);
     name_ = std::filesystem::path(file).filename();
+    // A fragment has a checksum, a length, and a type. Types 1 and 2 begin a write.
+    const auto byte = [this](size_t at) { return size_t{static_cast<uint8_t>(wal_.at(at))}; };
+    for (size_t at = 0; at < wal_.size(); at += 7 + byte(at + 4) + 256 * byte(at + 5)) {
+      if (byte(at + 6) <= 2) start_.push_back(at);
+    }
+    start_.erase(start_.begin(), start_.end() - std::ssize(payloads));
   }
   std::string original() const { return dir_.path() + "/original"; }
 
@@ -118,6 +124,7 @@ class DamagedWal : public testing::Test {
   TempDir dir_;
   TestLog log_{"tebo"};
   std::string wal_;
+  std::string crashed_;  // the file before the store was closed
   std::string name_;
   std::vector<size_t> start_;
 };
@@ -151,6 +158,19 @@ TEST_F(DamagedWal, AFlippedBitIsRefusedWhereverItIs) {
     damaged[at] = static_cast<char>(damaged[at] ^ 4);
     ExpectRefused(damaged);
   }
+}
+
+TEST_F(DamagedWal, ZerosAheadHideNoDamageAndAreNone) {
+  Fill({100, 100, 3000});
+  ASSERT_GT(crashed_.size(), wal_.size());
+  EXPECT_EQ(Recovered(crashed_), 3u);
+  EXPECT_EQ(Recovered(crashed_.substr(0, wal_.size() + 3)), 3u) << "less than a header";
+  const size_t sector = (start_[2] / 512 + 2) * 512;
+  EXPECT_EQ(Recovered(Zeroed(crashed_, sector, 512)), 2u);
+  EXPECT_EQ(Recovered(Zeroed(crashed_, sector, 4096)), 2u);
+  EXPECT_EQ(Recovered(Zeroed(crashed_, start_[2], sector - start_[2])), 2u);
+  crashed_[sector] = static_cast<char>(crashed_[sector] ^ 4);
+  ExpectRefused(crashed_);
 }
 
 TEST_F(DamagedWal, AFlippedBitInAHeaderIsRefused) {
