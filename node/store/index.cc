@@ -3,6 +3,7 @@
 #include "node/store/index.h"
 
 #include <rocksdb/options.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/sst_file_writer.h>
 
 #include <algorithm>
@@ -91,10 +92,10 @@ void IndexEntries::Add(const std::string& log, std::span<const RecordView> recor
         (next == nullptr || next->source != record.source || next->position != record.position)) {
       std::string key = keys::PositionKey(log, record.source, record.position);
       bytes += key.size();
-      others[std::move(key)] = IndexValue(record.index);
+      positions.emplace_back(std::move(key), IndexValue(record.index));
     }
   }
-  others[keys::AppliedKey(log)] = EncodeLogEnd(end);
+  ends[log] = end;
 }
 
 void IndexEntries::Add(IndexEntries later) {
@@ -103,40 +104,55 @@ void IndexEntries::Add(IndexEntries later) {
     equal.insert(equal.end(), std::make_move_iterator(more.begin()),
                  std::make_move_iterator(more.end()));
   }
+  for (const auto& [log, end] : later.ends) ends[log] = end;
   bytes += later.bytes;
-  for (auto& [key, value] : later.others) others[key] = std::move(value);
+  std::move(later.positions.begin(), later.positions.end(), std::back_inserter(positions));
 }
 
 Status IndexWriter::Add(IndexEntries entries) {
-  const MutexLock lock(&mutex_);
+  MutexLock lock(&mutex_);
+  RETURN_IF_ERROR(failed_);
+  const bool were_few = waiting_.bytes < kWaitingBytesMax;
   waiting_.Add(std::move(entries));
-  return waiting_.bytes < kWaitingBytesMax ? failed_ : StoreWaiting();
+  const bool are_few = waiting_.bytes < kWaitingBytesMax;
+  const bool too_many = waiting_.bytes >= kWaitingBytesMax * 3 / 2;
+  lock.Unlock();
+  if (too_many) return Store();
+  if (were_few && !are_few)
+    worker_.Run([this] { Store().IgnoreError(); });  // the next call returns it
+  return {};
 }
 
 Status IndexWriter::Store() {
-  const MutexLock lock(&mutex_);
+  const MutexLock storing(&storing_);
   return StoreWaiting();
 }
 
 Status IndexWriter::Rewind(rocksdb::WriteBatch* changes) {
-  const MutexLock lock(&mutex_);
+  const MutexLock storing(&storing_);
   RETURN_IF_ERROR(StoreWaiting());
-  failed_ = Write(changes);
-  if (failed_.ok()) failed_ = engine_.FlushIndex();
-  return failed_;
+  RETURN_IF_ERROR(Remember(Write(changes)));
+  return Remember(engine_.FlushIndex());
 }
 
 void IndexWriter::Forget() {
+  const MutexLock storing(&storing_);
   const MutexLock lock(&mutex_);
   waiting_ = {};
   failed_ = {};
 }
 
 Status IndexWriter::StoreWaiting() {
-  if (!failed_.ok() || waiting_.others.empty()) return failed_;
+  MutexLock lock(&mutex_);
+  if (!failed_.ok() || waiting_.ends.empty()) return failed_;
   IndexEntries entries = std::exchange(waiting_, {});
-  failed_ = Store(&entries);
-  return failed_;
+  lock.Unlock();
+  return Remember(Store(&entries));
+}
+
+Status IndexWriter::Remember(const Status& status) {
+  const MutexLock lock(&mutex_);
+  return failed_ = status;
 }
 
 Status IndexWriter::Store(IndexEntries* entries) const {
@@ -159,8 +175,11 @@ Status IndexWriter::Store(IndexEntries* entries) const {
     RETURN_IF_ERROR(StoreEntries(Family::kItems, Family::kManyItems, versions, &batch));
     RETURN_IF_ERROR(StoreEntries(Family::kNewest, Family::kManyNewest, newest, &batch));
   }
-  for (const auto& [key, value] : entries->others) {
+  for (const auto& [key, value] : entries->positions) {
     batch.Put(engine_.family(Family::kPositions), key, value);
+  }
+  for (const auto& [log, end] : entries->ends) {
+    batch.Put(engine_.family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
   }
   return Write(&batch);
 }
@@ -190,6 +209,7 @@ Status IndexWriter::StoreEntries(Family some, Family many, std::span<const Entry
 }
 
 Status IndexWriter::Write(rocksdb::WriteBatch* batch) const {
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);  // see RocksWriter::Commit
   return RocksEngine::Map(engine_.db(Family::kItems)->Write(Unlogged(), batch),
                           "write " + engine_.index_dir());
 }

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "node/service/mutex.h"
+#include "node/service/workers.h"
 #include "node/store/codec.h"
 #include "node/store/rocks_engine.h"
 #include "replicator/log/record.h"
@@ -56,7 +57,8 @@ struct IndexEntries {
   void Add(IndexEntries later);
 
   std::map<size_t, std::vector<Item>> versions;  // by length of the key; each key only once
-  std::map<std::string, std::string> others;     // positions, and how far the index has come
+  std::vector<Item> positions;                   // of two with the same key, the later one counts
+  std::map<std::string, LogEnd> ends;            // how far the index has come in each log
   size_t bytes = 0;                              // of all, roughly
 };
 
@@ -66,7 +68,8 @@ class IndexWriter {
  public:
   explicit IndexWriter(const RocksEngine& engine) : engine_(engine) {}
 
-  // Of records that are durable in the log. Stores the entries if many are waiting.
+  // Of records that are durable in the log. If many entries are waiting, another thread stores
+  // them. The caller waits only if that thread does not keep up.
   Status Add(IndexEntries entries) EXCLUDES(mutex_);
   // Stores the entries that wait. Whoever reads the index must call this first.
   Status Store() EXCLUDES(mutex_);
@@ -78,7 +81,8 @@ class IndexWriter {
 
  private:
   using Entry = std::pair<std::string_view, std::string_view>;  // key, value
-  Status StoreWaiting() REQUIRES(mutex_);
+  Status StoreWaiting() REQUIRES(storing_);
+  Status Remember(const Status& status) EXCLUDES(mutex_);
   Status Store(IndexEntries* entries) const;
   // Puts sorted entries into `batch`, for family `some`. Many become a file of family `many`.
   Status StoreEntries(Family some, Family many, std::span<const Entry> entries,
@@ -86,9 +90,11 @@ class IndexWriter {
   Status Write(rocksdb::WriteBatch* batch) const;
 
   const RocksEngine& engine_;
+  Mutex storing_;  // keeps the order of writes to the index; taken before mutex_
   Mutex mutex_;
   IndexEntries waiting_ GUARDED_BY(mutex_);
   Status failed_ GUARDED_BY(mutex_);
+  Workers worker_{"kembar-index", 1};
 };
 
 // Removes the entries of a whole log.
