@@ -48,10 +48,10 @@ void DelayHistory::Note(int64_t wall_us, const std::map<std::string, Delays>& no
       Delays& longest = slot->second;
       longest.other_site_ms = std::max(longest.other_site_ms, delays.other_site_ms);
       longest.source_ms = std::max(longest.source_ms, delays.source_ms);
-      begins = begins || is_new;
-      std::erase_if(slots, [&](const auto& old) {
-        return old.first.first == span.slot_s && old.first.second <= number - span.slots;
-      });
+      if (!is_new) continue;
+      begins = true;
+      slots.erase(slots.lower_bound({span.slot_s, INT64_MIN}),
+                  slots.upper_bound({span.slot_s, number - span.slots}));
     }
   }
   if (begins) Write();

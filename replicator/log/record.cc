@@ -18,12 +18,14 @@ constexpr uint8_t kFlagsKnown = kFlagBatchEnd | kFlagClock | kFlagDocuments;
 
 Status BadFrame(std::string what) { return {Code::kCorrupt, "frame: " + std::move(what)}; }
 
-Status ReadText(ByteReader* in, const char* field, std::string_view* text,
-                size_t bytes_max = kNameBytesMax) {
+[[gnu::cold]] Status BadText(const ByteReader& in, const char* field) {
+  return BadFrame(std::string(field) + (in.ok() ? " too long" : " cut short"));
+}
+
+inline Status ReadText(ByteReader* in, const char* field, std::string_view* text,
+                       size_t bytes_max = kNameBytesMax) {
   *text = in->Str();
-  if (!in->ok()) return BadFrame(std::string(field) + " cut short");
-  if (text->size() > bytes_max) return BadFrame(std::string(field) + " too long");
-  return {};
+  return in->ok() && text->size() <= bytes_max ? Status() : BadText(*in, field);
 }
 
 // What stands before the texts.
