@@ -8,10 +8,10 @@ set -euo pipefail
 
 build_packages=(
   build-essential cmake ninja-build pkg-config ccache mold python3
-  libgrpc++-dev protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libabsl-dev
+  libgrpc++-dev grpc-proto protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libabsl-dev
   librocksdb-dev libssl-dev libzstd-dev libspdlog-dev libfmt-dev libcli11-dev
   libtomlplusplus-dev nlohmann-json3-dev prometheus-cpp-dev libsystemd-dev
-  libpq-dev postgresql-client-15 libgtest-dev libgmock-dev
+  libgoogle-perftools-dev libpq-dev postgresql-client-15 libgtest-dev libgmock-dev
 )
 package_packages=(debhelper help2man)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime haproxy postgresql-15

@@ -54,5 +54,5 @@ target_link_libraries(kembar_node PUBLIC kembar_rpc kembar_http PRIVATE grpc++_r
 target_precompile_headers(kembar_node REUSE_FROM kembar_grpc_pch)
 
 add_executable(kembard main.cc)
-target_link_libraries(kembard PRIVATE kembar_node kembar_daemon)
+target_link_libraries(kembard PRIVATE kembar_allocator kembar_node kembar_daemon)
 target_precompile_headers(kembard REUSE_FROM kembar_grpc_pch)

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // main.cc — kembard, the program that runs one node of Kembar.
-#include <malloc.h>
-
 #include <cstdio>
 #include <memory>
 
@@ -15,13 +13,6 @@ namespace {
 
 constexpr char kRebuild[] = "--rebuild";
 
-// Freed memory is kept. If the buffers of large messages were given back to the kernel, faulting
-// them in again would cost most of the throughput. 32 MiB is glibc's limit for the second setting.
-void TuneMalloc() {
-  mallopt(M_TRIM_THRESHOLD, 512 << 20);
-  mallopt(M_MMAP_THRESHOLD, 32 << 20);
-}
-
 class NodeDaemon : public Daemon {
  public:
   Status Load(const std::string& file) override {
@@ -33,7 +24,6 @@ class NodeDaemon : public Daemon {
   std::string LogLevel() const override { return config_.log_level; }
 
   Result<std::string> Start(const std::set<std::string>& options) override {
-    TuneMalloc();
     if (options.contains(kRebuild)) {
       ASSIGN_OR_RETURN(const std::string aside, SetDataAside(config_, WallUs() / 1'000'000));
       std::fprintf(stderr,

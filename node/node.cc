@@ -4,11 +4,9 @@
 
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/grpcpp.h>
-#include <grpcpp/health_check_service_interface.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <filesystem>
 #include <functional>
@@ -44,13 +42,10 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
-using std::chrono::system_clock;
 
 constexpr milliseconds kWatchInterval{1'000};
 // Documents leave this many times the reserve free, so that records still have room.
 constexpr uint64_t kBlobReserves = 2;
-constexpr std::array kServices = {"kembar.v1.Log", "kembar.v1.Admin", "kembar.v1.Tender",
-                                  "kembar.v1.Blob", "kembar.v1.Replication"};
 
 // How many bytes of documents a second the links may send at this time of day; 0: no limit.
 uint64_t BlobRate(const std::vector<LinkLimit>& limits) {
@@ -79,7 +74,6 @@ struct Parts final : Node {
   Status StartEngine();
   Status StartServer();
   std::shared_ptr<const NodeConfig> Current() const;
-  void SetServing(bool serving);
   void Watch();
   void CheckDisk();
   bool CheckStore();
@@ -105,6 +99,7 @@ struct Parts final : Node {
   std::shared_ptr<Access> access;  // null without TLS
   std::unique_ptr<RocksStore> store;
   std::map<std::string, PeerIdentity> known_peers;
+  RpcServer server;
   std::unique_ptr<Engine> engine;
   std::unique_ptr<BlobStore> blobs;
   std::unique_ptr<DiskWatch> disk;
@@ -117,11 +112,10 @@ struct Parts final : Node {
   std::unique_ptr<Follower> follower;
   std::unique_ptr<LinkManager> links;
   std::unique_ptr<Hooks> hooks;
-  std::unique_ptr<grpc::Service> log_service, admin_service, tender_service, blob_service;
+  std::vector<std::unique_ptr<grpc::Service>> services;
   std::unique_ptr<Listener> listener;
-  std::unique_ptr<grpc::Server> server;
   std::unique_ptr<HttpServer> http;
-  Timers watch{"kembar-watch"};
+  EventLoop watch{"kembar-watch"};
 };
 
 // This comes first. So a port in use is noticed before anything is opened, and the engine can say
@@ -221,7 +215,8 @@ Status Parts::StartEngine() {
                                .logs_per_peer_max = config.logs_per_peer,
                                .heartbeat_ms = config.heartbeat_ms,
                                .silence_ms = config.silence_ms,
-                               .queue_max = config.queue_max};
+                               .queue_max = config.queue_max,
+                               .loop = server.loop()};
   engine_options.accept_log = [this](const std::string& log, const std::string& peer) {
     return AcceptsLog(*Current(), log, peer);
   };
@@ -259,7 +254,7 @@ Status Parts::StartEngine() {
     runner->Stored(log, digests);
   });
   blobs->OnDamage(std::bind_front(&Ledgers::OnDamage, ledgers.get()));
-  links = NewLinkManager(MakeLinkOptions(), engine.get());
+  links = NewLinkManager(&server, MakeLinkOptions(), engine.get());
   RETURN_IF_ERROR(engine->Start());
   RETURN_IF_ERROR(ledgers->Start());
   runner->Start();
@@ -276,7 +271,7 @@ Status Parts::StartEngine() {
 
 Status Parts::StartServer() {
   const Gate gate(engine.get(), access);
-  log_service = NewLogService(gate, {.append_wait_ms = config.append_wait_ms});
+  services.push_back(NewLogService(&server, gate, {.append_wait_ms = config.append_wait_ms}));
   AdminServiceOptions admin_options;
   admin_options.node = config.name;
   admin_options.address = address;
@@ -289,20 +284,18 @@ Status Parts::StartServer() {
     return Facts(std::move(logs));
   };
   admin_options.ledgers = ledgers.get();
-  admin_service = NewAdminService(gate, std::move(admin_options));
-  tender_service = NewTenderService(gate, {.ledgers = ledgers.get()});
-  blob_service = NewBlobService(gate, blobs.get(), runner.get(), config.append_wait_ms);
-  grpc::EnableDefaultHealthCheckService(true);
-  grpc::reflection::InitProtoReflectionServerBuilderPlugin();
-  grpc::ServerBuilder builder;
-  std::function<void(int)> take = TakeConnections(&builder, access);
-  for (grpc::Service* service : {log_service.get(), admin_service.get(), tender_service.get(),
-                                 blob_service.get(), links->service()}) {
-    builder.RegisterService(service);
-  }
-  server = builder.BuildAndStart();
-  if (server == nullptr) return {Code::kIo, "gRPC could not start"};
-  SetServing(true);
+  services.push_back(NewAdminService(gate, std::move(admin_options)));
+  services.push_back(NewTenderService(gate, {.ledgers = ledgers.get()}));
+  services.push_back(
+      NewBlobService(&server, gate, blobs.get(), runner.get(), config.append_wait_ms));
+  services.push_back(NewHealthService(gate, [this] {
+    const MutexLock lock(&mutex);
+    return !stopping && broken.empty();
+  }));
+  for (const auto& service : services) server.builder()->RegisterService(service.get());
+  server.builder()->RegisterService(links->service());
+  std::function<void(int)> take = TakeConnections(server.builder(), access);
+  RETURN_IF_ERROR(server.Start());
   // Half of the descriptors are for files.
   const size_t most = RaiseDescriptorLimit() / 2;
   listener = std::make_unique<Listener>(
@@ -316,13 +309,6 @@ Status Parts::StartServer() {
         NodePages([this] { return Snapshot(); }, {local ? engine.get() : nullptr, ledgers.get()}));
   }
   return {};
-}
-
-void Parts::SetServing(bool serving) {
-  grpc::HealthCheckServiceInterface* health = server->GetHealthCheckService();
-  if (health == nullptr) return;
-  health->SetServingStatus("", serving);
-  for (const char* service : kServices) health->SetServingStatus(service, serving);
 }
 
 // A log that has no room is refused alone.
@@ -357,7 +343,6 @@ bool Parts::CheckStore() {
     const MutexLock lock(&mutex);
     broken = error;
   }
-  SetServing(false);
   on_failure();
   return false;
 }
@@ -388,7 +373,6 @@ Status Parts::Stop() {
   }
   watch.Stop();
   if (hooks) hooks->Stop();
-  if (server) SetServing(false);
   if (http) http->Stop();
   if (listener) listener->Stop();
   // These parts ask the engine, so they stop first. The runner answers every waiting Ensure.
@@ -400,7 +384,7 @@ Status Parts::Stop() {
   // The engine answers every waiting append, so that the server's calls end by themselves.
   if (engine) engine->Stop();
   if (links) links->Stop();
-  if (server) server->Shutdown(system_clock::now() + milliseconds(Current()->stop_ms));
+  server.Stop(milliseconds(Current()->stop_ms));
   const MutexLock lock(&mutex);
   return broken.empty() ? Status() : Status(Code::kIo, broken);
 }
@@ -495,6 +479,7 @@ NodeSnapshot Parts::Snapshot() const {
 }  // namespace
 
 Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, std::function<void()> on_failure) {
+  grpc::reflection::InitProtoReflectionServerBuilderPlugin();
   // If one part cannot start, the others stop.
   auto node = std::make_unique<Parts>(std::move(config), std::move(on_failure));
   RETURN_IF_ERROR(UseTls(node->config.tls));

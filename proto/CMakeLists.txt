@@ -15,6 +15,15 @@ protobuf_generate(TARGET kembar_proto LANGUAGE grpc IMPORT_DIRS ${CMAKE_CURRENT_
   GENERATE_EXTENSIONS .grpc.pb.h .grpc.pb.cc
   PLUGIN "protoc-gen-grpc=/usr/bin/grpc_cpp_plugin")
 
+# The standard health service, from Debian's package grpc-proto.
+find_path(GRPC_PROTOS grpc/health/v1/health.proto PATHS /usr/share/grpc-proto REQUIRED)
+set(health grpc/health/v1/health)
+add_custom_command(OUTPUT ${health}.pb.cc ${health}.pb.h ${health}.grpc.pb.cc ${health}.grpc.pb.h
+  COMMAND protobuf::protoc -I ${GRPC_PROTOS} --cpp_out=. --grpc_out=.
+          --plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin ${health}.proto)
+target_sources(kembar_proto PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${health}.pb.cc
+  ${CMAKE_CURRENT_BINARY_DIR}/${health}.grpc.pb.cc)
+
 # gRPC's headers cost some 80,000 lines a file: compile them once.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/pch.cc "// Carries the precompiled gRPC headers.\n")
 add_library(kembar_grpc_pch STATIC ${CMAKE_CURRENT_BINARY_DIR}/pch.cc)

@@ -16,7 +16,7 @@ LINE_CHARS_MAX = 100
 
 # Records and what they mean: for all who read or write a log.
 RECORDS = ["replicator/base", "replicator/schema", "replicator/log"]
-WIRE = ["proto/wire", "kembar/v1"]
+WIRE = ["proto/wire", "kembar/v1", "grpc/health"]
 
 # What every tool may use beside that: clock, configuration, logging.
 TOOL = [*RECORDS, "node/service"]

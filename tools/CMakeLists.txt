@@ -51,7 +51,7 @@ target_link_libraries(kembar_agent_core PUBLIC kembar_documents kembar_restore
   nlohmann_json::nlohmann_json spdlog::spdlog)
 target_precompile_headers(kembar_agent_core REUSE_FROM kembar_grpc_pch)
 add_executable(kembar-agent agent/main.cc)
-target_link_libraries(kembar-agent PRIVATE kembar_agent_core kembar_daemon)
+target_link_libraries(kembar-agent PRIVATE kembar_allocator kembar_agent_core kembar_daemon)
 target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 
 file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc)
@@ -61,13 +61,13 @@ target_link_libraries(kembar_ctl PUBLIC kembar_client kembar_import kembar_docum
   PRIVATE OpenSSL::Crypto fmt::fmt)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 add_executable(kembarctl kembarctl/main.cc)
-target_link_libraries(kembarctl PRIVATE kembar_ctl)
+target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)
 
 # kembar-bench is a script that uses the harness of the end-to-end tests; its load comes from a program.
 file(GLOB BENCH_SOURCES CONFIGURE_DEPENDS bench/*.cc)
 add_executable(kembar-load ${BENCH_SOURCES})
-target_link_libraries(kembar-load PRIVATE kembar_client CLI11::CLI11 nlohmann_json::nlohmann_json Threads::Threads)
+target_link_libraries(kembar-load PRIVATE kembar_allocator kembar_client CLI11::CLI11 nlohmann_json::nlohmann_json Threads::Threads)
 target_precompile_headers(kembar-load REUSE_FROM kembar_grpc_pch)
 file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 file(RELATIVE_PATH BENCH_SCRIPT ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR}/tests/bench/kembar_bench.py)

@@ -101,7 +101,7 @@ class Ledgers final : public Fold {
   mutable Mutex mutex_;
   std::map<std::string, Log> logs_ GUARDED_BY(mutex_);
   std::set<std::string> linked_ GUARDED_BY(mutex_);
-  Timers thread_{"kembar-ledgers"};
+  EventLoop thread_{"kembar-ledgers"};
 };
 
 }  // namespace kembar

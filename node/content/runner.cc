@@ -145,8 +145,7 @@ void BlobRunner::Do(blob::Look& action) {
     blob::Looked looked{.peer = look.peer, .log = look.log};
     // Contents are accepted only for logs that this node holds and has room for. The offer is
     // repeated later.
-    const std::vector<std::string> logs = engine_->Logs();
-    const bool wanted = std::count(logs.begin(), logs.end(), look.log) != 0;
+    const bool wanted = engine_->Holds(look.log);
     if (!wanted || !blobs_->WhyRefused(look.log).empty()) return Post(std::move(looked));
     const auto missing = blobs_->Missing(look.log, look.digests);
     if (!missing.ok()) {

@@ -121,7 +121,7 @@ class BlobRunner {
 
   blob::Exchange exchange_;  // the runner's thread
   Workers workers_{"kembar-blob", 2};
-  Timers checker_{"kembar-blob-chk"};  // checks a store that was found damaged
+  EventLoop checker_{"kembar-blob-chk"};  // checks a store that was found damaged
   std::thread thread_;
 };
 

@@ -76,7 +76,7 @@ class SpotChecks {
   std::map<Mirror, Asked> asked_ GUARDED_BY(mutex_);
   std::set<std::string> busy_ GUARDED_BY(mutex_);  // peers whose question is being answered
   Workers workers_{"kembar-spot", 1};
-  Timers timers_{"kembar-spot-tm"};
+  EventLoop timers_{"kembar-spot-tm"};
 };
 
 }  // namespace kembar

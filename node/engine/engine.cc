@@ -2,8 +2,6 @@
 // engine.cc — see engine.h: the public side, start and stop. The turn is in engine_turn.cc.
 #include "node/engine/engine.h"
 
-#include <pthread.h>
-
 #include <future>
 #include <utility>
 
@@ -96,7 +94,7 @@ void Engine::Impl::Post(std::function<void(Now)> run, ReplyFn cancelled) {
       items.push_back({std::move(run), std::exchange(cancelled, nullptr)});
     }
   }
-  if (first) wake.NotifyOne();
+  if (first) loop->Run([this] { Turn(); });
   if (cancelled) cancelled(Reply{.status = Stopping()});
 }
 
@@ -111,14 +109,14 @@ Engine::Engine(EngineOptions options, Store* store, SendFn send)
 Engine::~Engine() { Stop(); }
 
 Status Engine::Start() {
-  CHECK(!impl_->thread.joinable());
   Result<std::vector<std::string>> logs = impl_->store->Logs();
   if (!logs.ok()) return logs.status().Prepend("list the logs of the store");
   const Now now = EngineNow();
   for (const std::string& log : *logs) RETURN_IF_ERROR(impl_->pump.Open(log, now));
-  impl_->thread = std::thread([impl = impl_.get()] {
-    pthread_setname_np(pthread_self(), "kembar-engine");
-    impl->Run();
+  impl_->loop->RunAndWait([this] {
+    CHECK(!impl_->running);
+    impl_->running = true;
+    impl_->Turn();
   });
   return {};
 }
@@ -129,11 +127,10 @@ void Engine::Stop() {
     MutexLock lock(&impl_->mutex);
     impl_->stopping = true;
   }
-  impl_->wake.NotifyAll();
-  if (impl_->thread.joinable()) impl_->thread.join();
+  impl_->loop->RunAndWait([this] { impl_->running = false; });
   impl_->writer.Stop();
   impl_->reader.Stop();
-  impl_->AnswerCancelled();
+  impl_->loop->RunAndWait([this] { impl_->AnswerCancelled(); });
   impl_->commits.Close();
 }
 
@@ -214,8 +211,7 @@ void Engine::SetRefused(std::string all, std::map<std::string, std::string> logs
 }
 
 Result<std::map<std::string, ReplicaStatus>> Engine::ReadStatus(const std::string& log) {
-  CHECK_MSG(std::this_thread::get_id() != impl_->thread.get_id(),
-            "ReadStatus waits for the engine's thread and must not be called on it");
+  if (impl_->loop->IsCurrent()) return impl_->StatusOf(log, EngineNow());
   auto answer = std::make_shared<std::promise<Result<std::map<std::string, ReplicaStatus>>>>();
   auto future = answer->get_future();
   impl_->Post(
@@ -225,7 +221,11 @@ Result<std::map<std::string, ReplicaStatus>> Engine::ReadStatus(const std::strin
 }
 
 uint64_t Engine::CommitIndex(const std::string& log) const {
-  return impl_->commits.CommitIndex(log);
+  return impl_->commits.CommitIndex(log).value_or(0);
+}
+
+bool Engine::Holds(const std::string& log) const {
+  return impl_->commits.CommitIndex(log).has_value();
 }
 
 std::vector<std::string> Engine::Logs() const { return impl_->commits.Logs(); }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // engine.h — the threads around the replicas of one node.
 //
-// One thread (engine) owns all replicas and steps them from one queue. One thread (writer) combines
+// An event loop owns all replicas and steps them from one queue. One thread (writer) combines
 // the waiting writes of all logs into one Store::Write (group commit), while the next group
 // gathers. One thread (reader) reads for mirrors that catch up, so that they do not delay live
-// appends. gRPC threads only post events here, and are called back.
+// appends. Others only post events here, and are called back.
 //
-// Thread-safety: every public method may be called from any thread. Callbacks run on the engine's
+// Thread-safety: every public method may be called from any thread. Callbacks run on the loop's
 // thread (or on the caller's when the engine is stopping) and must not block.
 #pragma once
 
@@ -20,6 +20,7 @@
 
 #include <prometheus/client_metric.h>
 
+#include "node/service/workers.h"
 #include "replicator/core/replica.h"
 
 namespace kembar {
@@ -33,6 +34,9 @@ struct EngineOptions {
   int64_t heartbeat_ms = 200;
   int64_t silence_ms = 2'000;
   size_t queue_max = 65'536;  // events that may wait; beyond, appends are refused as kUnavailable
+  // It must stop after the engine, and before the engine is destroyed. Null: the engine has its
+  // own.
+  EventLoop* loop = nullptr;
 };
 
 class Engine {
@@ -73,6 +77,7 @@ class Engine {
   Result<std::map<std::string, ReplicaStatus>> ReadStatus(const std::string& log);
   // The commit index as of the last turn; 0 for an unknown log.
   uint64_t CommitIndex(const std::string& log) const;
+  bool Holds(const std::string& log) const;
   std::vector<std::string> Logs() const;
   // The logs whose commit index has changed since the last call with this `seen`. With 0: all logs.
   std::vector<std::string> LogsSince(uint64_t* seen) const;

@@ -17,7 +17,9 @@ namespace kembar {
 void GroupWriter::Submit(std::vector<LogWrite> writes) {
   MutexLock lock(&mutex_);
   queue_.Add(std::move(writes));
-  if (!std::exchange(writing_, true)) worker_.Run([this] { WriteNext(); });
+  if (std::exchange(writing_, true)) return;
+  lock.Unlock();
+  worker_.Run([this] { WriteNext(); });
 }
 
 void GroupWriter::WriteNext() {

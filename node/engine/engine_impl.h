@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// engine_impl.h — the inside of Engine: the queue of events, and what the engine's thread owns. The
+// engine_impl.h — the inside of Engine: the queue of events, and what the loop's thread owns. The
 // replicas, and all decisions about them, are in Pump (replicator/core/pump.h).
 //
 // Private to node/engine. Members are in three groups: constant after construction, owned by the
-// engine's thread, shared (guarded by mutex or atomic).
+// loop's thread, shared (guarded by mutex or atomic).
 #pragma once
 
 #include <atomic>
@@ -11,7 +11,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <thread>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -27,7 +26,7 @@ namespace kembar {
 
 Now EngineNow();
 
-// One piece of work in the queue. The engine's thread calls `run`. If the engine stops before that,
+// One piece of work in the queue. The loop's thread calls `run`. If the engine stops before that,
 // it calls `cancelled` instead, unless that is null.
 struct EngineItem {
   std::function<void(Now)> run;
@@ -50,9 +49,8 @@ struct Engine::Impl final : PumpOwner {
   void Post(std::function<void(Now)> run, ReplyFn cancelled = nullptr);  // any thread
   bool QueueFull() const;
 
-  // The engine's thread.
-  void Run();
-  bool TakeItems(std::vector<EngineItem>* items);
+  // The loop's thread.
+  void Turn();
   // An append or an operator's order.
   void OnOrder(const std::string& log, Event order, Ticket ticket, ReplyFn done, Now now);
   void OnRemove(const std::string& log, const RemoveLog& order, ReplyFn done, Now now);
@@ -72,7 +70,6 @@ struct Engine::Impl final : PumpOwner {
   void OnCommit(const std::string& log, uint64_t index) override { commits.Publish(log, index); }
   void OnReply(const std::string& log, const Reply& reply) override;
 
-  // The thread that stops.
   void AnswerCancelled();
 
   // Constant after construction.
@@ -80,8 +77,11 @@ struct Engine::Impl final : PumpOwner {
   Store* const store;
   const SendFn send;
 
-  // The engine's thread.
+  // The loop's thread.
   Pump pump;
+  bool running = false;
+  uint64_t tick_timer = 0;
+  int64_t tick_ms = INT64_MAX;  // when that timer fires
   std::unordered_map<Ticket, WaitingReply> waiting;
   std::vector<std::pair<std::string, Ticket>> given_up;        // in this turn, with their log
   std::set<std::pair<std::string, std::string>> refused_logs;  // (peer, log), each logged once
@@ -90,7 +90,6 @@ struct Engine::Impl final : PumpOwner {
   // Shared.
   Mutex stop_mutex;  // held for the whole of Stop
   mutable Mutex mutex;
-  CondVar wake;
   std::vector<EngineItem> items GUARDED_BY(mutex);
   bool stopping GUARDED_BY(mutex) = false;
   CommitWatch commits;
@@ -100,7 +99,8 @@ struct Engine::Impl final : PumpOwner {
 
   GroupWriter writer;
   CatchUpReader reader;
-  std::thread thread;
+  std::optional<EventLoop> own_loop;
+  EventLoop* const loop = options.loop ? options.loop : &own_loop.emplace("kembar-engine");
 };
 
 }  // namespace kembar

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// engine_turn.cc — what the engine's thread does: it gives all waiting events to the pump, and
+// engine_turn.cc — what the loop's thread does: it gives all waiting events to the pump, and
 // carries out the pump's results.
 #include <spdlog/spdlog.h>
 
@@ -39,32 +39,25 @@ Now EngineNow() { return {.mono_ms = MonoMs(), .wall_us = WallUs()}; }
 
 // ---- The turn ----------------------------------------------------------------------------------
 
-void Engine::Impl::Run() {
+void Engine::Impl::Turn() {
+  if (!running) return;
   std::vector<EngineItem> batch;
-  while (TakeItems(&batch)) {
-    const Now now = EngineNow();
-    for (const EngineItem& item : batch) item.run(now);
-    batch.clear();
-    pump.Tick(now);
-    pump.Finish(now);
-    AnswerWhoGaveUp(now);
+  {
+    const MutexLock lock(&mutex);
+    batch.swap(items);
   }
-}
-
-// Waits for items or for the next tick. False when the engine stops.
-bool Engine::Impl::TakeItems(std::vector<EngineItem>* batch) {
-  const int64_t tick_ms = pump.next_tick_ms();
-  MutexLock lock(&mutex);
-  while (!stopping && items.empty()) {
-    if (tick_ms == INT64_MAX) {
-      wake.Wait(&lock);
-    } else if (!wake.WaitUntil(&lock, steady_clock::time_point(milliseconds(tick_ms)))) {
-      break;
-    }
-  }
-  if (stopping) return false;
-  batch->swap(items);
-  return true;
+  const Now now = EngineNow();
+  for (const EngineItem& item : batch) item.run(now);
+  pump.Tick(now);
+  pump.Finish(now);
+  AnswerWhoGaveUp(now);
+  if (pump.next_tick_ms() >= tick_ms) return;
+  tick_ms = pump.next_tick_ms();
+  loop->Cancel(tick_timer);
+  tick_timer = loop->At(steady_clock::time_point(milliseconds(tick_ms)), [this] {
+    tick_ms = INT64_MAX;
+    Turn();
+  });
 }
 
 // ---- Answers -----------------------------------------------------------------------------------

@@ -30,10 +30,10 @@ void CommitWatch::Remove(const std::string& log) {
   commits_.erase(log);
 }
 
-uint64_t CommitWatch::CommitIndex(const std::string& log) const {
+std::optional<uint64_t> CommitWatch::CommitIndex(const std::string& log) const {
   MutexLock lock(&mutex_);
   auto it = commits_.find(log);
-  return it == commits_.end() ? 0 : it->second.index;
+  return it == commits_.end() ? std::nullopt : std::optional(it->second.index);
 }
 
 std::vector<std::string> CommitWatch::Logs() const {

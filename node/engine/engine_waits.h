@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,7 @@ class CommitWatch {
   void Publish(const std::string& log, uint64_t commit_index);
   // Wakes everyone who waits for this log.
   void Remove(const std::string& log);
-  uint64_t CommitIndex(const std::string& log) const;
+  std::optional<uint64_t> CommitIndex(const std::string& log) const;  // none: an unknown log
   std::vector<std::string> Logs() const;
   // See Engine::LogsSince.
   std::vector<std::string> LogsSince(uint64_t* seen) const;

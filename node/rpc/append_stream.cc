@@ -2,50 +2,34 @@
 // append_stream.cc — AppendStream reads a bounded number of requests ahead, appends them as they
 // come, and answers in order. The first failure ends the stream.
 #include <deque>
-#include <mutex>
 #include <optional>
 #include <utility>
 
 #include "node/rpc/calls.h"
 #include "proto/wire/convert.h"
-#include "proto/wire/rpc_status.h"
+#include "proto/wire/limits.h"
 
 namespace kembar {
 namespace {
 
 constexpr size_t kWaitingBytesMax = size_t{8} << 20;  // of requests that have no answer yet
 
-class AppendStream final : public grpc::ServerBidiReactor<v1::AppendRequest, v1::AppendResponse>,
-                           public std::enable_shared_from_this<AppendStream> {
+class AppendStream final : public Call {
  public:
-  AppendStream(const LogCalls* calls, grpc::CallbackServerContext* context)
-      : calls_(calls), context_(context) {}
+  AppendStream(RpcServer* server, const LogCalls* calls) : Call(server), calls_(calls) {}
 
-  void Start() {
-    self_ = shared_from_this();
-    StartRead(&request_);
+  void Request(void* tag) {
+    calls_->service->RequestAppendStream(&context, &stream_, queue(), queue(), tag);
   }
-
-  void OnReadDone(bool ok) override {
-    if (ok) TakeRequest();
-    Note([this, ok] {
-      reading_ = false;
-      if (!ok) no_more_ = true;
-    });
+  void Begin() { ReadMore(); }
+  // Gives up all requests that have no answer yet.
+  void OnCancel() {
+    ended_ = true;
+    for (const Pending& pending : std::exchange(pending_, {})) {
+      if (!pending.reply) calls_->engine->GiveUp(pending.log, pending.ticket);
+    }
   }
-
-  void OnWriteDone(bool ok) override {
-    Note([this, ok] {
-      writing_ = false;
-      if (!ok) cancelled_ = true;
-    });
-  }
-
-  void OnCancel() override {
-    Note([this] { cancelled_ = true; });
-  }
-
-  void OnDone() override { self_.reset(); }
+  grpc::ServerContext context;
 
  private:
   // A request whose answer has not been sent yet.
@@ -54,141 +38,133 @@ class AppendStream final : public grpc::ServerBidiReactor<v1::AppendRequest, v1:
     size_t bytes = 0;
     std::string log;
     Ticket ticket = 0;
-    uint64_t timer = 0;  // when to give it up
+    EventLoop::Clock::time_point give_up_at;
     std::optional<Reply> reply;
   };
 
-  void TakeRequest() {
-    Pending pending{
-        .position = request_.position(), .bytes = request_.ByteSizeLong(), .log = request_.log()};
-    AppendRequest append;
-    Result<std::string> may =
-        calls_->gate.LogToAppend(*context_, request_.log(), request_.source());
-    Status status = may.status();
-    if (may.ok()) pending.log = *std::move(may);
-    if (status.ok()) status = FromProto(request_, &append);
-    if (!status.ok()) pending.reply = Reply{.status = status};
-    const std::string log = pending.log;
-    uint64_t number = 0;
-    {
-      std::lock_guard lock(mutex_);
-      // Each request continues the one before it. If that one is refused, this one is refused too,
-      // so that the client can send both again in order.
-      if (log == last_log_ && append.source == last_source_ && !append.after_position) {
-        append.after_position = last_position_;
-      }
-      last_log_ = log;
-      last_source_ = append.source;
-      last_position_ = append.position;
-      number = first_ + pending_.size();
+  void ReadMore() {
+    const bool full =
+        pending_.size() >= calls_->options.stream_requests_max || bytes_ >= kWaitingBytesMax;
+    if (ended_ || no_more_ || full || std::exchange(reading_, true)) return;
+    stream_.Read(&request_, Then([this](bool ok) {
+      reading_ = false;
+      if (!ok) no_more_ = true;
+      if (!ended_ && !no_more_) TakeMessage();
+      Proceed();
+    }));
+  }
+
+  void TakeMessage() {
+    // If there are too many, they stay in the first request, and FromProto refuses that one.
+    google::protobuf::RepeatedPtrField<v1::AppendRequest> more;
+    if (request_.more_size() < kAppendsInMessageMax) more.Swap(request_.mutable_more());
+    grouped_ = grouped_ || !more.empty();
+    const auto give_up_at = GiveUpTime(context, calls_->options.append_wait_ms);
+    if (!std::exchange(timed_, true)) SetTimer(give_up_at, [this] { OnTimer(); });
+    for (int i = 0; i <= more.size() && !no_more_; ++i) {
+      const v1::AppendRequest& request = i == 0 ? request_ : more[i - 1];
+      Pending& pending = pending_.emplace_back(Pending{.position = request.position(),
+                                                       .bytes = request.ByteSizeLong(),
+                                                       .give_up_at = give_up_at});
       bytes_ += pending.bytes;
-      pending_.push_back(std::move(pending));
-    }
-    if (!status.ok()) return;
-    // Not under the lock, because the answer may come at once, on this thread.
-    const Ticket ticket = calls_->Append(
-        log, std::move(append),
-        [self = shared_from_this(), number](const Reply& reply) { self->OnReply(number, reply); });
-    std::lock_guard lock(mutex_);
-    // The stream ended before the ticket was known
-    if (finished_) return calls_->engine->GiveUp(log, ticket);
-    if (number < first_) return;  // answered already
-    Pending& waiting = pending_[number - first_];
-    waiting.ticket = ticket;
-    waiting.timer =
-        calls_->timers->At(GiveUpTime(*context_, calls_->options.append_wait_ms),
-                           [engine = calls_->engine, log, ticket] { engine->GiveUp(log, ticket); });
-  }
-
-  void OnReply(uint64_t number, const Reply& reply) {
-    Note([&] {
-      if (number >= first_ && !finished_) pending_[number - first_].reply = reply;
-    });
-  }
-
-  // Notes under the lock what has happened, and does what can be done next.
-  template <class Change>
-  void Note(const Change& change) {
-    std::lock_guard lock(mutex_);
-    change();
-    Proceed();
-  }
-
-  // Does what can be done next; mutex_ is held.
-  void Proceed() {
-    if (finished_ || writing_) return;
-    if (cancelled_) return End(Status(Code::kCancelled, "the caller went away"), {});
-    if (!pending_.empty() && pending_.front().reply) {
-      const Pending front = std::move(pending_.front());
-      pending_.pop_front();
-      ++first_;
-      bytes_ -= front.bytes;
-      calls_->timers->Cancel(front.timer);
-      if (!front.reply->status.ok()) return End(front.reply->status, front.log);
-      FillResponse(*front.reply, front.position, &response_);
-      writing_ = true;
-      grpc::WriteOptions options;
-      // If the next answer is ready, gRPC may send both together.
-      if (!pending_.empty() && pending_.front().reply) options.set_buffer_hint();
-      StartWrite(&response_, options);
-    } else if (pending_.empty() && no_more_) {
-      return End({}, {});
-    }
-    const bool refused =
-        !pending_.empty() && pending_.back().reply && !pending_.back().reply->status.ok();
-    if (!reading_ && !no_more_ && !refused &&
-        pending_.size() < calls_->options.stream_requests_max && bytes_ < kWaitingBytesMax) {
-      reading_ = true;
-      StartRead(&request_);
+      const Status status = Append(request, /*first=*/i == 0, &pending);
+      if (!status.ok()) OnReply(&pending, {.status = status});
     }
   }
 
-  // Ends the stream; mutex_ is held. Gives up all requests that have no answer yet.
-  void End(const Status& status, const std::string& log) {
-    finished_ = true;
+  Status Append(const v1::AppendRequest& request, bool first, Pending* pending) {
+    // The caller's right is judged once for each message, unless log or source change in it.
+    pending->log = request.log();
+    if (first || request.log() != last_log_ || request.source() != last_source_) {
+      ASSIGN_OR_RETURN(pending->log,
+                       calls_->gate.LogToAppend(context, request.log(), request.source()));
+    }
+    AppendRequest append;
+    RETURN_IF_ERROR(FromProto(request, &append));
+    // Each request continues the one before it. If that one is refused, this one is refused too, so
+    // that the client can send both again in order.
+    if (pending->log == last_log_ && append.source == last_source_ && !append.after_position) {
+      append.after_position = last_position_;
+    }
+    last_log_ = pending->log;
+    last_source_ = append.source;
+    last_position_ = append.position;
+    pending->ticket =
+        calls_->Append(pending->log, std::move(append),
+                       Kept([this, pending](const Reply& reply) { OnReply(pending, reply); }));
+    return {};
+  }
+
+  // Any thread may call this. `pending` stays in its place until it has a reply or the stream ends.
+  void OnReply(Pending* pending, const Reply& reply) {
+    if (!loop()->IsCurrent()) return Later([=, this] { OnReply(pending, reply); });
+    if (ended_) return;
+    pending->reply = reply;
+    if (!reply.status.ok()) no_more_ = true;
+    // The other replies of the engine's turn come first, so that they share one message.
+    if (pending == &pending_.front()) Later([this] { Proceed(); });
+  }
+
+  void OnTimer() {
     for (const Pending& pending : pending_) {
-      calls_->timers->Cancel(pending.timer);
-      if (!pending.reply && pending.ticket != 0) {
-        calls_->engine->GiveUp(pending.log, pending.ticket);
+      if (pending.give_up_at > EventLoop::Clock::now()) {
+        return SetTimer(pending.give_up_at, [this] { OnTimer(); });
       }
+      if (!pending.reply) calls_->engine->GiveUp(pending.log, pending.ticket);
     }
-    if (status.ok()) return Finish(grpc::Status::OK);
-    if (status.code() == Code::kCancelled && cancelled_) {
-      return Finish(grpc::Status(grpc::StatusCode::CANCELLED, status.message()));
+    timed_ = false;
+  }
+
+  void Proceed() {
+    if (!ended_ && !writing_) Answer();
+    ReadMore();
+  }
+
+  void Answer() {
+    if (pending_.empty() && no_more_) return End(grpc::Status::OK);
+    v1::AppendResponse response;
+    while (!pending_.empty() && pending_.front().reply && (grouped_ || !writing_)) {
+      const Pending& next = pending_.front();
+      if (!next.reply->status.ok()) {
+        if (writing_) break;
+        return End(calls_->gate.Answer(next.log, next.reply->status, &context));
+      }
+      FillResponse(*next.reply, next.position, writing_ ? response.add_more() : &response);
+      writing_ = true;
+      bytes_ -= next.bytes;
+      pending_.pop_front();
     }
-    calls_->gate.AnswerLater(
-        calls_->workers, log, status, context_,
-        [self = shared_from_this()](const grpc::Status& end) { self->Finish(end); });
+    if (!writing_) return;
+    stream_.Write(response, Then([this](bool ok) {
+                    writing_ = false;
+                    ok ? Proceed() : context.TryCancel();
+                  }));
+  }
+
+  void End(const grpc::Status& status) {
+    stream_.Finish(status, Then([](bool) {}));
+    OnCancel();
   }
 
   const LogCalls* const calls_;
-  grpc::CallbackServerContext* const context_;
-  std::shared_ptr<AppendStream> self_;  // until OnDone
-
-  // Used by the callback that reads.
+  grpc::ServerAsyncReaderWriter<v1::AppendResponse, v1::AppendRequest> stream_{&context};
   v1::AppendRequest request_;
-
-  std::mutex mutex_;
-  v1::AppendResponse response_;
   std::deque<Pending> pending_;
-  uint64_t first_ = 0;  // number of pending_.front()
-  size_t bytes_ = 0;    // of pending_
+  size_t bytes_ = 0;  // of pending_
   std::string last_log_, last_source_;
   uint64_t last_position_ = 0;
-  bool reading_ = true;
+  bool reading_ = false;
   bool writing_ = false;
-  bool no_more_ = false;  // the client has sent everything
-  bool cancelled_ = false;
-  bool finished_ = false;
+  bool timed_ = false;    // the timer is set
+  bool grouped_ = false;  // the client understands `more`
+  bool no_more_ = false;  // the client has sent everything, or a request has failed
+  bool ended_ = false;
 };
 
 }  // namespace
 
-grpc::ServerBidiReactor<v1::AppendRequest, v1::AppendResponse>* NewAppendStream(
-    const LogCalls* calls, grpc::CallbackServerContext* context) {
-  auto stream = std::make_shared<AppendStream>(calls, context);
-  stream->Start();
-  return stream.get();
+void ServeAppendStream(RpcServer* server, const LogCalls* calls) {
+  server->Serve<AppendStream>(calls);
 }
 
 }  // namespace kembar

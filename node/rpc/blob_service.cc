@@ -28,10 +28,41 @@ Result<std::vector<Digest>> ReadDigests(const Digests& in) {
   return digests;
 }
 
-class Service final : public v1::Blob::WithCallbackMethod_Ensure<v1::Blob::Service> {
+using BlobService = v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service>;
+
+class EnsureCall final : public WaitingCall<v1::EnsureRequest, v1::EnsureResponse> {
  public:
-  Service(const Gate& gate, BlobStore* blobs, BlobRunner* runner, int64_t wait_ms)
-      : gate_(gate), blobs_(blobs), runner_(runner), wait_ms_(wait_ms) {}
+  EnsureCall(RpcServer* server, BlobService* service, const Gate* gate, BlobRunner* runner,
+             int64_t wait_ms)
+      : WaitingCall(server, gate), service_(service), runner_(runner), wait_ms_(wait_ms) {}
+
+  void Request(void* tag) {
+    service_->RequestEnsure(&context, &request_, &responder_, queue(), queue(), tag);
+  }
+  void Begin() {
+    const Result<std::string> log = gate_->Log(context, Right::kAppend, request_.log());
+    const auto digests = log.ok() ? ReadDigests(request_.digests()) : log.status();
+    if (!digests.ok()) return End(digests.status());
+    const uint64_t id = runner_->Ensure(*log, *digests, Kept([this](const Result<uint32_t>& sites) {
+      if (sites.ok()) response_.set_sites(*sites);
+      End(sites.status());
+    }));
+    Wait(wait_ms_, [this, id] { runner_->GiveUp(id); });
+  }
+
+ private:
+  BlobService* const service_;
+  BlobRunner* const runner_;
+  const int64_t wait_ms_;
+};
+
+class Service final : public BlobService {
+ public:
+  Service(RpcServer* server, const Gate& gate, BlobStore* blobs, BlobRunner* runner,
+          int64_t wait_ms)
+      : gate_(gate), blobs_(blobs) {
+    server->Serve<EnsureCall>(this, &gate_, runner, wait_ms);
+  }
 
   grpc::Status Missing(grpc::ServerContext* context, const v1::MissingRequest* request,
                        v1::MissingResponse* response) override {
@@ -45,23 +76,6 @@ class Service final : public v1::Blob::WithCallbackMethod_Ensure<v1::Blob::Servi
   grpc::Status Get(grpc::ServerContext* context, const v1::GetRequest* request,
                    grpc::ServerWriter<v1::GetResponse>* writer) override {
     return gate_.Stream(context, [&] { return ToGrpc(Get(*context, *request, writer), context); });
-  }
-
-  grpc::ServerUnaryReactor* Ensure(grpc::CallbackServerContext* context,
-                                   const v1::EnsureRequest* request,
-                                   v1::EnsureResponse* response) override {
-    const Result<std::string> log = gate_.Log(*context, Right::kAppend, request->log());
-    const auto digests = log.ok() ? ReadDigests(request->digests()) : log.status();
-    if (!digests.ok()) return Answered(context, ToGrpc(digests.status(), context));
-    const auto ask = [&](const EndCall& end) {
-      return runner_->Ensure(*log, *digests, [=, this, log = *log](const Result<uint32_t>& sites) {
-        if (!sites.ok()) return gate_.AnswerLater(&workers_, log, sites.status(), context, end);
-        response->set_sites(*sites);
-        end(grpc::Status::OK);
-      });
-    };
-    return WaitForAnswer(context, &timers_, wait_ms_, ask,
-                         [this](uint64_t id) { runner_->GiveUp(id); });
   }
 
  private:
@@ -106,19 +120,15 @@ class Service final : public v1::Blob::WithCallbackMethod_Ensure<v1::Blob::Servi
     return put;
   }
 
-  Workers workers_{"kembar-blobs", 1};
-  Timers timers_{"kembar-blob-tm"};
   const Gate gate_;
   BlobStore* const blobs_;
-  BlobRunner* const runner_;
-  const int64_t wait_ms_;
 };
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> NewBlobService(const Gate& gate, BlobStore* blobs,
+std::unique_ptr<grpc::Service> NewBlobService(RpcServer* server, const Gate& gate, BlobStore* blobs,
                                               BlobRunner* runner, int64_t wait_ms) {
-  return std::make_unique<Service>(gate, blobs, runner, wait_ms);
+  return std::make_unique<Service>(server, gate, blobs, runner, wait_ms);
 }
 
 }  // namespace kembar

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // calls.h — the inside of the services: calls that wait without a thread.
 //
-// Each call is an object that owns itself until gRPC's last call (OnDone). Callbacks that may come
-// later hold a shared_ptr. A call that has ended ignores them.
-//
 // Private to the .cc files of node/rpc.
 #pragma once
 
@@ -15,6 +12,7 @@
 #include <string>
 
 #include "kembar/v1/log.grpc.pb.h"
+#include "node/rpc/server.h"
 #include "node/rpc/services.h"
 #include "node/service/workers.h"
 
@@ -25,26 +23,46 @@ namespace kembar {
 std::chrono::steady_clock::time_point GiveUpTime(const grpc::ServerContextBase& call,
                                                  int64_t wait_ms);
 
-using EndCall = std::function<void(const grpc::Status&)>;
+// A unary call that waits for another part of the node.
+template <class RequestMessage, class ResponseMessage>
+class WaitingCall : public Call {
+ public:
+  WaitingCall(RpcServer* server, const Gate* gate) : Call(server), gate_(gate) {}
+  void OnCancel() {
+    if (give_up_) give_up_();
+  }
+  grpc::ServerContext context;
 
-// A unary call that waits. `ask` passes on what the call wants, and returns an id, which is not 0.
-// It must see to it that `end` is called exactly once, on any thread; only that ends the call.
-// `give_up` gets the id when the client goes away or must not wait longer, perhaps after the end.
-grpc::ServerUnaryReactor* WaitForAnswer(grpc::CallbackServerContext* call, Timers* timers,
-                                        int64_t wait_ms,
-                                        const std::function<uint64_t(EndCall end)>& ask,
-                                        std::function<void(uint64_t id)> give_up);
+ protected:
+  // `give_up` runs when the client goes away or must not wait longer. It must lead to End.
+  void Wait(int64_t wait_ms, EventLoop::Job give_up) {
+    give_up_ = std::move(give_up);
+    SetTimer(GiveUpTime(context, wait_ms), [this] { OnCancel(); });
+  }
+  // Sends response_, or the error. Call it exactly once, from any thread.
+  void End(const Status& status) {
+    Later([this, status] {
+      responder_.Finish(response_, gate_->Answer(request_.log(), status, &context),
+                        Then([](bool) {}));
+    });
+  }
 
-// Ends a call at once.
-grpc::ServerUnaryReactor* Answered(grpc::CallbackServerContext* call, const grpc::Status& status);
+  const Gate* const gate_;
+  RequestMessage request_;
+  ResponseMessage response_;
+  grpc::ServerAsyncResponseWriter<ResponseMessage> responder_{&context};
+
+ private:
+  EventLoop::Job give_up_;
+};
 
 // What the calls of the Log service share.
 struct LogCalls {
+  v1::Log::AsyncService* service = nullptr;
   Gate gate;
   Engine* engine = nullptr;
   LogServiceOptions options;
   Workers* workers = nullptr;
-  Timers* timers = nullptr;
   // Of Read and Watch, which hold no thread.
   StreamLimit readers{1'024};
 
@@ -56,12 +74,7 @@ struct LogCalls {
 
 void FillResponse(const Reply& reply, uint64_t position, v1::AppendResponse* out);
 
-grpc::ServerBidiReactor<v1::AppendRequest, v1::AppendResponse>* NewAppendStream(
-    const LogCalls* calls, grpc::CallbackServerContext* context);
-
-grpc::ServerWriteReactor<v1::ReadResponse>* NewReadCall(const LogCalls* calls,
-                                                        grpc::CallbackServerContext* context,
-                                                        const v1::ReadRequest& request,
-                                                        bool follow);
+void ServeAppendStream(RpcServer* server, const LogCalls* calls);
+void ServeReadAndWatch(RpcServer* server, const LogCalls* calls);
 
 }  // namespace kembar

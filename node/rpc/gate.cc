@@ -58,8 +58,8 @@ Status Gate::Check(const grpc::ServerContextBase& call, const Wish& wish) const 
 Result<std::string> Gate::Log(const grpc::ServerContextBase& call, Right right,
                               const std::string& asked) const {
   if (!asked.empty()) RETURN_IF_ERROR(Check(call, {.right = right, .log = asked}));
+  if (engine_->Holds(asked)) return asked;
   std::vector<std::string> logs = engine_->Logs();
-  if (std::find(logs.begin(), logs.end(), asked) != logs.end()) return asked;
   std::erase_if(
       logs, [&](const std::string& log) { return !Allows(call, {.right = right, .log = log}); });
   if (!asked.empty()) {
@@ -105,13 +105,6 @@ grpc::Status Gate::Answer(const std::string& log, const Status& status,
     }
   }
   return ToGrpc(status, call);
-}
-
-void Gate::AnswerLater(Workers* workers, const std::string& log, const Status& status,
-                       grpc::ServerContextBase* call,
-                       std::function<void(const grpc::Status&)> end) const {
-  if (status.code() != Code::kNotPrimary) return end(Answer(log, status, call));
-  workers->Run([this, log, status, call, end = std::move(end)] { end(Answer(log, status, call)); });
 }
 
 }  // namespace kembar

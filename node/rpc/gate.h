@@ -15,7 +15,6 @@
 #include "node/engine/engine.h"
 #include "node/rpc/access.h"
 #include "node/service/mutex.h"
-#include "node/service/workers.h"
 #include "proto/wire/rpc_status.h"
 
 namespace kembar {
@@ -73,14 +72,9 @@ class Gate {
   // names the primary. kCancelled means that the node is stopping, so the client may retry:
   // kUnavailable.
   //
-  // kNotPrimary waits for the engine, so don't call this on its thread.
+  // kNotPrimary asks the engine, so don't call this inside one of its callbacks.
   grpc::Status Answer(const std::string& log, const Status& status,
                       grpc::ServerContextBase* call) const;
-  // The same for callbacks of the engine: passes the answer to `end`, at once or on a worker.
-  // `call` must live until then.
-  void AnswerLater(Workers* workers, const std::string& log, const Status& status,
-                   grpc::ServerContextBase* call,
-                   std::function<void(const grpc::Status&)> end) const;
 
  private:
   Engine* engine_;

@@ -32,38 +32,34 @@ size_t AnswerBytes(const blob::Message& answer) {
   return sizeof answer + std::visit(digests, answer) * sizeof(Digest);
 }
 
+RateLimit::Time RateTime() { return {.mono_ms = MonoMs(), .minute_of_day = MinuteOfDay(WallUs())}; }
+
 }  // namespace
 
-LinkStream::LinkStream(const LinkContext* context, bool dialled, std::string peer)
-    : context_(context),
-      dialled_(dialled),
-      started_(Clock::now()),
-      peer_(std::move(peer)),
-      heard_(started_.time_since_epoch().count()),
-      queue_({}) {}
+LinkStream::LinkStream(RpcServer* server, const LinkContext* context, bool dialled,
+                       std::string peer)
+    : Call(server), context_(context), dialled_(dialled), peer_(std::move(peer)) {}
 
 std::chrono::milliseconds LinkStream::Silence() const {
-  const Clock::time_point heard{Clock::duration(heard_.load(std::memory_order_relaxed))};
-  return std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - heard);
+  return std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - heard_);
 }
 
 int64_t LinkStream::ClocksApartMs() const {
   return std::max<int64_t>({peer_ahead_us_, own_ahead_us_, 0}) / 1000;
 }
 
-void LinkStream::Begin() {
-  std::lock_guard lock(mutex_);
-  self_ = shared_from_this();
-  if (dialled_) SayHello();
-  ReadCall(&in_);
-  ArmTimer();
+void LinkStream::Open() {
+  started_ = Clock::now();
+  ReadMore();
+  OnTimer();
 }
 
 // ---- Out ---------------------------------------------------------------------------------------
 
 void LinkStream::SayHello() {
   const LinkOptions& options = context_->options;
-  v1::LinkHello* hello = out_.mutable_hello();
+  v1::LinkMessage message;
+  v1::LinkHello* hello = message.mutable_hello();
   hello->set_node(options.node);
   hello->set_node_uuid(options.node_uuid);
   hello->set_born_us(options.born_us);
@@ -71,14 +67,13 @@ void LinkStream::SayHello() {
   hello->set_protocol(kProtocol);
   hello->set_address(options.address);
   hello->set_program_version(options.version);
-  writing_ = write_started_ = true;
-  WriteCall(&out_);
+  writing_ = true;
+  Write(message);
 }
 
 void LinkStream::Admit(const std::string& peer) {
-  std::lock_guard lock(mutex_);
   peer_ = peer;
-  if (!dialled_ && !closed_) SayHello();
+  if (!dialled_) SayHello();
   was_link_ = true;
 }
 
@@ -93,51 +88,45 @@ void LinkStream::Send(const std::string& log, LinkPayload payload) {
     item.bytes = content ? 0 : AnswerBytes(*chunks);
   }
   item.what = std::move(payload);
-  std::unique_lock lock(mutex_);
   if (closed_ || !was_link_) return;
   if (queue_.entries_bytes() == 0) told_full_ = false;
   const bool entries = item.first_index != 0;
-  if (queue_.Add(std::move(item))) return WriteMore(std::move(lock));
+  if (queue_.Add(std::move(item))) {
+    // The other messages of the engine's turn come first, so that they share one write.
+    if (!std::exchange(writing_, true)) Later([this] { WriteDone(true); });
+    return;
+  }
   if (entries && !std::exchange(told_full_, true)) {
     spdlog::warn("link_queue_full peer={} waiting_bytes={} entries=dropped", peer_,
                  queue_.entries_bytes());
   }
 }
 
-void LinkStream::WriteMore(std::unique_lock<std::mutex> lock) {
-  const bool catch_up = CatchUpMayGo();
-  if (closed_ || writing_ || !MaySend(catch_up)) return;
+void LinkStream::WriteMore() {
+  if (closed_ || writing_) return;
+  const int64_t wait_ms = queue_.has_catch_up() ? context_->rate->WaitMs(RateTime()) : 0;
+  if (queue_.Next(wait_ms == 0) == nullptr) {
+    if (wait_ms == 0 || std::exchange(waits_for_rate_, true)) return;
+    loop()->After(std::chrono::milliseconds(wait_ms), [this, weak = weak_from_this()] {
+      const auto alive = weak.lock();
+      if (!alive) return;
+      waits_for_rate_ = false;
+      WriteMore();
+    });
+    return;
+  }
   writing_ = true;
-  const Queue::Item* const next = queue_.Next(catch_up);
-  const bool heavy = next->first_index != 0 && next->bytes > kLightBytes;
-  lock.unlock();
-  if (!heavy) return WriteNext();
-  context_->workers->Run([self = shared_from_this()] { self->WriteNext(); });
-}
-
-RateLimit::Time LinkStream::RateTime() {
-  return {.mono_ms = MonoMs(), .minute_of_day = MinuteOfDay(WallUs())};
-}
-
-bool LinkStream::CatchUpMayGo() const {
-  return !queue_.has_catch_up() || context_->rate->WaitMs(RateTime()) == 0;
-}
-
-bool LinkStream::MaySend(bool catch_up_may_go) {
-  if (queue_.Next(catch_up_may_go) != nullptr) return true;
-  if (!queue_.has_catch_up() || rate_timer_ != 0) return false;
-  const int64_t wait_ms = std::max<int64_t>(context_->rate->WaitMs(RateTime()), 1);
-  rate_timer_ =
-      context_->timers->After(std::chrono::milliseconds(wait_ms), [weak = weak_from_this()] {
-        if (auto stream = weak.lock()) stream->OnRateTimer();
-      });
-  return false;
-}
-
-void LinkStream::OnRateTimer() {
-  std::unique_lock lock(mutex_);
-  rate_timer_ = 0;
-  WriteMore(std::move(lock));
+  std::vector<Queue::Item> items = TakeWrite(wait_ms == 0);
+  const bool heavy = items.front().first_index != 0 && items.front().bytes > kLightBytes;
+  auto write = [this, items = std::move(items)]() mutable {
+    v1::LinkMessage message;
+    for (size_t i = 0; i < items.size(); ++i) {
+      ToProto(items[i].log, std::move(items[i].what), kCompressFromBytes,
+              i == 0 ? &message : message.add_more());
+    }
+    Write(message);
+  };
+  heavy ? context_->workers->Run(Kept(std::move(write))) : write();
 }
 
 std::vector<LinkStream::Queue::Item> LinkStream::TakeWrite(bool catch_up_may_go) {
@@ -154,75 +143,46 @@ std::vector<LinkStream::Queue::Item> LinkStream::TakeWrite(bool catch_up_may_go)
   return items;
 }
 
-// The caller has set writing_, so no other thread writes.
-void LinkStream::WriteNext() {
-  std::vector<Queue::Item> items;
-  {
-    std::lock_guard lock(mutex_);
-    const bool catch_up = CatchUpMayGo();
-    if (closed_ || !MaySend(catch_up)) {
-      writing_ = false;
-      return;
-    }
-    items = TakeWrite(catch_up);
-  }
-  for (size_t i = 0; i < items.size(); ++i) {
-    ToProto(items[i].log, std::move(items[i].what), kCompressFromBytes,
-            i == 0 ? &out_ : out_.add_more());
-  }
-  std::lock_guard lock(mutex_);
-  if (closed_) {
-    writing_ = false;
-    return;
-  }
-  write_started_ = true;
-  WriteCall(&out_);
+// A worker may call this too. No other write and no finish begins while writing_ is set.
+void LinkStream::Write(const v1::LinkMessage& message) {
+  WriteCall(message, Then([this](bool ok) { WriteDone(ok); }));
 }
 
 void LinkStream::WriteDone(bool ok) {
-  std::unique_lock lock(mutex_);
-  writing_ = write_started_ = false;
-  if (ok) WriteMore(std::move(lock));  // after a failure the read ends too
+  writing_ = false;
+  if (closed_) return FinishWhenIdle();
+  if (ok) WriteMore();  // after a failure the read ends too
 }
 
 // ---- In ----------------------------------------------------------------------------------------
 
-void LinkStream::ReadDone(bool ok) {
-  if (!ok) return Close(grpc::Status(grpc::StatusCode::UNAVAILABLE, "the peer ended the link"));
-  heard_.store(Clock::now().time_since_epoch().count(), std::memory_order_relaxed);
-  Take(&in_);
-  for (v1::LinkMessage& message : *in_.mutable_more()) Take(&message);
-  if (inbox_bytes_ > context_->options.inbox_bytes_max) {
-    full_ = true;
-    // All of it may have gone meanwhile; then nobody else will read on.
-    if (inbox_bytes_ > context_->options.inbox_bytes_max || !full_.exchange(false)) return;
-  }
-  std::lock_guard lock(mutex_);
-  if (!closed_) ReadCall(&in_);
-}
-
-void LinkStream::ReadOn() {
-  heard_.store(Clock::now().time_since_epoch().count(), std::memory_order_relaxed);
-  std::lock_guard lock(mutex_);
-  if (!closed_) ReadCall(&in_);
+void LinkStream::ReadMore() {
+  if (closed_) return FinishWhenIdle();
+  if (reading_ || inbox_bytes_ > context_->options.inbox_bytes_max) return;
+  reading_ = true;
+  heard_ = Clock::now();
+  ReadCall(&in_, Then([this](bool ok) {
+    reading_ = false;
+    peer_ended_ = !ok;
+    if (!ok) Close({grpc::StatusCode::UNAVAILABLE, "the peer ended the link"});
+    Take(&in_);
+    for (v1::LinkMessage& message : *in_.mutable_more()) Take(&message);
+    ReadMore();
+  }));
 }
 
 void LinkStream::Count(Entries* entries) {
   SharedBatch batch = std::move(entries->batch);
-  const size_t bytes = batch->bytes;
-  inbox_bytes_ += bytes;
+  inbox_bytes_ += batch->bytes;
   const FrameBatch* const frames = batch.get();
-  entries->batch =
-      SharedBatch(frames, [batch, bytes, weak = weak_from_this()](const void*) mutable {
-        batch.reset();
-        const std::shared_ptr<LinkStream> stream = weak.lock();
-        if (!stream) return;
-        const size_t left = stream->inbox_bytes_ -= bytes;
-        if (left > stream->context_->options.inbox_bytes_max || !stream->full_.exchange(false))
-          return;
-        // On another thread, because whoever lets go may hold a lock.
-        stream->context_->workers->Run([stream] { stream->ReadOn(); });
-      });
+  entries->batch = SharedBatch(frames, [this, batch, weak = weak_from_this()](const void*) {
+    const auto alive = weak.lock();
+    if (!alive) return;
+    Later([this, bytes = batch->bytes] {
+      inbox_bytes_ -= bytes;
+      ReadMore();
+    });
+  });
 }
 
 bool LinkStream::MaySpeak(const std::string& log) {
@@ -244,8 +204,8 @@ bool LinkStream::MaySpeak(const std::string& log) {
 }
 
 void LinkStream::Take(v1::LinkMessage* message) {
-  if (!greeted_) {
-    greeted_ = true;
+  if (closed_) return;  // also after a refused hello, which may have come with more messages
+  if (!was_link_) {
     if (message->has_hello()) return TakeHello(message->hello());
     return Close(grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
                               "the first message of a link must be hello"));
@@ -284,156 +244,109 @@ void LinkStream::TakeHello(const v1::LinkHello& hello) {
                               ") speaks link protocol " + std::to_string(hello.protocol()) +
                               ", this node " + std::to_string(kProtocol));
   } else {
-    status = context_->owner->OnHello(shared_from_this(), hello);
+    status = context_->owner->OnHello(self(), hello);
   }
   if (!status.ok()) Close(status);
 }
 
 // ---- The end -----------------------------------------------------------------------------------
 
+// The node that accepted the stream sends its reason, and the other one reads it. That gets a
+// moment, unless the peer is gone. Then the call is cancelled, which ends all its operations.
 void LinkStream::Close(const grpc::Status& why) {
-  Queue dropped({});  // freed outside the lock
-  std::lock_guard lock(mutex_);
-  if (closed_) return;
-  closed_ = true;
-  why_ = why;
-  std::swap(dropped, queue_);
-  if (rate_timer_ != 0) context_->timers->Cancel(rate_timer_);
-  if (timer_ != 0) context_->timers->Cancel(timer_);
-  EndCall(why, write_started_);
+  if (std::exchange(closed_, true)) return;
+  why_ = status_ = why;
+  queue_ = Queue({});
+  const bool last_word =
+      dialled_ ? peer_ended_ : why.error_code() != grpc::StatusCode::DEADLINE_EXCEEDED;
+  SetTimer(last_word ? Clock::now() + kLastWordWait : Clock::now(), [this] { CancelCall(); });
+  FinishWhenIdle();
 }
 
-void LinkStream::CallDone(const grpc::Status& status) {
-  grpc::Status why = status;
-  {
-    std::lock_guard lock(mutex_);
-    closed_ = true;
-    if (timer_ != 0) context_->timers->Cancel(timer_);
-    // The peer's own reason says more than the fact that it ended the connection.
-    const bool peer_says = dialled_ && status.error_code() != grpc::StatusCode::CANCELLED;
-    if (why_ && !peer_says) why = *why_;
-  }
-  context_->owner->OnEnd(self_, why);
-  self_.reset();
-}
-
-void LinkStream::ArmTimer() {
-  timer_ = context_->timers->After(std::chrono::milliseconds(context_->options.ping_ms),
-                                   [weak = weak_from_this()] {
-                                     if (auto stream = weak.lock()) stream->OnTimer();
-                                   });
+void LinkStream::FinishWhenIdle() {
+  if (writing_ || (dialled_ && reading_) || std::exchange(finishing_, true)) return;
+  FinishCall(&status_, Then([this](bool) {
+    const bool cancelled = status_.error_code() == grpc::StatusCode::CANCELLED;
+    context_->owner->OnEnd(self(), cancelled ? why_ : status_);
+  }));
 }
 
 void LinkStream::OnTimer() {
-  const auto silence = full_ ? std::chrono::milliseconds(0) : Silence();
-  if (silence.count() > context_->options.silence_ms) {
-    return Close(grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED,
-                              "nothing heard for " + std::to_string(silence.count()) + " ms"));
+  if (reading_ && Silence().count() > context_->options.silence_ms) {
+    return Close({grpc::StatusCode::DEADLINE_EXCEEDED,
+                  "nothing heard for " + std::to_string(Silence().count()) + " ms"});
   }
   Send({}, Ping{.wall_us = WallUs(), .ahead_us = peer_ahead_us_});
-  std::lock_guard lock(mutex_);
-  if (!closed_) ArmTimer();
+  SetTimer(Clock::now() + std::chrono::milliseconds(context_->options.ping_ms),
+           [this] { OnTimer(); });
 }
 
 // ---- The two kinds -----------------------------------------------------------------------------
 
 namespace {
 
-class DialledStream final : public LinkStream,
-                            public grpc::ClientBidiReactor<v1::LinkMessage, v1::LinkMessage> {
+class DialledStream final : public LinkStream {
  public:
-  DialledStream(const LinkContext* context, const std::string& peer,
-                const std::shared_ptr<grpc::Channel>& channel)
-      : LinkStream(context, /*dialled=*/true, peer), stub_(v1::Replication::NewStub(channel)) {}
+  DialledStream(RpcServer* server, const LinkContext* context, const std::string& peer)
+      : LinkStream(server, context, /*dialled=*/true, peer) {}
 
-  void Dial() {
-    stub_->async()->Link(&call_, this);
-    AddHold();  // until EndCall, because writes come from other threads
-    Begin();
-    StartCall();
+  void Dial(const std::shared_ptr<grpc::Channel>& channel) {
+    writing_ = true;
+    stream_ = v1::Replication::Stub(channel).AsyncLink(
+        &call_, queue(), Then([this](bool ok) { ok && !closed_ ? SayHello() : WriteDone(false); }));
+    Open();
   }
-
   Result<Identity> Certified() const override { return CertifiedPeer(*call_.auth_context()); }
 
-  void OnReadDone(bool ok) override { ReadDone(ok); }
-  void OnWriteDone(bool ok) override { WriteDone(ok); }
-  void OnDone(const grpc::Status& status) override { CallDone(status); }
-
  private:
-  void ReadCall(v1::LinkMessage* into) override { StartRead(into); }
-  void WriteCall(const v1::LinkMessage* message) override { StartWrite(message); }
-  void EndCall(const grpc::Status& /*why*/, bool /*writing*/) override {
-    call_.TryCancel();
-    RemoveHold();
-  }
+  void ReadCall(v1::LinkMessage* into, void* tag) override { stream_->Read(into, tag); }
+  void WriteCall(const v1::LinkMessage& out, void* tag) override { stream_->Write(out, tag); }
+  void FinishCall(grpc::Status* status, void* tag) override { stream_->Finish(status, tag); }
+  void CancelCall() override { call_.TryCancel(); }
 
-  const std::unique_ptr<v1::Replication::Stub> stub_;
   grpc::ClientContext call_;
+  std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::LinkMessage, v1::LinkMessage>> stream_;
 };
 
-class AcceptedStream final : public LinkStream,
-                             public grpc::ServerBidiReactor<v1::LinkMessage, v1::LinkMessage> {
+class AcceptedStream final : public LinkStream {
  public:
-  AcceptedStream(const LinkContext* context, grpc::CallbackServerContext* call)
-      : LinkStream(context, /*dialled=*/false, ""), call_(call) {}
+  AcceptedStream(RpcServer* server, const LinkContext* links,
+                 v1::Replication::AsyncService* service)
+      : LinkStream(server, links, /*dialled=*/false, ""), service_(service) {}
 
-  void Accept() { Begin(); }
-
-  Result<Identity> Certified() const override { return CertifiedPeer(*call_->auth_context()); }
-
-  void OnReadDone(bool ok) override { ReadDone(ok); }
-  void OnWriteDone(bool ok) override {
-    WriteDone(ok);
-    std::lock_guard lock(mutex_);
-    if (!finish_ || write_started_) return;
-    Finish(*finish_);
-    finish_.reset();
+  void Request(void* tag) { service_->RequestLink(&context, &stream_, queue(), queue(), tag); }
+  void Begin() {
+    if (closed_) return;
+    Open();
+    context_->owner->OnAccepted(self());
   }
-  void OnCancel() override {
-    Close(grpc::Status(grpc::StatusCode::CANCELLED, "the peer is gone or ended the link"));
-  }
-  void OnDone() override { CallDone(grpc::Status::OK); }
+  void OnCancel() { Close({grpc::StatusCode::CANCELLED, "the peer is gone or ended the link"}); }
+  Result<Identity> Certified() const override { return CertifiedPeer(*context.auth_context()); }
+  grpc::ServerContext context;
 
  private:
-  void ReadCall(v1::LinkMessage* into) override { StartRead(into); }
-  void WriteCall(const v1::LinkMessage* message) override { StartWrite(message); }
-  // The status is sent after the write that is under way, so that the peer gets the reason. If that
-  // write is stuck, it is cancelled, and the status is lost with it.
-  void EndCall(const grpc::Status& why, bool writing) override {
-    if (!writing) return Finish(why);
-    finish_ = why;
-    const bool peer_hears = why.error_code() != grpc::StatusCode::DEADLINE_EXCEEDED &&
-                            why.error_code() != grpc::StatusCode::CANCELLED &&
-                            why.error_code() != grpc::StatusCode::UNAVAILABLE;
-    if (!peer_hears) return call_->TryCancel();
-    timers()->After(kLastWordWait, [weak = weak_from_this()] {
-      auto stream = std::static_pointer_cast<AcceptedStream>(weak.lock());
-      if (!stream) return;
-      std::lock_guard lock(stream->mutex_);
-      if (stream->finish_) stream->call_->TryCancel();
-    });
-  }
+  void ReadCall(v1::LinkMessage* into, void* tag) override { stream_.Read(into, tag); }
+  void WriteCall(const v1::LinkMessage& out, void* tag) override { stream_.Write(out, tag); }
+  void FinishCall(grpc::Status* status, void* tag) override { stream_.Finish(*status, tag); }
+  void CancelCall() override { context.TryCancel(); }
 
-  grpc::CallbackServerContext* const call_;
-  std::optional<grpc::Status> finish_;
+  v1::Replication::AsyncService* const service_;
+  grpc::ServerAsyncReaderWriter<v1::LinkMessage, v1::LinkMessage> stream_{&context};
 };
 
 }  // namespace
 
-std::shared_ptr<LinkStream> DialLink(const LinkContext* context, const std::string& peer,
+std::shared_ptr<LinkStream> DialLink(RpcServer* server, const LinkContext* context,
+                                     const std::string& peer,
                                      const std::shared_ptr<grpc::Channel>& channel) {
-  auto stream = std::make_shared<DialledStream>(context, peer, channel);
-  stream->Dial();
+  auto stream = std::make_shared<DialledStream>(server, context, peer);
+  stream->Dial(channel);
   return stream;
 }
 
-grpc::ServerBidiReactor<v1::LinkMessage, v1::LinkMessage>* AcceptLink(
-    const LinkContext* context, grpc::CallbackServerContext* call,
-    const std::function<void(const std::shared_ptr<LinkStream>&)>& made) {
-  auto stream = std::make_shared<AcceptedStream>(context, call);
-  made(stream);
-  stream->Accept();
-  return stream.get();
+void ServeLinks(RpcServer* server, const LinkContext* context,
+                v1::Replication::AsyncService* service) {
+  server->Serve<AcceptedStream>(context, service);
 }
 
 }  // namespace kembar

@@ -2,26 +2,22 @@
 // link_stream.h — one stream between two nodes, whichever of them dialled. It sends and receives
 // messages, and sends pings.
 //
-// Owned by shared_ptr: the stream keeps a reference to itself until gRPC makes no more calls. It
-// calls its owner (the link manager) for the peer's hello, for every message and, exactly once and
-// last, for its end.
+// It calls its owner (the link manager) for the peer's hello, for every message and, exactly once
+// and last, for its end.
 //
 // SendQueue decides the order of sending, and what is dropped when the peer is too slow
 // (replicator/core/send_queue.h). The node's rate limit delays only records for mirrors that catch
 // up. The exchange decides how much of the documents' contents is sent at a time
 // (replicator/content/exchange.h).
 //
-// Thread-safety: public methods from any thread; none blocks. The owner is called on threads of
-// gRPC or of the timers, never under the stream's lock.
+// Thread-safety: only the server's loop uses it.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
 
-#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -42,6 +38,8 @@ class LinkStream;
 class LinkOwner {
  public:
   virtual ~LinkOwner() = default;
+  // A peer has dialled. The stream ends with OnEnd.
+  virtual void OnAccepted(const std::shared_ptr<LinkStream>& stream) = 0;
   // The peer's first message. OK makes the stream a link; anything else ends it with that status.
   virtual grpc::Status OnHello(const std::shared_ptr<LinkStream>& stream,
                                const v1::LinkHello& hello) = 0;
@@ -55,14 +53,11 @@ struct LinkContext {
   LinkOwner* owner = nullptr;
   RateLimit* rate = nullptr;
   Workers* workers = nullptr;
-  Timers* timers = nullptr;
 };
 
-class LinkStream : public std::enable_shared_from_this<LinkStream> {
+class LinkStream : public Call {
  public:
   using Clock = std::chrono::steady_clock;
-
-  virtual ~LinkStream() = default;
 
   // Messages are dropped as long as the stream is not a link.
   void Send(const std::string& log, LinkPayload payload);
@@ -83,85 +78,70 @@ class LinkStream : public std::enable_shared_from_this<LinkStream> {
   Clock::time_point started() const { return started_; }
 
  protected:
-  LinkStream(const LinkContext* context, bool dialled, std::string peer);
+  LinkStream(RpcServer* server, const LinkContext* context, bool dialled, std::string peer);
 
-  // The two kinds of stream. Called under mutex_; EndCall once.
-  virtual void ReadCall(v1::LinkMessage* into) = 0;
-  virtual void WriteCall(const v1::LinkMessage* message) = 0;
-  virtual void EndCall(const grpc::Status& why, bool writing) = 0;
+  // The operations of gRPC, for the two kinds of stream.
+  virtual void ReadCall(v1::LinkMessage* into, void* tag) = 0;
+  virtual void WriteCall(const v1::LinkMessage& message, void* tag) = 0;
+  // An accepted stream sends `status`. A dialled one receives it.
+  virtual void FinishCall(grpc::Status* status, void* tag) = 0;
+  virtual void CancelCall() = 0;
 
-  Timers* timers() const { return context_->timers; }
-  void Begin();  // keeps itself alive, reads, and sends pings; a dialler says hello
-  void ReadDone(bool ok);
+  std::shared_ptr<LinkStream> self() { return {shared_from_this(), this}; }
+  void Open();  // begins to read and to send pings
+  void SayHello();
   void WriteDone(bool ok);
-  void CallDone(const grpc::Status& status);  // the last call of gRPC
 
-  std::mutex mutex_;
-  bool writing_ = false;        // one thread makes a message, or gRPC writes it
-  bool write_started_ = false;  // gRPC writes it
+  const LinkContext* const context_;
+  bool writing_ = false;  // a message is being made or written
+  bool closed_ = false;
 
  private:
   using Queue = SendQueue<LinkPayload>;
 
+  void ReadMore();
   void Take(v1::LinkMessage* message);
   bool MaySpeak(const std::string& log);
   // Counts the records until the engine has let go of them.
   void Count(Entries* entries);
-  void ReadOn();
   void TakeHello(const v1::LinkHello& hello);
-  void SayHello();  // mutex_ is held
-  // Begins the next write if there is one and none is under way. `lock` holds mutex_.
-  void WriteMore(std::unique_lock<std::mutex> lock);
-  void WriteNext();
-  // mutex_ is held.
-  bool CatchUpMayGo() const;  // whether the rate limit allows it
-  // Whether something can be sent now. Sets a timer if only the rate limit forbids it.
-  bool MaySend(bool catch_up_may_go);
+
+  // Begins the next write if there is one and none is under way.
+  void WriteMore();
   // What goes in one write: one large message, or many small ones. There must be one.
   std::vector<Queue::Item> TakeWrite(bool catch_up_may_go);
+  void Write(const v1::LinkMessage& message);
 
-  static RateLimit::Time RateTime();
-  void OnRateTimer();
   void OnTimer();
-  void ArmTimer();
+  void FinishWhenIdle();
 
-  const LinkContext* const context_;
   const bool dialled_;
-  const Clock::time_point started_;
+  Clock::time_point started_, heard_;
   std::string peer_;
-  std::shared_ptr<LinkStream> self_;
-  std::atomic<Clock::rep> heard_;
-  std::atomic<bool> was_link_{false};
+  bool was_link_ = false;
   // By the last ping: how far each clock is ahead of the other at least.
-  std::atomic<int64_t> peer_ahead_us_{0}, own_ahead_us_{0};
+  int64_t peer_ahead_us_ = 0, own_ahead_us_ = 0;
 
-  // Used by the callback that reads.
   v1::LinkMessage in_;
-  bool greeted_ = false;
+  bool reading_ = false;
+  bool peer_ended_ = false;
   bool warned_ = false;
   std::set<std::string> unheard_;  // logs that the peer may not speak about, once it has
+  size_t inbox_bytes_ = 0;
 
-  // Used by the thread that has set writing_.
-  v1::LinkMessage out_;
-
-  std::atomic<size_t> inbox_bytes_{0};
-  std::atomic<bool> full_{false};  // nothing is read until there is room
-
-  // Guarded by mutex_.
-  Queue queue_;
-  bool told_full_ = false;  // logged since the queue last held no entries
-  uint64_t rate_timer_ = 0;
-  bool closed_ = false;
-  std::optional<grpc::Status> why_;
-  uint64_t timer_ = 0;
+  Queue queue_{{}};
+  bool told_full_ = false;       // logged since the queue last held no entries
+  bool waits_for_rate_ = false;  // a timer calls WriteMore
+  bool finishing_ = false;
+  grpc::Status why_, status_;  // why this node closed the stream, and how the call ended
 };
 
 // Dials. The stream begins at once.
-std::shared_ptr<LinkStream> DialLink(const LinkContext* context, const std::string& peer,
+std::shared_ptr<LinkStream> DialLink(RpcServer* server, const LinkContext* context,
+                                     const std::string& peer,
                                      const std::shared_ptr<grpc::Channel>& channel);
-// Accepts a stream. `made` receives the stream before anything can happen to it.
-grpc::ServerBidiReactor<v1::LinkMessage, v1::LinkMessage>* AcceptLink(
-    const LinkContext* context, grpc::CallbackServerContext* call,
-    const std::function<void(const std::shared_ptr<LinkStream>&)>& made);
+// Makes the server accept streams.
+void ServeLinks(RpcServer* server, const LinkContext* context,
+                v1::Replication::AsyncService* service);
 
 }  // namespace kembar

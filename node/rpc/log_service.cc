@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // log_service.cc — see services.h and calls.h: the service, unary Append, SourcePosition.
+#include <algorithm>
 #include <utility>
 
 #include "node/rpc/calls.h"
@@ -10,76 +11,88 @@
 namespace kembar {
 namespace {
 
-Result<v1::SourcePositionResponse> FindSource(const Gate& gate, const grpc::ServerContextBase& call,
-                                              const std::string& asked, const std::string& source) {
-  ASSIGN_OR_RETURN(const std::string log, gate.Log(call, Right::kRead, asked));
-  const Engine& engine = *gate.engine();
-  if (source.empty()) return Status(Code::kInvalid, "source: must be named");
-  ASSIGN_OR_RETURN(const SourcePosition last,
-                   engine.store()->LastPosition(log, source, engine.CommitIndex(log)));
-  v1::SourcePositionResponse response;
-  response.set_position(last.position);
-  response.set_index(last.index);
-  return response;
-}
-
-class Service final : public v1::Log::CallbackService {
+class AppendCall final : public WaitingCall<v1::AppendRequest, v1::AppendResponse> {
  public:
-  Service(const Gate& gate, const LogServiceOptions& options)
-      : calls_{gate, gate.engine(), options, &workers_, &timers_} {}
+  AppendCall(RpcServer* server, const LogCalls* calls)
+      : WaitingCall(server, &calls->gate), calls_(calls) {}
 
-  grpc::ServerUnaryReactor* Append(grpc::CallbackServerContext* context,
-                                   const v1::AppendRequest* request,
-                                   v1::AppendResponse* response) override {
-    const Result<std::string> log =
-        calls_.gate.LogToAppend(*context, request->log(), request->source());
+  void Request(void* tag) {
+    calls_->service->RequestAppend(&context, &request_, &responder_, queue(), queue(), tag);
+  }
+  void Begin() {
+    const Result<std::string> log = gate_->LogToAppend(context, request_.log(), request_.source());
     AppendRequest append;
-    const Status status = log.ok() ? FromProto(*request, &append) : log.status();
-    if (!status.ok()) return Answered(context, ToGrpc(status, context));
-    const auto ask = [&](const EndCall& end) {
-      return calls_.Append(*log, std::move(append), [=, this, log = *log](const Reply& reply) {
-        if (!reply.status.ok()) {
-          return calls_.gate.AnswerLater(&workers_, log, reply.status, context, end);
-        }
-        FillResponse(reply, request->position(), response);
-        end(grpc::Status::OK);
-      });
-    };
-    return WaitForAnswer(context, &timers_, calls_.options.append_wait_ms, ask,
-                         [this, log = *log](Ticket ticket) { calls_.engine->GiveUp(log, ticket); });
+    const Status status = log.ok() ? FromProto(request_, &append) : log.status();
+    if (!status.ok()) return End(status);
+    const Ticket ticket = calls_->Append(*log, std::move(append), Kept([this](const Reply& reply) {
+      FillResponse(reply, request_.position(), &response_);
+      End(reply.status);
+    }));
+    Wait(calls_->options.append_wait_ms,
+         [this, log = *log, ticket] { calls_->engine->GiveUp(log, ticket); });
   }
-  grpc::ServerBidiReactor<v1::AppendRequest, v1::AppendResponse>* AppendStream(
-      grpc::CallbackServerContext* context) override {
-    return NewAppendStream(&calls_, context);
+
+ private:
+  const LogCalls* const calls_;
+};
+
+class PositionCall final
+    : public WaitingCall<v1::SourcePositionRequest, v1::SourcePositionResponse> {
+ public:
+  PositionCall(RpcServer* server, const LogCalls* calls)
+      : WaitingCall(server, &calls->gate), calls_(calls) {}
+
+  void Request(void* tag) {
+    calls_->service->RequestSourcePosition(&context, &request_, &responder_, queue(), queue(), tag);
   }
-  grpc::ServerUnaryReactor* SourcePosition(grpc::CallbackServerContext* context,
-                                           const v1::SourcePositionRequest* request,
-                                           v1::SourcePositionResponse* response) override {
-    grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-    workers_.Run([this, context, request, response, reactor] {
-      Result<v1::SourcePositionResponse> found =
-          FindSource(calls_.gate, *context, request->log(), request->source());
-      if (found.ok()) *response = *found;
-      reactor->Finish(ToGrpc(found.status(), context));
-    });
-    return reactor;
+  void Begin() {
+    calls_->workers->Run(Kept([this] { End(Find()); }));
   }
-  grpc::ServerWriteReactor<v1::ReadResponse>* Read(grpc::CallbackServerContext* context,
-                                                   const v1::ReadRequest* request) override {
-    return NewReadCall(&calls_, context, *request, /*follow=*/false);
+
+ private:
+  Status Find() {
+    ASSIGN_OR_RETURN(const std::string log, gate_->Log(context, Right::kRead, request_.log()));
+    if (request_.source().empty()) return {Code::kInvalid, "source: must be named"};
+    const Engine& engine = *calls_->engine;
+    ASSIGN_OR_RETURN(const SourcePosition last,
+                     engine.store()->LastPosition(log, request_.source(), engine.CommitIndex(log)));
+    response_.set_position(last.position);
+    response_.set_index(last.index);
+    return {};
   }
-  grpc::ServerWriteReactor<v1::ReadResponse>* Watch(grpc::CallbackServerContext* context,
-                                                    const v1::ReadRequest* request) override {
-    return NewReadCall(&calls_, context, *request, /*follow=*/true);
+
+  const LogCalls* const calls_;
+};
+
+class Service final : public v1::Log::AsyncService {
+ public:
+  Service(RpcServer* server, const Gate& gate, const LogServiceOptions& options)
+      : calls_{this, gate, gate.engine(), options, &workers_} {
+    server->Serve<AppendCall>(&calls_);
+    server->Serve<PositionCall>(&calls_);
+    ServeAppendStream(server, &calls_);
+    ServeReadAndWatch(server, &calls_);
   }
 
  private:
   Workers workers_{"kembar-log", 2};
-  Timers timers_{"kembar-log-tm"};
   const LogCalls calls_;
 };
 
 }  // namespace
+
+std::chrono::steady_clock::time_point GiveUpTime(const grpc::ServerContextBase& call,
+                                                 int64_t wait_ms) {
+  using std::chrono::milliseconds;
+  std::chrono::nanoseconds wait = milliseconds(wait_ms);
+  const std::chrono::nanoseconds left = call.deadline() - std::chrono::system_clock::now();
+  if (left < std::chrono::hours(24 * 365)) {  // above this, the client has set no deadline
+    const auto margin =
+        std::clamp<std::chrono::nanoseconds>(left / 10, milliseconds(5), milliseconds(200));
+    wait = std::max(left - margin, std::chrono::nanoseconds(0));
+  }
+  return std::chrono::steady_clock::now() + wait;
+}
 
 Ticket LogCalls::Append(const std::string& log, AppendRequest request, Engine::ReplyFn then) const {
   return engine->Append(
@@ -105,8 +118,9 @@ void FillResponse(const Reply& reply, uint64_t position, v1::AppendResponse* out
   out->set_position(position);
 }
 
-std::unique_ptr<grpc::Service> NewLogService(const Gate& gate, const LogServiceOptions& options) {
-  return std::make_unique<Service>(gate, options);
+std::unique_ptr<grpc::Service> NewLogService(RpcServer* server, const Gate& gate,
+                                             const LogServiceOptions& options) {
+  return std::make_unique<Service>(server, gate, options);
 }
 
 }  // namespace kembar

@@ -2,7 +2,6 @@
 // read_call.cc — Read and Watch send committed records in batches, which a worker reads. A Watch
 // that has caught up holds no thread.
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
 #include "node/rpc/calls.h"
@@ -17,84 +16,60 @@ namespace {
 constexpr size_t kFirstBatchBytes = size_t{16} << 10;
 constexpr size_t kBatchBytesMax = size_t{256} << 10;
 
-// A call either waits for a commit or is busy. While it is busy, there is exactly one job or one
-// write, and only that may act.
-class ReadCall final : public grpc::ServerWriteReactor<v1::ReadResponse>,
-                       public std::enable_shared_from_this<ReadCall> {
+// A call waits for one thing at a time: for a commit, for a worker, or for a write.
+class ReadCall final : public Call {
  public:
-  ReadCall(const LogCalls* calls, grpc::CallbackServerContext* context,
-           const v1::ReadRequest& request, bool follow)
-      : calls_(calls),
-        context_(context),
-        asked_log_(request.log()),
-        to_(request.to()),
-        with_frames_(request.with_frames()),
-        follow_(follow),
-        next_(request.from() == 0 ? 1 : request.from()) {}
+  ReadCall(RpcServer* server, const LogCalls* calls, bool follow)
+      : Call(server), calls_(calls), follow_(follow) {}
 
-  void Start() {
-    self_ = shared_from_this();
-    Resume();
+  void Request(void* tag) {
+    follow_ ? calls_->service->RequestWatch(&context, &request_, &writer_, queue(), queue(), tag)
+            : calls_->service->RequestRead(&context, &request_, &writer_, queue(), queue(), tag);
   }
-
-  void OnWriteDone(bool ok) override {
-    if (!ok) {
-      std::lock_guard lock(mutex_);
-      cancelled_ = true;
-    }
-    batch_bytes_ = std::min(2 * batch_bytes_, kBatchBytesMax);
-    Resume();
+  void Begin() {
+    next_ = std::max<uint64_t>(request_.from(), 1);
+    Continue(/*woken=*/false);
   }
-
-  void OnCancel() override {
-    {
-      std::lock_guard lock(mutex_);
-      cancelled_ = true;
-      if (!std::exchange(waiting_, false)) return;  // the busy job sees it
-    }
+  void OnCancel() {
+    cancelled_ = true;
     calls_->engine->CancelWait(wait_id_);
-    Resume();
   }
-
-  void OnDone() override { self_.reset(); }
+  grpc::ServerContext context;
 
  private:
-  void Resume() {
-    calls_->workers->Run([self = shared_from_this()] { self->Continue(); });
+  void Continue(bool woken) {
+    if (cancelled_) return;
+    if (const Status allowed = Admit(); !allowed.ok()) return End(allowed);
+    const uint64_t to = request_.to() == 0 ? UINT64_MAX : request_.to();
+    const uint64_t commit = calls_->engine->CommitIndex(log_);
+    if (const uint64_t limit = std::min(to, commit); next_ <= limit) {
+      return calls_->workers->Run(Kept([this, limit, commit] { Send(limit, commit); }));
+    }
+    if (next_ > to || !follow_) return End({});
+    // The engine wakes a call without a new record only when it stops.
+    if (woken) return End({Code::kUnavailable, "the node is stopping", "go on at another node"});
+    wait_id_ = calls_->engine->WaitCommit(
+        log_, next_ - 1, Kept([this] { Later([this] { Continue(/*woken=*/true); }); }));
   }
 
-  // On a worker.
-  void Continue() {
-    {
-      std::lock_guard lock(mutex_);
-      if (cancelled_) {
-        return Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the caller went away"));
-      }
-    }
-    // Each time, because the caller may lose his right while he follows the log.
-    Result<std::string> log = calls_->gate.Log(*context_, Right::kRead, asked_log_);
-    if (log.ok() && !entered_) {
-      Result<std::shared_ptr<void>> entered = calls_->readers.Enter(*context_);
-      if (!entered.ok()) return Finish(ToGrpc(entered.status(), context_));
-      entered_ = *std::move(entered);
-    }
-    if (!log.ok()) return Finish(ToGrpc(log.status(), context_));
-    log_ = *std::move(log);
-    const uint64_t commit = calls_->engine->CommitIndex(log_);
-    const uint64_t limit = to_ == 0 ? commit : std::min(to_, commit);
-    if (to_ != 0 && next_ > to_) return Finish(grpc::Status::OK);
-    if (next_ > limit) {
-      if (!follow_) return Finish(grpc::Status::OK);
-      if (woken_) {  // but there is no new record: the engine is stopping
-        const Status stopping(Code::kUnavailable, "the node is stopping", "go on at another node");
-        return Finish(ToGrpc(stopping, context_));
-      }
-      return Wait();
-    }
-    woken_ = false;
-    Status status = Fill(limit, commit);
-    if (!status.ok()) return Finish(ToGrpc(status, context_));
-    StartWrite(&response_);
+  // This runs before each answer, because the caller may lose his right while he follows the log.
+  Status Admit() {
+    ASSIGN_OR_RETURN(log_, calls_->gate.Log(context, Right::kRead, request_.log()));
+    if (entered_) return {};
+    ASSIGN_OR_RETURN(entered_, calls_->readers.Enter(context));
+    return {};
+  }
+
+  void End(const Status& status) {
+    writer_.Finish(ToGrpc(status, &context), Then([](bool) {}));
+  }
+
+  // This runs on a worker.
+  void Send(uint64_t limit, uint64_t commit) {
+    if (const Status read = Fill(limit, commit); !read.ok()) return End(read);
+    batch_bytes_ = std::min(2 * batch_bytes_, kBatchBytesMax);
+    writer_.Write(response_,
+                  Then([this](bool ok) { ok ? Continue(/*woken=*/false) : context.TryCancel(); }));
   }
 
   Status Fill(uint64_t limit, uint64_t commit) {
@@ -103,64 +78,30 @@ class ReadCall final : public grpc::ServerWriteReactor<v1::ReadResponse>,
     response_.Clear();
     response_.set_commit_index(commit);
     for (const std::string& frame : batch->frames) {
-      Status status = FrameToProto(frame, with_frames_, response_.add_records());
+      Status status = FrameToProto(frame, request_.with_frames(), response_.add_records());
       if (!status.ok()) return status.Prepend("log " + log_ + " index " + std::to_string(next_));
       ++next_;
     }
     return {};
   }
 
-  void Wait() {
-    std::lock_guard lock(mutex_);
-    if (cancelled_) return Resume();
-    waiting_ = true;
-    // The engine may wake this call at once, so that must not need the lock.
-    wait_id_ = calls_->engine->WaitCommit(log_, next_ - 1, [self = shared_from_this()] {
-      self->calls_->workers->Run([self] { self->Wake(); });
-    });
-  }
-
-  // On a worker.
-  void Wake() {
-    {
-      std::lock_guard lock(mutex_);
-      if (!std::exchange(waiting_, false)) return;  // cancelled
-    }
-    woken_ = true;
-    Continue();
-  }
-
   const LogCalls* const calls_;
-  grpc::CallbackServerContext* const context_;
-  std::shared_ptr<ReadCall> self_;  // until OnDone
-  const std::string asked_log_;
-  const uint64_t to_;
-  const bool with_frames_;
   const bool follow_;
-
-  // Used by the busy job or write.
-  std::string log_;
-  std::shared_ptr<void> entered_;  // counts this call
-  uint64_t next_;
-  size_t batch_bytes_ = kFirstBatchBytes;
+  v1::ReadRequest request_;
   v1::ReadResponse response_;
-  bool woken_ = false;  // since it last found a record
-
-  std::mutex mutex_;
-  bool waiting_ = false;
-  uint64_t wait_id_ = 0;  // while it waits
+  grpc::ServerAsyncWriter<v1::ReadResponse> writer_{&context};
+  std::string log_;
+  std::optional<std::shared_ptr<void>> entered_;  // counts this call
+  uint64_t next_ = 1;
+  size_t batch_bytes_ = kFirstBatchBytes;
+  uint64_t wait_id_ = 0;
   bool cancelled_ = false;
 };
 
 }  // namespace
 
-grpc::ServerWriteReactor<v1::ReadResponse>* NewReadCall(const LogCalls* calls,
-                                                        grpc::CallbackServerContext* context,
-                                                        const v1::ReadRequest& request,
-                                                        bool follow) {
-  auto call = std::make_shared<ReadCall>(calls, context, request, follow);
-  call->Start();
-  return call.get();
+void ServeReadAndWatch(RpcServer* server, const LogCalls* calls) {
+  for (const bool follow : {false, true}) server->Serve<ReadCall>(calls, follow);
 }
 
 }  // namespace kembar

@@ -5,7 +5,6 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <condition_variable>
 #include <map>
 #include <random>
 #include <set>
@@ -32,13 +31,8 @@ constexpr size_t kWorkers = 2;
 // A directory that claims to be made later than this from now was made with a wrong clock.
 constexpr int64_t kClockErrorUs = int64_t{86'400} * 1'000'000;
 
-class Refusing final : public grpc::ServerBidiReactor<v1::LinkMessage, v1::LinkMessage> {
- public:
-  explicit Refusing(const grpc::Status& why) { Finish(why); }
-  void OnDone() override { delete this; }
-};
-
-struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
+// Only the server's loop uses the members.
+struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
   struct Peer {
     PeerConfig config;
     bool listed = false;  // in the configuration; what is known of others is kept
@@ -54,36 +48,37 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
     std::string told;       // what was logged last, so that each problem is logged once
   };
 
-  Links(LinkOptions options_in, Engine* engine_in)
+  Links(RpcServer* server_in, LinkOptions options_in, Engine* engine_in)
       : rate(options_in.limits),
-        context{std::move(options_in), this, &rate, &workers, &timers},
+        context{std::move(options_in), this, &rate, &workers},
+        server(server_in),
+        loop(server->loop()),
         engine(engine_in),
         random(static_cast<uint32_t>(std::hash<std::string>()(context.options.node_uuid))) {
     for (const auto& [name, identity] : context.options.known) peers[name].identity = identity;
     for (const PeerConfig& config : context.options.peers) List(config);
+    ServeLinks(server, &context, this);
   }
-  ~Links() override { Stop(); }
 
-  // ---- Any thread, mutex not held --------------------------------------------------------------
+  // ---- From any thread -------------------------------------------------------------------------
 
   void Start() override {
-    std::lock_guard lock(mutex);
-    started = true;
-    for (auto& [name, peer] : peers) ScheduleFirstDial(name, &peer);
+    loop->RunAndWait([this] {
+      started = true;
+      for (auto& [name, peer] : peers) ScheduleFirstDial(name, &peer);
+    });
   }
 
   void Configure(const std::vector<PeerConfig>& now, std::vector<LinkLimit> limits) override {
     rate.SetLimits(std::move(limits));
-    std::vector<std::shared_ptr<LinkStream>> ending;
-    {
-      std::lock_guard one(hello_mutex);
-      std::lock_guard lock(mutex);
+    loop->RunAndWait([&] {
       for (auto& [name, peer] : peers) {
         if (!peer.listed || std::count(now.begin(), now.end(), peer.config) != 0) continue;
         peer.listed = false;
         peer.refused.clear();
         for (const auto& stream : {peer.link, peer.dialling}) {
-          if (stream) ending.push_back(stream);
+          if (stream)
+            stream->Close({grpc::StatusCode::UNAVAILABLE, "the configuration has changed"});
         }
       }
       for (const PeerConfig& config : now) {
@@ -92,125 +87,101 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
         List(config);
         ScheduleFirstDial(config.name, &peer);
       }
-    }
-    for (const auto& stream : ending) {
-      stream->Close(grpc::Status(grpc::StatusCode::UNAVAILABLE, "the configuration has changed"));
-    }
+    });
   }
 
   void Stop() override {
-    std::vector<std::shared_ptr<LinkStream>> streams;
-    {
-      std::lock_guard lock(mutex);
+    loop->RunAndWait([this] {
       stopping = true;
-      streams.assign(live.begin(), live.end());
-    }
-    const grpc::Status why(grpc::StatusCode::UNAVAILABLE,
-                           "node " + context.options.node + " is stopping");
-    for (const auto& stream : streams) stream->Close(why);
-    streams.clear();
-    {
-      std::unique_lock lock(mutex);
-      ended.wait(lock, [this] { return live.empty(); });
-    }
-    timers.Stop();
-    workers.Stop();
+      for (const auto& stream : live) {
+        stream->Close(
+            {grpc::StatusCode::UNAVAILABLE, "node " + context.options.node + " is stopping"});
+      }
+    });
   }
 
   void Send(const std::string& to, const std::string& log, LinkPayload payload) override {
-    std::shared_ptr<LinkStream> link;
-    {
-      std::lock_guard lock(mutex);
-      const auto it = peers.find(to);
-      if (it != peers.end()) link = it->second.link;
+    if (!loop->IsCurrent()) {
+      return loop->Run(
+          [=, this, what = std::move(payload)]() mutable { Send(to, log, std::move(what)); });
     }
-    if (link) link->Send(log, std::move(payload));
+    const auto it = peers.find(to);
+    if (it != peers.end() && it->second.link) it->second.link->Send(log, std::move(payload));
   }
 
   std::map<std::string, std::string> Linked() const override {
-    std::lock_guard lock(mutex);
     std::map<std::string, std::string> addresses;
-    for (const auto& [name, peer] : peers) {
+    ForEachPeer([&](const std::string& name, const Peer& peer) {
       if (peer.link) addresses[name] = peer.address;
-    }
+    });
     return addresses;
   }
 
   std::map<std::string, int64_t> ClocksApart() const override {
-    std::lock_guard lock(mutex);
     std::map<std::string, int64_t> apart;
-    for (const auto& [name, peer] : peers) {
+    ForEachPeer([&](const std::string& name, const Peer& peer) {
       if (peer.link) apart[name] = peer.link->ClocksApartMs();
-    }
+    });
     return apart;
   }
 
   std::map<std::string, std::string> Refused() const override {
-    std::lock_guard lock(mutex);
     std::map<std::string, std::string> refused;
-    for (const auto& [name, peer] : peers) {
+    ForEachPeer([&](const std::string& name, const Peer& peer) {
       if (!peer.refused.empty()) refused[name] = peer.refused;
-    }
+    });
     return refused;
+  }
+
+  void ForEachPeer(const std::function<void(const std::string&, const Peer&)>& each) const {
+    loop->RunAndWait([&] {
+      for (const auto& [name, peer] : peers) each(name, peer);
+    });
   }
 
   grpc::Service* service() override { return this; }
 
-  grpc::ServerBidiReactor<v1::LinkMessage, v1::LinkMessage>* Link(
-      grpc::CallbackServerContext* call) override {
-    std::lock_guard lock(mutex);
-    if (stopping || !started) {
-      return new Refusing(grpc::Status(grpc::StatusCode::UNAVAILABLE,
-                                       "node " + context.options.node + " takes no links now"));
-    }
-    return AcceptLink(&context, call,
-                      [this](const std::shared_ptr<LinkStream>& stream) { live.insert(stream); });
-  }
-
   // ---- From streams ----------------------------------------------------------------------------
+
+  void OnAccepted(const std::shared_ptr<LinkStream>& stream) override {
+    live.insert(stream);
+    if (started && !stopping) return;
+    stream->Close(
+        {grpc::StatusCode::UNAVAILABLE, "node " + context.options.node + " takes no links now"});
+  }
 
   grpc::Status OnHello(const std::shared_ptr<LinkStream>& stream,
                        const v1::LinkHello& hello) override {
-    // One hello at a time. Send must not wait for the disk, so Know writes without `mutex`.
-    std::lock_guard one(hello_mutex);
     std::shared_ptr<LinkStream> replaced;
-    grpc::Status status;
-    {
-      std::lock_guard lock(mutex);
-      status = Judge(*stream, hello, &replaced);
-    }
+    grpc::Status status = CheckHello(*stream, hello);
+    if (status.ok()) status = Choose(*stream, hello, &replaced);
     if (status.ok()) status = Know(*stream, hello);
-    {
-      std::lock_guard lock(mutex);
-      // Meanwhile the old link may have ended, and this node may be stopping.
-      if (status.ok()) status = Judge(*stream, hello, &replaced);
-      if (!status.ok()) {
-        NoteRefusal(stream->dialled() ? stream->peer() : hello.node(), status);
-        Tell(hello.node(), "link_refused", status);
-        return status;
-      }
-      Peer& peer = peers[hello.node()];
-      peer.address = hello.address();
-      peer.refused.clear();
-      peer.told.clear();
-      if (peer.dialling == stream) peer.dialling.reset();
-      if (replaced) Down(hello.node());
-      peer.link = stream;
-      peer.run = hello.run();
-      stream->Admit(hello.node());
-      Up(hello.node());
-      spdlog::info("link_up peer={} dialled_by={} identity={} version={}", hello.node(),
-                   stream->dialled() ? context.options.node : hello.node(), hello.node_uuid(),
-                   hello.program_version());
+    if (!status.ok()) {
+      NoteRefusal(stream->dialled() ? stream->peer() : hello.node(), status);
+      Tell(hello.node(), "link_refused", status);
+      return status;
     }
+    Peer& peer = peers[hello.node()];
+    peer.address = hello.address();
+    peer.refused.clear();
+    peer.told.clear();
+    if (peer.dialling == stream) peer.dialling.reset();
+    if (replaced) Down(hello.node());
+    peer.link = stream;
+    peer.run = hello.run();
+    stream->Admit(hello.node());
+    Up(hello.node());
+    spdlog::info("link_up peer={} dialled_by={} identity={} version={}", hello.node(),
+                 stream->dialled() ? context.options.node : hello.node(), hello.node_uuid(),
+                 hello.program_version());
     if (replaced) {
       replaced->Close(grpc::Status(grpc::StatusCode::ALREADY_EXISTS, "replaced by another stream"));
     }
     return grpc::Status::OK;
   }
 
-  // Saves the peer's identity durably before anything is sent on the link. Only hellos change it,
-  // so this may read it without `mutex`.
+  // Saves the peer's identity durably before anything is sent on the link. The loop waits for the
+  // disk here, but only when a peer is new or has a new directory.
   grpc::Status Know(const LinkStream& stream, const v1::LinkHello& hello) {
     const PeerIdentity before = peers.at(hello.node()).identity;
     const Result<Identity> peer = stream.Certified();
@@ -225,7 +196,6 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
       spdlog::warn("link_identity_changed peer={} was={} now={} made={}", hello.node(), before.uuid,
                    now.uuid, FormatTime(now.born_us));
     }
-    std::lock_guard lock(mutex);
     peers.at(hello.node()).identity = now;
     return grpc::Status::OK;
   }
@@ -234,15 +204,11 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
     if (auto* message = std::get_if<Message>(&payload)) {
       return engine->PeerMessage(stream.peer(), log, std::move(*message));
     }
-    // Under the lock, so that nothing of a replaced stream follows `up` of the new one: the peer
-    // may have lost its disk in between.
     const LinkBlobs& blobs = context.options.blobs;
-    std::lock_guard lock(mutex);
-    if (blobs.receive && IsLink(stream)) blobs.receive(stream.peer(), log, std::move(payload));
+    if (blobs.receive) blobs.receive(stream.peer(), log, std::move(payload));
   }
 
   void OnEnd(const std::shared_ptr<LinkStream>& stream, const grpc::Status& why) override {
-    std::lock_guard lock(mutex);
     auto it = peers.find(stream->peer());
     if (it != peers.end()) {
       Peer& peer = it->second;
@@ -263,10 +229,9 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
       if (!peer.link && !peer.dialling) ScheduleDial(&peer, NextBackoff(&peer));
     }
     live.erase(stream);
-    if (live.empty()) ended.notify_all();
   }
 
-  // ---- Under mutex -----------------------------------------------------------------------------
+  // ---- Peers -----------------------------------------------------------------------------------
 
   void List(const PeerConfig& config) {
     Peer& peer = peers[config.name];
@@ -279,10 +244,6 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
     const auto it = peers.find(name);
     return it != peers.end() && it->second.listed;
   }
-  bool IsLink(const LinkStream& stream) const {
-    const auto it = peers.find(stream.peer());
-    return it != peers.end() && it->second.link.get() == &stream;
-  }
   void Up(const std::string& name) {
     engine->PeerConnected(name);
     if (context.options.blobs.up) context.options.blobs.up(name);
@@ -292,19 +253,8 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
     if (context.options.blobs.down) context.options.blobs.down(name);
   }
 
-  // Whether this stream may become the link, and which link it replaces.
-  grpc::Status Judge(const LinkStream& stream, const v1::LinkHello& hello,
-                     std::shared_ptr<LinkStream>* replaced) const {
-    replaced->reset();
-    const grpc::Status status = CheckHello(stream, hello);
-    return status.ok() ? Choose(stream, hello, replaced) : status;
-  }
-
   grpc::Status CheckHello(const LinkStream& stream, const v1::LinkHello& hello) const {
     const std::string& self = context.options.node;
-    if (stopping) {
-      return {grpc::StatusCode::UNAVAILABLE, "node " + self + " is stopping"};
-    }
     if (OwnIdentity() != nullptr) {
       const Result<Identity> peer = stream.Certified();
       if (!peer.ok() || peer->kind != Identity::Kind::kNode || peer->name != hello.node()) {
@@ -415,7 +365,7 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
 
   void ScheduleDial(Peer* peer, milliseconds delay) {
     if (stopping || !peer->listed || peer->config.address.empty() || peer->dial_timer != 0) return;
-    peer->dial_timer = timers.After(delay, [this, name = peer->config.name] { Dial(name); });
+    peer->dial_timer = loop->After(delay, [this, name = peer->config.name] { Dial(name); });
   }
 
   milliseconds NextBackoff(Peer* peer) {
@@ -435,28 +385,23 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
     *told = std::move(text);
   }
 
-  // ---- The timer's thread ----------------------------------------------------------------------
-
   void Dial(const std::string& name) {
-    std::lock_guard lock(mutex);
     Peer& peer = peers.at(name);
     peer.dial_timer = 0;
     if (stopping || !peer.listed || peer.link || peer.dialling) return;
     if (!peer.channel) peer.channel = Connect(peer.config.address, /*is_link=*/true);
-    peer.dialling = DialLink(&context, name, peer.channel);
+    peer.dialling = DialLink(server, &context, name, peer.channel);
     live.insert(peer.dialling);
   }
 
   Workers workers{"kembar-link", kWorkers};
-  Timers timers{"kembar-link-tm"};
   RateLimit rate;
   const LinkContext context;
+  RpcServer* const server;
+  EventLoop* const loop;
   Engine* const engine;
 
-  std::mutex hello_mutex;  // held for the whole of OnHello; taken before `mutex`
-  mutable std::mutex mutex;
-  std::condition_variable ended;
-  std::map<std::string, Peer> peers;  // none is removed; changed with hello_mutex held too
+  std::map<std::string, Peer> peers;  // none is removed
   std::set<std::shared_ptr<LinkStream>> live;
   std::string stranger_told;
   std::minstd_rand random;
@@ -466,8 +411,9 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::CallbackService {
 
 }  // namespace
 
-std::unique_ptr<LinkManager> NewLinkManager(LinkOptions options, Engine* engine) {
-  return std::make_unique<Links>(std::move(options), engine);
+std::unique_ptr<LinkManager> NewLinkManager(RpcServer* server, LinkOptions options,
+                                            Engine* engine) {
+  return std::make_unique<Links>(server, std::move(options), engine);
 }
 
 }  // namespace kembar

@@ -24,7 +24,7 @@
 // Start in this order: engine (its SendFn calls Send here), links, server. Stop the links before
 // the server shuts down, and destroy them after it.
 //
-// Thread-safety: every method from any thread. Send does not block.
+// Thread-safety: every method from any thread. Send does not block; the others wait for the loop.
 #pragma once
 
 #include <cstddef>
@@ -37,14 +37,11 @@
 
 #include "node/engine/engine.h"
 #include "node/rpc/convert_link.h"
+#include "node/rpc/server.h"
 #include "node/service/peer.h"
 #include "node/service/random.h"
 #include "node/service/rate_limit.h"
 #include "proto/wire/identity.h"
-
-namespace grpc {
-class Service;
-}
 
 namespace kembar {
 
@@ -81,7 +78,7 @@ struct LinkOptions {
 
 class LinkManager {
  public:
-  virtual ~LinkManager() = default;  // stops
+  virtual ~LinkManager() = default;
 
   // Begins to dial and to accept.
   virtual void Start() = 0;
@@ -103,6 +100,6 @@ class LinkManager {
   virtual grpc::Service* service() = 0;
 };
 
-std::unique_ptr<LinkManager> NewLinkManager(LinkOptions options, Engine* engine);
+std::unique_ptr<LinkManager> NewLinkManager(RpcServer* server, LinkOptions options, Engine* engine);
 
 }  // namespace kembar

@@ -3,10 +3,9 @@
 // kembar.v1.
 //
 // The node owns them and registers them with its server. To shut down, stop the BlobRunner and the
-// engine, which answer everyone who waits. Then destroy the server, then these, and then what they
-// use.
+// engine, which answer everyone who waits. Then stop the server, and destroy these.
 //
-// An append, an Ensure, a Read and a Watch use gRPC's callback API, so that one that waits (for
+// An append, an Ensure, a Read and a Watch run on the server's loop, so that one that waits (for
 // another node, or for the next record) holds no thread. All other calls use the synchronous API:
 // there are few, and some take long. A slow reader of a streamed answer holds one thread.
 //
@@ -25,11 +24,8 @@
 #include "node/content/ledgers.h"
 #include "node/content/runner.h"
 #include "node/rpc/gate.h"
+#include "node/rpc/server.h"
 #include "replicator/health/alarms.h"
-
-namespace grpc {
-class Service;
-}
 
 namespace kembar {
 
@@ -39,10 +35,11 @@ struct LogServiceOptions {
   // How many requests AppendStream accepts before it has answered them.
   size_t stream_requests_max = 1024;
 };
-std::unique_ptr<grpc::Service> NewLogService(const Gate& gate, const LogServiceOptions& options);
+std::unique_ptr<grpc::Service> NewLogService(RpcServer* server, const Gate& gate,
+                                             const LogServiceOptions& options);
 
 // Contents of documents. `wait_ms`: for an Ensure whose caller sets no deadline.
-std::unique_ptr<grpc::Service> NewBlobService(const Gate& gate, BlobStore* blobs,
+std::unique_ptr<grpc::Service> NewBlobService(RpcServer* server, const Gate& gate, BlobStore* blobs,
                                               BlobRunner* runner, int64_t wait_ms);
 
 // Shows a log as packages. Answers contain only committed records: as_of beyond the commit index is
@@ -69,5 +66,8 @@ struct AdminServiceOptions {
   const Ledgers* ledgers = nullptr;     // which documents are missing here; null: not known
 };
 std::unique_ptr<grpc::Service> NewAdminService(const Gate& gate, AdminServiceOptions options);
+
+// grpc.health.v1. The one that comes with gRPC starts threads that take the sockets from the loop.
+std::unique_ptr<grpc::Service> NewHealthService(const Gate& gate, std::function<bool()> serving);
 
 }  // namespace kembar

@@ -4,9 +4,18 @@
 
 #include <pthread.h>
 
+#include <future>
 #include <utility>
 
 namespace kembar {
+namespace {
+
+constexpr auto kAwake = EventLoop::Clock::time_point::min();
+// Jobs that were made by jobs run before the next poll, but only for so many rounds.
+constexpr int kJobRounds = 4;
+thread_local const EventLoop* current_loop = nullptr;
+
+}  // namespace
 
 Workers::Workers(const char* name, size_t threads) {
   for (size_t i = 0; i < threads; ++i) {
@@ -55,15 +64,40 @@ void Workers::Loop() {
   }
 }
 
-Timers::Timers(const char* name)
-    : thread_([this, label = std::string(name)] {
+EventLoop::EventLoop(const char* name, Poller poller)
+    : poller_(std::move(poller)), thread_([this, label = std::string(name)] {
         pthread_setname_np(pthread_self(), label.c_str());
         Loop();
       }) {}
 
-Timers::~Timers() { Stop(); }
+EventLoop::~EventLoop() { Stop(); }
 
-uint64_t Timers::At(Clock::time_point when, Fire fire) {
+bool EventLoop::IsCurrent() const { return current_loop == this; }
+
+void EventLoop::Wake() {
+  if (IsCurrent()) return;
+  poller_.wake ? poller_.wake() : wake_.NotifyOne();
+}
+
+void EventLoop::Run(Job job) {
+  {
+    const MutexLock lock(&mutex_);
+    if (stopping_) return;
+    jobs_.push_back(std::move(job));
+    if (std::exchange(sleeps_until_, kAwake) == kAwake) return;
+  }
+  Wake();
+}
+
+void EventLoop::RunAndWait(const Job& job) {
+  if (IsCurrent() || !thread_.joinable()) return job();
+  const auto task = std::make_shared<std::packaged_task<void()>>(job);
+  std::future<void> done = task->get_future();
+  Run([task] { (*task)(); });
+  done.get();
+}
+
+uint64_t EventLoop::At(Clock::time_point when, Job fire) {
   uint64_t id = 0;
   bool wake = false;
   {
@@ -74,16 +108,16 @@ uint64_t Timers::At(Clock::time_point when, Fire fire) {
     by_id_.emplace(id, place);
     wake = when < sleeps_until_;  // most timers are cancelled, and wake nobody
   }
-  if (wake) wake_.NotifyOne();
+  if (wake) Wake();
   return id;
 }
 
-uint64_t Timers::After(std::chrono::milliseconds delay, Fire fire) {
+uint64_t EventLoop::After(std::chrono::milliseconds delay, Job fire) {
   return At(Clock::now() + delay, std::move(fire));
 }
 
-void Timers::Cancel(uint64_t id) {
-  Fire dropped;  // destroyed outside the lock, because it may own the last reference to something
+void EventLoop::Cancel(uint64_t id) {
+  Job dropped;  // destroyed outside the lock, because it may own the last reference to something
   const MutexLock lock(&mutex_);
   auto it = by_id_.find(id);
   if (it == by_id_.end()) return;
@@ -92,37 +126,63 @@ void Timers::Cancel(uint64_t id) {
   by_id_.erase(it);
 }
 
-void Timers::Stop() {
-  Queue dropped;
+void EventLoop::Stop() {
+  Queue timers;
+  std::vector<Job> jobs;
   {
     const MutexLock lock(&mutex_);
     stopping_ = true;
     by_id_.clear();
-    dropped.swap(queue_);
+    timers.swap(queue_);
+    jobs.swap(jobs_);
   }
-  wake_.NotifyAll();
+  Wake();
   if (thread_.joinable()) thread_.join();
 }
 
-void Timers::Loop() {
+void EventLoop::Loop() {
+  current_loop = this;
+  while (Sleep()) {
+    FireTimers();
+    RunJobs();
+  }
+}
+
+bool EventLoop::Sleep() {
   MutexLock lock(&mutex_);
-  while (!stopping_) {
-    sleeps_until_ = queue_.empty() ? Clock::time_point::max() : queue_.begin()->first;
-    if (queue_.empty()) {
-      wake_.Wait(&lock);
-      continue;
-    }
-    if (sleeps_until_ > Clock::now()) {
-      wake_.WaitUntil(&lock, sleeps_until_);
-      continue;
-    }
-    const auto first = queue_.begin();
-    Fire fire = std::move(first->second.fire);
-    by_id_.erase(first->second.id);
-    queue_.erase(first);
+  if (stopping_) return false;
+  Clock::time_point until = Clock::now();
+  if (jobs_.empty()) until = queue_.empty() ? until + std::chrono::hours(1) : queue_.begin()->first;
+  sleeps_until_ = until;
+  if (poller_.poll) {
     lock.Unlock();
-    fire();
-    fire = nullptr;
+    poller_.poll(until);
+    lock.Lock();
+  } else {
+    wake_.WaitUntil(&lock, until);
+  }
+  sleeps_until_ = kAwake;
+  return true;
+}
+
+void EventLoop::FireTimers() {
+  const Clock::time_point now = Clock::now();
+  MutexLock lock(&mutex_);
+  while (!queue_.empty() && queue_.begin()->first <= now) {
+    Timer timer = std::move(queue_.extract(queue_.begin()).mapped());
+    by_id_.erase(timer.id);
+    lock.Unlock();
+    std::exchange(timer.fire, nullptr)();
+    lock.Lock();
+  }
+}
+
+void EventLoop::RunJobs() {
+  MutexLock lock(&mutex_);
+  for (int round = 0; round < kJobRounds && !jobs_.empty(); ++round) {
+    std::vector<Job> jobs = std::exchange(jobs_, {});
+    lock.Unlock();
+    for (Job& job : jobs) std::exchange(job, nullptr)();
     lock.Lock();
   }
 }

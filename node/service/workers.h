@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// workers.h — threads for work that would block gRPC's few callback threads: reading from the disk,
-// compressing, and waiting.
+// workers.h — the two kinds of threads of a program.
 //
-// Workers runs jobs in order of arrival on a fixed number of threads. Timers calls functions at
-// their time, on one thread, so these must not block. Stop joins the threads and drops what has not
-// begun. After Stop, Run and At drop what they are given.
+// Workers runs jobs that may block, such as reads from the disk, on a fixed number of threads.
+// EventLoop runs jobs and timers on one thread, so that what they share needs no lock. Stop joins
+// the threads and drops what has not begun. After Stop, Run and At drop what they are given.
 //
 // Thread-safety: every method from any thread, but Stop not from one of their own threads.
 #pragma once
@@ -42,15 +41,28 @@ class Workers {
   std::vector<std::thread> threads_;
 };
 
-class Timers {
+class EventLoop {
  public:
   using Clock = std::chrono::steady_clock;
-  using Fire = std::function<void()>;
-  explicit Timers(const char* name);
-  ~Timers();
+  using Job = std::function<void()>;
+  // Lets the loop's thread handle input and output while it has no job.
+  struct Poller {
+    // Returns when it has handled something, when `wake` was called, or at `until`.
+    std::function<void(Clock::time_point until)> poll;
+    std::function<void()> wake;  // is called from other threads
+  };
+
+  explicit EventLoop(const char* name, Poller poller = {});
+  ~EventLoop();
+  // Jobs run in order of arrival, and never inside this call.
+  void Run(Job job);
+  // Runs the job and waits for its end. On the loop's thread, and after Stop, it runs at once. Stop
+  // must not be called meanwhile.
+  void RunAndWait(const Job& job);
+  bool IsCurrent() const;  // whether the caller is the loop's thread
   // Returns an id for Cancel, never 0; 0 after Stop.
-  uint64_t At(Clock::time_point when, Fire fire);
-  uint64_t After(std::chrono::milliseconds delay, Fire fire);
+  uint64_t At(Clock::time_point when, Job fire);
+  uint64_t After(std::chrono::milliseconds delay, Job fire);
   // The caller must expect that the function runs anyway: it may have begun already.
   void Cancel(uint64_t id);
   void Stop();
@@ -58,17 +70,24 @@ class Timers {
  private:
   struct Timer {
     uint64_t id = 0;
-    Fire fire;
+    Job fire;
   };
   using Queue = std::multimap<Clock::time_point, Timer>;
   void Loop();
+  void RunJobs();
+  void FireTimers();
+  bool Sleep();  // false: the loop must end
+  void Wake();
 
+  const Poller poller_;
   Mutex mutex_;
   CondVar wake_;
+  std::vector<Job> jobs_ GUARDED_BY(mutex_);
   Queue queue_ GUARDED_BY(mutex_);
   std::map<uint64_t, Queue::iterator> by_id_ GUARDED_BY(mutex_);
   uint64_t next_id_ GUARDED_BY(mutex_) = 1;
   bool stopping_ GUARDED_BY(mutex_) = false;
+  // The earliest possible time means that the thread is awake.
   Clock::time_point sleeps_until_ GUARDED_BY(mutex_) = Clock::time_point::min();
   std::thread thread_;
 };

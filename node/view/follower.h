@@ -65,7 +65,7 @@ class Follower {
   bool removing_ GUARDED_BY(mutex_) = false;
   Status removal_ GUARDED_BY(mutex_);     // why the last one failed
   Workers remover_{"kembar-remover", 1};  // it may take long to free the space of a log
-  Timers thread_{"kembar-follower"};
+  EventLoop thread_{"kembar-follower"};
 };
 
 }  // namespace kembar

@@ -103,7 +103,7 @@ void PackageCounter::Run() {
     if (counted) rest_us = options_.pause_factor * (MonoUs() - begin_us);
   }
   if (name == names.end()) last_.clear();  // after the last log comes the first
-  thread_.At(Timers::Clock::now() + std::chrono::microseconds(rest_us), [this] { Run(); });
+  thread_.At(EventLoop::Clock::now() + std::chrono::microseconds(rest_us), [this] { Run(); });
 }
 
 Result<bool> PackageCounter::Turn(const std::string& name, Log* log) {

@@ -103,7 +103,7 @@ class PackageCounter final : public Fold {
   mutable Mutex mutex_;
   std::map<std::string, Changes> changes_ GUARDED_BY(mutex_);
   std::map<std::string, PackageCounts> counts_ GUARDED_BY(mutex_);
-  Timers thread_{"kembar-packages"};
+  EventLoop thread_{"kembar-packages"};
 };
 
 }  // namespace kembar

@@ -52,6 +52,7 @@ void SetCommon(const Set& set) {
   // The window is fixed. If gRPC measured the bandwidth, it would begin at 64 KiB and cost pings.
   set(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kWindowBytes);
   set(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  set(GRPC_ARG_ENABLE_CHANNELZ, 0);  // nobody reads these statistics
 }
 
 constexpr char kAnswersKey[] = "kembar-answers";
@@ -166,6 +167,7 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& address, bool is_link)
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectMaxMs);
   // In spite of its name, gRPC uses this as the time that one attempt may take.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMs);
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // our clients retry by themselves
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // nodes are never behind a web proxy
   arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, kServerName);

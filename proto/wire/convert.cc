@@ -48,6 +48,10 @@ void MemberToProto(const Member& in, v1::Member* out) {
 // ---- Records -----------------------------------------------------------------------------------
 
 Status FromProto(const v1::AppendRequest& in, AppendRequest* out) {
+  if (in.more_size() > 0) {
+    return {Code::kInvalid,
+            "more: only a message of AppendStream may have it, with at most 1,023 requests"};
+  }
   out->source = in.source();
   out->position = in.position();
   out->after_position.reset();

@@ -13,6 +13,9 @@ namespace kembar {
 // The largest gRPC message that a node or a tool sends or accepts.
 inline constexpr size_t kMessageBytesMax = size_t{64} << 20;
 
+// The requests in one message of AppendStream.
+inline constexpr int kAppendsInMessageMax = 1'024;
+
 // All frames of one Entries message of a link, before compression.
 inline constexpr size_t kEntriesBytesMax = size_t{48} << 20;
 

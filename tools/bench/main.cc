@@ -149,11 +149,10 @@ class Client {
   const std::string source_;
   client::Cluster cluster_;
   client::PrimaryFollower follower_;
-  // Used by the client's thread; while a stream is open, by its acknowledgements.
   std::vector<float> latencies_;
   uint64_t duplicates_ = 0;
   uint64_t errors_ = 0;
-  std::atomic<uint64_t> acknowledged_ = 0;
+  uint64_t acknowledged_ = 0;
 };
 
 Status Client::RunUnary() {
@@ -176,30 +175,21 @@ Status Client::RunUnary() {
 }
 
 Status Client::RunStream() {
-  std::mutex mutex;
   // Start times of the records in flight, in order, and when each of the last `window` ended. A
   // record that waits for room in the window is not under way yet.
   std::deque<Clock::time_point> begun, ended(options_.window);
   const client::AppenderOptions options{
       .log = options_.log, .source = source_, .window = options_.window, .timeout = timeout()};
   client::Appender appender(&cluster_, options, [&](const v1::AppendResponse& answer) {
-    Clock::time_point since;
-    {
-      const std::lock_guard lock(mutex);
-      since = std::max(begun.front(), ended.front());
-      begun.pop_front();
-      ended.pop_front();
-      ended.push_back(Clock::now());
-    }
-    Acknowledged(answer, since);
+    Acknowledged(answer, std::max(begun.front(), ended.front()));
+    begun.pop_front();
+    ended.pop_front();
+    ended.push_back(Clock::now());
   });
   RETURN_IF_ERROR(appender.Start());
   uint64_t count = acknowledged_;
   for (uint64_t position = appender.last_position() + 1; MayBegin(count); ++position, ++count) {
-    {
-      const std::lock_guard lock(mutex);
-      begun.push_back(Clock::now());
-    }
+    begun.push_back(Clock::now());
     RETURN_IF_ERROR(appender.Append(position, MakeDrafts(position)));
   }
   return appender.Finish();

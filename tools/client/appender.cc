@@ -4,75 +4,50 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
+
+#include "proto/wire/limits.h"
 #include "replicator/base/check.h"
 
 namespace kembar::client {
+namespace {
 
-// One AppendStream. It lives until gRPC calls OnDone, after the last operation has ended. One read
-// is always pending while the stream is open, so any thread may start the other operations.
-class Appender::Call : public grpc::ClientBidiReactor<v1::AppendRequest, v1::AppendResponse> {
- public:
-  Call(Appender* owner, std::shared_ptr<NodeStubs> stubs)
-      : owner_(owner), stubs_(std::move(stubs)) {}
+// Small batches share a message of this size.
+constexpr size_t kSharedMessageBytes = size_t{128} << 10;
 
-  void Start() {
-    stubs_->log->async()->AppendStream(&context_, this);
-    StartRead(&response_);
-    StartCall();
+}  // namespace
+
+// One AppendStream. One read is under way until the stream has ended.
+struct Appender::Stream {
+  grpc::ClientContext context;
+  std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::AppendRequest, v1::AppendResponse>> call;
+  v1::AppendResponse response;
+  grpc::Status status;
+  bool writing = false;
+  bool broken = false;    // nothing more can be written
+  bool finished = false;  // `status` is set
+
+  bool ended() const { return finished && !writing; }
+  // Returns the tag for a write.
+  void* BeginWrite() {
+    writing = true;
+    return Completions::Then([this](bool ok) {
+      writing = false;
+      broken = broken || !ok;
+    });
   }
-  void Cancel() { context_.TryCancel(); }
-
-  void OnReadDone(bool ok) override {
-    if (!ok) {
-      const std::lock_guard lock(owner_->mutex_);
-      ended_ = true;
-      return;
-    }
-    owner_->OnResponse(response_);
-    StartRead(&response_);
-  }
-  void OnWriteDone(bool ok) override {
-    {
-      const std::lock_guard lock(owner_->mutex_);
-      writing_.reset();
-      if (!ok) return;  // the status follows in OnDone
-    }
-    owner_->Pump();
-  }
-  void OnDone(const grpc::Status& status) override {
-    const std::lock_guard lock(owner_->mutex_);
-    done_ = true;
-    ended_ = true;
-    silent_ = IsUnexplained(status);
-    status_ = FromGrpc(status, context_);
-    if (status.ok()) status_ = Status(Code::kUnavailable, "the node closed the stream");
-    hint_ = PrimaryFrom(context_);
-    owner_->changed_.notify_all();
-  }
-
-  // Guarded by the owner's mutex_.
-  std::shared_ptr<const v1::AppendRequest> writing_;
-  bool ended_ = false;  // no operation may be started any more
-  bool done_ = false;
-  bool silent_ = false;  // the status gives no reason
-  Status status_;
-  PrimaryHint hint_;
-
- private:
-  Appender* const owner_;
-  const std::shared_ptr<NodeStubs> stubs_;
-  grpc::ClientContext context_;
-  v1::AppendResponse response_;
 };
 
 Appender::Appender(Cluster* cluster, AppenderOptions options, AckFn on_ack)
     : options_(std::move(options)), on_ack_(std::move(on_ack)), follower_(cluster, options_.log) {}
 
-Appender::~Appender() {
-  if (!call_) return;
-  call_->Cancel();
-  std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return call_->done_; });
+Appender::~Appender() { Cancel(); }
+
+void Appender::Cancel() {
+  failed_ = Status(Code::kCancelled, "the stream was cancelled");
+  if (!stream_) return;
+  stream_->context.TryCancel();
+  while (!stream_->ended()) completions_.Poll(Deadline::Never().when());
 }
 
 Status Appender::Start() {
@@ -86,153 +61,124 @@ Status Appender::Start() {
 
 Status Appender::Append(uint64_t position, std::vector<v1::Draft> drafts) {
   CHECK(position > last_position_);
-  auto request = std::make_shared<v1::AppendRequest>();
-  request->set_log(options_.log);
-  request->set_source(options_.source);
-  request->set_position(position);
-  request->set_after_position(last_position_);
-  for (v1::Draft& draft : drafts) *request->add_drafts() = std::move(draft);
-  const size_t bytes = request->ByteSizeLong();
-  RETURN_IF_ERROR(DriveUntil([&] {
+  auto request = RequestFor<v1::AppendRequest>(options_.log);
+  request.set_source(options_.source);
+  request.set_position(position);
+  request.set_after_position(last_position_);
+  for (v1::Draft& draft : drafts) *request.add_drafts() = std::move(draft);
+  const size_t bytes = request.ByteSizeLong();
+  RETURN_IF_ERROR(WaitUntil([&] {
     return pending_.size() < options_.window &&
            (pending_.empty() || pending_bytes_ + bytes <= options_.window_bytes);
   }));
-  {
-    const std::lock_guard lock(mutex_);
-    if (pending_.empty()) give_up_ = Deadline::After(options_.timeout);
-    pending_.push_back({std::move(request), bytes});
-    pending_bytes_ += bytes;
-  }
+  pending_.push_back({std::move(request), bytes});
+  pending_bytes_ += bytes;
   last_position_ = position;
-  Pump();
-  return Status::Ok();
+  return WaitUntil([this] { return pending_bytes_ - sent_bytes_ < kSharedMessageBytes; });
 }
 
 Status Appender::Finish() {
-  return DriveUntil([this] { return pending_.empty(); });
+  return WaitUntil([this] { return pending_.empty(); });
 }
 
-// Waits on the caller's thread until `reached` returns true, and keeps a stream open meanwhile.
-// `reached` is called with mutex_ held.
-template <class Predicate>
-Status Appender::DriveUntil(const Predicate& reached) {
-  while (true) {
-    RETURN_IF_ERROR(failed_);
-    std::unique_lock lock(mutex_);
-    if (!protocol_error_.ok()) {
-      failed_ = protocol_error_;
-      continue;
-    }
-    if (call_ && call_->done_) {
-      lock.unlock();
-      failed_ = HandleEnd();
-      continue;
-    }
-    if (reached() && (call_ || pending_.empty())) return Status::Ok();
-    if (!call_) {
-      lock.unlock();
-      failed_ = OpenCall();
-      continue;
-    }
-    const auto woken = [&] { return reached() || call_->done_ || !protocol_error_.ok(); };
-    // Every acknowledgement moves give_up_: check it again when the old time has passed.
-    if (changed_.wait_until(lock, give_up_.when(), woken)) continue;
-    if (!give_up_.expired()) continue;
-    lock.unlock();
-    GiveUp();
+Status Appender::WaitUntil(const std::function<bool()>& reached, const Deadline& deadline) {
+  while (failed_.ok() && !reached() && !deadline.expired()) {
+    const auto began = std::chrono::steady_clock::now();
+    const size_t before = pending_.size();
+    if (const Status status = Step(deadline); !status.ok()) failed_ = status;
+    waited_ += std::chrono::steady_clock::now() - began;
+    if (pending_.empty() || pending_.size() < before) waited_ = {};
   }
+  return failed_;
 }
 
-void Appender::GiveUp() {
-  call_->Cancel();
-  std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return call_->done_; });
-  lock.unlock();
-  call_.reset();
-  failed_ = last_trouble_.ok() ? follower_.WhyNotAcknowledged(options_.timeout) : last_trouble_;
-}
-
-Status Appender::OpenCall() {
-  Deadline deadline = Deadline::Never();
-  {
-    const std::lock_guard lock(mutex_);
-    if (pending_.empty()) give_up_ = Deadline::After(options_.timeout);
-    deadline = give_up_;
-    sent_ = 0;
+// Does the next thing that can be done, or waits for one.
+Status Appender::Step(const Deadline& deadline) {
+  const Deadline give_up = Deadline::After(std::chrono::ceil<Millis>(options_.timeout - waited_));
+  if (stream_ && stream_->ended()) return OnEnd(give_up);
+  if (sent_ < pending_.size()) {
+    if (!stream_) return Open(give_up);
+    if (!stream_->writing && !stream_->broken) {
+      Write();
+      return {};
+    }
   }
-  Result<std::shared_ptr<NodeStubs>> stubs = follower_.Get(deadline);
+  const bool handled = completions_.Poll(std::min(deadline.when(), give_up.when()));
+  if (handled || pending_.empty() || !give_up.expired()) return {};
+  Cancel();
+  return last_trouble_.ok() ? follower_.WhyNotAcknowledged(options_.timeout) : last_trouble_;
+}
+
+Status Appender::Open(const Deadline& give_up) {
+  const Result<std::shared_ptr<NodeStubs>> stubs = follower_.Get(give_up);
   if (!stubs.ok()) return last_trouble_.ok() ? stubs.status() : last_trouble_;
-  auto call = std::make_unique<Call>(this, *stubs);
-  Call* started = call.get();
-  {
-    const std::lock_guard lock(mutex_);
-    call_ = std::move(call);
-  }
-  started->Start();
-  Pump();
-  return Status::Ok();
+  stream_ = std::make_unique<Stream>();
+  stream_->call = (*stubs)->log->AsyncAppendStream(&stream_->context, completions_.queue(),
+                                                   stream_->BeginWrite());
+  Read();
+  return {};
 }
 
-// Handles the end of a stream. OK: the caller may open another one.
-Status Appender::HandleEnd() {
-  const Status status = call_->status_;
-  follower_.Failed(call_->hint_);
-  const bool silent = call_->silent_;
-  call_.reset();
+// Handles the end of a stream. OK: another one may be opened.
+Status Appender::OnEnd(const Deadline& give_up) {
+  const bool silent = IsUnexplained(stream_->status);
+  Status status = FromGrpc(stream_->status, stream_->context);
+  if (status.ok()) status = Status(Code::kUnavailable, "the node closed the stream");
+  follower_.Failed(PrimaryFrom(stream_->context));
+  stream_.reset();
+  sent_ = sent_bytes_ = 0;
   if (!IsRetryable(status.code())) return status;
+  if (pending_.empty()) return {};
   if (!silent || last_trouble_.ok()) last_trouble_ = status;
-  Deadline deadline = Deadline::Never();
-  {
-    const std::lock_guard lock(mutex_);
-    if (pending_.empty()) give_up_ = Deadline::After(options_.timeout);  // nothing was waiting
-    if (progressed_ || pending_.empty()) backoff_.Reset();
-    progressed_ = false;
-    deadline = give_up_;
-  }
-  if (backoff_.Wait(deadline)) return Status::Ok();
+  if (backoff_.Wait(give_up)) return {};
   return last_trouble_.code() == Code::kTimeout && silent
              ? follower_.WhyNotAcknowledged(options_.timeout)
              : last_trouble_;
 }
 
-// Starts the next write, unless another write is still running.
-void Appender::Pump() {
-  Call* call = nullptr;
-  const v1::AppendRequest* request = nullptr;
-  {
-    const std::lock_guard lock(mutex_);
-    if (!call_ || call_->ended_ || call_->writing_) return;
-    if (sent_ == pending_.size()) return;
-    call = call_.get();
-    call->writing_ = pending_[sent_++].request;
-    request = call->writing_.get();
-    call->AddHold();
+// The first batch borrows the next ones while gRPC encodes the message. So nothing is copied.
+void Appender::Write() {
+  v1::AppendRequest& message = pending_[sent_].request;
+  size_t bytes = pending_[sent_++].bytes;
+  auto* const more = message.mutable_more();
+  while (sent_ < pending_.size() && more->size() + 1 < kAppendsInMessageMax &&
+         bytes + pending_[sent_].bytes <= kSharedMessageBytes) {
+    more->UnsafeArenaAddAllocated(&pending_[sent_].request);
+    bytes += pending_[sent_++].bytes;
   }
-  call->StartWrite(request);
-  call->RemoveHold();
+  sent_bytes_ += bytes;
+  stream_->call->Write(message, stream_->BeginWrite());
+  more->UnsafeArenaExtractSubrange(0, more->size(), nullptr);
 }
 
-void Appender::OnResponse(const v1::AppendResponse& response) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (sent_ == 0 || pending_.front().request->position() != response.position()) {
-      protocol_error_ =
-          Status(Code::kInternal, "answer for position " + std::to_string(response.position()) +
-                                      " of " + options_.source + ", which was not asked");
-      changed_.notify_all();
-      return;
+void Appender::Read() {
+  stream_->call->Read(&stream_->response, Completions::Then([this](bool ok) {
+    if (!ok) {
+      stream_->broken = true;
+      return stream_->call->Finish(&stream_->status,
+                                   Completions::Then([this](bool) { stream_->finished = true; }));
     }
+    if (failed_.ok()) failed_ = OnResponse(stream_->response);
+    for (const v1::AppendResponse& next : stream_->response.more()) {
+      if (failed_.ok()) failed_ = OnResponse(next);
+    }
+    Read();
+  }));
+}
+
+Status Appender::OnResponse(const v1::AppendResponse& response) {
+  if (sent_ == 0 || pending_.front().request.position() != response.position()) {
+    return {Code::kInternal, "answer for position " + std::to_string(response.position()) + " of " +
+                                 options_.source + ", which was not asked"};
   }
-  // Call on_ack_ before the batch is removed, so that Finish returns only after the last call.
   if (on_ack_) on_ack_(response);
-  const std::lock_guard lock(mutex_);
   pending_bytes_ -= pending_.front().bytes;
+  sent_bytes_ -= pending_.front().bytes;
   pending_.pop_front();
   --sent_;
-  progressed_ = true;
+  backoff_.Reset();
   last_trouble_ = Status::Ok();
-  give_up_ = Deadline::After(options_.timeout);
-  changed_.notify_all();
+  return {};
 }
 
 }  // namespace kembar::client

@@ -6,19 +6,19 @@
 // ignores a batch that it already holds, and refuses a batch that would skip a position
 // (after_position). The appender gives up when nothing was acknowledged for `timeout`.
 //
-// Append and Finish notice that the stream has broken; nothing else does.
+// The appender has no thread: it sends and receives only inside its methods. Small batches wait
+// until they fill a message, or until the caller waits.
 //
-// Thread-safety: used by one thread. `on_ack` is called on gRPC's threads, one call at a time and
-// in order, and must neither block for long nor call back into the appender.
+// Thread-safety: used by one thread, except for Wake. `on_ack` is called on that thread, in order,
+// and must not call back into the appender.
 #pragma once
 
-#include <condition_variable>
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 
+#include "proto/wire/completions.h"
 #include "tools/client/follower.h"
 
 namespace kembar::client {
@@ -28,7 +28,7 @@ struct AppenderOptions {
   std::string source;
   size_t window = 1'024;                  // batches not yet acknowledged
   size_t window_bytes = size_t{8} << 20;  // the sum of their payloads
-  Millis timeout = Millis(30'000);        // without any acknowledgement
+  Millis timeout = Millis(30'000);        // of waiting without any acknowledgement
 };
 
 class Appender {
@@ -45,47 +45,46 @@ class Appender {
   Status Start();
   uint64_t last_position() const { return last_position_; }
 
-  // Sends one atomic batch. Waits while the window is full. `position` must be higher than in every
+  // Takes one atomic batch. Waits while the window is full. `position` must be higher than in every
   // earlier call. After a failure, every call returns the same failure.
   Status Append(uint64_t position, std::vector<v1::Draft> drafts);
   // Waits until everything is acknowledged.
   Status Finish();
+  // Sends and receives until `reached` returns true or `deadline` has come. A thread that changes
+  // the answer of `reached` must call Wake afterwards.
+  Status WaitUntil(const std::function<bool()>& reached,
+                   const Deadline& deadline = Deadline::Never());
+  void Wake() { completions_.Wake(); }
 
  private:
-  class Call;
+  struct Stream;
   struct Pending {
-    std::shared_ptr<const v1::AppendRequest> request;
+    v1::AppendRequest request;
     size_t bytes = 0;
   };
 
-  template <class Predicate>
-  Status DriveUntil(const Predicate& reached);
-  Status OpenCall();
-  Status HandleEnd();
-  void GiveUp();
-  void Pump();
-  void OnResponse(const v1::AppendResponse& response);
+  Status Step(const Deadline& deadline);
+  Status Open(const Deadline& give_up);
+  void Read();
+  void Write();
+  Status OnResponse(const v1::AppendResponse& response);
+  Status OnEnd(const Deadline& give_up);
+  void Cancel();
 
-  // Constant after construction.
   const AppenderOptions options_;
   const AckFn on_ack_;
-  // The caller's thread only.
   PrimaryFollower follower_;
   Backoff backoff_;
   uint64_t last_position_ = 0;
   Status failed_;
-  // Used by the open call; without an open call, by the caller's thread.
   Status last_trouble_;
-  // Guarded by mutex_, which is never held while gRPC is called.
-  std::mutex mutex_;
-  std::condition_variable changed_;
   std::deque<Pending> pending_;
   size_t pending_bytes_ = 0;
-  size_t sent_ = 0;  // how many of pending_ were written to the open call
-  Deadline give_up_ = Deadline::Never();
-  bool progressed_ = false;  // since the last failure
-  Status protocol_error_;
-  std::unique_ptr<Call> call_;
+  size_t sent_ = 0;  // how many of pending_ were written to the open stream
+  size_t sent_bytes_ = 0;
+  std::chrono::nanoseconds waited_{0};  // since the last acknowledgement
+  Completions completions_{std::make_unique<grpc::CompletionQueue>()};
+  std::unique_ptr<Stream> stream_;
 };
 
 }  // namespace kembar::client

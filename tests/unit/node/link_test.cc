@@ -47,6 +47,7 @@ class LinkedNode {
     engine.node = name;
     engine.address = At(port);
     engine.heartbeat_ms = 50;
+    engine.loop = server_.loop();
     engine.accept_log = [](const std::string&, const std::string&) { return true; };
     engine_ = std::make_unique<Engine>(
         engine, &store_, [this](const std::string& to, const std::string& log, Message message) {
@@ -70,20 +71,18 @@ class LinkedNode {
       remembered_[peer] = identity;
       return Status();
     };
-    links_ = NewLinkManager(options, engine_.get());
+    links_ = NewLinkManager(&server_, options, engine_.get());
     EXPECT_TRUE(engine_->Start().ok());
-    grpc::ServerBuilder builder;
     int bound = 0;
-    Listen(At(port), &builder, &bound);
-    builder.RegisterService(links_->service());
-    server_ = builder.BuildAndStart();
-    EXPECT_NE(server_, nullptr);
+    Listen(At(port), server_.builder(), &bound);
+    server_.builder()->RegisterService(links_->service());
+    EXPECT_TRUE(server_.Start().ok());
     links_->Start();
   }
   ~LinkedNode() {
     engine_->Stop();
     links_->Stop();
-    server_->Shutdown(system_clock::now() + std::chrono::seconds(2));
+    server_.Stop(std::chrono::seconds(2));
   }
 
   Engine& engine() { return *engine_; }
@@ -108,9 +107,9 @@ class LinkedNode {
   std::mutex mutex_;
   std::map<std::string, PeerIdentity> remembered_;
   MemoryStore store_;
+  RpcServer server_;
   std::unique_ptr<Engine> engine_;
   std::unique_ptr<LinkManager> links_;
-  std::unique_ptr<grpc::Server> server_;
 };
 
 bool Linked(LinkedNode& a, LinkedNode& b) {

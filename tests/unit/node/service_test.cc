@@ -46,7 +46,7 @@ struct Served {
   explicit Served(TestNode* node_in, int64_t append_wait_ms = 30'000)
       : node(node_in),
         log_service(NewLogService(
-            node->engine.get(),
+            &server, node->engine.get(),
             LogServiceOptions{.append_wait_ms = append_wait_ms, .stream_requests_max = 8})),
         admin_service(
             NewAdminService(node->engine.get(),
@@ -65,24 +65,24 @@ struct Served {
                                    }
                                    return facts;
                                  }})) {
-    grpc::ServerBuilder builder;
+    grpc::ServerBuilder& builder = *server.builder();
     builder.RegisterService(log_service.get());
     builder.RegisterService(admin_service.get());
     int port = 0;
     Listen("127.0.0.1:0", &builder, &port);
-    server = builder.BuildAndStart();
+    EXPECT_TRUE(server.Start().ok());
     const auto channel = Connect("127.0.0.1:" + std::to_string(port));
     log = v1::Log::NewStub(channel);
     admin = v1::Admin::NewStub(channel);
   }
   ~Served() {
     node->engine->Stop();
-    server->Shutdown(system_clock::now() + std::chrono::seconds(5));
+    server.Stop(std::chrono::seconds(5));
   }
 
   TestNode* const node;
+  RpcServer server;
   const std::unique_ptr<grpc::Service> log_service, admin_service;
-  std::unique_ptr<grpc::Server> server;
   std::unique_ptr<v1::Log::Stub> log;
   std::unique_ptr<v1::Admin::Stub> admin;
 };

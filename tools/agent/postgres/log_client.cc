@@ -20,9 +20,9 @@ static_assert(kSessionPositions > 2 * kBatchesInFlightMax);
 
 constexpr size_t kBytesInFlightMax = size_t{32} << 20;
 constexpr client::Millis kGiveUpAfter{20'000};  // without any acknowledgement
-// When nothing new comes for so long while something is not acknowledged, the stream is looked
-// after: that it broke is noticed only when it is used.
-constexpr std::chrono::milliseconds kLookAfter{500};
+// Batches are gathered for so long, unless they are many or large.
+constexpr client::Millis kGatherFor{25};
+constexpr size_t kGatherBytesMax = size_t{256} << 10;
 
 }  // namespace
 
@@ -148,10 +148,17 @@ Status LogClient::CheckOnlyDatabase() {
 }
 
 LogWriter::LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup)
-    : log_(log.log_),
-      source_(log.options_.source),
+    : source_(log.options_.source),
       wakeup_(wakeup),
       cluster_(log.options_.nodes, log.channels_),
+      // The window is more than is ever under way: the appender itself never waits for room.
+      appender_(&cluster_,
+                {.log = log.log_,
+                 .source = source_,
+                 .window = 2 * kBatchesInFlightMax,
+                 .window_bytes = 8 * kBytesInFlightMax,
+                 .timeout = kGiveUpAfter},
+                [this](const v1::AppendResponse& response) { OnAck(response); }),
       position_at_start_(standing.position),
       position_(standing.position) {
   if (standing.marker.last) acknowledged_.boundary = standing.marker;
@@ -172,8 +179,19 @@ void LogWriter::Push(Batch batch) {
       waiting.bytes += draft.payload().size() + draft.item().size();
     }
     waiting_bytes_ += waiting.bytes;
+    const size_t gathered = waiting_.size() - given_;
+    hurry_ = hurry_ || waiting_bytes_ >= kGatherBytesMax || gathered >= kBatchesInFlightMax / 4;
+    if (!hurry_ && gathered > 1) return;
   }
-  changed_.notify_all();
+  appender_.Wake();
+}
+
+void LogWriter::Hurry() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (given_ == waiting_.size() || std::exchange(hurry_, true)) return;
+  }
+  appender_.Wake();
 }
 
 bool LogWriter::HasRoom() const {
@@ -182,36 +200,42 @@ bool LogWriter::HasRoom() const {
 }
 
 Status LogWriter::Write(const std::stop_token& stop) {
-  // The window is more than is ever under way: the appender itself never waits for room.
-  client::Appender appender(&cluster_,
-                            {.log = log_,
-                             .source = source_,
-                             .window = 2 * kBatchesInFlightMax,
-                             .window_bytes = 8 * kBytesInFlightMax,
-                             .timeout = kGiveUpAfter},
-                            [this](const v1::AppendResponse& response) { OnAck(response); });
-  RETURN_IF_ERROR(appender.Start());
-  if (appender.last_position() != position_at_start_) {
+  const std::stop_callback wake(stop, [this] { appender_.Wake(); });
+  RETURN_IF_ERROR(appender_.Start());
+  if (appender_.last_position() != position_at_start_) {
     return {Code::kGap,
-            "source " + source_ + " is at position " + std::to_string(appender.last_position()) +
+            "source " + source_ + " is at position " + std::to_string(appender_.last_position()) +
                 ", not at " + std::to_string(position_at_start_),
             "does another agent run under the same name?"};
   }
-  while (true) {
-    std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, stop, kLookAfter, [this] { return given_ < waiting_.size(); });
-    if (stop.stop_requested()) return {};
-    if (given_ < waiting_.size()) {
-      Waiting& next = waiting_[given_++];
-      const uint64_t position = next.position;
-      std::vector<v1::Draft> drafts = std::exchange(next.batch.drafts, {});
-      lock.unlock();
-      RETURN_IF_ERROR(appender.Append(position, std::move(drafts)));
-    } else if (!waiting_.empty()) {
-      lock.unlock();
-      RETURN_IF_ERROR(appender.Finish());
-    }
+  const auto has_batches = [&] {
+    const std::lock_guard lock(mutex_);
+    return given_ < waiting_.size() || stop.stop_requested();
+  };
+  const auto must_hurry = [this] {
+    const std::lock_guard lock(mutex_);
+    return hurry_;
+  };
+  while (!stop.stop_requested()) {
+    RETURN_IF_ERROR(GiveWaiting());
+    RETURN_IF_ERROR(appender_.WaitUntil(must_hurry, Deadline::After(kGatherFor)));
+    RETURN_IF_ERROR(appender_.WaitUntil(has_batches));
   }
+  return {};
+}
+
+Status LogWriter::GiveWaiting() {
+  std::unique_lock lock(mutex_);
+  while (given_ < waiting_.size()) {
+    Waiting& next = waiting_[given_++];
+    const uint64_t position = next.position;
+    std::vector<v1::Draft> drafts = std::exchange(next.batch.drafts, {});
+    lock.unlock();
+    RETURN_IF_ERROR(appender_.Append(position, std::move(drafts)));
+    lock.lock();
+  }
+  hurry_ = false;
+  return {};
 }
 
 void LogWriter::OnAck(const v1::AppendResponse& response) {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <condition_variable>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -101,7 +100,11 @@ class LogWriter {
   LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup);
 
   // Takes a batch; never waits. The caller keeps below kBatchesInFlightMax.
+  // Batches that follow each other closely are gathered for a moment, because a group costs both
+  // sites hardly more than one batch.
   void Push(Batch batch);
+  // Sends what has gathered at once, because somebody waits for it.
+  void Hurry();
   bool HasRoom() const;
   bool Idle() const {  // everything is acknowledged
     const std::lock_guard lock(mutex_);
@@ -131,18 +134,19 @@ class LogWriter {
     Batch batch;  // without its drafts once the appender has them
   };
   Status Write(const std::stop_token& stop);
+  Status GiveWaiting();
   void OnAck(const v1::AppendResponse& response);
 
-  const std::string log_;
   const std::string source_;
   Wakeup* const wakeup_;
-  client::Cluster cluster_;  // the thread's only
+  client::Cluster cluster_;    // the thread's only
+  client::Appender appender_;  // the thread's too
   const uint64_t position_at_start_;
 
   mutable std::mutex mutex_;
-  std::condition_variable_any changed_;
   std::deque<Waiting> waiting_;  // not acknowledged
   size_t given_ = 0;             // how many of them the appender has
+  bool hurry_ = false;
   size_t waiting_bytes_ = 0;
   uint64_t position_ = 0;
   Status ended_;

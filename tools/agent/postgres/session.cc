@@ -126,6 +126,7 @@ Status Session::Tick() {
 }
 
 Status Session::WaitIdle() {
+  writer_->Hurry();
   while (!writer_->Idle()) {
     RETURN_IF_ERROR(Tick());
     wakeup_->Wait(100);
@@ -141,6 +142,7 @@ Status Session::Emit(Batch batch) {
   }
   RETURN_IF_ERROR(Tick());
   writer_->Push(std::move(batch));
+  if (synchronous_) writer_->Hurry();
   return Status::Ok();
 }
 

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+// health_service.cc — see services.h.
+#include <poll.h>
+
+#include <utility>
+
+#include "grpc/health/v1/health.grpc.pb.h"
+#include "node/rpc/services.h"
+
+namespace kembar {
+namespace {
+
+using grpc::health::v1::HealthCheckRequest;
+using grpc::health::v1::HealthCheckResponse;
+
+constexpr int kHealthEveryMs = 200;
+
+class HealthService final : public grpc::health::v1::Health::Service {
+ public:
+  HealthService(const Gate& gate, std::function<bool()> serving)
+      : gate_(gate), serving_(std::move(serving)) {}
+
+  grpc::Status Check(grpc::ServerContext* /*call*/, const HealthCheckRequest* request,
+                     HealthCheckResponse* response) override {
+    response->set_status(StatusOf(request->service()));
+    if (response->status() != HealthCheckResponse::SERVICE_UNKNOWN) return grpc::Status::OK;
+    return {grpc::StatusCode::NOT_FOUND, "this node has no such service"};
+  }
+
+  grpc::Status Watch(grpc::ServerContext* call, const HealthCheckRequest* request,
+                     grpc::ServerWriter<HealthCheckResponse>* writer) override {
+    return gate_.Stream(call, [&] {
+      for (HealthCheckResponse sent; !call->IsCancelled(); ::poll(nullptr, 0, kHealthEveryMs)) {
+        const auto status = StatusOf(request->service());
+        if (status == sent.status()) continue;
+        sent.set_status(status);
+        if (!writer->Write(sent)) break;
+      }
+      return grpc::Status::CANCELLED;
+    });
+  }
+
+ private:
+  HealthCheckResponse::ServingStatus StatusOf(const std::string& service) const {
+    for (const char* known : {"", "kembar.v1.Log", "kembar.v1.Admin", "kembar.v1.Tender",
+                              "kembar.v1.Blob", "kembar.v1.Replication"}) {
+      if (service != known) continue;
+      return serving_() ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING;
+    }
+    return HealthCheckResponse::SERVICE_UNKNOWN;
+  }
+
+  const Gate gate_;
+  const std::function<bool()> serving_;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> NewHealthService(const Gate& gate, std::function<bool()> serving) {
+  return std::make_unique<HealthService>(gate, std::move(serving));
+}
+
+}  // namespace kembar
