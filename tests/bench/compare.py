@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`kembar-bench compare`: records that are durable at two sites, by Kembar and by what a user would pick instead.
 `kembar-bench hub`: the same two nodes with few logs and with many. `kembar-bench length`: a node with a long log."""
+import contextlib
 import json
 import os
 import statistics
@@ -8,17 +9,20 @@ import sys
 import tempfile
 import time
 
-from cluster import SOURCE, Cluster, program, run
-from measure import wait_at_rest
+from cluster import SOURCE, Cluster, free_port, program, run
+from measure import cpu_seconds, wait_at_rest
 from peers import PEERS
+from proxy import Proxy
+
+BULK_RECORDS = 256  # in one append, or in one write to a file
 
 
 class Kembar:
     """Two nodes in the mode max-protection. `options` say how the clients of kembar-load call."""
     runs = 0
 
-    def __init__(self, name, cluster, *options):
-        self.NAME, self._cluster, self._options = name, cluster, options
+    def __init__(self, name, cluster, *options, batch=1):
+        self.NAME, self._cluster, self._options, self.batch = name, cluster, (*options, "--batch", batch), batch
 
     def load(self, clients, seconds, size):
         Kembar.runs += 1
@@ -29,33 +33,45 @@ class Kembar:
         return json.loads(done.out)
 
 
-def certified(folder):
-    """Two nodes with mutual TLS and rights, and the options of their clients."""
-    script = os.path.join(SOURCE, "deploy", "certificates.sh")
-    os.mkdir(folder)
-    done = run("env", "-C", folder, script, "site", "tebo.go.id", "node/tebo", "node/jambi", "person/siti")
-    assert done.code == 0, str(done)
-    cluster = Cluster(folder, ("tebo", "jambi"))
-    for node in cluster:
-        peer = cluster["jambi" if node.name == "tebo" else "tebo"]
-        node.write_config([(peer.name, peer.address)], limits=(
-            f'[tls]\ncertificate = "{folder}/node-{node.name}.pem"\nauthorities = "{folder}/authorities.pem"\n'))
+def start_pair(stack, certificates=False, delay_s=0):
+    """Starts two nodes with one log, which `stack` stops. Returns them and the options of their clients. `delay_s`: the
+    time that the line between them takes in each direction."""
+    folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
+    tebo, jambi = cluster = Cluster(folder, ("tebo", "jambi"))
+    options, tls, way = (), "", tebo.address
+    if certificates:
+        done = run("env", "-C", folder, os.path.join(SOURCE, "deploy", "certificates.sh"), "site", "tebo.go.id",
+                   "node/tebo", "node/jambi", "person/siti", "agent/other")
+        assert done.code == 0, str(done)
+        tls = f'[tls]\ncertificate = "{folder}/node-{{}}.pem"\nauthorities = "{folder}/authorities.pem"\n'
+        options = "--tls-cert", f"{folder}/person-siti.pem", "--tls-ca", f"{folder}/authorities.pem"
+    if delay_s:
+        line = Proxy(free_port(), tebo.address)
+        stack.callback(line.stop)
+        line.forward.delay_s = line.backward.delay_s = delay_s
+        way = line.address
+    tebo.write_config([("jambi", "")], limits=tls.format("tebo"), usual_times=True)
+    jambi.write_config([("tebo", way)], limits=tls.format("jambi"), usual_times=True)
+    stack.callback(cluster.stop)
     cluster.start()
-    options = "--tls-cert", f"{folder}/person-siti.pem", "--tls-ca", f"{folder}/authorities.pem"
-    cluster.ctl(*options, "log", "create", cluster.log, "--primary", f"tebo={cluster['tebo'].address}",
-                "--mirror", f"jambi={cluster['jambi'].address}")
+    create_log(cluster, cluster.log, *options)
+    Kembar("", cluster, *options, "--records", 1).load(1, 30, 100)  # this waits for the mirror
     return cluster, options
 
 
-class Disk:
-    """The limit: one program that appends to one file, with an fsync for each record."""
-    NAME = "one file, fdatasync for each record"
+def create_log(cluster, name, *options):
+    cluster.ctl(*options, "log", "create", name, "--primary", f"tebo={cluster['tebo'].address}",
+                "--mirror", f"jambi={cluster['jambi'].address}")
 
-    def __init__(self, folder):
-        self._path = os.path.join(folder, "file")
+
+class Disk:
+    """The limit: one program that appends to one file, with an fdatasync for each batch of records."""
+
+    def __init__(self, name, folder, batch=1):
+        self.NAME, self._path, self.batch = name, os.path.join(folder, "file"), batch
 
     def load(self, _clients, seconds, size):
-        times, record = [], os.urandom(size)
+        times, record = [], os.urandom(size * self.batch)
         with open(self._path, "wb", buffering=0) as file:
             until = time.monotonic() + seconds
             while time.monotonic() < until:
@@ -63,6 +79,8 @@ class Disk:
                 file.write(record)
                 os.fdatasync(file.fileno())
                 times.append(1000 * (time.monotonic() - began))
+        os.remove(self._path)
+        os.sync()  # so that the next system does not pay for the removal
         times.sort()
         return {"records_per_second": len(times) / seconds, "p50_ms": times[len(times) // 2],
                 "p99_ms": times[len(times) * 99 // 100], "records": len(times)}
@@ -78,76 +96,99 @@ def busy_seconds():
 def measure(system, clients, args):
     before = busy_seconds()
     figures = system.load(clients, args.seconds, args.size)
-    figures["cpu_us"] = 1e6 * (busy_seconds() - before) / max(figures["records"], 1)
+    batch = getattr(system, "batch", 1)
+    figures["records_per_second"] *= batch
+    figures["cpu_us"] = 1e6 * (busy_seconds() - before) / max(figures["records"] * batch, 1)
     return figures
 
 
+def side_by_side(systems, clients, args):
+    """Returns one row of medians for each system. Each round measures all of them, so that a slow moment hits all.
+    `ratio` is the throughput relative to the first system in the same round."""
+    rounds = [[measure(system, clients, args) for system in systems] for _ in range(args.rounds)]
+    for one in rounds:
+        for figures in one:
+            figures["ratio"] = figures["records_per_second"] / one[0]["records_per_second"]
+    columns = ("ratio", 2), ("records_per_second", None), ("p50_ms", 2), ("p99_ms", 2), ("cpu_us", None)
+    return [{"peer": system.NAME, "clients": clients,
+             **{key: round(statistics.median(one[i][key] for one in rounds), digits) for key, digits in columns}}
+            for i, system in enumerate(systems)]
+
+
 def compare(args):
-    """Each round measures every system with every number of clients, so that a slow moment hits all of them."""
     tempfile.tempdir = args.dir
-    peers = []
-    with tempfile.TemporaryDirectory(prefix="kembar-bench-") as folder:
-        cluster = Cluster(folder, ("tebo", "jambi"))
-        clusters = [cluster]
-        try:
-            for kind in PEERS:
-                if kind.missing():
-                    print(f"{kind.NAME} is left out (hint: apt install {kind.missing()})", file=sys.stderr)
-                    continue
-                peers.append(kind(folder))
-                peers[-1].start()
-            cluster.configure()
-            cluster.start()
-            cluster.create_log("tebo")
-            secure, client = certified(os.path.join(folder, "tls"))
-            clusters.append(secure)
-            systems = [Kembar("Kembar, one call for each record", cluster),
-                       Kembar("Kembar, one stream for each client", cluster, "--stream", "--window=1"),
-                       Kembar("Kembar, streams with 64 records under way", cluster, "--stream"),
-                       Kembar("Kembar with certificates, one call for each record", secure, *client),
-                       Kembar("Kembar with certificates, streams with 64 records under way", secure, "--stream",
-                              *client), *peers, Disk(folder)]
-            rounds = [{(system.NAME, clients): measure(system, clients, args)
-                       for clients in args.clients for system in systems} for _ in range(args.rounds)]
-        finally:
-            for peer in peers:
-                peer.stop()
-            for each in clusters:
-                each.stop()
-    return [{"peer": name, "clients": clients, **{
-        key: round(statistics.median(one[name, clients][key] for one in rounds), digits)
-        for key, digits in (("records_per_second", None), ("p50_ms", 2), ("p99_ms", 2), ("cpu_us", None))}}
-        for name, clients in rounds[0]]
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
+        systems = []
+        for kind in PEERS:
+            if kind.missing():
+                print(f"{kind.NAME} is left out (hint: apt install {kind.missing()})", file=sys.stderr)
+                continue
+            systems.append(kind(folder))
+            stack.callback(systems[-1].stop)
+            systems[-1].start()
+        cluster, _ = start_pair(stack)
+        systems += [Kembar("Kembar, one call for each record", cluster),
+                    Kembar("Kembar, one stream for each client", cluster, "--stream", "--window=1"),
+                    Kembar("Kembar, streams with 64 records under way", cluster, "--stream"),
+                    Disk("one file, fdatasync for each record", folder)]
+        bulk = [Disk(f"one file, fdatasync for {BULK_RECORDS} records", folder, BULK_RECORDS),
+                Kembar(f"Kembar, a stream of appends of {BULK_RECORDS} records", cluster, "--stream", "--window=16",
+                       batch=BULK_RECORDS)]
+        rows = [row for clients in args.clients for row in side_by_side(systems, clients, args)]
+        return rows + side_by_side(bulk, 1, args)
+
+
+def certificates(args):
+    """`cost`: how many times as long the same load takes with mutual TLS and rights."""
+    tempfile.tempdir = args.dir
+    rows = []
+    for line_ms in (0, args.line):
+        with contextlib.ExitStack() as stack:
+            pairs = [start_pair(stack, secure, line_ms / 2000) for secure in (True, False)]
+            for calls, clients in (("unary", 1), ("unary", 16), ("stream", 1)):
+                secure, plain = side_by_side([Kembar("", cluster, f"--{calls}", *options) for cluster, options in pairs],
+                                             clients, args)
+                rows.append({"line_ms": line_ms, "calls": calls, "clients": clients, "cost": plain["ratio"],
+                             "cpu_us": plain["cpu_us"], "cpu_us_with_tls": secure["cpu_us"]})
+    return rows
 
 
 def hub(args):
-    """One busy log among idle ones. `idle_cores`: what a node uses when nobody appends."""
+    """Each number of logs is measured beside two nodes with one log. `idle_cores`: what a node uses when nobody appends."""
     tempfile.tempdir = args.dir
-    figures = []
-    with tempfile.TemporaryDirectory(prefix="kembar-bench-") as folder:
-        cluster = Cluster(folder, ("tebo", "jambi"))
-        try:
-            cluster.configure(usual_times=True)
-            cluster.start()
-            cluster.create_log("tebo")
-            made = 1
-            for logs in sorted(args.logs):
-                for number in range(made, logs):
-                    cluster.ctl("log", "create", f"office-{number}", "--primary", f"tebo={cluster['tebo'].address}",
-                                "--mirror", f"jambi={cluster['jambi'].address}")
-                made = logs
-                time.sleep(args.seconds)  # new logs are not idle yet
-                before = busy_seconds()
-                time.sleep(args.seconds)
-                idle = (busy_seconds() - before) / args.seconds / len(cluster.nodes)
-                busy = Kembar("", cluster, "--log", cluster.log)
-                rates = [busy.load(16, args.seconds, 1000)["records_per_second"] for _ in range(args.rounds)]
-                figures.append({"logs": logs, "idle_cores": round(idle, 3),
-                                "records_per_second": round(statistics.median(rates))})
-        finally:
-            cluster.stop()
-    return [{**figure, "ratio": round(figure["records_per_second"] / figures[0]["records_per_second"], 2)}
-            for figure in figures]
+    rows = []
+    with contextlib.ExitStack() as stack:
+        (single, _), (many, _) = start_pair(stack), start_pair(stack)
+        systems = [Alone(Kembar("", single), many), Kembar("", many, "--log", many.log),
+                   Kembar("", many, "--log", many.log, "--spread")]
+        for logs in sorted(args.logs):
+            for number in range(rows[-1]["logs"] if rows else 1, logs):
+                create_log(many, f"office-{number}")
+            time.sleep(3 * args.seconds)  # new logs are not idle yet
+            before = cpu_seconds(many)
+            time.sleep(3 * args.seconds)
+            idle = (cpu_seconds(many) - before) / (3 * args.seconds) / len(many.nodes)
+            _, one, spread = side_by_side(systems, 16, args)
+            rows.append({"logs": logs, "idle_cores": round(idle, 3), "records_per_second": one["records_per_second"],
+                         "ratio": one["ratio"], "ratio_spread": spread["ratio"]})
+    return rows
+
+
+class Alone:
+    """Measures a system while the nodes of another cluster are paused, so that their idle work does not slow it."""
+
+    def __init__(self, system, others):
+        self.NAME, self._system, self._others = system.NAME, system, others
+
+    def load(self, *how):
+        for node in self._others:
+            node.pause()
+        figures = self._system.load(*how)
+        for node in self._others:
+            node.resume()
+        self._others.wait_state("protected")
+        return figures
 
 
 def length(args):

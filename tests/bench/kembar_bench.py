@@ -84,8 +84,13 @@ def parse():
           seconds=(3, "how long each system is measured in each round"),
           rounds=(3, "how often each is measured; medians are shown"), size=(1000, "bytes of a record")
           ).add_argument("--clients", type=int, nargs="+", default=[1, 16, 64, 256], help="(1 16 64 256)")
-    local("hub", "one busy log among idle ones, and what the idle ones cost",
-          seconds=(5, "how long each number of logs is measured in each round"),
+    local("certificates", "what mutual TLS and rights cost, without a line between the sites and with one",
+          seconds=(2, "how long each load is measured in each round"), line=(10, "the line's round trip in ms"),
+          rounds=(7, "how often each is measured; medians are shown"), size=(1000, "bytes of a record"))
+    local("attack", "how long honest appends take while somebody misuses a node that this command starts",
+          seconds=(3, "how long each attack lasts in each round"), rounds=(3, "how often; medians are shown"))
+    local("hub", "the same load on one of many logs and on all of them, and what idle logs cost",
+          size=(1000, "bytes of a record"), seconds=(3, "how long each number of logs is measured in each round"),
           rounds=(3, "how often each is measured; medians are shown")
           ).add_argument("--logs", type=int, nargs="+", default=[1, 10, 100, 1000], help="(1 10 100 1000)")
     local("length", "how a node with a long log starts and answers, beside a log with a hundredth of the records",
@@ -115,12 +120,22 @@ def append(args, rest):
     os.execv(LOAD, [LOAD, *given, *rest])
 
 
+def print_table(rows):
+    """Prints Markdown, as in docs/performance.md."""
+    keys = list(dict.fromkeys(key for row in rows for key in row))
+    lines = [keys, ["---"] * len(keys), *([str(row.get(key, "")) for key in keys] for row in rows)]
+    widths = [max(map(len, column)) for column in zip(*lines)]
+    for line in lines:
+        print("|", " | ".join(cell.ljust(width) for cell, width in zip(line, widths)), "|")
+
+
 def main():
     args, rest = parse()
     if args.command == "append":
         append(args, rest)
     # import the harness only here, because that takes time
-    modules = {"compare": "compare", "hub": "compare", "length": "compare", "catch-up": "transfer", "documents": "transfer"}
+    modules = {"compare": "compare", "hub": "compare", "length": "compare", "catch-up": "transfer",
+               "documents": "transfer", "certificates": "compare", "attack": "attack"}
     module = __import__(modules.get(args.command, "measure"))
     try:
         result = getattr(module, args.command.replace("-", "_"))(args)
@@ -130,8 +145,7 @@ def main():
     if getattr(args, "output", "table") == "json":
         print(json.dumps(result))
     else:
-        for row in result if isinstance(result, list) else result.get("figures", [result]):
-            print("  ".join(f"{key} {value}" for key, value in row.items()))
+        print_table(result if isinstance(result, list) else result.get("figures", [result]))
     return 0
 
 

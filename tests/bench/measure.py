@@ -85,13 +85,13 @@ class Pgbench:
         self.tps[way].append(float(re.search(r"tps = ([\d.]+)", report)[1]))
         self.latency_ms[way].append(float(re.search(r"latency average = ([\d.]+)", report)[1]))
 
-    def measure_synchronous(self, way, standby):
-        """Makes commits wait for `standby`."""
+    def measure_synchronous(self, way, standby, knows=lambda: True):
+        """Makes commits wait for `standby`. `knows` says whether it has noticed that."""
         self.server.set(synchronous_standby_names=standby)
         self.server.reload()
         wait_for(f"{standby} to be synchronous", lambda: self.server.sql(
             "postgres", "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync' "
-                        "AND state = 'streaming'") == "1", 60)
+                        "AND state = 'streaming'") == "1" and knows(), 60)
         self.measure(way)
         self.server.set(synchronous_standby_names="")
         self.server.reload()
@@ -116,7 +116,7 @@ class Pgbench:
                 behind = time.monotonic() - ended
                 rows = 4 * self.tps["asynchronous capture"][-1] * self.args.seconds  # a transaction changes four rows
                 self.captured.append((rows / (self.args.seconds + behind), behind))
-                self.measure_synchronous("synchronous through Kembar", "bench")
+                self.measure_synchronous("synchronous through Kembar", "bench", lambda: agent.metric("kembar_agent_synchronous"))
             finally:
                 agent.stop()
                 cluster.stop()
@@ -199,20 +199,21 @@ def timed(*command):
     return round(time.monotonic() - began, 1), usage.ru_maxrss // 1024
 
 
+def cpu_seconds(daemons):
+    seconds = 0
+    for daemon in daemons:
+        with open(f"/proc/{daemon.process.pid}/stat", encoding="ascii") as stat:
+            user, system = stat.read().rpartition(")")[2].split()[11:13]
+        seconds += (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+    return seconds
+
+
 def wait_at_rest(daemons):
     """A restore comes long after the copy: by then the nodes have counted its packages and compacted its tables."""
-    def busy_seconds():
-        seconds = 0
-        for daemon in daemons:
-            with open(f"/proc/{daemon.process.pid}/stat", encoding="ascii") as stat:
-                user, system = stat.read().rpartition(")")[2].split()[11:13]
-            seconds += (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
-        return seconds
-
     def at_rest():
-        before = busy_seconds()
+        before = cpu_seconds(daemons)
         time.sleep(1)
-        return busy_seconds() - before < 0.1
+        return cpu_seconds(daemons) - before < 0.1
 
     wait_for("the nodes to be at rest", at_rest, 3600)
 

@@ -46,6 +46,16 @@ class Bench(ClusterTest):
             self.assertLess(0, figure["records_per_second"], figure)
         say("hub: one busy log, alone and among idle ones")
 
+    def test_certificates(self):
+        figures = self.bench("certificates", "--seconds", "1", "--rounds", "1")
+        self.assertEqual([figure["line_ms"] for figure in figures], 3 * [0] + 3 * [10])
+
+    def test_attack(self):
+        for figure in self.bench("attack", "--seconds", "1", "--rounds", "1"):
+            self.assertEqual(figure["errors"], 0, figure)
+            self.assertLess(figure["memory_mib"], 512, figure)
+        say("attack: each honest append was acknowledged, and the node's memory stayed bounded")
+
     def test_length(self):
         short, long = self.bench("length", "--records", "400000")
         self.assertEqual((short["records"], long["records"]), (4000, 400_000))

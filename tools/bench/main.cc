@@ -45,6 +45,7 @@ struct Options {
   double seconds = 0;    // 0: no limit
   size_t size = 1'000;
   bool stream = false;
+  bool spread = false;
   size_t window = 64;
   double timeout_s = 30;
   std::string acked;
@@ -74,6 +75,7 @@ std::string MakePayload(const std::string& source, uint64_t position, size_t siz
 // What all clients share.
 struct Shared {
   Options options;
+  std::vector<std::string> logs;  // with --spread
   client::Deadline end = client::Deadline::Never();
   std::mutex mutex;
   std::ofstream acked;  // guarded by mutex
@@ -87,6 +89,8 @@ class Client {
         source_(options_.source + "/" + std::to_string(number)),
         cluster_(options_.nodes, std::move(channels)),
         follower_(&cluster_, options_.log) {}
+
+  bool Connect() { return follower_.Get(client::Deadline::After(client::Millis(1'000))).ok(); }
 
   void Run() {
     client::Backoff backoff;
@@ -163,7 +167,12 @@ Status Client::RunUnary() {
   request.set_source(source_);
   for (uint64_t position = last.position() + 1; MayBegin(acknowledged_); ++position) {
     request.set_position(position);
-    request.set_after_position(position - 1);
+    if (options_.spread) {
+      request.set_log(
+          shared_->logs[(std::hash<std::string>()(source_) + position) % shared_->logs.size()]);
+    } else {
+      request.set_after_position(position - 1);
+    }
     request.clear_drafts();
     *request.add_drafts() = MakeDrafts(position).front();
     const Clock::time_point begun = Clock::now();
@@ -205,13 +214,23 @@ Result<Json> RunClients(const Options& options) {
     shared.acked.open(options.acked, std::ios::app);
     if (!shared.acked) return Status(Code::kIo, "file " + options.acked + " cannot be opened");
   }
-  if (options.seconds > 0) shared.end = client::Deadline::After(ToMillis(options.seconds));
+  if (options.spread) {
+    ASSIGN_OR_RETURN(const auto* node,
+                     cluster.WaitForPrimary(shared.options.log,
+                                            client::Deadline::After(ToMillis(options.timeout_s))));
+    for (const v1::LogStatus& log : node->status.logs()) shared.logs.push_back(log.log());
+  }
   std::vector<std::shared_ptr<client::ChannelPool>> pools(kConnections);
   for (auto& pool : pools) pool = std::make_shared<client::ChannelPool>();
   std::deque<Client> clients;
   for (size_t i = 0; i < options.clients; ++i) {
     clients.emplace_back(&shared, i + 1, pools[i % pools.size()]);
   }
+  // The clock starts when the clients are connected. If there is no primary, they search later.
+  for (Client& one : clients) {
+    if (!one.Connect()) break;
+  }
+  if (options.seconds > 0) shared.end = client::Deadline::After(ToMillis(options.seconds));
   const Clock::time_point begun = Clock::now();
   std::vector<std::thread> threads;
   for (Client& one : clients) threads.emplace_back([&one] { one.Run(); });
@@ -264,6 +283,8 @@ void AddOptions(CLI::App* app, Options* options) {
   app->add_option("--size", options->size, "Bytes of a record's payload")->capture_default_str();
   app->add_flag("--stream,!--unary", options->stream,
                 "One pipelined stream for each client, or one call for each record (default)");
+  app->add_flag("--spread", options->spread,
+                "Send single calls to all logs of the primary in turn");
   app->add_option("--window", options->window, "With --stream: records in flight for each client")
       ->capture_default_str();
   app->add_option("--source", options->source, "The clients' sources are NAME/1, NAME/2 ...")
