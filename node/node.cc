@@ -44,6 +44,8 @@ using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 constexpr milliseconds kWatchInterval{1'000};
+// The plots of delays have a point for each quarter of an hour, and a hub has many logs to ask.
+constexpr uint64_t kDelaysEveryWatches = 5;
 // Documents leave this many times the reserve free, so that records still have room.
 constexpr uint64_t kBlobReserves = 2;
 
@@ -115,6 +117,7 @@ struct Parts final : Node {
   std::vector<std::unique_ptr<grpc::Service>> services;
   std::unique_ptr<Listener> listener;
   std::unique_ptr<HttpServer> http;
+  uint64_t watches = 0;  // how often Watch has run
   EventLoop watch{"kembar-watch"};
 };
 
@@ -349,7 +352,7 @@ bool Parts::CheckStore() {
 
 void Parts::Watch() {
   CheckDisk();
-  NoteDelays(engine.get(), *sources, delays.get());
+  if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), *sources, delays.get());
   if (CheckStore()) watch.After(kWatchInterval, [this] { Watch(); });
 }
 

@@ -126,10 +126,14 @@ Result<bool> PackageCounter::Turn(const std::string& name, Log* log) {
 }
 
 Result<bool> PackageCounter::Count(const std::string& name, const Changes& changes, Log* log) {
-  // An older status would not say yet that other sites hold what has changed.
-  if (!statuses_.contains(name) || statuses_[name].commit_index < changes.applied.index) {
+  if (statuses_.empty()) {
     ASSIGN_OR_RETURN(statuses_, engine_->ReadStatus(""));
     statuses_us_ = MonoUs();
+  }
+  // An older status would not say yet that other sites hold what has changed.
+  if (!statuses_.contains(name) || statuses_[name].commit_index < changes.applied.index) {
+    ASSIGN_OR_RETURN(auto fresh, engine_->ReadStatus(name));
+    statuses_[name] = std::move(fresh.at(name));
   }
   InventoryScope scope{.log = name, .as_of = changes.applied.index};
   scope.others = OtherSitesOf(statuses_[name], options_.told ? options_.told(name) : Told());

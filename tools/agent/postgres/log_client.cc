@@ -21,7 +21,7 @@ static_assert(kSessionPositions > 2 * kBatchesInFlightMax);
 constexpr size_t kBytesInFlightMax = size_t{32} << 20;
 constexpr client::Millis kGiveUpAfter{20'000};  // without any acknowledgement
 // Batches are gathered for so long, unless they are many or large.
-constexpr client::Millis kGatherFor{25};
+constexpr client::Millis kGatherFor{50};
 constexpr size_t kGatherBytesMax = size_t{256} << 10;
 
 }  // namespace

@@ -83,9 +83,10 @@ Status Session::Next() {
   int timeout_ms = snapshot_ ? 50 : 500;
   if (complete_ && writer_->acknowledged().boundary.lsn > confirmed_) timeout_ms = 1;
   Result<std::optional<postgres::StreamEvent>> event = stream_->Receive(timeout_ms, wakeup_->fd());
-  wakeup_->Wait(0);
   if (!event.ok()) return OnStreamFailure(event.status());
-  return *event ? OnEvent(**std::move(event)) : Status::Ok();
+  if (*event) return OnEvent(**std::move(event));
+  wakeup_->Wait(0);
+  return Status::Ok();
 }
 
 // The publication was not there yet, or not any more, where the server decodes: it can't go on from

@@ -14,7 +14,9 @@ namespace kembar::agent {
 
 class Wakeup {
  public:
-  void Wake() { Signal(fd_); }
+  void Wake() {
+    if (!woken_.exchange(true)) Signal(fd_);
+  }
   // An audit is asked for now (SIGUSR1).
   void AskAudit() {
     audit_ = true;
@@ -28,11 +30,14 @@ class Wakeup {
   void Wait(int timeout_ms) {
     pollfd waiting{.fd = fd(), .events = POLLIN, .revents = 0};
     eventfd_t count = 0;
-    if (::poll(&waiting, 1, timeout_ms) > 0) ::eventfd_read(fd(), &count);
+    if (::poll(&waiting, 1, timeout_ms) <= 0) return;
+    ::eventfd_read(fd(), &count);
+    woken_ = false;
   }
 
  private:
   const Fd fd_ = MakeSignal();
+  std::atomic<bool> woken_ = false;  // fd_ is readable
   std::atomic<bool> audit_ = false;
 };
 
