@@ -97,16 +97,18 @@ Result<std::string> SpotChecks::ProofOf(const std::string& log, const SpotCheck&
 
 void SpotChecks::Receive(const std::string& peer, const std::string& log, SpotCheck message) {
   if (!message.proof.empty()) return Judge(peer, log, message);
+  if (!engine_->Holds(log)) return;
   {
     const MutexLock lock(&mutex_);
-    if (!busy_.insert(peer).second) return;  // whoever asks faster than we read gets no answer
+    if (!busy_.emplace(log, peer).second) return;  // the peer asks faster than we read
   }
   workers_.Run([this, peer, log, question = std::move(message)]() mutable {
     const Result<std::string> proof = ProofOf(log, question);
     question.proof = proof.ok() ? *proof : kUnreadable;
+    MutexLock lock(&mutex_);
+    busy_.erase({log, peer});
+    lock.Unlock();
     send_(peer, log, question);
-    const MutexLock lock(&mutex_);
-    busy_.erase(peer);
   });
 }
 

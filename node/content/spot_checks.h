@@ -74,7 +74,8 @@ class SpotChecks {
 
   mutable Mutex mutex_;
   std::map<Mirror, Asked> asked_ GUARDED_BY(mutex_);
-  std::set<std::string> busy_ GUARDED_BY(mutex_);  // peers whose question is being answered
+  // Each log and peer has at most one question that waits for its answer here.
+  std::set<Mirror> busy_ GUARDED_BY(mutex_);
   Workers workers_{"kembar-spot", 1};
   EventLoop timers_{"kembar-spot-tm"};
 };

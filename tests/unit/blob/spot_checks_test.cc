@@ -116,6 +116,19 @@ TEST_F(SpotChecksTest, OneLostQuestionIsNoTroubleButSilenceIs) {
   EXPECT_THAT(Trouble(), HasSubstr("does not show"));
 }
 
+// A primary asks about all its logs at the same moment.
+TEST_F(SpotChecksTest, QuestionsAboutManyLogsAreAllAnswered) {
+  const std::vector<std::string> logs = {"a", "b", "c", "d", "e", "f", "g", "h"};
+  for (const std::string& log : logs) {
+    ASSERT_TRUE(
+        tebo_.node->Order(log, CreateLog{.state = MakeControl({"tebo", "jambi"})}).status.ok());
+    ASSERT_TRUE(WaitUntil([&] { return jambi_.node->engine->Holds(log); }));
+  }
+  for (const std::string& log : logs)
+    jambi_.checks->Receive("tebo", log, {.nonce = "n", .index = 1});
+  EXPECT_TRUE(WaitUntil([&] { return answers_ == 8; }));
+}
+
 TEST_F(SpotChecksTest, AnOldAnswerProvesNothing) {
   SpotCheck old{.nonce = "old", .index = 1, .proof = "x"};
   tebo_.checks->Receive("jambi", kLog, old);
