@@ -1,28 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
 # Generated code: compiled once, optimised lightly, not held to our warnings, and not instrumented.
-file(GLOB KEMBAR_PROTOS CONFIGURE_DEPENDS kembar/v1/*.proto)
-add_library(kembar_proto STATIC ${KEMBAR_PROTOS})
+add_library(kembar_proto STATIC)
 target_link_libraries(kembar_proto PUBLIC protobuf::libprotobuf PkgConfig::GRPC)
 target_include_directories(kembar_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
+target_include_directories(kembar_proto PUBLIC ${PROJECT_SOURCE_DIR})
 if(KEMBAR_SANITIZE)
   target_compile_options(kembar_proto PRIVATE -w -O0 -fno-sanitize=all)
 else()
   target_compile_options(kembar_proto PRIVATE -w -O1)
 endif()
 set_target_properties(kembar_proto PROPERTIES UNITY_BUILD OFF)  # generated files share names
-protobuf_generate(TARGET kembar_proto LANGUAGE cpp IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
-protobuf_generate(TARGET kembar_proto LANGUAGE grpc IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR}
-  GENERATE_EXTENSIONS .grpc.pb.h .grpc.pb.cc
-  PLUGIN "protoc-gen-grpc=/usr/bin/grpc_cpp_plugin")
 
-# The standard health service, from Debian's package grpc-proto.
-find_path(GRPC_PROTOS grpc/health/v1/health.proto PATHS /usr/share/grpc-proto REQUIRED)
-set(health grpc/health/v1/health)
-add_custom_command(OUTPUT ${health}.pb.cc ${health}.pb.h ${health}.grpc.pb.cc ${health}.grpc.pb.h
-  COMMAND protobuf::protoc -I ${GRPC_PROTOS} --cpp_out=. --grpc_out=.
-          --plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin ${health}.proto)
-target_sources(kembar_proto PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${health}.pb.cc
-  ${CMAKE_CURRENT_BINARY_DIR}/${health}.grpc.pb.cc)
+# Generates the messages and services of these files, whose names are relative to `root`.
+function(kembar_generate root)
+  list(TRANSFORM ARGN PREPEND ${root}/ OUTPUT_VARIABLE inputs)
+  foreach(proto ${ARGN})
+    string(REPLACE .proto "" stem ${proto})
+    set(stem ${CMAKE_CURRENT_BINARY_DIR}/${stem})
+    list(APPEND outputs ${stem}.pb.cc ${stem}.pb.h ${stem}.grpc.pb.cc ${stem}.grpc.pb.h)
+  endforeach()
+  add_custom_command(OUTPUT ${outputs} DEPENDS ${inputs}
+    COMMAND protobuf::protoc -I ${root} --cpp_out=. --plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin
+            --grpc_out=additional_header_includes=proto/wire/bounded_parse.h:. ${inputs})
+  target_sources(kembar_proto PRIVATE ${outputs})
+endfunction()
+file(GLOB KEMBAR_PROTOS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS kembar/v1/*.proto)
+kembar_generate(${CMAKE_CURRENT_SOURCE_DIR} ${KEMBAR_PROTOS})
+kembar_generate(/usr/share/grpc-proto grpc/health/v1/health.proto)  # from Debian's package grpc-proto
 
 # gRPC's headers cost some 80,000 lines a file: compile them once.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/pch.cc "// Carries the precompiled gRPC headers.\n")

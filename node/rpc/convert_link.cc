@@ -248,6 +248,7 @@ Status Read(v1::BlobHolding* in, Holding* out) {
 
 Status Read(v1::SpotCheck* in, SpotCheck* out) {
   *out = {in->nonce(), in->index(), in->chunk(), in->proof()};
+  RETURN_IF_ERROR(CheckNames({&out->nonce}));
   if (out->chunk.empty() || out->chunk.size() == sizeof(Digest)) return {};
   return {Code::kInvalid, "chunk: not a digest"};
 }
@@ -332,6 +333,7 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
 Result<LinkPayload> FromProto(v1::LinkMessage* in) {
   using Body = v1::LinkMessage::BodyCase;
   const std::string& log = in->log();
+  RETURN_IF_ERROR(CheckNames({&log}));
   // Some of the messages about chunks concern all logs, such as the Piece that ends an answer.
   const bool about_chunks =
       in->body_case() >= Body::kBlobOffer && in->body_case() <= Body::kBlobDiskFull;

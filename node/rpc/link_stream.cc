@@ -32,6 +32,8 @@ size_t AnswerBytes(const blob::Message& answer) {
   return sizeof answer + std::visit(digests, answer) * sizeof(Digest);
 }
 
+bool IsCompressed(const v1::LinkMessage& in) { return !in.entries().frames_zstd().empty(); }
+
 RateLimit::Time RateTime() { return {.mono_ms = MonoMs(), .minute_of_day = MinuteOfDay(WallUs())}; }
 
 }  // namespace
@@ -121,7 +123,7 @@ void LinkStream::WriteMore() {
   auto write = [this, items = std::move(items)]() mutable {
     v1::LinkMessage message;
     for (size_t i = 0; i < items.size(); ++i) {
-      ToProto(items[i].log, std::move(items[i].what), kCompressFromBytes,
+      ToProto(items[i].log, std::move(items[i].what), i == 0 ? kCompressFromBytes : 0,
               i == 0 ? &message : message.add_more());
     }
     Write(message);
@@ -161,14 +163,31 @@ void LinkStream::ReadMore() {
   if (reading_ || inbox_bytes_ > context_->options.inbox_bytes_max) return;
   reading_ = true;
   heard_ = Clock::now();
-  ReadCall(&in_, Then([this](bool ok) {
-    reading_ = false;
-    peer_ended_ = !ok;
-    if (!ok) Close({grpc::StatusCode::UNAVAILABLE, "the peer ended the link"});
-    Take(&in_);
-    for (v1::LinkMessage& message : *in_.mutable_more()) Take(&message);
-    ReadMore();
-  }));
+  ReadCall(&in_, Then([this](bool ok) { OnRead(ok); }));
+}
+
+void LinkStream::OnRead(bool ok) {
+  peer_ended_ = !ok;
+  heard_ = Clock::now();
+  if (!ok) Close({grpc::StatusCode::UNAVAILABLE, "the peer ended the link"});
+  // The limit of the inbox holds only if one read brings at most one large message.
+  if (static_cast<size_t>(in_.more_size()) >= kWriteMessagesMax ||
+      std::any_of(in_.more().begin(), in_.more().end(), IsCompressed)) {
+    Close({grpc::StatusCode::INVALID_ARGUMENT, "more: too many messages, or a compressed one"});
+  }
+  if (closed_ || !was_link_) return TakeAll(Status(Code::kInvalid, "the stream is not a link"));
+  if (!IsCompressed(in_)) return TakeAll(FromProto(&in_));
+  context_->workers->Run(Kept(
+      [this] { Later([this, first = FromProto(&in_)]() mutable { TakeAll(std::move(first)); }); }));
+}
+
+void LinkStream::TakeAll(Result<LinkPayload> first) {
+  Take(in_, std::move(first));
+  for (v1::LinkMessage& message : *in_.mutable_more()) {
+    if (!closed_) Take(message, FromProto(&message));
+  }
+  reading_ = false;
+  ReadMore();
 }
 
 void LinkStream::Count(Entries* entries) {
@@ -203,16 +222,15 @@ bool LinkStream::MaySpeak(const std::string& log) {
   return false;
 }
 
-void LinkStream::Take(v1::LinkMessage* message) {
-  if (closed_) return;  // also after a refused hello, which may have come with more messages
+void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) {
+  if (closed_) return;
   if (!was_link_) {
-    if (message->has_hello()) return TakeHello(message->hello());
+    if (message.has_hello()) return TakeHello(message.hello());
     return Close(grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
                               "the first message of a link must be hello"));
   }
-  if (!MaySpeak(message->log())) return;
-  const std::string log = message->log();
-  Result<LinkPayload> read = FromProto(message);
+  if (!MaySpeak(message.log())) return;
+  const std::string& log = message.log();
   if (read.ok()) {
     if (const auto* ping = std::get_if<Ping>(&*read)) {
       // It was under way for a while, so the peer's clock is ahead by this much or more.

@@ -100,7 +100,10 @@ class LinkStream : public Call {
   using Queue = SendQueue<LinkPayload>;
 
   void ReadMore();
-  void Take(v1::LinkMessage* message);
+  void OnRead(bool ok);
+  // Takes in_ and the messages that came with it. `first` is the body of in_.
+  void TakeAll(Result<LinkPayload> first);
+  void Take(const v1::LinkMessage& message, Result<LinkPayload> read);
   bool MaySpeak(const std::string& log);
   // Counts the records until the engine has let go of them.
   void Count(Entries* entries);

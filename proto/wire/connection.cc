@@ -13,11 +13,15 @@
 #include <string>
 #include <vector>
 
+#include "proto/wire/bounded_parse.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/limits.h"
 
 namespace kembar {
 namespace {
+
+// The records of the largest batch fit into one message.
+static_assert((kAppendBytesMax + (size_t{4} << 20)) / kFrameOverheadMax <= kMessageElementsMax);
 
 constexpr int kMessageBytes = static_cast<int>(kMessageBytesMax);
 constexpr int kWindowBytes = 8 << 20;
@@ -52,6 +56,8 @@ void SetCommon(const Set& set) {
   // The window is fixed. If gRPC measured the bandwidth, it would begin at 64 KiB and cost pings.
   set(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kWindowBytes);
   set(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  // gRPC would decompress a message of any size before it checks the limit.
+  set(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   set(GRPC_ARG_ENABLE_CHANNELZ, 0);  // nobody reads these statistics
 }
 
@@ -124,6 +130,9 @@ void SetUp(grpc::ServerBuilder* builder) {
   builder->AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
   builder->AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
   builder->AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kStreamsMax);
+  for (const auto algorithm : {GRPC_COMPRESS_DEFLATE, GRPC_COMPRESS_GZIP}) {
+    builder->SetCompressionAlgorithmSupportStatus(algorithm, false);
+  }
   builder->SetMaxReceiveMessageSize(kMessageBytes);
   builder->SetMaxSendMessageSize(kMessageBytes);
   builder->experimental().SetInterceptorCreators(

@@ -8,8 +8,11 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <array>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <vector>
 
 #include "replicator/base/utf8.h"
@@ -67,6 +70,28 @@ std::vector<std::string> UrisOf(X509* certificate) {
   return uris;
 }
 
+// A hub trusts hundreds of authorities, and reading them would cost each handshake a tenth of a
+// second. So the last text stays in memory, parsed.
+bool IsSignedBy(X509* leaf, const std::string& institution, std::string_view authorities) {
+  struct Parsed {
+    std::mutex mutex;
+    std::string text;
+    std::multimap<std::vector<std::string>, Certificate> by_uris;
+  };
+  static Parsed* const kLast = new Parsed;  // threads may use it while the program ends
+  const std::lock_guard lock(kLast->mutex);
+  if (kLast->text != authorities) {
+    kLast->text = authorities;
+    kLast->by_uris.clear();
+    for (Certificate& one : ReadCertificates(authorities))
+      kLast->by_uris.emplace(UrisOf(one.get()), std::move(one));
+  }
+  const auto [first, end] = kLast->by_uris.equal_range({std::string(kScheme) + institution});
+  return std::any_of(first, end, [leaf](const auto& authority) {
+    return X509_verify(leaf, X509_get0_pubkey(authority.second.get())) == 1;
+  });
+}
+
 }  // namespace
 
 std::string Identity::ToString() const {
@@ -106,11 +131,7 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
                   "it has " + std::to_string(uris.size()) + " URIs and must have exactly one");
   }
   ASSIGN_OR_RETURN(Identity identity, ParseIdentity(uris.front()));
-  const std::string institution = std::string(kScheme) + identity.institution;
-  for (const Certificate& authority : ReadCertificates(authorities)) {
-    if (UrisOf(authority.get()) != std::vector{institution}) continue;
-    if (X509_verify(leaf.get(), X509_get0_pubkey(authority.get())) == 1) return identity;
-  }
+  if (IsSignedBy(leaf.get(), identity.institution, authorities)) return identity;
   return Status(Code::kInvalid,
                 "no authority of " + identity.institution + " that is known here has signed it",
                 "add that institution's authority to the file of authorities");

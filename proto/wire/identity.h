@@ -6,7 +6,7 @@
 // one person of that institution: "spiffe://tebo.go.id/node/tebo". An authority can vouch for its
 // own institution only, so two institutions need not trust each other's authority.
 //
-// Thread-safety: pure functions.
+// Thread-safety: any thread.
 #pragma once
 
 #include <cstdint>

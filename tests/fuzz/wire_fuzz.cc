@@ -8,6 +8,7 @@
 #include "kembar/v1/log.pb.h"
 #include "kembar/v1/replication.pb.h"
 #include "node/rpc/convert_link.h"
+#include "proto/wire/bounded_parse.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/check.h"
 #include "replicator/core/replica.h"
@@ -18,7 +19,11 @@ namespace {
 
 template <class Message>
 bool Parse(std::string_view bytes, Message* message) {
-  return message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  const int size = static_cast<int>(bytes.size());
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(bytes.data()), size);
+  int64_t left = kMessageElementsMax;
+  return CountElements(&in, *Message::descriptor(), &left) &&
+         message->ParseFromArray(bytes.data(), size);
 }
 
 void FromPeer(std::string_view bytes) {

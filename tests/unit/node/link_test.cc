@@ -382,6 +382,26 @@ TEST(Link, MessagesThatComeTogetherAreEachHeard) {
   link.Cancel();
 }
 
+TEST(Link, NothingIsHeardThatCameWithARefusedHello) {
+  const int port = FreePort();
+  LinkedNode tebo("tebo", port, {{"jambi", ""}});
+  v1::LinkMessage together = Hello("stranger", "u");
+  together.add_more()->set_log("a");
+  together.mutable_more(0)->mutable_heartbeat()->set_probe_root(std::string(32, 'r'));
+  EXPECT_EQ(Greet(port, together).error_code(), grpc::StatusCode::PERMISSION_DENIED);
+  EXPECT_THAT(*tebo.engine().ReadStatus(""), IsEmpty());
+}
+
+// Each of them could become 48 MiB.
+TEST(Link, CompressedMessagesMayNotComeTogether) {
+  const int port = FreePort();
+  LinkedNode tebo("tebo", port, {{"jambi", ""}});
+  const auto batch = std::make_shared<FrameBatch>(FrameBatch{1, {std::string(1'000, 'x')}, 1'000});
+  v1::LinkMessage together = Hello("jambi", "u");
+  ToProto("a", Message(Entries{.batch = batch}), /*compress_from=*/1, together.add_more());
+  EXPECT_THAT(Greet(port, together).error_message(), HasSubstr("a compressed one"));
+}
+
 TEST(Link, AMalformedMessageEndsTheLink) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});
@@ -470,7 +490,7 @@ TEST(Link, WhatAReplacedStreamStillSaysOfDocumentsDoesNotCount) {
   first.stream->Write(Hello("jambi", "u"));
   v1::LinkMessage message;
   ASSERT_TRUE(first.stream->Read(&message));
-  // The old stream's end comes after this, so what it brings is still taken.
+  // The old stream sends this just before the node ends it.
   {
     std::lock_guard lock(mutex);
     when_replaced = [&] {

@@ -253,6 +253,51 @@ TEST_F(ServiceTest, AStreamEndsAtTheFirstFailureAndNothingLaterSlipsIn) {
   EXPECT_EQ(tebo_node_.StatusOf("tebo").last_index, 2u);  // 3 was not taken without 2
 }
 
+TEST_F(ServiceTest, RequestsOfOneMessageAreAnsweredInOrderUpToTheFirstFailure) {
+  Create("tebo", Mode::kMaxPerformance);
+  v1::AppendRequest together = Request(1);
+  for (uint64_t i = 2; i <= 30; ++i) *together.add_more() = Request(i);
+  v1::AppendResponse response;
+  EXPECT_THAT(Append(tebo_, together, &response).message(), HasSubstr("more:"));
+  *together.mutable_more(19)->add_more() = Request(99);  // in the request of position 21
+  ClientContext context;
+  auto stream = tebo_.log->AppendStream(&context);
+  stream->Write(together);
+  uint64_t count = 0;
+  while (stream->Read(&response)) {
+    EXPECT_EQ(response.position(), ++count);
+    for (const auto& next : response.more()) EXPECT_EQ(next.position(), ++count);
+  }
+  EXPECT_EQ(count, 20u);
+  EXPECT_EQ(stream->Finish().error_code(), grpc::StatusCode::INVALID_ARGUMENT);
+  EXPECT_EQ(tebo_node_.StatusOf("tebo").last_index, 21u);
+}
+
+// Without the limits, the node would accept each of these.
+TEST_F(ServiceTest, MessagesThatCouldGrowWithoutBoundAreRefused) {
+  Create("tebo", Mode::kMaxPerformance);
+  const auto stuff = [](google::protobuf::Message* message) {
+    auto* const unknown = message->GetReflection()->MutableUnknownFields(message);
+    for (int i = 0; i <= kMessageElementsMax; ++i) unknown->AddVarint(99, 0);
+  };
+  v1::AppendRequest append = Request(1);
+  v1::AppendResponse response;
+  ClientContext compressed, synchronous;
+  compressed.set_compression_algorithm(GRPC_COMPRESS_GZIP);
+  EXPECT_EQ(tebo_.log->Append(&compressed, append, &response).error_code(),
+            grpc::StatusCode::UNIMPLEMENTED);
+  stuff(append.mutable_drafts(0));
+  EXPECT_FALSE(Append(tebo_, append, &response).ok());
+  v1::StatusRequest question;
+  v1::StatusResponse status;
+  stuff(&question);
+  EXPECT_THAT(tebo_.admin->Status(&synchronous, question, &status).error_message(),
+              HasSubstr("too many elements"));
+  append = Request(1);
+  append.mutable_drafts(0)->set_payload(std::string(2 << 20, '\0'));
+  EXPECT_TRUE(Append(tebo_, append, &response).ok());
+}
+
 TEST_F(ServiceTest, AStreamThatWaitsTooLongSaysSo) {
   Create();
   Served hurried(&tebo_node_, /*append_wait_ms=*/100);

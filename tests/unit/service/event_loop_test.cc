@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// event_loop_test.cc — the order of jobs and timers, and that no wake-up is lost.
+#include <gtest/gtest.h>
+
+#include <future>
+
+#include "node/service/workers.h"
+
+namespace kembar {
+namespace {
+
+TEST(EventLoop, JobsOfManyThreadsRunOneAtATimeAndInOrder) {
+  EventLoop loop("test");
+  int all = 0;
+  const auto post = [&] {
+    int own = 0;
+    for (int i = 1; i <= 500; ++i) {
+      loop.Run([&] { ++own, ++all; });
+      loop.RunAndWait([&] { EXPECT_EQ(own, i); });
+    }
+  };
+  std::thread other(post);
+  post();
+  other.join();
+  EXPECT_EQ(all, 1'000);
+}
+
+TEST(EventLoop, AJobThatRepeatsItselfDoesNotStarveTimers) {
+  EventLoop loop("test");
+  const EventLoop::Job again = [&] { loop.Run(again); };
+  loop.Run(again);
+  std::promise<void> fired;
+  loop.RunAndWait([&] { loop.Cancel(loop.After({}, [] { FAIL() << "it was cancelled"; })); });
+  loop.After(std::chrono::milliseconds(1), [&] { fired.set_value(); });
+  fired.get_future().wait();
+  loop.Stop();
+}
+
+TEST(EventLoop, RunAndWaitWorksOnTheLoopAndAfterStop) {
+  EventLoop loop("test");
+  int runs = 0;
+  loop.RunAndWait([&] { loop.RunAndWait([&] { runs += loop.IsCurrent() ? 1 : 0; }); });
+  loop.Stop();
+  loop.Run([] { FAIL() << "the loop has stopped"; });
+  loop.RunAndWait([&] { runs += loop.IsCurrent() ? 0 : 1; });
+  EXPECT_EQ(runs, 2);
+}
+
+}  // namespace
+}  // namespace kembar
