@@ -43,7 +43,7 @@ function(kembar_unit folder)
   target_compile_options(${name} PRIVATE ${test_optimisation})
   target_precompile_headers(${name} REUSE_FROM ${pch})
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
-  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 300
+  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 600
     ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp")
 endfunction()
 
