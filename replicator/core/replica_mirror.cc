@@ -186,7 +186,6 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries, Act
   fresh->frames.assign(batch.frames.begin() + static_cast<ptrdiff_t>(skip), batch.frames.end());
 
   std::vector<RecordView> records;
-  records.reserve(fresh->frames.size());
   merkle::Frontier after = frontier_;
   std::vector<merkle::Node> nodes;
   uint64_t epoch = history_.LastEpoch();
