@@ -141,6 +141,13 @@ Judgement Enough(const std::vector<Witness>& promises, const std::string& candid
     verdict.doubts.push_back("node " + ahead->name + " holds more (" + Held(*ahead) + ") than " +
                              candidate + " (" + Held(*self) + ")");
   }
+  // A guest could acknowledge records without a member that has promised. That member would know
+  // only the old configuration, and could then become a second primary.
+  verdict.guest = !votes.Has(candidate);
+  if (verdict.guest) {
+    verdict.doubts.push_back("node " + candidate + " copies the log, but does not count yet");
+    if (verdict.better.empty() && !votes.names.empty()) verdict.better = votes.names.front();
+  }
   // What stands before that epoch may have been acknowledged, though.
   const uint64_t common = EpochHistory::CommonIndex(self->history, self->durable_index,
                                                     best->history, best->durable_index);

@@ -32,6 +32,7 @@ struct Witness {
 struct Judgement {
   std::vector<std::string> doubts;  // each is a reason why something may be missing; empty: enough
   std::string better;               // a node that holds more than the candidate; empty: none does
+  bool guest = false;               // the candidate is not one of the members that count
   // Not empty: the only doubt is whether one of these silent nodes was let go on alone. Somebody
   // may give his word that it was not, and will not be until the nodes have met.
   std::vector<std::string> silent;

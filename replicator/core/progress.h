@@ -50,6 +50,7 @@ class Progress {
   void ForgetMatch() {
     match_ = 0;
     next_ = 1;
+    level_ms_ = -1;
   }
 
   // ---- Sending records -------------------------------------------------------------------------
@@ -125,8 +126,8 @@ class Progress {
   State state_ = State::kProbing;
   // Durable there, and proven equal to our log. Invariants: match_ < next_; match_ <= last_index.
   uint64_t match_ = 0;
-  uint64_t next_ =
-      1;  // the first record that has not been sent. Invariant: next_ <= last_index + 1
+  // The first record that has not been sent. Invariant: next_ <= last_index + 1.
+  uint64_t next_ = 1;
   uint64_t session_ = 0;  // grows whenever next_ is set anew
   // Sent and not acknowledged, oldest first. Invariants: match_ < last_index < next_, ascending;
   // empty unless replicating.

@@ -10,8 +10,14 @@
 namespace kembar {
 namespace {
 
-constexpr int64_t kHardStateLazyMs =
-    1'000;  // bookkeeping that may lag is written at least so often
+// Bookkeeping that may lag is written at least this often.
+constexpr int64_t kHardStateLazyMs = 1'000;
+
+// Writes that became durable together need only the acknowledgement of the last one.
+void DropLastAck(Actions* out) {
+  const Send* const last = out->empty() ? nullptr : std::get_if<Send>(&out->back());
+  if (last != nullptr && std::holds_alternative<Ack>(last->message)) out->pop_back();
+}
 
 }  // namespace
 
@@ -84,7 +90,8 @@ void Replica::Step(Event event, Now now, Actions* out) {
 
 void Replica::Flush(Now now, Actions* out) {
   if (!stopped_.ok() || !is_primary() || asking_) return;
-  CloseTurn(out);
+  // While the disk is busy with this log, appends gather. They become one batch and one message.
+  if (pending_.empty()) CloseTurn(out);
   AdvanceCommit(out);
   for (auto& [name, peer] : primary_->peers) Ship(name, &peer, now, out);
 }
@@ -182,6 +189,7 @@ void Replica::CompleteWrite(PendingWrite done, Now now, Actions* out) {
     } else if (done.ack_epoch != 0 && done.ack_epoch == hard_.promised_epoch &&
                done.ack_epoch == following_.epoch) {
       // A promise to a higher epoch since then forbids the acknowledgement.
+      DropLastAck(out);
       out->push_back(
           Send{following_.primary, Ack{done.ack_epoch, directory_, durable_index_, durable_root_}});
     }
@@ -262,17 +270,12 @@ std::optional<Digest> Replica::OwnRoot(uint64_t index) const {
   if (index == 0) return merkle::EmptyRoot();
   if (index == durable_index_) return durable_root_;
   if (index == last_index_) return frontier_.Root();
-  if (index < durable_index_) {
-    Result<Digest> root = store_->RootAt(options_.log, index);
-    if (root.ok()) return *root;
-    return std::nullopt;
-  }
-  if (!primary_) return std::nullopt;
-  for (const SharedBatch& batch : primary_->tail) {
-    if (batch->last_index() == index) return batch->root;
-    if (batch->first_index == index + 1) return batch->prev_root;
-  }
-  return std::nullopt;
+  if (const SharedBatch next = primary_ ? FindInTail(index + 1) : nullptr) return next->prev_root;
+  if (primary_ && index == last_index_ - primary_->turn_frames.size())
+    return primary_->turn_prev_root;
+  if (index > durable_index_) return std::nullopt;
+  const Result<Digest> root = store_->RootAt(options_.log, index);
+  return root.ok() ? std::optional(*root) : std::nullopt;
 }
 
 Witness Replica::MakeWitness() const {

@@ -186,6 +186,7 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries, Act
   fresh->frames.assign(batch.frames.begin() + static_cast<ptrdiff_t>(skip), batch.frames.end());
 
   std::vector<RecordView> records;
+  records.reserve(fresh->frames.size());
   merkle::Frontier after = frontier_;
   std::vector<merkle::Node> nodes;
   uint64_t epoch = history_.LastEpoch();
@@ -268,7 +269,8 @@ LogState Replica::MirrorState(Now now) const {
   if (!level || recovering_) return LogState::kCatchingUp;
   const Config& config = control_.config;
   if (config.members.size() == 1 || !config.HasMember(options_.self)) return LogState::kSolo;
-  return LogState::kProtected;
+  const bool counts = config.Find(options_.self)->directory == directory_;
+  return counts ? LogState::kProtected : LogState::kCatchingUp;
 }
 
 }  // namespace kembar

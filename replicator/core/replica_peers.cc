@@ -179,7 +179,10 @@ void Replica::OnRefusal(const std::string& from, const Refusal& refusal, Now now
   if (asking_) OnRefusedPromise(from, refusal, now, out);
   if (is_primary()) {
     Peer* peer = FindPeer(from);
-    if (peer == nullptr) return;
+    // The peer has promised this very epoch, so it refuses a late message of an earlier one.
+    const bool late =
+        refusal.why == Refusal::Why::kFenced && refusal.promised_epoch == primary_->epoch;
+    if (peer == nullptr || late) return;
     peer->trouble = refusal.text;
     if (refusal.why == Refusal::Why::kFenced) return Outbid(from, peer, refusal, now, out);
     if (refusal.why != Refusal::Why::kDiverged) return;

@@ -273,6 +273,13 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   }
   plan.drains = plan.old_primary_answers && !stays && !plan.candidate_stopped;
   plan.outlook = JudgeCompleteness(request.to, expected);
+  if (plan.drains && plan.outlook.guest && (request.switchover || !request.accept_loss)) {
+    return Refuse(
+        "node " + request.to + " copies the log, but does not count yet",
+        IsRefused(*old_primary, nodes)
+            ? "first end the unfinished failover: kembarctl failover --to " + plan.old_primary
+            : "wait until kembarctl status shows that it is in sync");
+  }
   RETURN_IF_ERROR(CheckSwitchover(request, plan));
   return plan;
 }

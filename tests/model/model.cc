@@ -360,9 +360,10 @@ void Model::DecideFailover(const State& s, const Proposal& proposal, std::vector
   const uint8_t config = s.records[StartOf(s, best)].config;
   uint8_t answering = MakeConfig(0, ModeOf(config));
   for (const auto& [i, told] : promises) answering |= config & (3 << 2 * i);
-  for (const uint8_t next : {answering, config}) {
-    const int mirrors = std::popcount(VotersOf(answering)) - 1;
-    if (next == config && (next == answering || mirrors < static_cast<int>(Needed(next)))) continue;
+  std::vector<uint8_t> configs = {answering};
+  const int mirrors = std::popcount(VotersOf(answering)) - 1;
+  if (config != answering && mirrors >= static_cast<int>(Needed(config))) configs.push_back(config);
+  for (const uint8_t next : configs) {
     State after = s;
     if (!judgement.enough) --after.left.words;
     Begin(&after, site, proposal.epoch, next, !judgement.enough);

@@ -26,7 +26,7 @@ if(NOT KEMBAR_SANITIZE)
   target_link_libraries(kembar-mutants PRIVATE kembar_simulator)
   target_compile_options(kembar-mutants PRIVATE -w)
   target_link_options(kembar-mutants PRIVATE -Wl,--allow-multiple-definition)
-  add_test(NAME sim_mutants COMMAND kembar-mutants 1000 ${SIM_SCENARIOS})
+  add_test(NAME sim_mutants COMMAND kembar-mutants 3000 ${SIM_SCENARIOS})
   set_tests_properties(sim_mutants PROPERTIES LABELS sim TIMEOUT 600)
 endif()
 

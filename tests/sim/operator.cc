@@ -217,7 +217,9 @@ std::vector<failover::NodeFact> Operator::Facts() const {
 std::string Operator::MostAdvanced() const {
   const std::vector<failover::NodeFact> facts = Facts();
   const failover::NodeFact* best = failover::MostAdvanced(facts);
-  return best == nullptr ? "" : best->name;
+  if (best == nullptr) return "";
+  const bool guest = failover::JudgeCompleteness(best->name, facts).guest;
+  return guest && !primary_.empty() ? primary_ : best->name;
 }
 
 void Operator::RunTool() {

@@ -110,8 +110,11 @@ void Truth::Truncate(const std::string& node, Disk* disk, const Truncation& cut,
   }
   const bool repair = cut.origin.find("repair to") != std::string::npos;
   const bool committed = cut.after < disk->log.size() && records_[disk->log[cut.after]].committed;
-  const bool own =
-      records_[disk->acknowledged].index > cut.after && IsOn(disk->log, disk->acknowledged);
+  // A mirror with an old disk may have been promoted (docs/protocol.md, "What no protocol can
+  // prevent"). Its former primary can notice that only up to the commit index on its own disk.
+  const bool knows = honest_ || forgetful_.empty() || disk->hard.commit_index > cut.after;
+  const bool own = knows && records_[disk->acknowledged].index > cut.after &&
+                   IsOn(disk->log, disk->acknowledged);
   if (!repair && (own || cut.acknowledged_to > cut.after || (honest_ && committed))) {
     Fail("P4: " + node + " cuts committed records off after " + N(cut.after) +
          ", and nobody has chosen");

@@ -155,6 +155,17 @@ TEST(MakePlan, ALeftOutNodeThatIsChosenBecomesAMember) {
   EXPECT_TRUE(next.left_out.empty());
 }
 
+TEST(MakePlan, AGuestMustCountBeforeItTakesOver) {
+  ControlState alone = MakeControl(Mode::kMaxPerformance, {"tebo"});
+  alone.config.left_out.push_back({"jambi", "jambi:7301"});
+  const std::vector<NodeFact> nodes{MakeNode("tebo", alone), MakeNode("jambi", alone)};
+  EXPECT_FALSE(JudgeCompleteness("jambi", nodes).proven());
+  EXPECT_EQ(JudgeCompleteness("jambi", nodes).better, "tebo");
+  EXPECT_THAT(MakePlan(nodes, {.to = "jambi", .switchover = true}).status().hint(),
+              HasSubstr("wait until"));
+  EXPECT_TRUE(MakePlan(nodes, {.to = "jambi", .accept_loss = true}).ok());
+}
+
 TEST(MakePlan, FollowsTheLatestMembership) {
   ControlState later = MakeControl(Mode::kMaxProtection, {"tebo", "jambi", "medan"});
   NodeFact jambi = MakeNode("jambi", later);

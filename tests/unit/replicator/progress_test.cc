@@ -169,5 +169,14 @@ TEST(Progress, APeerIsLevelWhenItHoldsWhatThePrimaryHadAtTheLastTime) {
   EXPECT_EQ(progress.level_ms(), 0);
 }
 
+TEST(Progress, APeerThatHasLostRecordsIsNotInSyncAnyMore) {
+  Progress progress(kHeartbeatMs, kResendMs, At(0));
+  progress.BecomeReplicating(kLast, At(1));
+  progress.Acknowledged(kLast, At(2));
+  ASSERT_EQ(progress.level_ms(), 2);
+  progress.ForgetMatch();
+  EXPECT_EQ(progress.level_ms(), -1);
+}
+
 }  // namespace
 }  // namespace kembar

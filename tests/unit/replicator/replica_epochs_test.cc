@@ -85,6 +85,24 @@ TEST_F(ReplicaTest, ANewDiskCountsWhenItHoldsEverything) {
   EXPECT_TRUE(Acknowledged(Append("tebo", 3)));
 }
 
+TEST_F(ChangeTest, AMirrorWithANewDiskIsNotProtectedBeforeItCounts) {
+  Kill("jambi");
+  nodes_["jambi"].store_->Wipe();
+  Event("tebo", PauseAppends{++ticket_, 5'000});  // no epoch begins meanwhile
+  Start("jambi");
+  Pass(2'000);
+  ASSERT_EQ(Status_("jambi").durable_index, Status_("tebo").last_index);
+  EXPECT_EQ(Status_("jambi").state, LogState::kCatchingUp);
+  Pass(5'000);
+  EXPECT_EQ(Status_("jambi").state, LogState::kProtected);
+}
+
+TEST_F(ChangeTest, TheRefusalOfALateMessageIsNoTrouble) {
+  const Refusal late{Refusal::Why::kFenced, Status_("tebo").epoch, "tebo", 0, "promised to tebo"};
+  Event("tebo", Received{"jambi", late});
+  EXPECT_EQ(Status_("tebo").peers.at(0).trouble, "");
+}
+
 // ---- Whom a node believes ----------------------------------------------------------------------
 
 TEST_F(ChangeTest, ANodeListensOnlyToTheNodesOfTheLogAndToWhatTheyCanHaveReached) {

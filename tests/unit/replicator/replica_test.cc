@@ -20,6 +20,35 @@ TEST_F(ReplicaTest, AppendIsAcknowledgedWhenBothSitesHoldIt) {
   EXPECT_EQ(Status_("jambi").durable_root, Status_("tebo").durable_root);
 }
 
+TEST_F(ReplicaTest, AppendsGatherWhileTheDiskIsBusyAndAGroupIsAcknowledgedOnce) {
+  Start("tebo");
+  Start("jambi");
+  Create("tebo", MakeConfig({"tebo", "jambi"}));
+  Pass(500);
+  draining_ = true;  // from here on, this test delivers events and writes
+  const auto deliver = [this] {
+    for (auto& [to, event] : std::exchange(queue_, {})) {
+      nodes_[to].pump_->Step(kLog, std::move(event), now_);
+      nodes_[to].pump_->Finish(now_);
+    }
+  };
+  const auto write = [this](Node& node) {
+    const std::vector<LogWrite> group = node.writes_.TakeGroup();
+    node.pump_->Written(FinishGroup(*node.store_, group, node.store_->Write(group)), now_);
+    node.pump_->Finish(now_);
+    return group.size();
+  };
+  for (uint64_t position = 1; position <= 5; ++position) Append("tebo", position);
+  deliver();
+  EXPECT_EQ(write(nodes_["tebo"]), 1u) << "the first append";
+  EXPECT_EQ(write(nodes_["tebo"]), 1u) << "the four others";
+  deliver();
+  EXPECT_EQ(write(nodes_["jambi"]), 2u);
+  EXPECT_EQ(queue_.size(), 1u);
+  deliver();
+  EXPECT_TRUE(Acknowledged(ticket_));
+}
+
 TEST_F(ReplicaTest, TheTimesOfRecordsNeverGoBackWhateverTheClocksDo) {
   Start("tebo");
   Start("jambi");
