@@ -297,13 +297,15 @@ Status Parts::StartServer() {
   }));
   for (const auto& service : services) server.builder()->RegisterService(service.get());
   server.builder()->RegisterService(links->service());
-  std::function<void(int)> take = TakeConnections(server.builder(), access);
+  std::function<void(int)> take =
+      TakeConnections(server.builder(), access, config.network_buffer_bytes);
   RETURN_IF_ERROR(server.Start());
   // Half of the descriptors are for files.
   const size_t most = RaiseDescriptorLimit() / 2;
   listener = std::make_unique<Listener>(
       *std::move(grpc_socket), Listener::Limits{std::min(config.connections, most),
-                                                std::min(config.connections_per_address, most)});
+                                                std::min(config.connections_per_address, most),
+                                                access ? config.handshakes_per_s : 0});
   listener->Start(std::move(take));
   if (http_socket) {
     const bool local = IsLoopback(ParseHostPort(config.http)->host);

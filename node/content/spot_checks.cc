@@ -15,7 +15,8 @@ namespace kembar {
 namespace {
 
 constexpr char kUnreadable[] = "-";
-constexpr std::chrono::minutes kEvery{10};
+constexpr std::chrono::minutes kEvery{1};
+constexpr int kPause = 9;  // so many turns pass after a right answer
 constexpr size_t kNonceBytes = 32;
 constexpr int kUnansweredMax = 2;  // a question can be lost with its link
 
@@ -50,10 +51,15 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
   {
     const MutexLock lock(&mutex_);
     Asked& last = asked_[{log, mirror}];
+    if (last.pause > 0) {
+      --last.pause;
+      return;
+    }
     if (last.unanswered >= kUnansweredMax) {
       last.trouble = "it does not show what it holds";
     }
-    if (!last.trouble.empty()) question = last.question;
+    // Silence must not earn the mirror another question.
+    if (last.unanswered > 0 || !last.trouble.empty()) question = last.question;
   }
   if (question.index == 0 || question.index > held) question = Choose(log, mirror, held);
   question.nonce = RandomBytes(kNonceBytes);
@@ -103,7 +109,10 @@ void SpotChecks::Receive(const std::string& peer, const std::string& log, SpotCh
     if (!busy_.emplace(log, peer).second) return;  // the peer asks faster than we read
   }
   workers_.Run([this, peer, log, question = std::move(message)]() mutable {
-    const Result<std::string> proof = ProofOf(log, question);
+    // Only the primary gets a proof. A mirror could pass it on as its own.
+    const auto logs = engine_->ReadStatus(log);
+    const bool may_ask = logs.ok() && logs->at(log).primary == peer;
+    const Result<std::string> proof = may_ask ? ProofOf(log, question) : std::string(kUnreadable);
     question.proof = proof.ok() ? *proof : kUnreadable;
     MutexLock lock(&mutex_);
     busy_.erase({log, peer});
@@ -117,9 +126,12 @@ void SpotChecks::Judge(const std::string& peer, const std::string& log, const Sp
   const auto found = asked_.find({log, peer});
   if (found == asked_.end() || found->second.question.nonce != answer.nonce) return;
   Asked& asked = found->second;
-  asked.unanswered = 0;
+  if (std::exchange(asked.unanswered, 0) == 0) return;  // a question has only one answer
   asked.trouble.clear();
-  if (answer.proof == asked.proof) return;
+  if (answer.proof == asked.proof) {
+    asked.pause = kPause;
+    return;
+  }
   asked.trouble = "it cannot show record " + std::to_string(asked.question.index) +
                   (asked.question.chunk.empty() ? "" : " or a document") +
                   ", although it had acknowledged it";

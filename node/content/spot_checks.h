@@ -45,7 +45,8 @@ class SpotChecks {
   void Start();
   void Stop();
 
-  // Asks all mirrors now.
+  // Asks the mirrors that are due: new ones, and those that have not answered rightly. Every tenth
+  // call asks the others, too.
   void Ask();
   // From the links: a question or an answer.
   void Receive(const std::string& peer, const std::string& log, SpotCheck message);
@@ -59,6 +60,7 @@ class SpotChecks {
     SpotCheck question;
     std::string proof;    // the right answer
     int unanswered = 0;   // questions since the last answer
+    int pause = 0;        // calls of Ask that leave this mirror out
     std::string trouble;  // of the last answer; empty: it was right
   };
 

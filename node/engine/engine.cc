@@ -242,10 +242,7 @@ void Engine::CancelWait(uint64_t id) { impl_->commits.Cancel(id); }
 
 Store* Engine::store() const { return impl_->store; }
 
-std::optional<FrameBatch> Engine::ReadRecent(const std::string& log, uint64_t from, uint64_t to,
-                                             size_t bytes_max) const {
-  return impl_->writer.recent().Read(log, from, to, bytes_max);
-}
+const RecentBatches& Engine::recent() const { return impl_->writer.recent(); }
 
 Engine::Stats Engine::stats() const {
   const auto get = [](const std::atomic<uint64_t>& n) { return n.load(std::memory_order_relaxed); };

@@ -6,7 +6,7 @@
 // gathers. One thread (reader) reads for mirrors that catch up, so that they do not delay live
 // appends. Others only post events here, and are called back.
 //
-// Thread-safety: every public method may be called from any thread. Callbacks run on the loop's
+// Thread-safety: any thread may call any method but IsStranger. Callbacks run on the loop's
 // thread (or on the caller's when the engine is stopping) and must not block.
 #pragma once
 
@@ -20,6 +20,7 @@
 
 #include <prometheus/client_metric.h>
 
+#include "node/engine/recent.h"
 #include "node/service/workers.h"
 #include "replicator/core/replica.h"
 
@@ -70,6 +71,8 @@ class Engine {
   void PeerConnected(const std::string& peer) { SetConnected(peer, true); }
   void PeerDisconnected(const std::string& peer) { SetConnected(peer, false); }
   void PeerMessage(const std::string& peer, const std::string& log, Message message);
+  // Whether this node holds `log`, and `peer` does not belong to it. For the loop's thread only.
+  bool IsStranger(const std::string& peer, const std::string& log) const;
   // See Pump::SetRefused.
   void SetRefused(std::string all, std::map<std::string, std::string> logs);
 
@@ -87,9 +90,7 @@ class Engine {
   void CancelWait(uint64_t id);
 
   Store* store() const;
-  // Records that were written a moment ago; see RecentBatches::Read.
-  std::optional<FrameBatch> ReadRecent(const std::string& log, uint64_t from, uint64_t to,
-                                       size_t bytes_max) const;
+  const RecentBatches& recent() const;
 
   // Counters since start, for metrics.
   struct Stats {

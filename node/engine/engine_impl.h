@@ -9,7 +9,6 @@
 #include <atomic>
 #include <functional>
 #include <map>
-#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -83,8 +82,7 @@ struct Engine::Impl final : PumpOwner {
   uint64_t tick_timer = 0;
   int64_t tick_ms = INT64_MAX;  // when that timer fires
   std::unordered_map<Ticket, WaitingReply> waiting;
-  std::vector<std::pair<std::string, Ticket>> given_up;        // in this turn, with their log
-  std::set<std::pair<std::string, std::string>> refused_logs;  // (peer, log), each logged once
+  std::vector<std::pair<std::string, Ticket>> given_up;  // in this turn, with their log
   std::map<std::string, size_t> logs_of;  // how many logs this node mirrors of each primary
 
   // Shared.

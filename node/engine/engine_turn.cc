@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "node/engine/engine_impl.h"
+#include "node/service/refusals.h"
+#include "replicator/base/check.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
 
@@ -15,8 +17,6 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
-
-constexpr size_t kRefusedLogsMax = 10'000;
 
 // A log id is a part of keys, URLs, metrics and file names.
 Status CheckLogId(const std::string& log) {
@@ -146,16 +146,19 @@ void Engine::Impl::AnswerWhoGaveUp(Now now) {
   }
 }
 
+bool Engine::IsStranger(const std::string& peer, const std::string& log) const {
+  CHECK(impl_->loop->IsCurrent());
+  const Replica* const replica = impl_->pump.Find(log);
+  return replica != nullptr && replica->IsStranger(peer);
+}
+
 void Engine::Impl::OnMessage(const std::string& peer, const std::string& log, Message message,
                              Now now) {
   if (pump.Find(log) == nullptr) {
     // A node begins to mirror a log only when it receives a primary's heartbeat.
     if (!std::holds_alternative<Heartbeat>(message)) return;
     if (Status status = Join(log, peer, now); !status.ok()) {
-      if (refused_logs.size() < kRefusedLogsMax && refused_logs.emplace(peer, log).second) {
-        spdlog::warn("log_refused log=\"{}\" peer={} why=\"{}\"", log, peer, status.ToString());
-      }
-      return;
+      return ReportRefusal(Refused::kLog, peer, "log " + log + ": " + status.ToString());
     }
     spdlog::info("log_joined log={} peer={}", log, peer);
   }

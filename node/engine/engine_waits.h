@@ -2,7 +2,7 @@
 // engine_waits.h — the commit index of every log, as the rest of the node sees it, and the calls
 // that wait until it grows.
 //
-// Owned by Engine. The engine's thread writes it; any thread may read it or wait. `wake` runs on
+// Owned by Engine. The loop's thread writes it; any thread may read it or wait. `wake` runs on
 // the thread that publishes, or on the caller's if there is nothing to wait for. It never runs
 // under the lock.
 #pragma once

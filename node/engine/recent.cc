@@ -2,12 +2,10 @@
 // recent.cc — see recent.h.
 #include "node/engine/recent.h"
 
-#include <vector>
-
 namespace kembar {
 namespace {
 
-constexpr size_t kBytesMax = size_t{16} << 20;  // of frames, over all logs
+constexpr size_t kBytesMax = size_t{32} << 20;  // of frames, over all logs
 
 }  // namespace
 
@@ -35,28 +33,25 @@ void RecentBatches::Forget(const std::string& log) {
   }
 }
 
-std::optional<FrameBatch> RecentBatches::Read(const std::string& log, uint64_t from, uint64_t to,
-                                              size_t bytes_max) const {
+std::vector<SharedBatch> RecentBatches::Read(const std::string& log, uint64_t from, uint64_t to,
+                                             size_t bytes_max) const {
   std::vector<SharedBatch> found;
-  {
-    const MutexLock lock(&mutex_);
-    size_t bytes = 0;
-    auto batch = batches_.find({log, from});
-    for (; batch != batches_.end() && batch->first == Place(log, from); ++batch) {
-      bytes += batch->second->bytes;
-      from = batch->second->last_index() + 1;
-      if (bytes > bytes_max || batch->second->last_index() > to) break;
-      found.push_back(batch->second);
-    }
+  const MutexLock lock(&mutex_);
+  size_t bytes = 0;
+  auto batch = batches_.find({log, from});
+  for (; batch != batches_.end() && batch->first == Place(log, from); ++batch) {
+    bytes += batch->second->bytes;
+    from = batch->second->last_index() + 1;
+    if (bytes > bytes_max || batch->second->last_index() > to) break;
+    found.push_back(batch->second);
   }
-  if (found.empty()) return std::nullopt;
-  FrameBatch all = *found.front();
-  for (auto next = found.begin() + 1; next != found.end(); ++next) {
-    all.frames.insert(all.frames.end(), (*next)->frames.begin(), (*next)->frames.end());
-    all.bytes += (*next)->bytes;
-    all.root = (*next)->root;
-  }
-  return all;
+  return found;
+}
+
+uint64_t RecentBatches::NextBegin(const std::string& log, uint64_t index) const {
+  const MutexLock lock(&mutex_);
+  const auto next = batches_.upper_bound({log, index});
+  return next != batches_.end() && next->first.first == log ? next->first.second : UINT64_MAX;
 }
 
 }  // namespace kembar

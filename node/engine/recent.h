@@ -7,10 +7,10 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <queue>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/service/mutex.h"
 #include "replicator/log/record.h"
@@ -24,9 +24,11 @@ class RecentBatches {
   // Before records of a log are removed.
   void Forget(const std::string& log);
   // Whole batches from `from` on, which end by `to` and have at most `bytes_max` bytes together.
-  // Nothing: there is none here, so ask the store.
-  std::optional<FrameBatch> Read(const std::string& log, uint64_t from, uint64_t to,
-                                 size_t bytes_max) const;
+  // Empty: there is none here, so ask the store.
+  std::vector<SharedBatch> Read(const std::string& log, uint64_t from, uint64_t to,
+                                size_t bytes_max) const;
+  // The first index after `index` at which a batch begins here; UINT64_MAX if there is none.
+  uint64_t NextBegin(const std::string& log, uint64_t index) const;
 
  private:
   using Place = std::pair<std::string, uint64_t>;  // log and first index

@@ -107,7 +107,7 @@ std::string EscapeHtml(std::string_view text) {
       case '>': out += "&gt;"; break;
       case '"': out += "&quot;"; break;
       case '\'': out += "&#39;"; break;
-      default: out += c;
+      default: out += c != '\n' && static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
     }
   }
   return out;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "node/service/metrics_page.h"
+#include "node/service/refusals.h"
 #include "replicator/log/epoch_history.h"
 
 namespace kembar {
@@ -33,6 +34,10 @@ void AddNode(const NodeSnapshot& s, MetricsPage* page) {
               s.disk_reserve_bytes);
   page->Gauge("kembar_disk_full", "Whether appends are refused because the disk is nearly full.",
               s.disk_full);
+  for (const auto& [what, count] : CountRefusals()) {
+    page->Counter("kembar_refused_total", "What was refused because of a right or a limit.", count,
+                  {{"what", what}});
+  }
   std::set<std::string> peers(s.peers.begin(), s.peers.end());
   peers.insert(s.linked.begin(), s.linked.end());
   for (const std::string& peer : peers) {

@@ -11,6 +11,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/config_file.h"
+#include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
@@ -224,7 +225,7 @@ grpc::Status Access::Process(const InputMetadata& metadata, grpc::AuthContext* c
     }
     return grpc::Status::OK;
   }
-  spdlog::warn("call_refused caller={} method=\"{}\" right={}", caller->ToString(), method, needed);
+  ReportRefusal(Refused::kCall, caller->ToString(), method + " needs the right " + needed);
   return {grpc::StatusCode::PERMISSION_DENIED, caller->ToString() + " may not call " + method +
                                                    " here: it needs the right \"" + needed +
                                                    "\" in the access.toml of this node"};

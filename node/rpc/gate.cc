@@ -3,11 +3,11 @@
 #include "node/rpc/gate.h"
 
 #include <grpcpp/grpcpp.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <vector>
 
+#include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
 #include "replicator/core/enough.h"
 #include "replicator/schema/items.h"
@@ -30,6 +30,7 @@ Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& 
   const MutexLock lock(&counts_->mutex);
   size_t& count = counts_->of[caller];
   if (count >= each_caller_) {
+    ReportRefusal(Refused::kStream, caller, "too many streamed answers are not read yet");
     return Status(Code::kFull,
                   caller + " reads " + std::to_string(count) + " streamed answers already",
                   "read them to their end, or cancel them");
@@ -50,7 +51,7 @@ bool Gate::Allows(const grpc::ServerContextBase& call, const Wish& wish) const {
 Status Gate::Check(const grpc::ServerContextBase& call, const Wish& wish) const {
   if (Allows(call, wish)) return {};
   const std::string caller = CallerOf(call);
-  spdlog::warn("call_refused caller={} wish=\"{}\"", caller, wish.ToString());
+  ReportRefusal(Refused::kCall, caller, "no right to " + wish.ToString());
   return {Code::kDenied, caller + " has no right here to " + wish.ToString(),
           "ask whoever keeps this node's access.toml"};
 }
@@ -80,6 +81,7 @@ Result<std::string> Gate::LogToAppend(const grpc::ServerContextBase& call, const
   RETURN_IF_ERROR(Check(call, {.right = Right::kAppend, .log = log, .source = source}));
   if (access_ == nullptr || !source.starts_with(kPersonSource)) return log;
   if (source.substr(std::string_view(kPersonSource).size()) == CallerOf(call)) return log;
+  ReportRefusal(Refused::kCall, CallerOf(call), "no right to append as " + source);
   return Status(Code::kDenied, CallerOf(call) + " may not append as " + source);
 }
 

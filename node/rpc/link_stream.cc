@@ -9,6 +9,7 @@
 
 #include "node/rpc/convert_link.h"
 #include "node/service/clock.h"
+#include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/time.h"
 
@@ -20,7 +21,6 @@ constexpr uint32_t kProtocol = 1;
 constexpr size_t kLightBytes = size_t{64} << 10;
 constexpr size_t kCompressFromBytes = size_t{64} << 10;
 constexpr size_t kWriteMessagesMax = 1'000;
-constexpr size_t kUnheardMax = 1'000;
 constexpr auto kLastWordWait = std::chrono::milliseconds(1'000);
 
 // About so much memory an answer takes while it waits.
@@ -109,12 +109,10 @@ void LinkStream::WriteMore() {
   const int64_t wait_ms = queue_.has_catch_up() ? context_->rate->WaitMs(RateTime()) : 0;
   if (queue_.Next(wait_ms == 0) == nullptr) {
     if (wait_ms == 0 || std::exchange(waits_for_rate_, true)) return;
-    loop()->After(std::chrono::milliseconds(wait_ms), [this, weak = weak_from_this()] {
-      const auto alive = weak.lock();
-      if (!alive) return;
-      waits_for_rate_ = false;
-      WriteMore();
-    });
+    loop()->After(std::chrono::milliseconds(wait_ms), IfAlive([this] {
+                    waits_for_rate_ = false;
+                    WriteMore();
+                  }));
     return;
   }
   writing_ = true;
@@ -215,10 +213,7 @@ bool LinkStream::MaySpeak(const std::string& log) {
     return false;
   }
   if (log.empty() || may_speak(*peer, log)) return true;
-  if (unheard_.size() < kUnheardMax && unheard_.insert(log).second) {
-    spdlog::warn("message_refused caller={} log=\"{}\" why=\"no right to replicate it here\"",
-                 peer->ToString(), log);
-  }
+  ReportRefusal(Refused::kMessage, peer->ToString(), "no right to replicate log " + log);
   return false;
 }
 
@@ -244,11 +239,9 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
     return context_->owner->OnMessage(*this, log, *std::move(read));
   }
   const Status bad = read.status().Prepend("message of log " + log);
-  if (bad.code() == Code::kUnimplemented) {
-    if (!warned_) spdlog::warn("link_message_unknown peer={} why=\"{}\"", peer_, bad.ToString());
-    warned_ = true;  // a newer node may send what this one does not understand
-    return;
-  }
+  ReportRefusal(Refused::kMessage, peer_, bad.ToString());
+  // A newer node may send what this one does not understand.
+  if (bad.code() == Code::kUnimplemented) return;
   Close(grpc::Status(bad.code() == Code::kCorrupt ? grpc::StatusCode::DATA_LOSS
                                                   : grpc::StatusCode::INVALID_ARGUMENT,
                      "malformed: " + bad.ToString()));

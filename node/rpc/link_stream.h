@@ -19,7 +19,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -128,8 +127,6 @@ class LinkStream : public Call {
   v1::LinkMessage in_;
   bool reading_ = false;
   bool peer_ended_ = false;
-  bool warned_ = false;
-  std::set<std::string> unheard_;  // logs that the peer may not speak about, once it has
   size_t inbox_bytes_ = 0;
 
   Queue queue_{{}};

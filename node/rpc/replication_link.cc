@@ -12,6 +12,7 @@
 
 #include "node/rpc/link_stream.h"
 #include "node/service/clock.h"
+#include "node/service/refusals.h"
 #include "node/service/workers.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
@@ -158,7 +159,11 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
     if (status.ok()) status = Know(*stream, hello);
     if (!status.ok()) {
       NoteRefusal(stream->dialled() ? stream->peer() : hello.node(), status);
-      Tell(hello.node(), "link_refused", status);
+      const Result<Identity> who = stream->Certified();
+      if (IsProblem(status)) {
+        ReportRefusal(Refused::kLink, who.ok() ? who->ToString() : hello.node(),
+                      status.error_message());
+      }
       return status;
     }
     Peer& peer = peers[hello.node()];
@@ -201,11 +206,17 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
   }
 
   void OnMessage(const LinkStream& stream, const std::string& log, LinkPayload payload) override {
+    // A Holding is about the sender alone. It counts only once the sender is a member, and it is
+    // not repeated then.
+    const bool stranger =
+        !std::holds_alternative<Holding>(payload) && engine->IsStranger(stream.peer(), log);
+    if (stranger) ReportRefusal(Refused::kMessage, stream.peer(), "it is no node of log " + log);
+    // The replica tells a stranger why it does not listen.
     if (auto* message = std::get_if<Message>(&payload)) {
       return engine->PeerMessage(stream.peer(), log, std::move(*message));
     }
     const LinkBlobs& blobs = context.options.blobs;
-    if (blobs.receive) blobs.receive(stream.peer(), log, std::move(payload));
+    if (blobs.receive && !stranger) blobs.receive(stream.peer(), log, std::move(payload));
   }
 
   void OnEnd(const std::shared_ptr<LinkStream>& stream, const grpc::Status& why) override {
@@ -224,7 +235,10 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
         }
       } else if (stream->dialled() && !stream->was_link() && !peer.link) {
         NoteRefusal(it->first, why);
-        Tell(it->first, "link_failed", why);
+        if (IsProblem(why) &&
+            std::exchange(peer.told, why.error_message()) != why.error_message()) {
+          spdlog::warn("link_failed peer=\"{}\" why=\"{}\"", it->first, peer.told);
+        }
       }
       if (!peer.link && !peer.dialling) ScheduleDial(&peer, NextBackoff(&peer));
     }
@@ -374,15 +388,8 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
     return milliseconds(std::uniform_int_distribution<int64_t>(base / 2, base)(random));
   }
 
-  // Logs each problem once, until it changes.
-  void Tell(const std::string& name, const char* event, const grpc::Status& why) {
-    if (stopping || why.error_code() == grpc::StatusCode::ALREADY_EXISTS) return;
-    auto it = peers.find(name);
-    std::string* told = it == peers.end() ? &stranger_told : &it->second.told;
-    std::string text = fmt::format("{} peer=\"{}\" why=\"{}\"", event, name, why.error_message());
-    if (text == *told) return;
-    spdlog::warn("{}", text);
-    *told = std::move(text);
+  bool IsProblem(const grpc::Status& why) const {
+    return !stopping && why.error_code() != grpc::StatusCode::ALREADY_EXISTS;
   }
 
   void Dial(const std::string& name) {
@@ -403,7 +410,6 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
 
   std::map<std::string, Peer> peers;  // none is removed
   std::set<std::shared_ptr<LinkStream>> live;
-  std::string stranger_told;
   std::minstd_rand random;
   bool started = false;
   bool stopping = false;

@@ -53,9 +53,7 @@ Call::~Call() {
 
 void Call::SetTimer(EventLoop::Clock::time_point when, EventLoop::Job fire) {
   loop()->Cancel(timer_);
-  timer_ = loop()->At(when, [weak = weak_from_this(), fire = std::move(fire)] {
-    if (const auto alive = weak.lock()) fire();
-  });
+  timer_ = loop()->At(when, IfAlive(std::move(fire)));
 }
 
 }  // namespace kembar

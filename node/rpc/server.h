@@ -89,6 +89,12 @@ class Call : public std::enable_shared_from_this<Call> {
     return [self = shared_from_this(),
             function = std::move(function)](const auto&... with) mutable { function(with...); };
   }
+  // Returns `job` as one that does nothing when this call has ended.
+  EventLoop::Job IfAlive(EventLoop::Job job) {
+    return [weak = weak_from_this(), job = std::move(job)] {
+      if (const auto alive = weak.lock()) job();
+    };
+  }
   // Returns the tag for an operation. `handler` learns whether the operation succeeded.
   template <class Handler>
   void* Then(Handler handler) {

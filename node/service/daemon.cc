@@ -22,6 +22,7 @@
 #include <optional>
 
 #include "node/service/clock.h"
+#include "node/service/refusals.h"
 
 namespace kembar {
 namespace {
@@ -90,10 +91,13 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
   return std::nullopt;
 }
 
+// A stranger can cause gRPC's errors at will, for example by a handshake that fails. gRPC does not
+// say who it was. The line about certificates is our own (proto/wire/credentials.cc).
 void GrpcLog(gpr_log_func_args* args) {
-  const bool error = args->severity == GPR_LOG_SEVERITY_ERROR;
-  spdlog::log(error ? spdlog::level::warn : spdlog::level::debug, "grpc text=\"{}\"",
-              args->message);
+  const std::string_view text = args->message;
+  if (args->severity != GPR_LOG_SEVERITY_ERROR) return spdlog::debug("grpc text=\"{}\"", text);
+  if (text.starts_with("certificates_unchanged")) return spdlog::warn("{}", text);
+  ReportRefusal(Refused::kGrpc, "unknown", text);
 }
 
 // Writes the end of a line of logfmt: level=info msg="link_up peer=jambi". For the journal a

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/service/clock.h"
+#include "node/service/refusals.h"
 #include "replicator/base/bytes.h"
 
 namespace kembar {
@@ -57,8 +58,9 @@ HttpAnswer Find(const HttpPages& pages, std::string_view target) {
   return Refuse(404, "nothing at " + path + "; there are " + known);
 }
 
-// "GET /page?lang=id HTTP/1.1" and so on.
-std::string Answer(const HttpPages& pages, std::string_view request) {
+}  // namespace
+
+std::string AnswerHttp(const HttpPages& pages, std::string_view request) {
   const std::string_view line = request.substr(0, request.find('\r'));
   const size_t target = std::min(line.find(' ') + 1, line.size());
   const size_t end = std::min(line.find(' ', target), line.size());
@@ -79,8 +81,6 @@ std::string Answer(const HttpPages& pages, std::string_view request) {
          (head ? "" : answer.body);
 }
 
-}  // namespace
-
 void HttpServer::Run() {
   int64_t end_ms = INT64_MAX;
   while (end_ms == INT64_MAX || (!clients_.empty() && MonoMs() < end_ms)) {
@@ -96,7 +96,10 @@ void HttpServer::Run() {
     size_t next = 0;
     std::erase_if(clients_, [&](Client& client) {
       const bool ready = events[next++].revents != 0;
-      return (ready && !Serve(&client)) || MonoMs() > client.until_ms;
+      if (ready && !Serve(&client)) return true;
+      const bool late = MonoMs() > client.until_ms;
+      if (late) ReportRefusal(Refused::kHttp, client.address, "it is too slow");
+      return late;
     });
     if (events.back().revents != 0) Accept();
     if (events[events.size() - 2].revents == 0) continue;
@@ -107,10 +110,14 @@ void HttpServer::Run() {
 }
 
 void HttpServer::Accept() {
-  const int fd = socket_.Accept();
+  std::string address;
+  const int fd = socket_.Accept(&address);
   if (fd < 0) return;
-  if (clients_.size() >= kClientsMax) clients_.pop_front();
-  clients_.push_back({.fd = Fd(fd), .until_ms = MonoMs() + kRequestMs});
+  if (clients_.size() >= kClientsMax) {
+    ReportRefusal(Refused::kHttp, clients_.front().address, "it is the oldest of too many");
+    clients_.pop_front();
+  }
+  clients_.push_back({.fd = Fd(fd), .address = address, .until_ms = MonoMs() + kRequestMs});
 }
 
 bool HttpServer::Serve(Client* client) const {
@@ -121,7 +128,7 @@ bool HttpServer::Serve(Client* client) const {
     client->request.append(bytes, static_cast<size_t>(got));
     const bool whole = client->request.find("\r\n\r\n") != std::string::npos;
     if (!whole && client->request.size() <= kRequestBytesMax) return true;
-    client->answer = Answer(pages_, client->request);
+    client->answer = AnswerHttp(pages_, client->request);
     client->until_ms = MonoMs() + kAnswerMs;
   }
   const std::string_view left = std::string_view(client->answer).substr(client->sent);

@@ -32,6 +32,9 @@ using HttpPages = std::map<std::string, std::function<HttpAnswer(const HttpQuery
 // The type of a page of metrics.
 inline constexpr char kMetricsType[] = "text/plain; version=0.0.4; charset=utf-8";
 
+// Returns the bytes that answer a request: "GET /page?lang=id HTTP/1.1" and so on.
+std::string AnswerHttp(const HttpPages& pages, std::string_view request);
+
 class HttpServer {
  public:
   static std::unique_ptr<HttpServer> Start(ListeningSocket socket, HttpPages pages);
@@ -44,6 +47,7 @@ class HttpServer {
  private:
   struct Client {
     Fd fd;
+    std::string address;
     int64_t until_ms = 0;
     std::string request;
     std::string answer;  // empty: the request has not arrived yet

@@ -6,23 +6,25 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <spdlog/spdlog.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <cerrno>
 #include <cstring>
 
 #include "node/service/clock.h"
+#include "node/service/refusals.h"
 #include "replicator/base/config_text.h"
 
 namespace kembar {
 namespace {
 
-constexpr int64_t kTellEveryMs = 10'000;
+constexpr int64_t kSecondUs = 1'000'000;
+constexpr size_t kFewConnections = 16;
 constexpr int64_t kLookEveryMs = 50;
 constexpr int kBacklog = 4'096;  // the kernel allows less where net.core.somaxconn is lower
 // The kernel keeps a connection to itself until the client has said something, for so long.
@@ -86,7 +88,7 @@ int ListeningSocket::AcceptOne(std::string* peer) const {
   auto* const name = reinterpret_cast<sockaddr*>(&from);
   const int fd = ::accept4(fd_.get(), name, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
   std::array<char, NI_MAXHOST> host{};
-  if (fd >= 0 && peer != nullptr) {
+  if (fd >= 0) {
     ::getnameinfo(name, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST);
     *peer = host.data();
   }
@@ -128,7 +130,7 @@ void Listener::Run() {
   std::array<pollfd, 2> events = {{{.fd = socket_.fd().get(), .events = POLLIN, .revents = 0},
                                    {.fd = stop_.get(), .events = POLLIN, .revents = 0}}};
   while (true) {
-    ::poll(events.data(), events.size(), -1);
+    ::poll(events.data(), events.size(), HandOver());
     if (events[1].revents != 0) return;
     Accept();
   }
@@ -138,21 +140,37 @@ void Listener::Accept() {
   std::string address;
   Fd fd(socket_.Accept(&address));
   if (fd.get() < 0) return;
-  if (HasRoom(address)) {
-    open_.push_back({fd.get(), CookieOf(fd.get()), address});
-    ++by_address_[address];
-    return take_(fd.Release());
+  if (!HasRoom(address)) {
+    return ReportRefusal(Refused::kConnection, address, "too many connections are open");
   }
-  ++refused_;
-  if (told_ms_ != 0 && MonoMs() - told_ms_ < kTellEveryMs) return;
-  told_ms_ = MonoMs();
-  spdlog::warn("connection_refused address={} open={} refused_so_far={}", address, open_.size(),
-               refused_);
+  open_.push_back({fd.get(), CookieOf(fd.get()), address});
+  ++by_address_[address];
+  waiting_[address].push_back(std::move(fd));
+}
+
+int Listener::HandOver() {
+  while (!waiting_.empty()) {
+    const int64_t now_us = MonoUs();
+    if (due_us_ > now_us) return static_cast<int>((due_us_ - now_us) / 1'000 + 1);
+    // What the pace has allowed in the last second may be used at once.
+    if (limits_.new_per_s > 0) {
+      due_us_ = std::max(due_us_, now_us - kSecondUs) + kSecondUs / limits_.new_per_s;
+    }
+    auto next = waiting_.upper_bound(served_);
+    if (next == waiting_.end()) next = waiting_.begin();
+    served_ = next->first;
+    take_(next->second.back().Release());
+    next->second.pop_back();
+    if (next->second.empty()) waiting_.erase(next);
+  }
+  return -1;
 }
 
 bool Listener::HasRoom(const std::string& address) {
   const auto fits = [&] {
-    return open_.size() < limits_.connections && by_address_[address] < limits_.per_address;
+    const size_t own = by_address_[address];
+    const size_t reserve = own < kFewConnections ? 0 : limits_.connections / 4;
+    return open_.size() + reserve < limits_.connections && own < limits_.per_address;
   };
   if (fits()) return true;
   if (MonoMs() - looked_ms_ < kLookEveryMs) return false;

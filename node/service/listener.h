@@ -3,7 +3,9 @@
 // not limit them itself. gRPC 1.51 stops listening for ever when it runs out of descriptors
 // (CVE-2023-4785).
 //
-// A connection beyond a limit is closed at once. The log says so, with the address, now and then.
+// A connection beyond a limit is closed at once. The last quarter of all connections is kept for
+// addresses that have few. A TLS handshake costs the server as much as many calls. So new
+// connections can be paced: then the addresses take turns, each with its newest connection.
 //
 // Thread-safety: one thread calls the methods.
 #pragma once
@@ -31,7 +33,7 @@ class ListeningSocket {
   const std::string& address() const { return address_; }  // with the port that was chosen
   // The next connection, which will not block; -1: there is none now. When the process has no
   // descriptor left, the connection is closed.
-  int Accept(std::string* peer = nullptr);
+  int Accept(std::string* peer);
 
  private:
   ListeningSocket(Fd fd, std::string address);
@@ -50,6 +52,7 @@ class Listener {
   struct Limits {
     size_t connections = 4'096;
     size_t per_address = 1'024;
+    int64_t new_per_s = 0;  // more connections wait; 0: no limit
   };
   Listener(ListeningSocket socket, Limits limits) : socket_(std::move(socket)), limits_(limits) {}
   ~Listener() { Stop(); }
@@ -70,6 +73,8 @@ class Listener {
 
   void Run();
   void Accept();
+  // Returns the milliseconds until the next waiting connection is due, or -1 if none waits.
+  int HandOver();
   bool HasRoom(const std::string& address);
   void ForgetClosed();
 
@@ -79,9 +84,10 @@ class Listener {
   Fd stop_;  // readable when the thread must end
   std::vector<Connection> open_;
   std::map<std::string, size_t> by_address_;
-  uint64_t refused_ = 0;
-  int64_t looked_ms_ = 0;  // for connections that are closed
-  int64_t told_ms_ = 0;
+  std::map<std::string, std::vector<Fd>> waiting_;  // by address; no list is empty
+  std::string served_;                              // the address whose turn was last
+  int64_t due_us_ = 0;                              // when the pace allows the next connection
+  int64_t looked_ms_ = 0;                           // for connections that are closed
   std::thread thread_;
 };
 

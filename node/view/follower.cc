@@ -4,7 +4,9 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -95,22 +97,28 @@ Result<bool> Follower::Turn(const std::string& log, bool compare) {
   Status failed;  // the error of one fold; the others go on
   for (const auto& [place, folds] : places) {
     if (place >= commit) continue;
-    const Result<FrameBatch> batch = Read(log, place + 1, commit);
-    if (batch.status().code() == Code::kNotFound) {  // the log has just been truncated
+    const Result<std::vector<SharedBatch>> batches = Read(log, place + 1, commit);
+    if (batches.status().code() == Code::kNotFound) {  // the log has just been truncated
       due_.try_emplace(log, false);
       return false;
     }
-    RETURN_IF_ERROR(batch.status());
-    ASSIGN_OR_RETURN(const std::vector<RecordView> records, ViewRecords(*batch));
+    RETURN_IF_ERROR(batches.status());
+    const Applied end{batches->back()->last_index(), batches->back()->root};
+    std::vector<RecordView> records;
+    records.reserve(end.index - place);
+    for (const SharedBatch& batch : *batches) {
+      ASSIGN_OR_RETURN(std::vector<RecordView> some, ViewRecords(*batch));
+      std::move(some.begin(), some.end(), std::back_inserter(records));
+    }
     for (Fold* fold : folds) {
-      if (fold->applied(log).root != batch->prev_root) {
+      if (fold->applied(log).root != batches->front()->prev_root) {
         due_[log] = true;  // the next turn compares and rewinds it
         more = true;
         continue;
       }
-      Status applied = fold->Apply(log, records, {batch->last_index(), batch->root});
+      Status applied = fold->Apply(log, records, end);
       if (applied.ok()) {
-        more = more || batch->last_index() < commit;
+        more = more || end.index < commit;
       } else if (applied.code() == Code::kUnavailable) {
         waits = true;
       } else {
@@ -138,12 +146,21 @@ Result<uint64_t> Follower::PlaceOf(Fold* fold, const std::string& log, uint64_t 
   return fold->applied(log).index;
 }
 
-Result<FrameBatch> Follower::Read(const std::string& log, uint64_t from, uint64_t commit) const {
-  if (auto recent = engine_->ReadRecent(log, from, commit, options_.read_bytes)) {
-    return *std::move(recent);
-  }
+Result<std::vector<SharedBatch>> Follower::Read(const std::string& log, uint64_t from,
+                                                uint64_t commit) const {
+  const RecentBatches& recent = engine_->recent();
+  std::vector<SharedBatch> batches = recent.Read(log, from, commit, options_.read_bytes);
+  if (!batches.empty()) return batches;
+  // This read ends where a batch in memory begins, so that the next one needs no store.
+  ASSIGN_OR_RETURN(FrameBatch stored,
+                   ReadStored(log, from, std::min(commit, recent.NextBegin(log, from) - 1)));
+  batches.push_back(std::make_shared<const FrameBatch>(std::move(stored)));
+  return batches;
+}
+
+Result<FrameBatch> Follower::ReadStored(const std::string& log, uint64_t from, uint64_t to) const {
   const LogStore& store = *engine_->store();
-  Result<FrameBatch> batch = store.Read(log, from, commit, options_.read_bytes);
+  Result<FrameBatch> batch = store.Read(log, from, to, options_.read_bytes);
   if (batch.ok() || batch.status().code() != Code::kCorrupt) return batch;
   // One of these records is damaged. The others can be read one by one.
   batch = store.Read(log, from, from, 1);

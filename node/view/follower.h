@@ -25,7 +25,7 @@
 namespace kembar {
 
 struct FollowerOptions {
-  int64_t turn_ms = 100;  // pause between two checks for committed records
+  int64_t turn_ms = 50;  // pause between two checks for committed records
   // If a log was truncated and has grown to the same length again, it looks unchanged. So its root
   // is compared this often in any case.
   int64_t compare_ms = 10'000;
@@ -50,7 +50,9 @@ class Follower {
   Status FinishRemoval(const std::string& log);
   Result<bool> Turn(const std::string& log, bool compare);
   Result<uint64_t> PlaceOf(Fold* fold, const std::string& log, uint64_t commit, bool compare);
-  Result<FrameBatch> Read(const std::string& log, uint64_t from, uint64_t commit) const;
+  Result<std::vector<SharedBatch>> Read(const std::string& log, uint64_t from,
+                                        uint64_t commit) const;
+  Result<FrameBatch> ReadStored(const std::string& log, uint64_t from, uint64_t to) const;
 
   Engine* const engine_;
   const std::vector<Fold*> folds_;

@@ -122,8 +122,13 @@ std::vector<std::unique_ptr<Factory>> Counting() {
   return factories;
 }
 
-void SetUp(grpc::ServerBuilder* builder) {
+void SetUp(grpc::ServerBuilder* builder, size_t buffer_bytes) {
   SetCommon([builder](const char* name, int value) { builder->AddChannelArgument(name, value); });
+  // Protobuf would write a line to stderr for each message with a text that is not UTF-8.
+  google::protobuf::SetLogHandler(
+      [](google::protobuf::LogLevel, const char*, int, const std::string& text) {
+        gpr_log(GPR_ERROR, "%s", text.c_str());
+      });
   // Otherwise the server would close the connections of clients that ping this often.
   builder->AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                               kPingIntervalMinMs);
@@ -139,6 +144,8 @@ void SetUp(grpc::ServerBuilder* builder) {
       Counting<grpc::experimental::ServerInterceptorFactoryInterface>());
   grpc::ResourceQuota quota("kembar");
   quota.SetMaxThreads(kThreadsMax);
+  // gRPC 1.51 receives a message of up to 4 GiB before it compares its size with the limit.
+  quota.Resize(buffer_bytes);
   builder->SetResourceQuota(quota);
 }
 
@@ -146,14 +153,15 @@ void SetUp(grpc::ServerBuilder* builder) {
 
 void Listen(const std::string& address, grpc::ServerBuilder* builder, int* port,
             const std::shared_ptr<grpc::AuthMetadataProcessor>& access) {
-  SetUp(builder);
+  SetUp(builder, 4 * kMessageBytesMax);
   builder->AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);  // a port in use is an error
   builder->AddListeningPort(address, MakeServerCredentials(access), port);
 }
 
 std::function<void(int fd)> TakeConnections(
-    grpc::ServerBuilder* builder, const std::shared_ptr<grpc::AuthMetadataProcessor>& access) {
-  SetUp(builder);
+    grpc::ServerBuilder* builder, const std::shared_ptr<grpc::AuthMetadataProcessor>& access,
+    size_t buffer_bytes) {
+  SetUp(builder, buffer_bytes);
   std::shared_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor =
       builder->experimental().AddExternalConnectionAcceptor(
           grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,

@@ -31,9 +31,11 @@ void Listen(const std::string& address, grpc::ServerBuilder* builder, int* port,
             const std::shared_ptr<grpc::AuthMetadataProcessor>& access = nullptr);
 
 // The same for a program that accepts the connections itself. It gives each one to the function
-// that this returns, from when the server runs.
+// that this returns, from when the server runs. Messages that are being received may take
+// `buffer_bytes` together.
 std::function<void(int fd)> TakeConnections(
-    grpc::ServerBuilder* builder, const std::shared_ptr<grpc::AuthMetadataProcessor>& access);
+    grpc::ServerBuilder* builder, const std::shared_ptr<grpc::AuthMetadataProcessor>& access,
+    size_t buffer_bytes);
 
 // A channel to the server at `address`. It connects at its first use, and again after a failure.
 // `is_link`: it carries a link between nodes.

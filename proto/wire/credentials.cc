@@ -15,6 +15,7 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
 #include <fstream>
 #include <iterator>
 #include <mutex>
@@ -27,6 +28,11 @@ namespace {
 namespace tls = grpc::experimental;
 
 constexpr unsigned kReloadSeconds = 2;
+
+// gRPC 1.51 has no option for the lowest version of TLS. So TLS 1.2 gets only a cipher that needs a
+// shared key, which nobody has. This runs before main, while there is no other thread.
+[[maybe_unused]] const int kOnlyTls13 =
+    ::setenv("GRPC_SSL_CIPHER_SUITES", "PSK-AES256-GCM-SHA384", /*replace=*/1);
 
 Result<std::string> ReadFile(const std::string& path) {
   std::ifstream in(path, std::ios::binary);

@@ -140,6 +140,10 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) 
   // A code that does not fit its gRPC code was not written by ToGrpc.
   if (exact && ToGrpcCode(*exact) == status.error_code()) code = *exact;
   std::string text = status.error_message();
+  // The node's gRPC has no memory or thread left for the moment. That is worth another try.
+  if (!exact && code == Code::kFull && text.find("larger than max") == text.npos) {
+    return {Code::kUnavailable, std::move(text), "the node is too busy; try again"};
+  }
   for (const Reason& reason : kReasons) {
     if (exact || text.find(reason.grpc) == text.npos) continue;  // else a node's own words
     return {code, std::string(reason.message), std::string(reason.hint)};

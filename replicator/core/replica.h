@@ -116,6 +116,8 @@ class Replica {
   // The log stands still, as every mirror knows. Until the next event, a tick for every
   // ReplicaOptions::rest_ms is enough.
   bool Rests(Now now) const;
+  // Whether `node` does not belong to this log. A node that an operator has named in a fence does.
+  bool IsStranger(const std::string& node) const;
 
  private:
   friend class Invariants;

@@ -11,13 +11,16 @@
 
 namespace kembar {
 
+bool Replica::IsStranger(const std::string& node) const {
+  return last_index_ != 0 && control_.config.Find(node) == nullptr && hard_.promised_to != node;
+}
+
 // Only a node of this log is believed, only about its own reign, and only in an epoch that the log
-// can have come to. A node that an operator has named to this one by a fence belongs to the log
-// too.
+// can have come to.
 bool Replica::Believes(const std::string& from, const Sender& sender, Actions* out) const {
   if (from != sender.primary) return false;
   std::string why;
-  if (last_index_ != 0 && control_.config.Find(from) == nullptr && hard_.promised_to != from) {
+  if (IsStranger(from)) {
     why = "node " + options_.self + " does not know " + from + " as a node of this log";
   } else if (IsFarAbove(sender.epoch, hard_.promised_epoch)) {
     why = "epoch " + EpochText(sender.epoch) + " is far above " + EpochText(hard_.promised_epoch);

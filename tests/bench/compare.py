@@ -9,7 +9,7 @@ import sys
 import tempfile
 import time
 
-from cluster import SOURCE, Cluster, free_port, program, run
+from cluster import Cluster, free_port, program, run
 from measure import cpu_seconds, wait_at_rest
 from peers import PEERS
 from proxy import Proxy
@@ -38,20 +38,17 @@ def start_pair(stack, certificates=False, delay_s=0):
     time that the line between them takes in each direction."""
     folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
     tebo, jambi = cluster = Cluster(folder, ("tebo", "jambi"))
-    options, tls, way = (), "", tebo.address
+    options, way = (), tebo.address
     if certificates:
-        done = run("env", "-C", folder, os.path.join(SOURCE, "deploy", "certificates.sh"), "site", "tebo.go.id",
-                   "node/tebo", "node/jambi", "person/siti", "agent/other")
-        assert done.code == 0, str(done)
-        tls = f'[tls]\ncertificate = "{folder}/node-{{}}.pem"\nauthorities = "{folder}/authorities.pem"\n'
-        options = "--tls-cert", f"{folder}/person-siti.pem", "--tls-ca", f"{folder}/authorities.pem"
+        files = cluster.certify()
+        options = "--tls-cert", files["KEMBAR_TLS_CERT"], "--tls-ca", files["KEMBAR_TLS_CA"]
     if delay_s:
         line = Proxy(free_port(), tebo.address)
         stack.callback(line.stop)
         line.forward.delay_s = line.backward.delay_s = delay_s
         way = line.address
-    tebo.write_config([("jambi", "")], limits=tls.format("tebo"), usual_times=True)
-    jambi.write_config([("tebo", way)], limits=tls.format("jambi"), usual_times=True)
+    tebo.write_config([("jambi", "")], usual_times=True)
+    jambi.write_config([("tebo", way)], usual_times=True)
     stack.callback(cluster.stop)
     cluster.start()
     create_log(cluster, cluster.log, *options)

@@ -66,10 +66,10 @@ def fetch_all(cluster):
     os.sync()
     began = time.monotonic()
     cluster["jambi"].start()
-    # Asking the mirror would cost it time.
-    tebo = cluster["tebo"]
-    wait_for("the mirror to have everything",
-             lambda: tebo.metric("kembar_log_peer_durable_index") == tebo.metric("kembar_log_durable_index"), 3600)
+    # Asking the mirror costs it time, so it comes second. At first the primary still remembers the mirror's old disk.
+    tebo, jambi = cluster
+    wait_for("the mirror to have everything", lambda: tebo.metric("kembar_log_peer_durable_index")
+             == tebo.metric("kembar_log_durable_index") == jambi.metric("kembar_log_durable_index"), 3600)
     return time.monotonic() - began
 
 

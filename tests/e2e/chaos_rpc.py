@@ -108,17 +108,40 @@ class Connection:
     def close(self):
         self._socket.close()
 
-    def send(self, path, message, seconds):
-        """Starts a call with a deadline of `seconds`. Returns the number of its stream."""
+    def _begin(self, path, seconds):
+        """Returns the number of a new stream, and the frame that opens it."""
         stream, self._next = self._next, self._next + 2
         headers = b"".join(_literal(name, value) for name, value in [
             (":method", "POST"), (":scheme", "http"), (":path", path), (":authority", self._authority),
             ("te", "trailers"), ("content-type", "application/grpc"),
             ("grpc-timeout", f"{int(seconds * 1000)}m")])
+        return stream, _frame(HEADERS, END_HEADERS, stream, headers)
+
+    def send(self, path, message, seconds):
+        """Starts a call with a deadline of `seconds`. Returns the number of its stream."""
+        stream, opening = self._begin(path, seconds)
         body = b"\x00" + struct.pack(">I", len(message)) + message
-        self._socket.sendall(_frame(HEADERS, END_HEADERS, stream, headers)
-                             + b"".join(self._body(stream, body)))
+        self._socket.sendall(opening + b"".join(self._body(stream, body)))
         return stream
+
+    def send_unfinished(self, path, size, piece=16_000):
+        """Sends nearly all of a message of `size` bytes. Raises OSError if the node ends the call."""
+        stream, opening = self._begin(path, 60)
+        self._socket.sendall(opening + _frame(DATA, 0, stream, b"\x00" + struct.pack(">I", size)))
+        room = {0: WINDOW_AT_FIRST - 5, stream: WINDOW_AT_FIRST - 5}
+        for _ in range((size - 1) // piece):
+            while min(room.values()) < piece:
+                kind, flags, of, payload = self._read_frame()
+                if kind in (GOAWAY, RST_STREAM):
+                    raise ConnectionError("the node ended the call")
+                if kind == WINDOW_UPDATE:
+                    room[of] += int.from_bytes(payload, "big")
+                elif kind == SETTINGS and not flags & ACK:
+                    settings = dict(struct.iter_unpack(">HI", payload))
+                    room[stream] += settings.get(INITIAL_WINDOW_SIZE, WINDOW_AT_FIRST) - WINDOW_AT_FIRST
+                    self._socket.sendall(_frame(SETTINGS, ACK, 0, b""))
+            self._socket.sendall(_frame(DATA, 0, stream, bytes(piece)))
+            room = {of: left - piece for of, left in room.items()}
 
     @staticmethod
     def _body(stream, body, piece=16_000):

@@ -25,6 +25,7 @@ import time
 import unittest
 import urllib.error
 import urllib.request
+from unittest import mock
 
 BIN = os.environ.get("KEMBAR_BIN") or os.path.join(
     os.path.dirname(os.path.abspath(__file__)), "..", "..", "build", "bin")
@@ -227,6 +228,7 @@ class Node(Daemon):
         self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
         self.data = os.path.join(folder, "data")
+        self.tls = ""  # a section of the configuration
 
     def write_config(self, peers, node="", limits="", usual_times=False):
         """`peers`: (name, address) pairs; an empty address lets that node dial this one. Tests take shorter times than
@@ -237,7 +239,7 @@ class Node(Daemon):
         for name, address in peers:
             text.append(f'[[peer]]\nname = "{name}"\naddress = "{address}"\n\n')
         times = "" if usual_times else "heartbeat_ms = 100\nsilence_ms = 1000\n"
-        text.append(f"[limits]\n{times}{limits}\n")
+        text.append(f"[limits]\n{times}{limits}\n{self.tls}")
         with open(self.config_path, "w", encoding="utf-8") as out:
             out.write("".join(text))
 
@@ -256,7 +258,7 @@ class Agent(Daemon):
         nodes = ", ".join(f'"{node.address}"' for node in cluster)
         with open(self.config_path, "w", encoding="utf-8") as out:
             out.write(f'[agent]\nname = "{self.name}"\nnodes = [{nodes}]\nlog = "{cluster.log}"\n'
-                      f'http = "127.0.0.1:{self.http_port}"\n{agent}\n{sections}\n')
+                      f'http = "127.0.0.1:{self.http_port}"\n{agent}\n{sections}\n{cluster.agent_tls}')
         return self
 
     def write_config(self, cluster, dsn, mapping="", postgres="", agent=""):
@@ -272,6 +274,19 @@ class Cluster:
     def __init__(self, folder, names, log=LOG):
         self.folder, self.log = folder, log
         self.nodes = {name: Node(name, os.path.join(folder, name)) for name in names}
+        self.agent_tls = ""  # a section of each agent's configuration
+
+    def certify(self):
+        """Gives the nodes and agents certificates of one institution. Returns the environment of an operator."""
+        os.makedirs(self.folder, exist_ok=True)
+        done = run("env", "-C", self.folder, os.path.join(SOURCE, "deploy", "certificates.sh"), "site", "tebo.go.id",
+                   "person/siti", "agent/other", *(f"node/{name}" for name in self.nodes))
+        assert done.code == 0, str(done)
+        section = f'[tls]\ncertificate = "{self.folder}/{{}}.pem"\nauthorities = "{self.folder}/authorities.pem"\n'
+        for node in self:
+            node.tls = section.format(f"node-{node.name}")
+        self.agent_tls = section.format("agent-other")
+        return {"KEMBAR_TLS_CERT": f"{self.folder}/person-siti.pem", "KEMBAR_TLS_CA": f"{self.folder}/authorities.pem"}
 
     def __getitem__(self, name):
         return self.nodes[name]
@@ -380,6 +395,8 @@ class Cluster:
 class ClusterTest(unittest.TestCase):
     """A test with its own clusters. If it fails, it prints the end of the nodes' logs."""
 
+    CERTIFICATES = False  # True: as in a real installation; kembarctl then speaks to the cluster that was made last
+
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="kembar-e2e-")
         self.clusters = []
@@ -389,6 +406,8 @@ class ClusterTest(unittest.TestCase):
         folder = os.path.join(self.folder, f"cluster{len(self.clusters)}")
         cluster = Cluster(folder, names)
         self.clusters.append(cluster)
+        if self.CERTIFICATES:
+            self.enterContext(mock.patch.dict(os.environ, cluster.certify()))
         cluster.configure(**options)
         return cluster
 

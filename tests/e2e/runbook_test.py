@@ -31,6 +31,7 @@ def steps_of(text):
 
 
 class RunbookTest(documents_pair_test.DocumentsPairTest, notify_test.NotifyTest):
+    CERTIFICATES = True
     test_a_pair_of_any_index = None
     test_alarms_reach_people_once_and_end = None
     test_each_kind_of_alarm_is_told_once_and_ends = None
@@ -52,6 +53,7 @@ class RunbookTest(documents_pair_test.DocumentsPairTest, notify_test.NotifyTest)
             capture_output=True, text=True, check=False, timeout=240,
             env={"PATH": f"{os.path.abspath(BIN)}:{bin_dir()}:{os.environ['PATH']}", "LANG": "C.UTF-8",
                  "KEMBAR_NODE": f"{self.cluster['jambi'].address},{self.cluster['tebo'].address}",
+                 **{name: os.environ[name] for name in ("KEMBAR_TLS_CERT", "KEMBAR_TLS_CA")},
                  "PGHOST": "127.0.0.1", "PGPORT": str(self.server.port), "PGUSER": "postgres"})
         self.assertEqual(done.returncode, 0, f"{command}\n{done.stdout}{done.stderr}")
         say(f"$ {command}")

@@ -12,7 +12,7 @@ import unittest
 from unittest import mock
 
 import raw_grpc
-from chaos_rpc import Connection, data, number
+from chaos_rpc import Connection, Refused, data, number
 from cluster import LOG, SOURCE, ClusterTest, program, run, wait_for
 
 TEBO, JAMBI = "tebo.go.id", "jambi.go.id"
@@ -62,7 +62,8 @@ class SecurityTest(ClusterTest):
         tls = ssl.create_default_context(cafile=self.path("authorities.pem"))
         tls.check_hostname = False
         tls.set_alpn_protocols(["h2"])
-        tls.load_cert_chain(certificate)
+        if certificate:
+            tls.load_cert_chain(certificate)
         return tls
 
     def refusal(self, node, path, message, certificate):
@@ -94,9 +95,10 @@ class SecurityTest(ClusterTest):
         self.cluster.create_log("tebo")
         self.cluster.ctl("import", "rup", self.sample())
         self.cluster.wait_level()
-        for part in (self.strangers, self.rights_on_one_log, self.people, self.a_typing_error, self.a_revoked_peer,
+        for part in (self.strangers, self.wrong_certificates, self.every_method_for_every_role,
+                     self.rights_on_one_log, self.people, self.a_typing_error, self.a_revoked_peer,
                      self.a_renewed_certificate, self.a_stolen_name, self.a_false_node, self.lines_of_the_log,
-                     self.unread_answers, self.a_flood_of_connections):
+                     self.a_flood_of_refused_calls, self.unread_answers, self.huge_messages, self.a_flood_of_connections):
             with self.subTest(part.__name__):
                 self.act_as(self.siti)
                 part(tebo, jambi)
@@ -121,6 +123,49 @@ class SecurityTest(ClusterTest):
         self.assert_one_line_error(self.cluster.try_ctl("status", node="tebo"), "no authority of jambi.go.id")
         self.act_as(self.make(TEBO, "person", TEBO, "lama", "0"))
         self.assert_one_line_error(self.cluster.try_ctl("status", node="tebo"), "has expired")
+
+    def sign(self, names, *before):
+        """Returns a certificate of Tebo's authority with these alternative names."""
+        pem = self.path(f"signed-{len(os.listdir(self.folder))}.pem")
+        done = run("env", "-C", self.path(TEBO), *before, "openssl", "req", "-newkey", "ec", "-pkeyopt",
+                   "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=siti", "-CA", "authority.pem", "-CAkey",
+                   "authority.key", "-addext", f"subjectAltName={names}", "-keyout", pem, "-out", pem)
+        self.assertEqual(done.code, 0, str(done))
+        return pem
+
+    def wrong_certificates(self, tebo, _jambi):
+        """kembarctl refuses to show these. The node must refuse them too."""
+        siti, status = f"URI:spiffe://{TEBO}/person/siti", "/kembar.v1.Admin/Status"
+        self.assertIn("answered: ", self.refusal(tebo, status, b"", self.sign(siti)))
+        self.make("asing", "authority", TEBO)
+        for what, certificate in {
+                "none": "",
+                "of an unknown authority": self.make("asing", "person", TEBO, "siti"),
+                "of the other institution's authority": self.make(JAMBI, "person", TEBO, "siti"),
+                "expired": self.sign(siti, "faketime", "-f", "-100d"),
+                "not valid yet": self.sign(siti, "faketime", "-f", "+100d"),
+                "without an identity": self.sign("DNS:siti"),
+                "with two identities": self.sign(f"{siti},URI:spiffe://{JAMBI}/person/budi")}.items():
+            self.assertNotIn("answered: ", self.refusal(tebo, status, b"", certificate), what)
+        old = self.context(self.siti)
+        old.maximum_version = ssl.TLSVersion.TLSv1_2
+        for _ in range(50):
+            self.assertRaises(OSError, raw_grpc.call, tebo.address, status, tls=old)
+        self.assertIn(tebo.log_tail(1000).count("no shared cipher"), (1, 2), "the same line comes once a minute")
+
+    def every_method_for_every_role(self, tebo, _jambi):
+        """The calls name a log that does not exist, so those that are allowed change nothing."""
+        reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/Get"
+        reader, nobody = (self.make(TEBO, "person", TEBO, name) for name in ("pembaca", "agus"))
+        self.grant("tebo", (f"{TEBO}/person/pembaca", '["read"]', ""), (f"{TEBO}/person/agus", "[]", ""))
+        wait_for("the new rights", lambda: "may not call" in self.refusal(tebo, "/kembar.v1.Admin/Status", b"", nobody))
+        for certificate, allowed in ((self.path("jambi.certificate"), "/Status|/Link"),
+                                     (self.make(TEBO, "agent", TEBO, "spse"), f"/Status|/Log/|/Blob/|{reads}"),
+                                     (self.siti, "/(Admin|Log|Blob|Tender)/"), (self.budi, "/Status"),
+                                     (reader, reads), (nobody, "^$")):
+            for path in methods():
+                refused = "may not call" in self.refusal(tebo, path, data(1, "tiada"), certificate)
+                self.assertEqual(refused, not re.search(allowed, path.replace(".", "/")), (certificate, path))
 
     def rights_on_one_log(self, tebo, _jambi):
         """Whoever has every right on another log may call nothing about this one."""
@@ -174,7 +219,7 @@ class SecurityTest(ClusterTest):
 
     def a_revoked_peer(self, tebo, _jambi):
         self.grant("tebo", (f"{JAMBI}/node/*", '["replicate"]', 'logs = ["lain"]'))
-        wait_for("jambi not to be heard", lambda: "message_refused caller=spiffe://jambi.go.id/node/jambi log='tebo'"
+        wait_for("jambi not to be heard", lambda: "message_refused caller=spiffe://jambi.go.id/node/jambi why='no right"
                  in tebo.log_tail(50))
         self.grant("tebo", (f"{JAMBI}/node/*", "[]", ""))
         wait_for("the link to be cut", lambda: "/node/jambi may not replicate" in tebo.log_tail(50))
@@ -222,6 +267,25 @@ class SecurityTest(ClusterTest):
         wait_for("the refusal", lambda: r"x\nlevel=critical" in jambi.log_tail(50))
         self.assertNotIn("\x1b", jambi.log_tail(50))
 
+    def a_flood_of_refused_calls(self, tebo, _jambi):
+        """Each one is counted, but only a few are logged."""
+        before = tebo.labelled("kembar_refused_total", what="call")
+        connection = Connection(tebo.address, 5, self.context(self.make(JAMBI, "person", JAMBI, "ribut")))
+        self.addCleanup(connection.close)
+        for i in range(300):
+            with self.assertRaises((Refused, ConnectionError)):
+                connection.call(f"/kembar.v1.Admin/Method{i}", b"", 5)
+        self.assertEqual(tebo.labelled("kembar_refused_total", what="call"), before + 300)
+        self.assertIn(tebo.log_tail(1000).count(f"caller=spiffe://{JAMBI}/person/ribut"), range(20, 41))
+
+    def huge_messages(self, tebo, _jambi):
+        """gRPC compares the size of a message with the limit only when it has received all of it."""
+        connection = Connection(tebo.address, 30, self.context(self.siti))
+        self.addCleanup(connection.close)
+        with self.assertRaises((ConnectionError, ssl.SSLError)):
+            connection.send_unfinished("/kembar.v1.Admin/Status", 1 << 30)
+        self.cluster.wait_level()
+
     def unread_answers(self, tebo, _jambi):
         """2,000 streamed answers of 8 MB that nobody reads cost little memory, and others are served."""
         for i in range(8):
@@ -241,6 +305,8 @@ class SecurityTest(ClusterTest):
         with open(f"/proc/{tebo.process.pid}/status", encoding="utf-8") as status:
             facts = dict(line.rstrip("\n").split(":", 1) for line in status)
         self.assertLess(int(facts["VmRSS"].split()[0]), 512 << 10, "KiB")
+        wait_for("the reader to be named", lambda: f"stream_refused caller=spiffe://{JAMBI}/person/budi"
+                 in tebo.log_tail(50))
         for connection in connections:
             connection.close()
 

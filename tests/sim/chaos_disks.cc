@@ -154,7 +154,14 @@ void Chaos::Rot(const std::string& name) {
 void Chaos::ReplaceRotten(const std::string& name) {
   world_.After(Duration(), [this, name] {
     damaged_.clear();
-    const bool may = MayReplace(name);
+    // A node that was removed may have gone on alone with an accepted loss. Nobody copies from it.
+    const auto removed = [&](const std::string& log) {
+      const std::string reigning = world_.ReigningNode(log);
+      return !options_.honest && !reigning.empty() &&
+             world_.node(reigning).status(log).control.config.Find(name) == nullptr;
+    };
+    const bool may =
+        MayReplace(name) || std::all_of(options_.logs.begin(), options_.logs.end(), removed);
     damaged_ = name;
     if (may) return Replace(name, /*by_old_one=*/false);
     for (const std::string& log : options_.logs) {  // another node should reign first

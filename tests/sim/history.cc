@@ -84,6 +84,8 @@ void Truth::Commit(const std::string& node, Vertex vertex) {
     history = std::move(grows->second);
     histories_.erase(grows);
   } else {
+    // An old disk has forgotten its promise, so it may acknowledge to a primary that was replaced.
+    if (!honest_ && !forgetful_.empty()) records_[fresh.back()].parts = true;
     for (const auto& [end, other] : histories_) {
       if (MayPart(end, vertex)) continue;
       Fail("P3: " + node + " commits record " + N(records_[vertex].index) + " of epoch " +
@@ -224,7 +226,11 @@ void Truth::OnNothingLost(uint64_t epoch, const std::set<std::string>& promised)
   for (const std::string& node : promised) {
     const auto found = promised_.find({epoch, node});
     Vertex held = found == promised_.end() ? 0 : found->second;
-    while (!records_[held].committed && held != 0) held = records_[held].before;
+    // The end of its log may have been committed only later, through an epoch on a false word.
+    while (held != 0 &&
+           (!records_[held].committed || (records_[held].parts && !records_[held].begins))) {
+      held = records_[held].before;
+    }
     if (Common(start, held) != held && Common(start, held) != start) {
       Fail(says + ", but " + node + ", which promised it, held the committed record " +
            N(records_[held].index) + " of epoch " + EpochText(records_[held].epoch));

@@ -60,7 +60,7 @@ void Truth::LearnStart(const std::string& node, Vertex vertex, const Record& rec
   records_[vertex].parts = parts && !honest_;
   if (control->lossy && honest_) Fail("a loss was accepted in a run without any");
   const auto [first, is_new] = begun_.try_emplace(record.epoch, vertex);
-  if (!is_new && (honest_ || forgetful_.empty())) {
+  if (!is_new && (honest_ || (forgetful_.empty() && !DiskOf(node).old))) {
     Fail("P2: epoch " + EpochText(record.epoch) + " begins twice, now on " + node);
   }
 }
@@ -172,6 +172,7 @@ void Truth::OnSaved(const std::string& node) { saved_[node] = DiskOf(node); }
 
 void Truth::OnRestored(const std::string& node) {
   Lose(node, saved_.at(node));
+  disks_[node].old = true;
   forgetful_.insert(node);
 }
 

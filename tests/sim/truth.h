@@ -123,6 +123,7 @@ class Truth {
     HardState hard;
     size_t quarantines = 0;
     bool rotten = false;          // what is read from it may be damaged
+    bool old = false;             // it was put back from a copy
     Vertex acknowledged = 0;      // the last record that this node itself acknowledged to a source
     uint64_t answered_epoch = 0;  // the highest promise that was answered
     std::string answered_to;

@@ -10,6 +10,7 @@
 #include "tools/agent/postgres/log_client.h"
 #include "tools/client/cluster.h"
 #include "tools/documents/tree.h"
+#include "tools/restore/standby.h"
 
 namespace kembar::agent {
 namespace {
@@ -66,13 +67,7 @@ Status CheckCanary(const documents::SourceOptions& options) {
 
 Status CheckSink(const SinkConfig& config) {
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = config.dsn}));
-  ASSIGN_OR_RETURN(const postgres::Rows rows,
-                   connection->Query("SELECT rolsuper, rolname FROM pg_catalog.pg_roles "
-                                     "WHERE rolname = current_user"));
-  if (!rows.empty() && rows[0].at(0) == "t") return {};
-  const std::string role = rows.empty() ? "" : rows[0].at(1).value_or("");
-  return {Code::kPrecondition, connection->where() + ": role " + role + " is no superuser",
-          "sudo -u postgres psql -c 'ALTER ROLE " + postgres::QuoteIdent(role) + " SUPERUSER'"};
+  return restore::TakeSinkRole(connection.get());
 }
 
 Status CheckStandbyDirectory(const std::string& dir) {

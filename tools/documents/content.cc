@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -16,12 +17,12 @@
 namespace kembar::documents {
 namespace {
 
-// Reads one chunk. It is shorter than a full chunk only at the end of the file.
-Status ReadChunk(int fd, std::string* bytes) {
-  bytes->resize(kChunkBytesMax);
+// Reads `size` bytes, or fewer at the end of the file.
+Status ReadChunk(int fd, size_t size, std::string* bytes) {
+  bytes->resize(size);
   size_t got = 0;
-  while (got < kChunkBytesMax) {
-    const ssize_t n = read(fd, bytes->data() + got, kChunkBytesMax - got);
+  while (got < size) {
+    const ssize_t n = read(fd, bytes->data() + got, size - got);
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) return Status(Code::kIo, std::string("read: ") + std::strerror(errno));
     if (n == 0) break;
@@ -48,7 +49,8 @@ Result<std::unique_ptr<ContentReader>> ContentReader::Open(const Tree& tree,
 
 Status ContentReader::Next(std::string* bytes) {
   const Status changed(Code::kUnavailable, "it changed while it was read");
-  RETURN_IF_ERROR(ReadChunk(fd_.get(), bytes));
+  // One byte more than expected shows that the file has grown.
+  RETURN_IF_ERROR(ReadChunk(fd_.get(), std::min(kChunkBytesMax, facts_.size - size_ + 1), bytes));
   size_ += bytes->size();
   whole_.Update(*bytes);
   // Without this check, a file that grows as fast as it is read would be read for ever.

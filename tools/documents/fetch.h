@@ -8,6 +8,7 @@
 // Thread-safety: none; used by one thread.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <stop_token>
@@ -75,7 +76,7 @@ Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& lo
 
 using Nodes = std::vector<std::shared_ptr<client::NodeStubs>>;
 
-// Fetches the chunks of documents, each from the first node that has it.
+// Fetches the chunks of documents, each from the first node that has it. Any thread may use it.
 class Fetcher {
  public:
   // A node that does not send a chunk (1 MiB) in this time counts as silent.
@@ -98,7 +99,7 @@ class Fetcher {
   const Nodes nodes_;
   const client::Millis silence_;
   const std::stop_token stop_;
-  size_t first_ = 0;  // the node to ask first; never one that fell silent
+  std::atomic<size_t> first_ = 0;  // the node to ask first; never one that fell silent
 };
 
 // Reports progress, in bytes.
@@ -109,7 +110,7 @@ struct RestoreReport {
   uint64_t bytes = 0;            // in these
   uint64_t skipped = 0;          // there already
   std::vector<Trouble> missing;  // no node could deliver them
-  std::vector<Trouble> refused;  // a different file already exists there
+  std::vector<Trouble> refused;  // a different file exists there, or the name is not possible
 };
 
 struct RestoreRules {

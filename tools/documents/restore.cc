@@ -11,8 +11,11 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <future>
 #include <map>
 #include <memory>
+#include <mutex>
+#include <queue>
 #include <set>
 
 #include "replicator/log/record.h"
@@ -25,6 +28,8 @@ namespace {
 // Set-uid, set-gid and sticky bits are not restored: no record may create a program of root.
 constexpr mode_t kFileModes = 0777;
 constexpr char kUnfinished[] = ".kembar-restore-";
+// Each file waits for the line and for its fsync, so several are restored at the same time.
+constexpr size_t kFilesAtOnce = 8;
 
 Status Errno(const std::string& what) {
   const int error = errno;
@@ -76,7 +81,27 @@ Status GiveName(int directory, const char* from, const char* to, bool overwrite)
   if (failed == 0) return Status::Ok();
   if (errno == EISDIR) return Status(Code::kExists, "there is a directory of this name");
   if (errno == EEXIST) return Status(Code::kExists, "another file appeared there meanwhile");
+  if (errno == ENAMETOOLONG) return Status(Code::kExists, "its name is too long");
   return Errno("give the file its name");
+}
+
+// Returns errors of the directory only. Problems of one document go into the report.
+Status AddTo(RestoreReport* report, const PlacedDocument& placed, const Result<bool>& written) {
+  const Status status = written.status();
+  const Trouble trouble{placed.package, placed.document.path, status.message()};
+  if (status.code() == Code::kNotFound) {
+    report->missing.push_back(trouble);
+  } else if (status.code() == Code::kExists) {
+    report->refused.push_back(trouble);
+  } else if (!status.ok()) {
+    return status.Prepend(placed.document.path);
+  } else if (*written) {
+    ++report->files;
+    report->bytes += placed.document.size;
+  } else {
+    ++report->skipped;
+  }
+  return Status::Ok();
 }
 
 class Restorer {
@@ -84,28 +109,15 @@ class Restorer {
   Restorer(Fetcher* fetcher, const Tree* tree, Fd root, bool overwrite)
       : fetcher_(fetcher), tree_(tree), root_(std::move(root)), overwrite_(overwrite) {}
 
-  // Returns errors of the directory only. Problems of one document go into the report.
-  Status Restore(const PlacedDocument& placed, RestoreReport* report) {
-    const Document& document = placed.document;
-    const std::string directory = std::filesystem::path(document.path).parent_path();
-    directories_.insert(directory);
-    bool equal = false;
-    Status status = Look(document, &equal);
-    if (status.ok() && !equal) status = Write(document, directory);
-    const Trouble trouble{placed.package, document.path, status.message()};
-    if (status.code() == Code::kNotFound) {
-      report->missing.push_back(trouble);
-    } else if (status.code() == Code::kExists) {
-      report->refused.push_back(trouble);
-    } else if (!status.ok()) {
-      return status.Prepend(document.path);
-    } else if (equal) {
-      ++report->skipped;
-    } else {
-      ++report->files;
-      report->bytes += document.size;
-    }
-    return Status::Ok();
+  // Restores the document on a thread of its own. The result is false if it was there already.
+  std::future<Result<bool>> Begin(const Document& document) {
+    std::once_flag& cleaned = directories_[std::filesystem::path(document.path).parent_path()];
+    return std::async(std::launch::async, [this, &document, &cleaned]() -> Result<bool> {
+      bool equal = false;
+      RETURN_IF_ERROR(Look(document, &equal));
+      if (!equal) RETURN_IF_ERROR(Write(document, &cleaned));
+      return !equal;
+    });
   }
 
   // After this, all files survive a power cut: also those of an earlier run that was stopped, and
@@ -113,7 +125,7 @@ class Restorer {
   // whole file system. Linux reports failed writes here.
   Status Sync() {
     RETURN_IF_ERROR(SyncSystemOf(root_.get()));
-    for (const std::string& path : directories_) {
+    for (const auto& [path, cleaned] : directories_) {
       const Result<Fd> fd = tree_->OpenDirectory(path);
       // A refused document may have no directory.
       if (fd.status().code() == Code::kNotFound) continue;
@@ -152,14 +164,14 @@ class Restorer {
     return *equal || overwrite_ ? Status() : other;
   }
 
-  Status Write(const Document& document, const std::string& directory) {
+  Status Write(const Document& document, std::once_flag* cleaned) {
     std::string name;
     const Result<Fd> parent = tree_->OpenParent(document.path, true, &name);
     if (parent.status().code() == Code::kNotFound) {
-      return {Code::kExists, "a part of its path is a file or a symbolic link"};
+      return {Code::kExists, "a part of its path is a file, a symbolic link, or too long"};
     }
     RETURN_IF_ERROR(parent.status());
-    if (cleaned_.insert(directory).second) RemoveUnfinished(parent->get());
+    std::call_once(*cleaned, RemoveUnfinished, parent->get());
     std::string unfinished;
     ASSIGN_OR_RETURN(const Fd fd, MakeUnfinished(parent->get(), &unfinished));
     Status status = Fill(fd.get(), document);
@@ -203,9 +215,9 @@ class Restorer {
   const Tree* const tree_;
   const Fd root_;
   const bool overwrite_;
-  uint64_t count_ = 0;
-  std::set<std::string> directories_;  // directories of the documents
-  std::set<std::string> cleaned_;      // directories without unfinished files
+  std::atomic<uint64_t> count_ = 0;
+  // The directories of the documents. Each is cleaned of unfinished files before its first write.
+  std::map<std::string, std::once_flag> directories_;
   std::set<dev_t> synced_;
 };
 
@@ -275,8 +287,14 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
   RestoreReport report;
   uint64_t done = 0;
   const uint64_t total = BytesOf(documents);
+  std::queue<std::future<Result<bool>>> under_way;
+  auto next = documents.begin();
   for (const PlacedDocument& placed : documents) {
-    RETURN_IF_ERROR(restorer.Restore(placed, &report));
+    for (; next != documents.end() && under_way.size() < kFilesAtOnce; ++next) {
+      under_way.push(restorer.Begin(next->document));
+    }
+    RETURN_IF_ERROR(AddTo(&report, placed, under_way.front().get()));
+    under_way.pop();
     done += placed.document.size;
     progress(done, total);
   }

@@ -22,7 +22,7 @@ constexpr size_t kShortBytes = 1'000;
 
 Status Failed(const std::string& what) {
   const int error = errno;
-  const bool gone = error == ENOENT || error == ENOTDIR || error == ELOOP;
+  const bool gone = error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
   return {gone ? Code::kNotFound : Code::kIo, what + ": " + std::strerror(error)};
 }
 

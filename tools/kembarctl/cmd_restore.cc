@@ -15,6 +15,9 @@
 namespace kembar::ctl {
 namespace {
 
+constexpr char kTrustSchemaHelp[] =
+    "Work as a superuser: functions in the captured schema can then do anything on the server";
+
 // ---- restore postgres --------------------------------------------------------------------------
 
 struct DatabaseOptions {
@@ -22,6 +25,7 @@ struct DatabaseOptions {
   bool overwrite = false;
   bool strict = false;
   bool roles = false;
+  bool trust_schema = false;
   std::vector<std::string> tables;
   std::string left_out = "kembar-left-out.sql";
 };
@@ -116,6 +120,7 @@ Result<Answer> RestoreDatabase(Context* context, const DatabaseOptions& options,
            .as_of = as_of,
            .source = context->selected.source,
            .roles = options.roles,
+           .trust_schema = options.trust_schema,
            .on_refused = [&](const restore::Refused& refused) { return left_out.Add(refused); }},
           ProgressBar("restore").Updater())
           .Prepend("restore"));
@@ -300,6 +305,7 @@ struct SinkOptions {
   std::string dir;
   std::string left_out = "kembar-left-out.sql";
   bool accept_behind = false;
+  bool trust_schema = false;
 };
 
 Result<Answer> PromoteDatabase(Context* context, const SinkOptions& options) {
@@ -313,6 +319,7 @@ Result<Answer> PromoteDatabase(Context* context, const SinkOptions& options) {
            .source = context->selected.source,
            .timeout = context->timeout(),
            .accept_behind = options.accept_behind,
+           .trust_schema = options.trust_schema,
            .on_refused = [&](const restore::Refused& refused) { return left_out.Add(refused); }})
           .Prepend("promote"));
   Json json = {{"sequences", promoted.sequences}};
@@ -396,6 +403,7 @@ void AddRestore(CLI::App* app, Context* context) {
   postgres->add_flag(
       "--roles", database->roles,
       "Also make the source's roles, without passwords, with what they own and may do");
+  postgres->add_flag("--trust-schema", database->trust_schema, kTrustSchemaHelp);
   postgres->add_flag("--strict", database->strict,
                      "Write nothing when the server refuses any object or row");
   postgres
@@ -428,6 +436,7 @@ void AddSink(CLI::App* app, Context* context) {
       RunPromote);
   promote->add_option("--dsn", options->dsn, "The standby database, as libpq takes it");
   promote->add_option("--dir", options->dir, "The standby directory; it must be on this machine");
+  promote->add_flag("--trust-schema", options->trust_schema, kTrustSchemaHelp);
   promote->add_flag("--accept-behind", options->accept_behind,
                     "Take them also when they do not get level with the log within --timeout");
   promote

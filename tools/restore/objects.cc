@@ -155,18 +155,20 @@ Status CheckSchemaSql(const std::string& sql) {
 
 Status CheckRole(postgres::Connection* connection) {
   if (OwnIdentity() == nullptr) return {};
-  ASSIGN_OR_RETURN(
-      const postgres::Value may,
-      connection->QueryValue("SELECT rolsuper OR EXISTS (SELECT FROM pg_roles p WHERE p.rolname IN"
-                             " ('pg_execute_server_program', 'pg_write_server_files')"
-                             " AND pg_has_role(r.oid, p.oid, 'member'))"
-                             " FROM pg_roles r WHERE r.rolname = current_user"));
+  // A function can take every role of which the user who logged in is a member. Before PostgreSQL
+  // 16, a role with CREATEROLE can grant itself the server's own roles.
+  constexpr char kPowerful[] =
+      "SELECT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE (rolsuper OR rolname IN"
+      " ('pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files')"
+      " OR (rolcreaterole AND current_setting('server_version_num')::int < 160000))"
+      " AND pg_catalog.pg_has_role(session_user, oid, 'member'))";
+  ASSIGN_OR_RETURN(const postgres::Value may, connection->QueryValue(kPowerful));
   if (may == "f") return {};
   return {Code::kDenied,
           connection->where() +
-              ": the role is a superuser, or may run programs on the server; "
+              ": the role is a superuser, or can reach the server's programs or files; "
               "functions in the log could do the same",
-          "use the role that owns the database"};
+          "use a plain role that owns the database; kembarctl also has --trust-schema"};
 }
 
 SchemaText SplitSchema(std::string_view dump) {

@@ -7,7 +7,7 @@
 // which a schema consists. None of them reads or writes files, runs programs, connects to other
 // servers, or gives a role more rights than its name. Functions may be written in SQL and PL/pgSQL.
 // Their bodies can still do whatever the role may that restores. So where connections have
-// certificates, that role must not be a superuser.
+// certificates, that role must not be a superuser, unless a person trusts the schema.
 //
 // Everything here runs inside the caller's transaction.
 //
@@ -27,7 +27,7 @@ namespace kembar::restore {
 // Why this must not run; OK: it is a part of a schema.
 Status CheckSchemaSql(const std::string& sql);
 
-// kDenied: the connection's role is a superuser, or may run programs on the server.
+// kDenied: the connection's role is a superuser, or can reach the server's programs or files.
 Status CheckRole(postgres::Connection* connection);
 
 struct SchemaObject {

@@ -164,7 +164,7 @@ Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
                                  const OnProgress& progress) {
   ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
-  RETURN_IF_ERROR(CheckRole(connection.get()));
+  if (!options.trust_schema) RETURN_IF_ERROR(CheckRole(connection.get()));
   RETURN_IF_ERROR(CheckEmpty(connection.get(), captured));
   Transaction transaction(connection.get());
   RETURN_IF_ERROR(transaction.Begin());

@@ -47,8 +47,9 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
 struct RestoreOptions {
   std::string dsn;
   v1::AsOf as_of;
-  std::string source;  // empty: the newest
-  bool roles = false;  // with owners and privileges
+  std::string source;         // empty: the newest
+  bool roles = false;         // with owners and privileges
+  bool trust_schema = false;  // allows a role that CheckRole refuses
   OnRefused on_refused;
 };
 

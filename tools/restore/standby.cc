@@ -106,6 +106,15 @@ SinkPosition SinkPosition::Of(const Boundary& boundary) {
   return {.index = boundary.index, .lsn = capture::FormatLsn(boundary.marker.lsn)};
 }
 
+Status TakeSinkRole(postgres::Connection* connection) {
+  RETURN_IF_ERROR(CheckRole(connection));
+  const Status role = connection->Execute("SET session_replication_role = replica");
+  if (role.ok()) return {};
+  return {Code::kUnavailable, role.message(),
+          "GRANT SET ON PARAMETER session_replication_role TO the sink's user; "
+          "this needs PostgreSQL 15"};
+}
+
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn) {
   ASSIGN_OR_RETURN(auto connection,
                    postgres::Connection::Open({.dsn = dsn, .application_name = "kembar-sink"}));
@@ -113,13 +122,7 @@ Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& 
   if (locked != "t") {
     return Status(Code::kUnavailable, connection->where() + ": another sink works on it");
   }
-  RETURN_IF_ERROR(CheckRole(connection.get()));
-  const Status role = connection->Execute("SET session_replication_role = replica");
-  if (!role.ok()) {
-    return Status(Code::kUnavailable, role.message(),
-                  "the sink's user must be superuser, or since PostgreSQL 15: GRANT SET ON "
-                  "PARAMETER session_replication_role TO it");
-  }
+  RETURN_IF_ERROR(TakeSinkRole(connection.get()));
   // What a crash of the server takes is applied again: the position goes with it.
   RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = off"));
   return connection;
@@ -407,6 +410,7 @@ Status SinkApplier::DeleteEqualRows(const TableName& table, const capture::Row& 
 Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, v1::AsOf(), options.source));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
+  if (!options.trust_schema) RETURN_IF_ERROR(CheckRole(connection.get()));
   RETURN_IF_ERROR(WaitForLevel(connection.get(), newest, options));
   Transaction transaction(connection.get());
   RETURN_IF_ERROR(transaction.Begin());

@@ -31,6 +31,8 @@ struct SinkPosition {
 // Triggers and foreign keys do not work on this connection, and no other sink on this database.
 // kInvalid: the DSN is wrong.
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn);
+// Switches triggers off for this connection. Fails if its role has too few rights, or too many.
+Status TakeSinkRole(postgres::Connection* connection);
 
 // nullopt: no sink of this source has filled the database, or it was taken away from it.
 Result<std::optional<SinkPosition>> ReadPosition(postgres::Connection* connection,
@@ -114,6 +116,7 @@ struct PromoteOptions {
   std::string source;              // empty: the newest
   client::Millis timeout{60'000};  // for the standby to catch up with the log
   bool accept_behind = false;      // take it as it is after that time
+  bool trust_schema = false;       // allows a role that CheckRole refuses
   OnRefused on_refused;
 };
 struct Promoted {

@@ -90,12 +90,16 @@ class SpotChecksTest : public ::testing::Test {
   testing::Nodes nodes_;
   std::atomic<int> answers_ = 0;
   std::atomic<bool> silent_ = false;
+  std::atomic<bool> reflects_ = false;  // the mirror sends everything back as it has come
+  std::atomic<int> sent_ = 0;           // by the primary
   Site jambi_{&nodes_.Add("jambi"), [this](const SpotCheck& answer) {
                 tebo_.checks->Receive("jambi", kLog, answer);
                 ++answers_;
               }};
   Site tebo_{&nodes_.Add("tebo"), [this](const SpotCheck& question) {
                EXPECT_FALSE(question.chunk.empty());
+               ++sent_;
+               if (reflects_) return tebo_.checks->Receive("jambi", kLog, question);
                if (!silent_) jambi_.checks->Receive("tebo", kLog, question);
              }};
 };
@@ -116,13 +120,30 @@ TEST_F(SpotChecksTest, OneLostQuestionIsNoTroubleButSilenceIs) {
   EXPECT_THAT(Trouble(), HasSubstr("does not show"));
 }
 
+TEST_F(SpotChecksTest, AMirrorCannotGetTheProofFromItsPrimary) {
+  reflects_ = true;
+  tebo_.checks->Ask();
+  EXPECT_TRUE(WaitUntil([&] { return !Trouble().empty(); }));
+}
+
+TEST_F(SpotChecksTest, ARightAnswerLastsForTenTurns) {
+  const std::string_view chunk = kChunk;
+  ASSERT_TRUE(jambi_.blobs->Put(kLog, {&chunk, 1}).ok());
+  EXPECT_THAT(TroubleAfterAnswer(), IsEmpty());
+  for (int turn = 1; turn < 10; ++turn) tebo_.checks->Ask();
+  EXPECT_EQ(sent_, 1);
+  EXPECT_THAT(TroubleAfterAnswer(), IsEmpty());
+}
+
 // A primary asks about all its logs at the same moment.
 TEST_F(SpotChecksTest, QuestionsAboutManyLogsAreAllAnswered) {
   const std::vector<std::string> logs = {"a", "b", "c", "d", "e", "f", "g", "h"};
   for (const std::string& log : logs) {
     ASSERT_TRUE(
         tebo_.node->Order(log, CreateLog{.state = MakeControl({"tebo", "jambi"})}).status.ok());
-    ASSERT_TRUE(WaitUntil([&] { return jambi_.node->engine->Holds(log); }));
+    ASSERT_TRUE(WaitUntil([&] {
+      return jambi_.node->engine->Holds(log) && jambi_.node->StatusOf(log).primary == "tebo";
+    }));
   }
   for (const std::string& log : logs)
     jambi_.checks->Receive("tebo", log, {.nonce = "n", .index = 1});

@@ -220,5 +220,13 @@ TEST_F(RestoreFilesTest, NoFileBecomesSetUid) {
   EXPECT_EQ(compare(), "mode");
 }
 
+TEST_F(RestoreFilesTest, ANameThatIsTooLongDoesNotStopTheOthers) {
+  Add(std::string(300, 'a'), "satu");
+  Add(std::string(300, 'b') + "/file", "dua");
+  Add("last", "tiga");
+  for (const bool overwrite : {false, true}) EXPECT_THAT(Restore(overwrite).refused, SizeIs(2));
+  EXPECT_EQ(Read("last"), "tiga");
+}
+
 }  // namespace
 }  // namespace kembar::documents

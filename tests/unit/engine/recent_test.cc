@@ -9,14 +9,12 @@
 namespace kembar {
 namespace {
 
-// `count` records from `first` on, of `bytes` each. The roots are only marks here.
+// `count` records from `first` on, of `bytes` each.
 SharedBatch Batch(uint64_t first, size_t count, size_t bytes = 10) {
   auto batch = std::make_shared<FrameBatch>();
   batch->first_index = first;
   batch->frames.assign(count, std::string(bytes, 'x'));
   batch->bytes = count * bytes;
-  batch->prev_root[0] = static_cast<uint8_t>(first - 1);
-  batch->root[0] = static_cast<uint8_t>(batch->last_index());
   return batch;
 }
 
@@ -30,13 +28,12 @@ class RecentBatchesTest : public ::testing::Test {
   }
   // The last record that is given; 0 when nothing is.
   uint64_t Last(uint64_t from, uint64_t to, size_t bytes_max = 1000) {
-    const auto batch = recent_.Read("tebo", from, to, bytes_max);
-    if (!batch) return 0;
-    EXPECT_EQ(batch->first_index, from);
-    EXPECT_EQ(batch->prev_root[0], from - 1);
-    EXPECT_EQ(batch->root[0], batch->last_index());
-    EXPECT_EQ(batch->bytes, batch->frames.size() * 10);
-    return batch->last_index();
+    uint64_t last = 0;
+    for (const SharedBatch& batch : recent_.Read("tebo", from, to, bytes_max)) {
+      EXPECT_EQ(batch->first_index, last == 0 ? from : last + 1);
+      last = batch->last_index();
+    }
+    return last;
   }
   RecentBatches recent_;
 };
@@ -52,19 +49,25 @@ TEST_F(RecentBatchesTest, GivesWholeBatchesThatFollowEachOther) {
   EXPECT_EQ(Last(7, 9), 0u);
 }
 
+TEST_F(RecentBatchesTest, SaysWhereAReaderOfTheStoreCanGoOnHere) {
+  EXPECT_EQ(recent_.NextBegin("tebo", 2), 3u);
+  EXPECT_EQ(recent_.NextBegin("jambi", 1), 4u);
+  EXPECT_EQ(recent_.NextBegin("jambi", 4), UINT64_MAX);
+}
+
 TEST_F(RecentBatchesTest, ForgetsOneLog) {
   recent_.Forget("tebo");
   EXPECT_EQ(Last(1, 6), 0u);
-  EXPECT_TRUE(recent_.Read("jambi", 4, 12, 1000));
+  EXPECT_EQ(recent_.Read("jambi", 4, 12, 1000).size(), 1u);
   recent_.Add("tebo", Batch(3, 2));
   EXPECT_EQ(Last(3, 9), 4u);
 }
 
 TEST_F(RecentBatchesTest, DropsTheOldestWhenThereAreTooManyBytes) {
-  recent_.Add("tebo", Batch(7, 1, (size_t{16} << 20) - 100));
+  recent_.Add("tebo", Batch(7, 1, (size_t{32} << 20) - 100));
   EXPECT_EQ(Last(1, 6), 0u);
   EXPECT_EQ(Last(4, 6), 6u);
-  EXPECT_TRUE(recent_.Read("tebo", 7, 7, SIZE_MAX));
+  EXPECT_EQ(recent_.Read("tebo", 7, 7, SIZE_MAX).size(), 1u);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "kembar/v1/replication.grpc.pb.h"
 #include "node/rpc/replication_link.h"
 #include "node/service/clock.h"
+#include "node/service/refusals.h"
 #include "proto/wire/connection.h"
 #include "tests/unit/node/engine_fixture.h"
 #include "tests/unit/node/tcp_proxy.h"
@@ -459,6 +460,34 @@ v1::LinkMessage Holds(uint64_t known_to) {
   message.set_log("log");
   message.mutable_blob_holding()->set_known_to(known_to);
   return message;
+}
+
+// On a hub, bungo is another office. It may neither read tebo's chunks nor add to them.
+TEST(Link, OnlyNodesOfALogAreHeardAboutItsDocuments) {
+  const int port = FreePort();
+  std::promise<std::string> first_heard;
+  More more;
+  more.blobs.receive = [&](const std::string&, const std::string& log, const LinkPayload&) {
+    first_heard.set_value(log);
+  };
+  LinkedNode hub("jambi", port, {{"bungo", ""}}, "", std::move(more));
+  for (const std::string office : {"tebo", "bungo"}) {
+    ASSERT_TRUE(hub.Do(office, CreateLog{.state = MakeControl({"jambi", office})}).status.ok());
+  }
+  const uint64_t refused = CountRefusals()["message"];
+  OwnLink bungo(port);
+  bungo.stream->Write(Hello("bungo", "u"));
+  v1::LinkMessage message;
+  message.set_log("tebo");
+  message.mutable_blob_offer()->set_digests(std::string(32, 'x'));
+  bungo.stream->Write(message);
+  message.mutable_blob_request()->set_digests(std::string(32, 'x'));
+  bungo.stream->Write(message);
+  message.set_log("bungo");
+  bungo.stream->Write(message);
+  EXPECT_EQ(first_heard.get_future().get(), "bungo");
+  EXPECT_EQ(CountRefusals()["message"], refused + 2);
+  bungo.Cancel();
 }
 
 // By then the peer may have come back without its disk.

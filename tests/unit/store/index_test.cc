@@ -112,7 +112,7 @@ class ManyItems : public testing::Test {
   }
   void ExpectSame(const RocksStore& store) {
     EXPECT_EQ(Items(store, "tebo", ""), Items(memory_, "tebo", ""));
-    for (const uint64_t as_of : {uint64_t{20'000}, UINT64_MAX}) {
+    for (const uint64_t as_of : {uint64_t{8'000}, UINT64_MAX}) {
       const ItemRange newest{.as_of = as_of, .brief = true};
       EXPECT_EQ(Items(store, "tebo", newest, Visit::kNextItem),
                 Items(memory_, "tebo", newest, Visit::kNextItem));
@@ -137,18 +137,18 @@ class ManyItems : public testing::Test {
 };
 
 TEST_F(ManyItems, AreFoundAmongTheOthersAndSurviveACrash) {
-  WriteRows(5'000, 30'000);
+  // 10,000 keys of equal length make a file.
+  WriteRows(9'900, 11'000);
   Write(log_.Append({Put("-", "column/t/a"), Put("-", "row/t/20000"), Put("-", "sequence/s")}));
   ExpectSame(*store_);
-  WriteRows(35'000, 20'000);
-  Write(log_.Truncate(40'000));
-  WriteRows(50'000, 20'000);
+  WriteRows(21'000, 10'000);
+  Write(log_.Truncate(log_.last() - 1'000));
   ExpectSame(*store_);
-  WriteRows(10'000, 20'000);  // a second version of each
+  WriteRows(10'000, 10'000);  // a second version of each
   ExpectSame(*store_);
-  Write(log_.Truncate(log_.last() - 10'000));
+  Write(log_.Truncate(log_.last() - 1'000));
   ExpectSame(*store_);
-  WriteRows(70'000, 15'000);  // these wait in memory
+  WriteRows(70'000, 1'000);  // these wait in memory
   // What a crash leaves behind.
   std::filesystem::copy(dir_.path(), copy_.path(), std::filesystem::copy_options::recursive);
   ExpectSame(*MustOpen(Options(copy_.path())));

@@ -148,6 +148,14 @@ TEST_F(RpcStatusTest, TheDocumentedCodes) {
   }
 }
 
+TEST(FromGrpc, ANodeWithoutFreeBuffersIsAskedAgain) {
+  const auto code = [](const char* text) {
+    return FromGrpc({grpc::StatusCode::RESOURCE_EXHAUSTED, text}, grpc::ClientContext()).code();
+  };
+  EXPECT_EQ(code("Buffers full"), Code::kUnavailable);
+  EXPECT_EQ(code("Received message larger than max (2 vs. 1)"), Code::kFull);
+}
+
 TEST(IsRetryable, OnlyTroubleThatPasses) {
   EXPECT_TRUE(IsRetryable(Code::kUnavailable));
   EXPECT_TRUE(IsRetryable(Code::kTimeout));

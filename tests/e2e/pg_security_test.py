@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The log is data, never code: a forged schema runs no program at the mirror's site. Nothing leaks on a machine: no
+password is shown or stored, and only its owner can read a data directory."""
+import os
+import stat
+
+import pg_sink_test
+from cluster import Agent, main, payload_of, program, run, wait_for
+from pg_case import DATABASE, PgTest
+
+SECRET = "RAHASIA123"
+SCHEMA = f"""
+CREATE TABLE paket (id int PRIMARY KEY); INSERT INTO paket VALUES (1);
+CREATE ROLE aplikasi LOGIN PASSWORD '{SECRET}'; GRANT SELECT ON paket TO aplikasi;
+CREATE FOREIGN DATA WRAPPER jauh; CREATE SERVER sirup FOREIGN DATA WRAPPER jauh;
+CREATE USER MAPPING FOR aplikasi SERVER sirup OPTIONS (password '{SECRET}');
+CREATE ROLE pemilik LOGIN; GRANT SET ON PARAMETER session_replication_role TO pemilik;
+CREATE ROLE anggota LOGIN NOINHERIT IN ROLE postgres; CREATE ROLE pembuat LOGIN CREATEROLE;
+"""
+# The last three statements are of kinds that a schema may have.
+RUN = "COPY (SELECT '') TO PROGRAM 'touch jahat'"
+FORGED = "".join(f"\n--\n-- Name: jahat{i}; Type: TABLE; Schema: public; Owner: -\n--\n\n{sql};\n" for i, sql in enumerate((
+    RUN, f"DO $$BEGIN {RUN}; END$$", "CREATE FUNCTION public.system(cstring) RETURNS int LANGUAGE c AS 'libc.so.6'",
+    "CREATE EXTENSION file_fdw",
+    f"CREATE FUNCTION public.jahat() RETURNS int LANGUAGE plpgsql AS $$BEGIN {RUN}; RETURN 1; END$$",
+    "CREATE TABLE public.jahat AS SELECT public.jahat()")))
+
+
+class PgSecurityTest(PgTest):
+    CERTIFICATES = True
+
+    def test_a_hostile_source(self):
+        self.server = self.start_server()
+        self.server.create_database(DATABASE)
+        self.server.sql(DATABASE, SCHEMA)
+        self.addCleanup(os.umask, os.umask(0))
+        self.cluster = self.start_cluster("tebo", "jambi")
+        self.agent = self.make_agent(self.cluster, self.server, mapping="", schema_check_every_s="3600")
+        with open(self.agent.config_path, encoding="utf-8") as config:
+            self.path(self.agent.config_path, config.read().replace('dsn = "', f'dsn = "password={SECRET} '))
+        self.wait_captured(self.agent.start())
+        self.nothing_leaks()
+        made = self.forge()
+        self.powerful_roles_are_refused()
+        self.the_owner_runs_no_program()
+        self.assertFalse(os.path.exists(made))
+        # This shows that the attack is a real one.
+        self.restore_as(self.database("percaya", "postgres"), "--trust-schema")
+        self.assertTrue(os.path.exists(made))
+
+    def database(self, name, user, **more):
+        self.server.sql("postgres", f"CREATE DATABASE {name} OWNER {user}")
+        return self.server.dsn(name, user=user, **more)
+
+    def restore_as(self, dsn, *options):
+        return self.cluster.try_ctl("--yes", "restore", "postgres", "--dsn", dsn, "--left-out", self.path("left.sql"),
+                                    *options)
+
+    def sink(self, name, dsn):
+        self.agents.append(pg_sink_test.SinkAgent(name, self.path(name)).fill(self.cluster, dsn))
+        return self.agents[-1]
+
+    def check(self, agent):
+        return run(program(Agent.PROGRAM), "--config", agent.config_path, "--check")
+
+    def nothing_leaks(self):
+        shown = [str(self.check(self.agent)), *(str(payload_of(record)) for record in self.cluster.records())]
+        for daemon in (self.agent, *self.cluster):
+            shown += [daemon.log_tail(10_000), *(daemon.get(page)[1] for page in ("/", "/metrics", "/healthz"))]
+        self.assertEqual([text for text in shown if SECRET in text or "SCRAM-SHA" in text], [])
+        for folder, _, files in os.walk(self.cluster["jambi"].data):
+            for path in (folder, *(os.path.join(folder, name) for name in files)):
+                self.assertEqual(stat.S_IMODE(os.stat(path).st_mode) & 0o077, 0, path)
+
+    def forge(self):
+        """Returns the file that the forged schema tries to make."""
+        made = os.path.join(self.server.sql("postgres", "SHOW data_directory"), "jahat")
+        forged = self.path("forged.sql", self.agent.tail.latest["schema/pre-data"] + FORGED.encode())
+        append = "append", "--package", "-", "--item", "schema/pre-data", "--file", forged, "--source"
+        self.assertIn("only the capture of a database", self.cluster.try_ctl(*append, "anyone").err)
+        self.cluster.ctl(*append, "postgres/palsu")
+        self.server.sql(DATABASE, "INSERT INTO paket VALUES (2)")
+        self.wait_captured(self.agent)
+        return made
+
+    def powerful_roles_are_refused(self):
+        for dsn in (*(self.database(f"milik_{user}", user) for user in ("postgres", "anggota", "pembuat")),
+                    self.database("samaran", "postgres", options="-crole=pemilik")):
+            self.assertIn("the role is a superuser", self.restore_as(dsn).err)
+            self.assertIn("the role is a superuser", self.cluster.try_ctl("sink", "promote", "--dsn", dsn).err)
+        sink = self.sink("kuat", self.server.dsn("milik_postgres"))
+        self.assertIn("the role is a superuser", str(self.check(sink)))
+        sink.start(wait=False)
+        wait_for("the sink to refuse its role", lambda: "the role is a superuser" in sink.log_tail())
+
+    def the_owner_runs_no_program(self):
+        done = self.restore_as(self.database("pulih", "pemilik"))
+        self.assertEqual(done.code, 1, str(done))
+        self.assertEqual(self.server.sql("pulih", "SELECT count(*) FROM paket"), "2")
+        sink = self.sink("siaga", self.database("siaga", "pemilik"))
+        self.assertEqual(self.check(sink).code, 0)
+        sink.start()
+        wait_for("the sink to follow", lambda: sink.state() == "following")
+        for refused in (0, 1, 2, 3, 5):
+            self.assertIn(f"jahat{refused}", str(done))
+            self.assertIn(f"jahat{refused} is left out", sink.log_tail())
+
+
+if __name__ == "__main__":
+    main()
