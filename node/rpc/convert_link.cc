@@ -14,6 +14,7 @@
 #include "proto/wire/convert.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/utf8.h"
 #include "replicator/content/ledger.h"
 
 namespace kembar {
@@ -196,7 +197,7 @@ Status Read(v1::Refusal* in, Refusal* out) {
           .promised_epoch = in->promised_epoch(),
           .promised_to = in->promised_to(),
           .index = in->index(),
-          .text = in->text().substr(0, kNameBytesMax)};
+          .text = ReadableText(in->text().substr(0, kNameBytesMax))};
   return CheckNames({&out->promised_to});
 }
 

@@ -12,11 +12,15 @@
 #include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
 
 namespace kembar {
 namespace {
 
 constexpr uint32_t kProtocol = 1;
+// What a hello says is kept, logged and shown.
+constexpr size_t kHelloBytesMax = 4'096;
+constexpr size_t kUuidBytesMax = 64;
 // Entries up to this size are converted at once, larger ones on a worker.
 constexpr size_t kLightBytes = size_t{64} << 10;
 constexpr size_t kCompressFromBytes = size_t{64} << 10;
@@ -229,7 +233,7 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
   if (read.ok()) {
     if (const auto* ping = std::get_if<Ping>(&*read)) {
       // It was under way for a while, so the peer's clock is ahead by this much or more.
-      peer_ahead_us_ = ping->wall_us - WallUs();
+      peer_ahead_us_ = std::max<int64_t>(ping->wall_us, 0) - WallUs();
       own_ahead_us_ = ping->ahead_us;
       return;
     }
@@ -249,7 +253,15 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
 
 void LinkStream::TakeHello(const v1::LinkHello& hello) {
   grpc::Status status;
-  if (hello.protocol() != kProtocol) {
+  const std::string& uuid = hello.node_uuid();
+  if (hello.ByteSizeLong() > kHelloBytesMax ||
+      (!uuid.empty() && !IsPlainName(uuid, kUuidBytesMax))) {
+    status = {grpc::StatusCode::INVALID_ARGUMENT,
+              "hello: it is too long, or its identity is malformed"};
+    const Result<Identity> who = Certified();
+    ReportRefusal(Refused::kLink, who.ok() ? who->ToString() : hello.node(),
+                  status.error_message());
+  } else if (hello.protocol() != kProtocol) {
     status = grpc::Status(grpc::StatusCode::FAILED_PRECONDITION,
                           "node " + hello.node() + " (" + hello.program_version() +
                               ") speaks link protocol " + std::to_string(hello.protocol()) +

@@ -86,6 +86,7 @@ Status Replica::CheckPromote(const PromoteRequest& order) const {
   if (!order.state.config.HasMember(options_.self)) {
     return {Code::kInvalid, "the members must include " + options_.self};
   }
+  if (asking_) return {Code::kFenced, who + " is asking its mirrors for this epoch itself"};
   if (recovering_) {
     return {Code::kUnavailable, who + " is cutting a divergent tail off", "try again"};
   }

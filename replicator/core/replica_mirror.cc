@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/base/check.h"
+#include "replicator/base/utf8.h"
 #include "replicator/core/replica.h"
 
 namespace kembar {
@@ -22,7 +23,7 @@ bool Replica::Believes(const std::string& from, const Sender& sender, Actions* o
   std::string why;
   if (IsStranger(from)) {
     why = "node " + options_.self + " does not know " + from + " as a node of this log";
-  } else if (IsFarAbove(sender.epoch, hard_.promised_epoch)) {
+  } else if (!PeerMayRaise(sender.epoch, hard_.promised_epoch)) {
     why = "epoch " + EpochText(sender.epoch) + " is far above " + EpochText(hard_.promised_epoch);
   } else {
     return true;
@@ -201,7 +202,10 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries, Act
     bool good = record.ok() && record->index == fresh->first_index + i &&
                 record->epoch <= entries.epoch && record->epoch >= epoch &&
                 record->time_us >= time_us && ValidateRecord(*record).ok();
-    if (good && IsControl(record->kind)) good = DecodeControl(record->payload).ok();
+    if (good && IsControl(record->kind)) {
+      const Result<ControlState> state = DecodeControl(record->payload);
+      good = state.ok() && ValidateControl(*state).ok() && IsUtf8(record->payload);
+    }
     // Only its first record begins an epoch.
     if (good) good = (record->kind == RecordKind::kEpochStart) == (record->epoch > epoch);
     if (!good) {

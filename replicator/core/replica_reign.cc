@@ -145,7 +145,8 @@ void Replica::Outbid(const std::string& guest, Peer* peer, const Refusal& refusa
     order.epoch = std::max(order.epoch, promised + 1);
     return Change(std::move(order), now, out).IgnoreError();
   }
-  if (Counts(guest, *peer) || promised < primary_->epoch || IsFarAbove(promised, primary_->epoch)) {
+  if (Counts(guest, *peer) || promised < primary_->epoch ||
+      !PeerMayRaise(promised, primary_->epoch)) {
     return;
   }
   if (peer->fenced_ms < 0) peer->fenced_ms = now.mono_ms;

@@ -6,6 +6,7 @@
 // Pure value types.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -47,6 +48,14 @@ constexpr bool BegunBy(uint64_t epoch, uint64_t directory) {
 // it.
 constexpr bool IsFarAbove(uint64_t epoch, uint64_t known) {
   return EpochNumber(epoch) > EpochNumber(known) + 1'000;
+}
+// Whether a peer alone may raise a node's promise from `known` to `epoch`. In many steps, a liar
+// could use up all numbers, and no failover would be possible any more. So the high numbers need an
+// operator's fence. A node that has promised nothing can join the log even then.
+constexpr bool PeerMayRaise(uint64_t epoch, uint64_t known) {
+  constexpr uint64_t kHigh = 100'000;
+  if (known == 0) return EpochNumber(epoch) <= 2 * kHigh;
+  return !IsFarAbove(epoch, known) && EpochNumber(epoch) <= std::max(kHigh, EpochNumber(known));
 }
 // Whether an old disk, on which a reign has come to `known` only, has forgotten that it came to
 // `epoch`. More than 1,000 counts are an error or a lie.

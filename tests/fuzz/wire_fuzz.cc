@@ -32,6 +32,8 @@ void FromPeer(std::string_view bytes) {
   const std::string log = in.log();
   Result<LinkPayload> payload = FromProto(&in);
   if (payload.ok()) ToProto(log, *std::move(payload), 1, &out);
+  // One text that is not UTF-8 would make the status of all logs unreadable.
+  CHECK(in.ParseFromString(out.SerializeAsString()));
 }
 
 void Store(RecordKind kind, std::string payload) {

@@ -340,6 +340,16 @@ TEST(Link, RefusalsSayWhy) {
 }
 
 // Whichever clock is wrong, both nodes know it: one measures it, and tells the other.
+TEST(Link, AHelloIsShortAndPlain) {
+  const int port = FreePort();
+  LinkedNode tebo("tebo", port, {{"jambi", ""}});
+  v1::LinkMessage large = Hello("jambi", "u");
+  large.mutable_hello()->set_address(std::string(100'000, 'x'));
+  for (const v1::LinkMessage& hello : {large, Hello("jambi", "u other.go.id")}) {
+    EXPECT_EQ(Greet(port, hello).error_code(), grpc::StatusCode::INVALID_ARGUMENT);
+  }
+}
+
 TEST(Link, BothNodesKnowThatTheirClocksDiffer) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});

@@ -105,6 +105,30 @@ TEST_F(ChangeTest, TheRefusalOfALateMessageIsNoTrouble) {
 
 // ---- Whom a node believes ----------------------------------------------------------------------
 
+TEST_F(ChangeTest, AMemberCannotUseUpTheEpochsInManySteps) {
+  Kill("jambi");
+  for (uint64_t number = 1'000; number < 200'000; number += 1'000) {
+    Event("tebo", Received{"jambi", Heartbeat{.epoch = EpochFor("jambi", number),
+                                              .primary = "jambi",
+                                              .log_uuid = "log-1"}});
+  }
+  ASSERT_EQ(EpochNumber(Status_("tebo").hard.promised_epoch), 100'000u);
+  // The operator goes on with a new mirror.
+  const uint64_t epoch = EpochFor("tebo", 100'001);
+  Start("padang");
+  ASSERT_TRUE(Fence("tebo", epoch, "tebo").status.ok());
+  ASSERT_TRUE(Promote("tebo", epoch, MakeConfig({"tebo", "padang"})).status.ok());
+  Pass(1'000);
+  EXPECT_TRUE(Acknowledged(Append("tebo", 1)));
+}
+
+TEST_F(ChangeTest, NobodyCanPromoteANodeToTheEpochForWhichItAsks) {
+  cut_.insert({"jambi", "tebo"});
+  Change();
+  EXPECT_EQ(Promote("tebo", Status_("tebo").hard.promised_epoch, config_).status.code(),
+            Code::kFenced);
+}
+
 TEST_F(ChangeTest, ANodeListensOnlyToTheNodesOfTheLogAndToWhatTheyCanHaveReached) {
   const uint64_t promised = Status_("jambi").hard.promised_epoch;
   const auto say = [&](const std::string& from, const std::string& primary, uint64_t number) {

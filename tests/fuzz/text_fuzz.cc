@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// text_fuzz.cc — any bytes as an HTTP request, the SQL of a schema, an identity, an address or a
+// time. Nothing may crash.
+#include "node/service/http_server.h"
+#include "proto/wire/identity.h"
+#include "replicator/base/check.h"
+#include "replicator/base/config_text.h"
+#include "replicator/base/time.h"
+#include "tools/restore/objects.h"
+
+namespace kembar {
+namespace {
+
+void Run(std::string_view text) {
+  const HttpPages pages = {{"/", [](const HttpQuery&) { return HttpAnswer(); }}};
+  CHECK(AnswerHttp(pages, text).starts_with("HTTP/1.1 "));
+  for (const restore::SchemaObject& object : restore::SplitSchema(text).objects) {
+    restore::CheckSchemaSql(object.sql).IgnoreError();
+  }
+  const Result<Identity> identity = ParseIdentity(text);
+  CHECK(!identity.ok() || identity->ToString() == text);
+  ParseHostPort(text).status().IgnoreError();
+  ParseTime(text).status().IgnoreError();
+}
+
+}  // namespace
+}  // namespace kembar
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  kembar::Run({reinterpret_cast<const char*>(data), size});
+  return 0;
+}
