@@ -52,7 +52,7 @@ struct NodeConfig {
   uint64_t queue_max = 65'536;
   uint64_t connections = 4'096;
   uint64_t connections_per_address = 1'024;
-  int64_t handshakes_per_s = 200;
+  int64_t handshakes_per_s = 100;
   uint64_t network_buffer_bytes = uint64_t{384} << 20;
   uint64_t cache_bytes = uint64_t{64} << 20;
   uint64_t write_buffer_bytes = uint64_t{128} << 20;

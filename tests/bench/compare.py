@@ -147,7 +147,7 @@ def certificates(args):
                 secure, plain = side_by_side([Kembar("", cluster, f"--{calls}", *options) for cluster, options in pairs],
                                              clients, args)
                 rows.append({"line_ms": line_ms, "calls": calls, "clients": clients, "cost": plain["ratio"],
-                             "cpu_us": plain["cpu_us"], "cpu_us_with_tls": secure["cpu_us"]})
+                             "p50_ms": plain["p50_ms"], "cpu_us": plain["cpu_us"], "cpu_us_with_tls": secure["cpu_us"]})
     return rows
 
 

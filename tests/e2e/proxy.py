@@ -4,6 +4,8 @@
 A held direction forwards nothing but keeps the connection, like a firewall that drops packets. Data
 that is sent meanwhile arrives when the direction is released, because TCP would send it again. `cut` closes every connection and refuses new ones until `heal`.
 """
+import collections
+import select
 import selectors
 import socket
 import threading
@@ -60,18 +62,22 @@ class _Pump(threading.Thread):
         self._direction, self._closed, self._close = direction, closed, close
 
     def run(self):
+        under_way = collections.deque()  # (when it arrives, data)
         try:
             while not self._closed.is_set():
-                # A slow line accepts little data at once, so the data waits at the sender.
-                data = self._source.recv(SLOW_CHUNK if self._direction.bytes_per_s else CHUNK)
-                self._direction.take_time(len(data))
-                if self._direction.delay_s:
-                    time.sleep(self._direction.delay_s)  # the delay of the network
+                left = under_way[0][0] - time.monotonic() if under_way else None
+                if left is None or (left > 0 and under_way[-1][1] and select.select([self._source], [], [], left)[0]):
+                    # A slow line accepts little data at once, so the data waits at the sender.
+                    data = self._source.recv(SLOW_CHUNK if self._direction.bytes_per_s else CHUNK)
+                    self._direction.take_time(len(data))
+                    under_way.append((time.monotonic() + self._direction.delay_s, data))
+                    continue
+                _, data = under_way.popleft()
                 if not data or not self._direction.wait_until_open(self._closed):
                     break
                 self._target.sendall(data)
                 self._direction.bytes += len(data)
-        except OSError:
+        except (OSError, ValueError):  # the second: another thread has closed the socket
             pass
         self._close()
 
@@ -138,11 +144,11 @@ class Proxy:
 
     def _start_pumps(self, client, server):
         closed = threading.Event()
-        if self.forward.bytes_per_s or self.backward.bytes_per_s:
-            for end in (client, server):
+        for end in (client, server):
+            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # otherwise small messages wait for 40 ms
+            if self.forward.bytes_per_s or self.backward.bytes_per_s:
                 end.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, SLOW_BUFFER)
                 end.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SLOW_BUFFER)
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
         def close():
             with self._lock:
