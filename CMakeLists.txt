@@ -19,7 +19,7 @@ option(KEMBAR_FUZZERS "Build the fuzz targets with libFuzzer (clang)" OFF)
 
 # Headers of gRPC, JSON and the like cost more than our code: where the preset says so, files are
 # compiled several at once (the preset "debug" compiles each by itself).
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 6)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 20)
 
 # ccache and a fast linker where they are installed; nothing depends on them.
 find_program(CCACHE ccache)

@@ -11,7 +11,9 @@ kembar_floor(kembar_service service Threads::Threads prometheus-cpp::core)
 target_link_libraries(kembar_service PRIVATE tomlplusplus::tomlplusplus spdlog::spdlog
   nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::ZSTD)
 # Whoever only reads a configuration is not linked with an HTTP server.
-set_target_properties(kembar_service PROPERTIES UNITY_BUILD OFF)
+if(NOT KEMBAR_SANITIZE)
+  set_target_properties(kembar_service PROPERTIES UNITY_BUILD OFF)
+endif()
 kembar_floor(kembar_store store kembar_service)
 target_link_libraries(kembar_store PRIVATE RocksDB::rocksdb-shared)
 kembar_floor(kembar_engine engine kembar_service spdlog::spdlog)
@@ -45,9 +47,6 @@ target_link_libraries(kembar_daemon PUBLIC kembar_service
 
 kembar_floor(kembar_rpc rpc kembar_view kembar_wire)
 target_precompile_headers(kembar_rpc REUSE_FROM kembar_grpc_pch)
-# Each has its own Service in an anonymous namespace.
-set_source_files_properties(rpc/admin_service.cc rpc/blob_service.cc rpc/log_service.cc
-  rpc/tender_service.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_library(kembar_node STATIC checks.cc config.cc hooks.cc node.cc)
 target_link_libraries(kembar_node PUBLIC kembar_rpc kembar_http PRIVATE grpc++_reflection)

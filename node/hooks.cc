@@ -78,6 +78,7 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
                const std::stop_token& stop) {
   std::vector<std::string> words = CommandOf(hook, change);
   std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
   for (std::string& word : words) argv.push_back(word.data());
   argv.push_back(nullptr);
   posix_spawn_file_actions_t actions;

@@ -3,10 +3,9 @@
 """Reads every source file of the product with clang: each by itself, or together with its
 neighbours under clang-tidy, which is much faster than one by one.
 
-Usage: lint.py alone|tidy|tidy-all BUILD_DIR [JOBS]. BUILD_DIR is a build by clang that is complete,
-because its precompiled headers are used. `tidy` leaves out what includes gRPC: its headers take
-clang-tidy a minute for each file. Prints what was found; exit status 1 if there was anything. What
-passed is not read again while no source file has changed.
+Usage: lint.py alone|tidy BUILD_DIR [JOBS]. BUILD_DIR is a build by clang that is complete,
+because its precompiled headers are used. Prints what was found; exit status 1 if there was
+anything. What passed is not read again while no source file has changed.
 """
 import concurrent.futures
 import hashlib
@@ -87,8 +86,7 @@ def main():
             work = [pool.submit(compile_alone, entry, source)
                     for entry, files in units(build) for source in files]
         else:
-            work = [pool.submit(tidy, build, entry["file"]) for entry, _ in units(build)
-                    if what == "tidy-all" or "kembar_grpc_pch" not in entry["command"]]
+            work = [pool.submit(tidy, build, entry["file"]) for entry, _ in units(build)]
         found = sorted({line for job in work for line in job.result()})
     print(f"{len(work)} compilations", *found, sep="\n")
     if found or not work:

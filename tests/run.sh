@@ -7,7 +7,7 @@ usage() {
   cat <<'TEXT'
 Usage: tests/run.sh [-L LABEL...]
 
-Without -L all but the last one run. Labels:
+Without -L all of them run. Labels:
   unit       one file's contract each, under AddressSanitizer and UBSan, and the structure of the tree
   sim        the protocol under faults, from seeds
   e2e        real processes: killed, paused, cut off, out of disk space
@@ -25,8 +25,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$repository"
 root=${KEMBAR_BUILD_ROOT:-$repository}
 jobs=${KEMBAR_JOBS:-$(nproc)}
-all_labels=(unit sim e2e sanitizer fuzz lint)
-known_labels=("${all_labels[@]}" alone)
+all_labels=(unit sim e2e sanitizer fuzz lint alone)
 passed=0
 failed=0
 what_failed=""  # repeated at the end, because the output is long
@@ -40,8 +39,8 @@ parse_options() {
         shift
         [ $# -gt 0 ] || { echo "error: -L needs a label (hint: see tests/run.sh --help)" >&2; exit 2; }
         while [ $# -gt 0 ] && [ "${1#-}" = "$1" ]; do
-          [[ " ${known_labels[*]} " == *" $1 "* ]] ||
-            { echo "error: unknown label '$1' (hint: one of ${known_labels[*]})" >&2; exit 2; }
+          [[ " ${all_labels[*]} " == *" $1 "* ]] ||
+            { echo "error: unknown label '$1' (hint: one of ${all_labels[*]})" >&2; exit 2; }
           labels+=("$1")
           shift
         done ;;
@@ -90,7 +89,9 @@ work_ahead() {
       in_turn "$root/build-$preset" "${idle[@]}" cmake --preset "$preset" -B "$root/build-$preset" &&
         in_turn "$root/build-$preset" "${idle[@]}" cmake --build "$root/build-$preset" -j "$jobs"
     done
-    in_turn "$root/build-asan" "${idle[@]}" tests/lint.py tidy "$root/build-asan" "$jobs"
+    for check in tidy alone; do
+      in_turn "$root/build-asan" "${idle[@]}" tests/lint.py "$check" "$root/build-asan" "$jobs"
+    done
   } >/dev/null 2>&1 &
   ahead=$!
   set +m

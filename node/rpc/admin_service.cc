@@ -89,9 +89,9 @@ Status CheckOwnPerson(const ServerContext& call) {
           "somebody of that site types this command"};
 }
 
-class Service final : public v1::Admin::Service {
+class AdminService final : public v1::Admin::Service {
  public:
-  Service(const Gate& gate, AdminServiceOptions options)
+  AdminService(const Gate& gate, AdminServiceOptions options)
       : gate_(gate), engine_(gate.engine()), options_(std::move(options)) {}
 
   grpc::Status Status(ServerContext* context, const v1::StatusRequest* request,
@@ -435,7 +435,7 @@ class Service final : public v1::Admin::Service {
 }  // namespace
 
 std::unique_ptr<grpc::Service> NewAdminService(const Gate& gate, AdminServiceOptions options) {
-  return std::make_unique<Service>(gate, std::move(options));
+  return std::make_unique<AdminService>(gate, std::move(options));
 }
 
 }  // namespace kembar

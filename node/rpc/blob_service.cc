@@ -28,11 +28,11 @@ Result<std::vector<Digest>> ReadDigests(const Digests& in) {
   return digests;
 }
 
-using BlobService = v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service>;
+using BlobMethods = v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service>;
 
 class EnsureCall final : public WaitingCall<v1::EnsureRequest, v1::EnsureResponse> {
  public:
-  EnsureCall(RpcServer* server, BlobService* service, const Gate* gate, BlobRunner* runner,
+  EnsureCall(RpcServer* server, BlobMethods* service, const Gate* gate, BlobRunner* runner,
              int64_t wait_ms)
       : WaitingCall(server, gate), service_(service), runner_(runner), wait_ms_(wait_ms) {}
 
@@ -51,15 +51,15 @@ class EnsureCall final : public WaitingCall<v1::EnsureRequest, v1::EnsureRespons
   }
 
  private:
-  BlobService* const service_;
+  BlobMethods* const service_;
   BlobRunner* const runner_;
   const int64_t wait_ms_;
 };
 
-class Service final : public BlobService {
+class BlobService final : public BlobMethods {
  public:
-  Service(RpcServer* server, const Gate& gate, BlobStore* blobs, BlobRunner* runner,
-          int64_t wait_ms)
+  BlobService(RpcServer* server, const Gate& gate, BlobStore* blobs, BlobRunner* runner,
+              int64_t wait_ms)
       : gate_(gate), blobs_(blobs) {
     server->Serve<EnsureCall>(this, &gate_, runner, wait_ms);
   }
@@ -128,7 +128,7 @@ class Service final : public BlobService {
 
 std::unique_ptr<grpc::Service> NewBlobService(RpcServer* server, const Gate& gate, BlobStore* blobs,
                                               BlobRunner* runner, int64_t wait_ms) {
-  return std::make_unique<Service>(server, gate, blobs, runner, wait_ms);
+  return std::make_unique<BlobService>(server, gate, blobs, runner, wait_ms);
 }
 
 }  // namespace kembar

@@ -64,9 +64,9 @@ class PositionCall final
   const LogCalls* const calls_;
 };
 
-class Service final : public v1::Log::AsyncService {
+class LogService final : public v1::Log::AsyncService {
  public:
-  Service(RpcServer* server, const Gate& gate, const LogServiceOptions& options)
+  LogService(RpcServer* server, const Gate& gate, const LogServiceOptions& options)
       : calls_{this, gate, gate.engine(), options, &workers_} {
     server->Serve<AppendCall>(&calls_);
     server->Serve<PositionCall>(&calls_);
@@ -120,7 +120,7 @@ void FillResponse(const Reply& reply, uint64_t position, v1::AppendResponse* out
 
 std::unique_ptr<grpc::Service> NewLogService(RpcServer* server, const Gate& gate,
                                              const LogServiceOptions& options) {
-  return std::make_unique<Service>(server, gate, options);
+  return std::make_unique<LogService>(server, gate, options);
 }
 
 }  // namespace kembar

@@ -292,7 +292,7 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
       return {grpc::StatusCode::PERMISSION_DENIED,
               "node " + hello.node() + " is not among the peers of node " + self};
     }
-    if (const grpc::Status may = CheckRights(stream, hello.node()); !may.ok()) return may;
+    if (grpc::Status may = CheckRights(stream, hello.node()); !may.ok()) return may;
     if (hello.node_uuid().empty()) {
       return {grpc::StatusCode::INVALID_ARGUMENT, "node " + hello.node() + " names no identity"};
     }

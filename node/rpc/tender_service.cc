@@ -107,9 +107,9 @@ class Answers {
   std::future<bool> writing_;  // of full_; it alone uses writer_
 };
 
-class Service final : public v1::Tender::Service {
+class TenderService final : public v1::Tender::Service {
  public:
-  Service(const Gate& gate_in, const TenderServiceOptions& options_in)
+  TenderService(const Gate& gate_in, const TenderServiceOptions& options_in)
       : gate(gate_in), engine(gate.engine()), options(options_in) {}
 
   grpc::Status ListPackages(grpc::ServerContext* context, const v1::ListPackagesRequest* request,
@@ -277,7 +277,7 @@ class Service final : public v1::Tender::Service {
 
 std::unique_ptr<grpc::Service> NewTenderService(const Gate& gate,
                                                 const TenderServiceOptions& options) {
-  return std::make_unique<Service>(gate, options);
+  return std::make_unique<TenderService>(gate, options);
 }
 
 }  // namespace kembar

@@ -117,7 +117,7 @@ class StandbyComponent : public Component {
 
   Status Run(const std::stop_token& stop) override {
     if (std::is_same_v<Sink, documents::DirectorySink>) LowerPriority();
-    const Status ended = sink_.Run(stop).Prepend(name_);
+    Status ended = sink_.Run(stop).Prepend(name_);
     if (alone_ || ended.ok()) return ended;
     spdlog::error("{}", ended.ToString());
     return {};

@@ -233,6 +233,7 @@ Result<Json> RunClients(const Options& options) {
   if (options.seconds > 0) shared.end = client::Deadline::After(ToMillis(options.seconds));
   const Clock::time_point begun = Clock::now();
   std::vector<std::thread> threads;
+  threads.reserve(clients.size());
   for (Client& one : clients) threads.emplace_back([&one] { one.Run(); });
   for (std::thread& thread : threads) thread.join();
   const double seconds = SecondsSince(begun);

@@ -48,7 +48,7 @@ Result<std::unique_ptr<ContentReader>> ContentReader::Open(const Tree& tree,
 }
 
 Status ContentReader::Next(std::string* bytes) {
-  const Status changed(Code::kUnavailable, "it changed while it was read");
+  Status changed(Code::kUnavailable, "it changed while it was read");
   // One byte more than expected shows that the file has grown.
   RETURN_IF_ERROR(ReadChunk(fd_.get(), std::min(kChunkBytesMax, facts_.size - size_ + 1), bytes));
   size_ += bytes->size();

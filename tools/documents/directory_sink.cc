@@ -295,7 +295,7 @@ class DirectorySink::Session {
     v1::ReadRequest request;
     request.set_log(found_.log);
     request.set_from(seen_ + 1);
-    const Status status = client::WatchRecords(
+    Status status = client::WatchRecords(
         found_.node.get(), request, newest > seen_ ? client::Deadline::After(kWatchLongest) : end,
         [&](const v1::Record& record) {
           Take(record);
@@ -352,7 +352,7 @@ class DirectorySink::Session {
 };
 
 Status DirectorySink::Run(const std::stop_token& stop) {
-  const Status ended = KeepTrying(stop, [&] { return Session(this, stop).Run(); });
+  Status ended = KeepTrying(stop, [&] { return Session(this, stop).Run(); });
   if (!ended.ok()) on_note(false, ended.ToString());
   return ended;
 }

@@ -17,9 +17,9 @@
 namespace kembar::documents {
 namespace {
 
-constexpr size_t kBatchFiles = 256;
+constexpr size_t kAppendFiles = 256;
 // of contents; a larger file is a batch of its own
-constexpr uint64_t kBatchBytes = uint64_t{64} << 20;
+constexpr uint64_t kAppendContentBytes = uint64_t{64} << 20;
 constexpr size_t kBatchPayload = size_t{2} << 20;
 constexpr int64_t kBatchNs = 5 * kSecondNs;  // after this time no further file is added to a batch
 constexpr client::Millis kPatience(5'000);   // for one attempt; short, so that a stop is noticed
@@ -148,8 +148,8 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree,
   const int64_t until = MonoNs() + kBatchNs;
   uploader_->Clear();  // a failure may have left chunks there
   for (const std::string& path : paths) {
-    if (batch.changes.size() >= kBatchFiles || bytes >= kBatchBytes || payload >= kBatchPayload ||
-        MonoNs() >= until) {
+    if (batch.changes.size() >= kAppendFiles || bytes >= kAppendContentBytes ||
+        payload >= kBatchPayload || MonoNs() >= until) {
       break;
     }
     Document document;
@@ -171,9 +171,9 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree,
 }
 
 Status Recorder::Delete(const std::vector<std::string>& paths) {
-  for (size_t begin = 0; begin < paths.size(); begin += kBatchFiles) {
+  for (size_t begin = 0; begin < paths.size(); begin += kAppendFiles) {
     Batch batch;
-    const size_t end = std::min(paths.size(), begin + kBatchFiles);
+    const size_t end = std::min(paths.size(), begin + kAppendFiles);
     for (size_t i = begin; i < end; ++i) {
       const auto known = known_.find(paths[i]);
       if (known == known_.end()) continue;

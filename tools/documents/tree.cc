@@ -176,7 +176,7 @@ Result<FileFacts> Tree::Stat(const std::string& path) const {
 std::string Tree::LinkOnTheWayTo(const std::string& path) const {
   for (size_t end = 0; end != std::string::npos;) {
     end = path.find('/', end + 1);
-    const std::string part = path.substr(0, end);
+    std::string part = path.substr(0, end);
     struct stat facts;
     if (fstatat(root_.get(), part.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) return {};
     if (S_ISLNK(facts.st_mode)) return part;

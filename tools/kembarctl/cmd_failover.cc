@@ -109,7 +109,7 @@ class Pump {
     const std::string word =
         result.word.empty() ? lost
                             : "nothing, on the word of " + request_.actor + " that " + result.word;
-    const std::string text =
+    std::string text =
         fmt::format("{} is primary of log {} since record {}, epoch {}, {:.3f} s, lost: {}\n",
                     request_.to, log_, result.from_index, EpochText(result.epoch), seconds, word);
     return Answer{{{"epoch", EpochNumber(result.epoch)},

@@ -298,10 +298,9 @@ Status CreateLog(const InitOptions& site, const v1::Site& other) {
   const std::string primary = site.site + "=" + site.address;
   const std::string mirror = other.name() + "=" + other.address();
   while (true) {
-    const Status made =
-        MustRun({Beside("kembarctl"), "--node", site.address, "--tls-cert",
-                 "person-" + PersonName() + ".pem", "--tls-ca", "authorities.pem", "log", "create",
-                 site.log, "--primary", primary, "--mirror", mirror});
+    Status made = MustRun({Beside("kembarctl"), "--node", site.address, "--tls-cert",
+                           "person-" + PersonName() + ".pem", "--tls-ca", "authorities.pem", "log",
+                           "create", site.log, "--primary", primary, "--mirror", mirror});
     if (made.ok()) return made;
     if (backoff.Wait(deadline)) continue;
     return {made.code(), made.message(),

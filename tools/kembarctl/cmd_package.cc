@@ -189,7 +189,7 @@ Json StoredIn(const Json& sites, const std::string& document) {
   for (const Json& site : sites) {
     const Json& missing = site["missing"];
     const bool lacks = std::find(missing.begin(), missing.end(), document) != missing.end();
-    if (site["error"] == "" && !lacks) names.push_back(site["name"]);
+    if (site["error"] == Json("") && !lacks) names.push_back(site["name"]);
   }
   return names;
 }
@@ -236,7 +236,7 @@ std::string ListSites(const std::vector<std::string>& nodes) {
 std::string ShowText(const Json& json) {
   std::vector<std::string> asked;  // without those that do not answer, or refuse
   for (const Json& site : json["sites"]) {
-    if (site["error"] == "") asked.push_back(site["name"]);
+    if (site["error"] == Json("")) asked.push_back(site["name"]);
   }
   Json files = Json::array();
   uint64_t whole = 0;

@@ -88,7 +88,7 @@ std::string HubText(const std::vector<HubLog>& logs) {
         {log.name(), alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(), since});
   }
   const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
-  const std::string verdict =
+  std::string verdict =
       SeverityWord(worst, ReaderLanguage()) + ": " +
       Say("of {} logs, {} are critical and {} need a look",
           {FormatCount(logs.size()), FormatCount(Count(logs, Severity::kCritical)),

@@ -116,7 +116,8 @@ std::string Context::Actor() {
 }
 
 double SecondsSince(int64_t start_ns) {
-  return static_cast<double>((MonoNs() - start_ns) / kMsNs) / 1000;
+  const int64_t whole_ms = (MonoNs() - start_ns) / kMsNs;
+  return static_cast<double>(whole_ms) / 1000;
 }
 
 void Print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }

@@ -117,6 +117,7 @@ Layout Rows(std::string path, std::string columns) {
     Table table(std::move(heads));
     for (const Json& row : list) {
       std::vector<std::string> cells;
+      cells.reserve(parts.size());
       for (const Part& part : parts) cells.push_back(Text(row, part));
       table.AddRow(std::move(cells));
     }

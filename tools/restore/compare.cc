@@ -175,7 +175,7 @@ class Comparer {
       });
     });
     uint64_t done = 0;
-    const Status read = ReadDatabase([&](ComparedTable* table, const FoundRow& row) {
+    Status read = ReadDatabase([&](ComparedTable* table, const FoundRow& row) {
       ++table->finding.rows;
       ++table->finding.identical;
       if (progress_) progress_(++done, total);

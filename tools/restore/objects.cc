@@ -95,7 +95,7 @@ SchemaObject FromHeader(std::string_view line) {
   const auto take = [&line](std::string_view key) {
     const size_t at = line.rfind(key);
     if (at == line.npos) return std::string();
-    const std::string value(line.substr(at + key.size()));
+    std::string value(line.substr(at + key.size()));
     line = line.substr(0, at);
     return value;
   };

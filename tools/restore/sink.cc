@@ -229,13 +229,12 @@ class Sink::Session {
     const bool on_its_way = facts_.newest_index >= next_;
     const auto end = SteadyClock::now() + kWatch;
     Status failed;
-    const Status status =
-        log_->Watch(next_, client::Deadline::After(on_its_way ? kWatchLongest : kWatch),
-                    [&](const v1::Record& record) {
-                      failed = Take(record);
-                      return failed.ok() && !resume_ && !change_ && !stop_.stop_requested() &&
-                             SteadyClock::now() < end;
-                    });
+    Status status = log_->Watch(next_, client::Deadline::After(on_its_way ? kWatchLongest : kWatch),
+                                [&](const v1::Record& record) {
+                                  failed = Take(record);
+                                  return failed.ok() && !resume_ && !change_ &&
+                                         !stop_.stop_requested() && SteadyClock::now() < end;
+                                });
     RETURN_IF_ERROR(failed);
     if (!status.ok() && status.code() != Code::kTimeout) return status;
     ASSIGN_OR_RETURN(const Boundary newest, AskNewest());

@@ -8,7 +8,7 @@
 namespace kembar {
 namespace {
 
-ControlState Sample() {
+ControlState SampleState() {
   ControlState state;
   state.log_uuid = "0c8e";
   state.primary = "tebo";
@@ -43,10 +43,10 @@ constexpr char kSampleText[] =
     "known=C:\\\\log\n";
 
 TEST(Control, HasThisText) {
-  EXPECT_EQ(EncodeControl(Sample()), kSampleText);
+  EXPECT_EQ(EncodeControl(SampleState()), kSampleText);
   Result<ControlState> state = DecodeControl(kSampleText);
   ASSERT_TRUE(state.ok()) << state.status().ToString();
-  EXPECT_EQ(*state, Sample());
+  EXPECT_EQ(*state, SampleState());
 }
 
 TEST(Control, RoundTripsAnyContent) {
@@ -73,7 +73,7 @@ TEST(Control, IgnoresKeysOfLaterVersions) {
   std::string text = std::string("observer=etcd \\q 7\n") + kSampleText + "witness=\n";
   Result<ControlState> state = DecodeControl(text);
   ASSERT_TRUE(state.ok()) << state.status().ToString();
-  EXPECT_EQ(*state, Sample());
+  EXPECT_EQ(*state, SampleState());
 }
 
 TEST(Control, TakesAMemberWithoutAddress) {
@@ -82,7 +82,7 @@ TEST(Control, TakesAMemberWithoutAddress) {
   EXPECT_EQ(state->config.members.back(), (Member{"kerinci", ""}));
 }
 
-void ExpectCorrupt(std::string_view text, std::string_view why) {
+void ExpectCorruptControl(std::string_view text, std::string_view why) {
   Status status = DecodeControl(text).status();
   EXPECT_EQ(status.code(), Code::kCorrupt) << why;
   EXPECT_NE(status.message().find(why), std::string::npos) << status.message();
@@ -96,21 +96,22 @@ std::string Replaced(std::string_view line, std::string_view by) {
 }
 
 TEST(Control, RefusesMalformedTextAndNamesTheLine) {
-  ExpectCorrupt("", "missing log_uuid");
-  ExpectCorrupt(Replaced("primary=tebo", "primary"), "line 2: not key=value");
-  ExpectCorrupt(Replaced("primary=tebo", "=tebo"), "line 2: not key=value");
-  ExpectCorrupt(Replaced("primary=tebo\n", "primary=tebo\n\n"), "line 3: not key=value");
-  ExpectCorrupt(Replaced("sync_mirrors=1", "sync_mirrors="), "line 6: malformed sync_mirrors");
-  ExpectCorrupt(Replaced("sync_mirrors=1", "sync_mirrors=-1"), "malformed sync_mirrors");
-  ExpectCorrupt(Replaced("sync_mirrors=1", "sync_mirrors=1x"), "malformed sync_mirrors");
-  ExpectCorrupt(Replaced("=30000", "=4294967296"), "malformed solo_after_ms");
-  ExpectCorrupt(Replaced("max-availability", "maximum"), "line 7: malformed mode");
-  ExpectCorrupt(Replaced("lossy=false", "lossy=no"), "line 9: malformed lossy");
-  ExpectCorrupt(Replaced("tebo 1f2e", "tebo xyz"), "line 3: malformed member");
-  ExpectCorrupt(Replaced("\\nfire", "\\qfire"), "line 11: malformed reason");
-  ExpectCorrupt(Replaced("C:\\\\log", "C:\\"), "malformed known");
-  ExpectCorrupt(Replaced("actor=budi", "actor=\rbudi"), "malformed actor");
-  ExpectCorrupt(Replaced("actor=", "primary=x\nactor="), "repeated primary");
+  ExpectCorruptControl("", "missing log_uuid");
+  ExpectCorruptControl(Replaced("primary=tebo", "primary"), "line 2: not key=value");
+  ExpectCorruptControl(Replaced("primary=tebo", "=tebo"), "line 2: not key=value");
+  ExpectCorruptControl(Replaced("primary=tebo\n", "primary=tebo\n\n"), "line 3: not key=value");
+  ExpectCorruptControl(Replaced("sync_mirrors=1", "sync_mirrors="),
+                       "line 6: malformed sync_mirrors");
+  ExpectCorruptControl(Replaced("sync_mirrors=1", "sync_mirrors=-1"), "malformed sync_mirrors");
+  ExpectCorruptControl(Replaced("sync_mirrors=1", "sync_mirrors=1x"), "malformed sync_mirrors");
+  ExpectCorruptControl(Replaced("=30000", "=4294967296"), "malformed solo_after_ms");
+  ExpectCorruptControl(Replaced("max-availability", "maximum"), "line 7: malformed mode");
+  ExpectCorruptControl(Replaced("lossy=false", "lossy=no"), "line 9: malformed lossy");
+  ExpectCorruptControl(Replaced("tebo 1f2e", "tebo xyz"), "line 3: malformed member");
+  ExpectCorruptControl(Replaced("\\nfire", "\\qfire"), "line 11: malformed reason");
+  ExpectCorruptControl(Replaced("C:\\\\log", "C:\\"), "malformed known");
+  ExpectCorruptControl(Replaced("actor=budi", "actor=\rbudi"), "malformed actor");
+  ExpectCorruptControl(Replaced("actor=", "primary=x\nactor="), "repeated primary");
 }
 
 TEST(Control, RefusesTextThatIsCutShort) {
@@ -123,9 +124,9 @@ TEST(Control, RefusesTextThatIsCutShort) {
 }
 
 TEST(Control, AbsentNeverMeansNo) {
-  ExpectCorrupt(Replaced("lossy=false\n", ""), "missing lossy");
-  ExpectCorrupt(Replaced("sync_mirrors=1\n", ""), "missing sync_mirrors");
-  ExpectCorrupt(Replaced("mode=max-availability\n", ""), "missing mode");
+  ExpectCorruptControl(Replaced("lossy=false\n", ""), "missing lossy");
+  ExpectCorruptControl(Replaced("sync_mirrors=1\n", ""), "missing sync_mirrors");
+  ExpectCorruptControl(Replaced("mode=max-availability\n", ""), "missing mode");
 }
 
 TEST(Mode, NamesAreTheDocumentedOnes) {
@@ -159,7 +160,7 @@ TEST(Config, HowManyMirrorsAnAcknowledgementNeeds) {
 }
 
 TEST(Config, FindsMembersAndThoseLeftOut) {
-  Config config = Sample().config;
+  Config config = SampleState().config;
   EXPECT_TRUE(config.HasMember("jambi"));
   EXPECT_FALSE(config.HasMember("bungo"));
   ASSERT_NE(config.Find("bungo"), nullptr);
@@ -168,14 +169,14 @@ TEST(Config, FindsMembersAndThoseLeftOut) {
 }
 
 TEST(ValidateConfig, RefusesWhatCannotBeAMembership) {
-  EXPECT_TRUE(ValidateConfig(Sample().config).ok());
+  EXPECT_TRUE(ValidateConfig(SampleState().config).ok());
   EXPECT_EQ(ValidateConfig(Config{}).code(), Code::kInvalid);
   for (const char* name : {"", "a b", "a\n", "a\x7f", "jambi", "bungo"}) {
-    Config config = Sample().config;
+    Config config = SampleState().config;
     config.members.push_back({name, "x:1"});
     EXPECT_EQ(ValidateConfig(config).code(), Code::kInvalid) << name;
   }
-  Config config = Sample().config;
+  Config config = SampleState().config;
   config.left_out.push_back({std::string(kNameBytesMax + 1, 'x'), ""});
   EXPECT_EQ(ValidateConfig(config).code(), Code::kInvalid);
 }

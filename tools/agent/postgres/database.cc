@@ -73,6 +73,7 @@ Result<SchemaTexts> DumpTexts(const std::string& dsn, std::string snapshot) {
 
 std::string NamesText(const std::vector<TableName>& tables) {
   std::vector<std::string> names;
+  names.reserve(tables.size());
   for (const TableName& table : tables) names.push_back(table.Display());
   return NamesText(names);
 }
@@ -290,7 +291,7 @@ Status Database::AddToPublication(const std::string& alter, const std::vector<Ta
   const std::string add = alter + " ADD TABLE ONLY ";
   if (list.empty() || connection_->Execute(add + list).ok()) return {};
   for (const TableName& table : tables) {
-    const Status status = connection_->Execute(add + QuoteTable(table));
+    Status status = connection_->Execute(add + QuoteTable(table));
     if (status.ok()) continue;
     if (connection_->sqlstate().empty()) return status;  // the connection is gone
     inventory->Refuse(table, status.message());

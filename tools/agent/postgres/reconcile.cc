@@ -81,7 +81,7 @@ Status Reconciler::RunTable(const postgres::TableInfo& info) {
 Status Reconciler::ReadRows(const postgres::TableInfo& table) {
   log_failure_ = parts_.snapshot->Execute("SAVEPOINT one_table");
   RETURN_IF_ERROR(log_failure_);
-  const Status read = ReadLocked(table);
+  Status read = ReadLocked(table);
   RETURN_IF_ERROR(log_failure_);
   log_failure_ =
       parts_.snapshot->Execute("ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table");

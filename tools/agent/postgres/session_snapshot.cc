@@ -169,7 +169,7 @@ Status Session::UseSnapshot() {
   }
   // The transaction has the snapshot now; the temporary slot, which keeps WAL, may go.
   snapshot_->connection.reset();
-  const Status status = Reconcile(connection.get(), std::move(inventory.captured));
+  Status status = Reconcile(connection.get(), std::move(inventory.captured));
   if (status.ok()) board_->Update([](SourceStats* stats) { stats->copy_steps = 0; });
   copy_steps_ = 0;
   EndSnapshot();

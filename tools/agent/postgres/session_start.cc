@@ -204,7 +204,7 @@ Status Session::LoadRows() {
 
 Status Session::PrepareServer() {
   if (postgres_.canary_every_s > 0) {
-    const Status status = database_->PrepareCanary();
+    Status status = database_->PrepareCanary();
     if (status.code() == Code::kUnavailable) return status;
     canary_on_ = status.ok();
     board_->Update([&](SourceStats* stats) {
