@@ -82,7 +82,21 @@ class PgSecurityTest(PgTest):
         self.cluster.ctl(*append, "postgres/palsu")
         self.server.sql(DATABASE, "INSERT INTO paket VALUES (2)")
         self.wait_captured(self.agent)
+        # What another source says about the schema is not even read.
+        self.assertNotIn("jahat", str(self.restore_as(self.database("bersih", "postgres"), "--trust-schema")))
+        self.assertEqual(self.server.sql("bersih", "SELECT count(*) FROM paket"), "2")
+        self.assertFalse(os.path.exists(made))
+        # So the attacker takes the place of the agent.
+        self.agent.stop()
+        self.cluster.ctl(*append, f"postgres/{self.agent.name}")
+        self.end_transaction()
         return made
+
+    def end_transaction(self):
+        source = f"postgres/{self.agent.name}"
+        marker = self.path("marker", self.agent.tail.latest[f"transaction/{source}"])
+        return self.cluster.ctl_json("append", "--package", "-", "--item", f"transaction/{source}", "--file", marker,
+                                     "--source", source)["index"]
 
     def powerful_roles_are_refused(self):
         for dsn in (*(self.database(f"milik_{user}", user) for user in ("postgres", "anggota", "pembuat")),
@@ -105,6 +119,12 @@ class PgSecurityTest(PgTest):
         for refused in (0, 1, 2, 3, 5):
             self.assertIn(f"jahat{refused}", str(done))
             self.assertIn(f"jahat{refused} is left out", sink.log_tail())
+        index = "\n--\n-- Name: palsu; Type: INDEX; Schema: public; Owner: -\n--\n\nCREATE INDEX palsu ON public.paket (id);\n"
+        forged = self.path("index.sql", self.agent.tail.latest["schema/post-data"] + index.encode())
+        self.cluster.ctl("append", "--package", "-", "--item", "schema/post-data", "--file", forged, "--source", "postgres/palsu")
+        end = self.end_transaction()
+        wait_for("the sink to go on", lambda: sink.metric("kembar_agent_sink_applied_index") == end)
+        self.assertEqual(self.server.sql("siaga", "SELECT count(*) FROM pg_class WHERE relname = 'palsu'"), "0")
 
 
 if __name__ == "__main__":

@@ -30,14 +30,27 @@ Status Take(Version version, Captured* captured) {
       ASSIGN_OR_RETURN(captured->sequences[name.table], capture::DecodeSequence(version.payload));
       break;
     }
-    case ItemKind::kPreData: captured->pre_data = std::move(version.payload); break;
-    case ItemKind::kPostData: captured->post_data = std::move(version.payload); break;
     case ItemKind::kMapping:
       if (name.key == captured->boundary.source) captured->mapping = std::move(version.payload);
       break;
     default: break;
   }
   return {};
+}
+
+// The newest SQL that the capture itself has appended. What other sources say does not count.
+Result<std::string> ReadSql(LogReader* log, const char* item, const Boundary& boundary) {
+  ItemQuery query = Named(item);
+  query.in_log_order = query.deleted = true;
+  Version newest{.index = boundary.index + 1};
+  while (newest.index > 1 && newest.source != boundary.source) {
+    query.as_of = AtIndex(std::exchange(newest, {}).index - 1);
+    RETURN_IF_ERROR(log->List(query, [&](Version version) {
+      if (version.item == item) newest = std::move(version);
+      return Status::Ok();
+    }));
+  }
+  return newest.source == boundary.source ? std::move(newest.payload) : std::string();
 }
 
 // Adds the versions of the rows that `query` selects, the newest first. One that moved has versions
@@ -126,7 +139,7 @@ Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary) {
   Captured captured;
   captured.boundary = boundary;
   // Each form by itself: package "-" also holds all rows that belong nowhere.
-  for (const char* prefix : {kTablePrefix, kSequencePrefix, kSchemaPrefix, kMappingPrefix}) {
+  for (const char* prefix : {kTablePrefix, kSequencePrefix, kMappingPrefix}) {
     ItemQuery query = Named(prefix);
     query.as_of = AtIndex(boundary.index);
     RETURN_IF_ERROR(log->List(query, [&](Version version) {
@@ -134,6 +147,8 @@ Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary) {
       return Take(std::move(version), &captured).Prepend(which);
     }));
   }
+  ASSIGN_OR_RETURN(captured.pre_data, ReadSql(log, kPreDataItem, boundary));
+  ASSIGN_OR_RETURN(captured.post_data, ReadSql(log, kPostDataItem, boundary));
   return captured;
 }
 

@@ -34,7 +34,8 @@ Result<Version> FromFrame(std::string_view frame) {
                  .index = record.index,
                  .time_us = record.time_us,
                  .deleted = record.kind == RecordKind::kDelete,
-                 .payload = std::string(record.payload)};
+                 .payload = std::string(record.payload),
+                 .source = std::string(record.source)};
 }
 
 }  // namespace

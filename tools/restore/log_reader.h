@@ -30,8 +30,9 @@ struct Version {
   uint64_t index = 0;
   int64_t time_us = 0;
   bool deleted = false;
-  Digest sha256{};      // of the payload; not in log order
-  std::string payload;  // when asked for
+  Digest sha256{};          // of the payload; not in log order
+  std::string payload;      // when asked for
+  std::string source = {};  // who appended it; in log order only
 };
 
 // How much is done, in records or rows. `total` is about right; 0: it is not known yet.

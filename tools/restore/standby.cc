@@ -238,6 +238,10 @@ Result<std::unique_ptr<SinkApplier>> SinkApplier::Load(postgres::Connection* con
 }
 
 Result<bool> SinkApplier::Apply(const v1::Record& record) {
+  // SQL counts only if the capture itself has appended it.
+  if (record.item().starts_with(kSchemaPrefix) && record.source() != captured_.boundary.source) {
+    return false;
+  }
   const ItemName name = ParseItem(record.item());
   if (ChangesSchema(record, name)) return true;
   const bool put = record.kind() == v1::RECORD_KIND_PUT;

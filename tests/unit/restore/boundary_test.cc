@@ -80,6 +80,11 @@ TEST(CapturedTest, ReadsWhatStandsBesideTheRows) {
   log.Delete("-", "table/public.gone");
   log.Put("-", "schema/pre-data", "before");
   log.Put("-", "schema/post-data", "behind");
+  log.source = "postgres/palsu";
+  log.Put("-", "schema/pre-data", "forged");
+  log.Put("-", "schema/pre-data", "forged again");
+  log.Delete("-", "schema/post-data");
+  log.source = "postgres/a";
   log.Put("-", "sequence/lain.s", capture::EncodeSequence({"7", true}));
   log.Put("-", "mapping/postgres/a", "ours");
   log.Put("-", "mapping/postgres/b", "not ours");

@@ -68,6 +68,7 @@ class FakeLog : public LogReader {
   }
 
   int lists = 0;
+  std::string source = "postgres/a";  // of the next records
 
  private:
   uint64_t End(const v1::AsOf& as_of) const {
@@ -82,7 +83,8 @@ class FakeLog : public LogReader {
                         .time_us = static_cast<int64_t>(index) * 1'000'000,
                         .deleted = deleted,
                         .sha256 = deleted ? Digest{} : Sha256({payload}),
-                        .payload = payload});
+                        .payload = payload,
+                        .source = source});
     return index;
   }
 
