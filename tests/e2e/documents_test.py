@@ -12,10 +12,11 @@ at least so many kills. KEMBAR_DOCUMENTS_PAUSE: at most so many seconds between 
 import os
 import random
 import shutil
+import socket
 import threading
 import time
 
-from cluster import main, say, wait_for
+from cluster import free_port, main, program, run, say, wait_for
 from documents_case import DocumentsCase, read, snapshot
 
 FILES = int(os.environ.get("KEMBAR_DOCUMENTS", "300"))
@@ -99,6 +100,19 @@ class DocumentsTest(DocumentsCase):
         self.assertEqual((done.code, len(done.json()["refused"])), (1, 1))
         self.restore_documents(cluster, "--overwrite")
         self.assertEqual(snapshot(target), expected)
+
+    def test_nodes_of_other_logs_are_not_asked(self):
+        """Any of them could say that it is the primary of our log."""
+        cluster, port = self.start_cluster("tebo", "jambi"), free_port()
+        cluster.ctl("log", "create", "lain", "--primary", f"tebo={cluster['tebo'].address}",
+                    "--mirror", f"bungo=127.0.0.1:{port}", "--mode", "max-performance")
+        self.write("paket/1/a", b"a")
+        with socket.create_server(("127.0.0.1", port)) as bungo:
+            agent = self.start_agent(cluster)
+            wait_for("the file", lambda: agent.documents("files") == 1)
+            run(program(agent.PROGRAM), "--config", agent.config_path, "--check")
+            bungo.setblocking(False)
+            self.assertRaises(BlockingIOError, bungo.accept)
 
     def test_an_empty_mount_is_no_deletion(self):
         cluster = self.start_cluster("tebo", "jambi")

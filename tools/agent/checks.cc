@@ -83,6 +83,7 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
   std::vector<Check> checks = {{"certificate", UseTls(config.tls)}};
   if (checks.front().result.ok()) {
     client::Cluster nodes(config.nodes);
+    nodes.LookOnlyFor(config.log);
     const int64_t asked_us = WallUs();
     checks.push_back({"nodes", nodes.Refresh()});
     if (checks.back().result.ok()) {

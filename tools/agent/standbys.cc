@@ -37,6 +37,7 @@ class LogFinder {
   // Asks all nodes. Chooses the node `at` if it is reachable, or else the primary or the node with
   // the longest log.
   Result<FoundLog> Find() {
+    cluster_.LookOnlyFor(log_);
     RETURN_IF_ERROR(cluster_.Refresh());
     ASSIGN_OR_RETURN(found_log_, cluster_.ResolveLog(log_));
     const client::NodeView* node = at_.empty() ? nullptr : cluster_.Find(at_);

@@ -34,6 +34,7 @@ Recorder::Recorder(RecorderOptions options, const capture::Mapping* mapping, std
 
 Status Recorder::Connect() {
   if (follower_) return Status::Ok();
+  cluster_.LookOnlyFor(options_.log);
   RETURN_IF_ERROR(cluster_.Refresh());
   ASSIGN_OR_RETURN(const std::string log, cluster_.ResolveLog(options_.log));
   follower_ = std::make_unique<client::PrimaryFollower>(&cluster_, log);

@@ -27,6 +27,7 @@ constexpr size_t kGatherBytesMax = size_t{256} << 10;
 }  // namespace
 
 Status LogClient::Connect() {
+  cluster_.LookOnlyFor(options_.log);
   RETURN_IF_ERROR(cluster_.Refresh());
   ASSIGN_OR_RETURN(log_, cluster_.ResolveLog(options_.log));
   follower_ = std::make_unique<client::PrimaryFollower>(&cluster_, log_);
@@ -161,6 +162,7 @@ LogWriter::LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* 
                 [this](const v1::AppendResponse& response) { OnAck(response); }),
       position_at_start_(standing.position),
       position_(standing.position) {
+  cluster_.LookOnlyFor(log.log_);
   if (standing.marker.last) acknowledged_.boundary = standing.marker;
   thread_ = std::jthread([this](const std::stop_token& stop) {
     const Status ended = Write(stop);
