@@ -8,6 +8,7 @@ usage() {
   cat <<'TEXT'
 Usage: deploy/certificates.sh site INSTITUTION KIND/NAME...     all that a site needs
        deploy/certificates.sh trust FILE                        the authority of the other site
+       deploy/certificates.sh revoke FILE                       one certificate whose key was stolen
        deploy/certificates.sh authority INSTITUTION
        deploy/certificates.sh node|agent|person INSTITUTION NAME [DAYS]
 
@@ -49,6 +50,16 @@ trust() {  # file
   echo "Compare this by telephone: $(openssl x509 -in "$1" -noout -fingerprint -sha256)"
 }
 
+revoke() {  # file
+  local name serial
+  name=$(openssl x509 -in "$1" -noout -ext subjectAltName 2>/dev/null | grep -o "spiffe://[^/]*/[^, ]*") ||
+    fail "$1 is not the certificate of a node, an agent or a person"
+  serial=$(openssl x509 -in "$1" -noout -serial)
+  [ -w authorities.pem ] || fail "authorities.pem is not here (hint: do it as root in /etc/kembar)"
+  echo "Add this line to authorities.pem on every other machine, too:" >&2
+  echo "revoked $name ${serial#serial=}" | tee -a authorities.pem
+}
+
 make_certificate() {  # kind, institution, name, days (optional)
   [ -r authority.key ] || fail "authority.key is not here (hint: deploy/certificates.sh authority $2)"
   local file=$1-$3.pem names="URI:spiffe://$2/$1/$3" days=365 new
@@ -82,9 +93,9 @@ case ${1:-} in
     done
     make_authority "$2"
     for who in "${@:3}"; do make_certificate "${who%/*}" "$2" "${who#*/}"; done ;;
-  trust)
+  trust | revoke)
     [ $# -eq 2 ] || { usage >&2; exit 2; }
-    trust "$2" ;;
+    "$1" "$2" ;;
   authority)
     [ $# -eq 2 ] && [[ $2 =~ $plain ]] || { usage >&2; exit 2; }
     make_authority "$2" ;;

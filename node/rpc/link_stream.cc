@@ -212,8 +212,8 @@ bool LinkStream::MaySpeak(const std::string& log) {
   const Result<Identity> peer = Certified();
   if (!peer.ok() || !may_speak(*peer, "")) {
     Close(grpc::Status(grpc::StatusCode::PERMISSION_DENIED,
-                       (peer.ok() ? peer->ToString() : "a node without a certificate") +
-                           " may not replicate here"));
+                       peer.ok() ? peer->ToString() + " may not replicate here"
+                                 : "node " + peer_ + ": " + peer.status().message()));
     return false;
   }
   if (log.empty() || may_speak(*peer, log)) return true;

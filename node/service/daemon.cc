@@ -92,11 +92,16 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
 }
 
 // A stranger can cause gRPC's errors at will, for example by a handshake that fails. gRPC does not
-// say who it was. The line about certificates is our own (proto/wire/credentials.cc).
+// say who it was. The lines about certificates are our own (proto/wire/credentials.cc).
 void GrpcLog(gpr_log_func_args* args) {
   const std::string_view text = args->message;
   if (args->severity != GPR_LOG_SEVERITY_ERROR) return spdlog::debug("grpc text=\"{}\"", text);
   if (text.starts_with("certificates_unchanged")) return spdlog::warn("{}", text);
+  if (constexpr std::string_view kOf = "certificate_of "; text.starts_with(kOf)) {
+    const size_t end = text.find(' ', kOf.size());
+    return ReportRefusal(Refused::kConnection, text.substr(kOf.size(), end - kOf.size()),
+                         text.substr(end + 1));
+  }
   ReportRefusal(Refused::kGrpc, "unknown", text);
 }
 

@@ -16,11 +16,14 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
+#include <ctime>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <mutex>
 #include <thread>
 #include <utility>
+#include <vector>
 
 namespace kembar {
 namespace {
@@ -43,38 +46,75 @@ Result<std::string> ReadFile(const std::string& path) {
 
 std::string_view View(grpc::string_ref text) { return {text.data(), text.size()}; }
 
+// Knows who stands behind a certificate. Each call and each message of a link asks, so an answer is
+// kept until the certificate ends or the authorities change.
+class Trust {
+ public:
+  void SetAuthorities(const std::string& authorities) {
+    const std::lock_guard lock(mutex_);
+    if (authorities == authorities_) return;
+    authorities_ = authorities;
+    known_.clear();
+  }
+
+  Result<Identity> Recognise(std::string_view certificate) {
+    const int64_t now_s = std::time(nullptr);
+    const std::lock_guard lock(mutex_);
+    const auto found = known_.find(certificate);
+    if (found != known_.end() && now_s < found->second.until_s) return found->second.who;
+    const Result<int64_t> valid_s = SecondsValid(certificate);
+    Result<Identity> who = valid_s.ok() ? Identify(certificate, authorities_) : valid_s.status();
+    if (!who.ok()) who = who.status().Prepend("the certificate is refused");
+    if (known_.size() >= kKnownMax) known_.clear();
+    known_.insert_or_assign(std::string(certificate),
+                            Known{who, now_s + (valid_s.ok() ? *valid_s : 1)});
+    return who;
+  }
+
+ private:
+  static constexpr size_t kKnownMax = 10'000;
+  struct Known {
+    Result<Identity> who;
+    int64_t until_s;
+  };
+
+  std::mutex mutex_;
+  std::string authorities_;
+  std::map<std::string, Known, std::less<>> known_;  // by certificate
+};
+
 // Looks at the other end's certificate after gRPC has found it valid and signed by one of the
 // authorities: the authority must be that of the institution which the certificate names.
 class Verifier final : public tls::ExternalCertificateVerifier {
  public:
-  // With `only_nodes`, agents and people are refused.
-  Verifier(std::string authorities, bool only_nodes)
-      : authorities_(std::move(authorities)), only_nodes_(only_nodes) {}
+  // A client refuses agents and people. A server logs whom it refuses.
+  Verifier(std::shared_ptr<Trust> trust, bool of_client)
+      : trust_(std::move(trust)), of_client_(of_client) {}
 
   bool Verify(tls::TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)>,
               grpc::Status* result) override {
     *result = Check(View(request->peer_cert()));
+    if (!result->ok() && !of_client_) {
+      const std::vector<grpc::string_ref> uris = request->uri_names();
+      const std::string claimed(uris.empty() ? "unknown" : View(uris.front()));
+      gpr_log(GPR_ERROR, "certificate_of %s %s", claimed.c_str(), result->error_message().c_str());
+    }
     return true;  // the result is there already
   }
   void Cancel(tls::TlsCustomVerificationCheckRequest*) override {}
 
  private:
   grpc::Status Check(std::string_view certificate) const {
-    const Result<std::string> authorities = ReadFile(authorities_);
-    const Result<Identity> peer =
-        authorities.ok() ? Identify(certificate, *authorities) : authorities.status();
-    if (!peer.ok()) {
-      return {grpc::StatusCode::UNAUTHENTICATED,
-              "the certificate is refused: " + peer.status().message()};
-    }
-    if (only_nodes_ && peer->kind != Identity::Kind::kNode) {
+    const Result<Identity> peer = trust_->Recognise(certificate);
+    if (!peer.ok()) return {grpc::StatusCode::UNAUTHENTICATED, peer.status().message()};
+    if (of_client_ && peer->kind != Identity::Kind::kNode) {
       return {grpc::StatusCode::UNAUTHENTICATED, peer->ToString() + " is not a node"};
     }
     return grpc::Status::OK;
   }
 
-  const std::string authorities_;
-  const bool only_nodes_;
+  const std::shared_ptr<Trust> trust_;
+  const bool of_client_;
 };
 
 // A text at a path that only this process can read. It is replaced as a whole.
@@ -141,21 +181,23 @@ class Tls {
     return {};
   }
 
-  void Configure(tls::TlsCredentialsOptions* options, bool only_nodes) const {
+  void Configure(tls::TlsCredentialsOptions* options, bool of_client) const {
     options->set_certificate_provider(provider);
     options->watch_root_certs();
     options->watch_identity_key_cert_pairs();
     options->set_certificate_verifier(
-        tls::ExternalCertificateVerifier::Create<Verifier>(authorities_.path(), only_nodes));
+        tls::ExternalCertificateVerifier::Create<Verifier>(trust, of_client));
     options->set_check_call_host(false);  // Verifier does more: addresses change, identities do not
   }
   Result<std::string> Pair() const { return ReadFile(pair_.path()); }
 
   Identity self;
+  const std::shared_ptr<Trust> trust = std::make_shared<Trust>();
   std::shared_ptr<tls::CertificateProviderInterface> provider;
 
  private:
   Status Use(const Checked& now) {
+    trust->SetAuthorities(now.authorities);
     RETURN_IF_ERROR(authorities_.Put(now.authorities));
     return pair_.Put(now.pair);
   }
@@ -211,10 +253,10 @@ int64_t OwnSecondsValid() {
 }
 
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {
-  const std::vector<grpc::string_ref> uris =
-      connection.FindPropertyValues(GRPC_PEER_SPIFFE_ID_PROPERTY_NAME);
-  if (uris.size() != 1) return Status(Code::kInvalid, "the other end has shown no certificate");
-  return ParseIdentity(View(uris.front()));
+  const std::vector<grpc::string_ref> shown =
+      connection.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
+  if (shown.size() == 1 && Current()) return Current()->trust->Recognise(View(shown.front()));
+  return Status(Code::kInvalid, "the other end has shown no certificate");
 }
 
 std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(

@@ -43,7 +43,8 @@ const Identity* OwnIdentity();
 // Seconds until the certificate expires that this program uses now; 0: it has. Without TLS there is
 // none that could.
 int64_t OwnSecondsValid();
-// Who is at the other end of a connection; kInvalid without TLS.
+// Who is at the other end of a connection. kInvalid: there is no TLS, or the certificate has ended
+// or has lost our trust since the connection was made. Only a new connection shows a renewed one.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);
 
 // `access` decides about each call by TLS before its handler runs; null: every call is allowed.

@@ -3,6 +3,7 @@
 #include "proto/wire/identity.h"
 
 #include <openssl/bio.h>
+#include <openssl/bn.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -92,6 +94,23 @@ bool IsSignedBy(X509* leaf, const std::string& institution, std::string_view aut
   });
 }
 
+// The serial number is written as `openssl x509 -serial` prints it. A fingerprint would not do:
+// whoever has a certificate can change the bytes of its signature, and it stays valid.
+bool IsRevoked(X509* leaf, const std::string& uri, std::string_view authorities) {
+  const std::unique_ptr<BIGNUM, Free<BN_free>> serial(
+      ASN1_INTEGER_to_BN(X509_get0_serialNumber(leaf), nullptr));
+  char* const digits = serial ? BN_bn2hex(serial.get()) : nullptr;
+  if (digits == nullptr) return true;
+  const std::string line = "revoked " + uri + " " + digits;
+  OPENSSL_free(digits);
+  for (size_t at = 0; (at = authorities.find(line, at)) != std::string_view::npos;) {
+    at += line.size();
+    if (at == authorities.size()) return true;
+    if (std::isxdigit(static_cast<unsigned char>(authorities[at])) == 0) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 std::string Identity::ToString() const {
@@ -131,6 +150,9 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
                   "it has " + std::to_string(uris.size()) + " URIs and must have exactly one");
   }
   ASSIGN_OR_RETURN(Identity identity, ParseIdentity(uris.front()));
+  if (IsRevoked(leaf.get(), uris.front(), authorities)) {
+    return Status(Code::kInvalid, "it is revoked", "make a new one: kembar-certificates");
+  }
   if (IsSignedBy(leaf.get(), identity.institution, authorities)) return identity;
   return Status(Code::kInvalid,
                 "no authority of " + identity.institution + " that is known here has signed it",

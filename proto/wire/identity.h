@@ -32,8 +32,8 @@ struct Identity {
 Result<Identity> ParseIdentity(std::string_view uri);
 
 // The identity in `certificate`, once an authority of that institution among `authorities` is found
-// to have signed it. Both are PEM. Whether the certificate is valid today is not checked here: TLS
-// does that. kInvalid says what is wrong.
+// to have signed it. Both are PEM. A line "revoked URI SERIAL" between the authorities refuses one
+// certificate. Whether it is valid today is not checked here. kInvalid says what is wrong.
 Result<Identity> Identify(std::string_view certificate, std::string_view authorities);
 
 // The institution of an authority (PEM), such as "tebo.go.id". kInvalid: it is no authority.

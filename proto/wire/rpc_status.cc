@@ -67,8 +67,8 @@ grpc::StatusCode ToGrpcCode(Code code) {
 }
 
 Code FromGrpcCode(grpc::StatusCode code) {
-  // The node refuses us, however often we ask.
-  if (code == grpc::StatusCode::UNAUTHENTICATED) return Code::kDenied;
+  // The certificate of this connection counts no more. A new connection may show a renewed one.
+  if (code == grpc::StatusCode::UNAUTHENTICATED) return Code::kUnavailable;
   for (const auto& [ours, grpcs] : kCodes) {
     if (grpcs == code) return ours;
   }

@@ -50,6 +50,12 @@ class ChannelPool {
     return node;
   }
 
+  // The next Get makes a new connection. Whoever has the old one keeps it.
+  void Forget(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    nodes_.erase(address);
+  }
+
  private:
   std::mutex mutex_;
   std::map<std::string, std::shared_ptr<NodeStubs>> nodes_;

@@ -58,14 +58,25 @@ bool IsMentioned(const NodeView& view, const std::vector<Mention>& mentions) {
   });
 }
 
-// Whether the node has the name that its certificate gives it. Without certificates, every name is
-// believed.
-Status CheckName(const grpc::ClientContext& answered, const std::string& name) {
-  if (OwnIdentity() == nullptr) return {};
-  const Result<Identity> node = CertifiedPeer(*answered.auth_context());
-  if (node.ok() && node->kind == Identity::Kind::kNode && node->name == name) return {};
-  return {Code::kDenied, "it says that it is node " + name + ", but its certificate is of " +
-                             (node.ok() ? node->ToString() : "nobody")};
+// Asks a node for its status, and checks that it has the name which its certificate gives it.
+// Without certificates, every name is believed. False: a certificate of this connection, ours or
+// the node's, counts no more.
+bool AskStatus(NodeStubs* stubs, NodeView* view) {
+  grpc::ClientContext context;
+  Deadline::After(kStatusTimeout).ApplyTo(&context);
+  const grpc::Status status = stubs->admin->Status(&context, {}, &view->status);
+  view->error = FromGrpc(status, context);
+  if (!status.ok()) return status.error_code() != grpc::StatusCode::UNAUTHENTICATED;
+  if (OwnIdentity() == nullptr) return true;
+  const Result<Identity> node = CertifiedPeer(*context.auth_context());
+  view->error = node.status();
+  if (!node.ok()) return false;
+  view->institution = node->institution;
+  if (node->kind != Identity::Kind::kNode || node->name != view->status.node()) {
+    view->error = {Code::kDenied, "it says that it is node " + view->status.node() +
+                                      ", but its certificate is of " + node->ToString()};
+  }
+  return true;
 }
 
 }  // namespace
@@ -130,12 +141,10 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
 
 void Cluster::AskAll(std::vector<NodeView>* views) const {
   const auto ask = [this](NodeView* view) {
-    grpc::ClientContext context;
-    Deadline::After(kStatusTimeout).ApplyTo(&context);
-    const auto stubs = channels_->Get(view->address);
-    const grpc::Status status = stubs->admin->Status(&context, {}, &view->status);
-    view->error = FromGrpc(status, context);
-    if (status.ok()) view->error = CheckName(context, view->status.node());
+    // Only a new connection shows certificates that were renewed.
+    for (int i = 0; i < 2 && !AskStatus(channels_->Get(view->address).get(), view); ++i) {
+      channels_->Forget(view->address);
+    }
     view->reachable = view->error.ok();
     if (!view->reachable) view->status.Clear();
     if (view->reachable) view->name = view->status.node();

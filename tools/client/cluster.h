@@ -31,6 +31,7 @@ struct NodeView {
   bool reachable = false;
   Status error;  // why not
   v1::StatusResponse status;
+  std::string institution = {};  // as its certificate says; empty without one
 
   // What people call it: its name, or else its address.
   const std::string& label() const { return name.empty() ? address : name; }

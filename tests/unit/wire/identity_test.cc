@@ -82,6 +82,16 @@ TEST_F(CertificateTest, AnAuthorityVouchesForItsOwnInstitutionOnly) {
   EXPECT_FALSE(Identify(good, Read("jambi.go.id/authority.pem")).ok());
 }
 
+TEST_F(CertificateTest, OneCanBeRevokedAndItsNameUsedAgain) {
+  Make("tebo.go.id", "node tebo.go.id tebo");
+  const std::string stolen = Read("tebo.go.id/node-tebo.pem");
+  Make("tebo.go.id", "revoke node-tebo.pem");
+  Make("tebo.go.id", "node tebo.go.id tebo");
+  const std::string authorities = Read("tebo.go.id/authorities.pem");
+  EXPECT_THAT(Identify(stolen, authorities).status().ToString(), HasSubstr("it is revoked"));
+  EXPECT_TRUE(Identify(Read("tebo.go.id/node-tebo.pem"), authorities).ok());
+}
+
 // In /etc/kembar, a node's certificate belongs to the service and not to root.
 TEST_F(CertificateTest, ARenewedOneKeepsOwnerAndMode) {
   constexpr uid_t kService = 12'345;
