@@ -5,6 +5,7 @@
 #include <grpcpp/grpcpp.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 
@@ -45,6 +46,34 @@ Status CheckCertificate(const NodeConfig& config) {
   return {Code::kPrecondition,
           config.tls.certificate + " ends in " + alarms.front().values.front() + " days",
           "kembar-certificates node " + OwnIdentity()->institution + " " + config.name};
+}
+
+// While a log is empty here, its members are not known. So where peers have different logs, only
+// the rights keep each of them from bringing a log under the name of another one's.
+Status CheckAccess(const NodeConfig& config) {
+  AccessRules rules;
+  if (!config.access.empty()) {
+    ASSIGN_OR_RETURN(rules, AccessRules::Load(config.access));
+  }
+  const Identity* const self = OwnIdentity();
+  const bool many_logs =
+      config.accept_logs.size() > 1 || std::ranges::count(config.accept_logs, "*") > 0;
+  if (config.peers.size() < 2 || !many_logs) return {};
+  for (const PeerConfig& peer : config.peers) {
+    if (peer.institution.empty()) {
+      return {Code::kPrecondition, "another institution could take the name of peer " + peer.name,
+              "write its institution into its section [[peer]]"};
+    }
+    const Identity node{peer.institution, Identity::Kind::kNode, peer.name};
+    const Wish any_log{.right = Right::kReplicate, .log = "*"};
+    if (peer.institution != self->institution &&
+        rules.Judge(node, any_log, self->institution, WallUs()).allowed) {
+      return {Code::kPrecondition, "peer " + peer.name + " may replicate every log",
+              "give it its own logs only, in the file that tls.access names: see the sample "
+              "hub-access.toml"};
+    }
+  }
+  return {};
 }
 
 // A port that this node itself uses already is fine.
@@ -121,9 +150,7 @@ Status CheckExposure(const NodeConfig& config) {
 std::vector<Check> CheckNode(const NodeConfig& config) {
   std::vector<Check> checks = {{"certificate", CheckCertificate(config)}};
   if (!checks.front().result.ok()) return checks;  // nobody could be asked
-  if (!config.access.empty()) {
-    checks.push_back({"access", AccessRules::Load(config.access).status()});
-  }
+  if (OwnIdentity() != nullptr) checks.push_back({"access", CheckAccess(config)});
   checks.push_back({"port", CheckPort(config)});
   checks.push_back({"data directory", CheckData(config)});
   for (const PeerConfig& peer : config.peers) {

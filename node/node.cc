@@ -135,6 +135,7 @@ Status Parts::OpenPorts() {
 Status Parts::OpenAccess() {
   if (OwnIdentity() == nullptr) return {};
   ASSIGN_OR_RETURN(access, Access::Open(OwnIdentity()->institution, config.access));
+  LimitThreadsOfCallers();
   return {};
 }
 
@@ -281,6 +282,7 @@ Status Parts::StartServer() {
   admin_options.http_address = http_at;
   admin_options.version = KEMBAR_VERSION;
   admin_options.linked = [this] { return links->Linked(); };
+  admin_options.peers_of = std::bind_front(&LinkManager::PeersOf, links.get());
   admin_options.check_files = [this] { return store->CheckFiles(); };
   admin_options.blobs = blobs.get();
   admin_options.facts = [this](std::map<std::string, ReplicaStatus> logs) {
@@ -411,7 +413,7 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
     *unreadable = quarantines.status().ToString();
   }
   if (auto acknowledged = ReadAcknowledged(*store, log, config.name, engine->CommitIndex(log),
-                                           facts.history, access != nullptr);
+                                           facts.history, access ? OwnIdentity()->institution : "");
       acknowledged.ok()) {
     facts.acknowledged = std::move(acknowledged->keys);
     facts.losses_by_one_person = std::move(acknowledged->losses_by_one_person);

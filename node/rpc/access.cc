@@ -2,6 +2,7 @@
 // access.cc — see access.h.
 #include "node/rpc/access.h"
 
+#include <grpc/grpc_security_constants.h>
 #include <grpcpp/grpcpp.h>
 #include <spdlog/spdlog.h>
 
@@ -60,15 +61,15 @@ constexpr std::pair<std::string_view, Right> kMethods[] = {
 };
 
 // What a caller may do of whom the file says nothing.
-bool AllowsKind(const Identity& caller, Right right, const std::string& institution) {
+Verdict JudgeKind(const Identity& caller, Right right, const std::string& institution) {
+  const bool own = caller.institution == institution;
+  if (right == Right::kStatus) return {.allowed = true, .if_shared = !own};
   switch (caller.kind) {
-    case Identity::Kind::kNode: return right == Right::kReplicate || right == Right::kStatus;
-    case Identity::Kind::kAgent: return right <= Right::kAppend;
-    case Identity::Kind::kPerson:
-      return right == Right::kStatus ||
-             (caller.institution == institution && right != Right::kReplicate);
+    case Identity::Kind::kNode: return {right == Right::kReplicate};
+    case Identity::Kind::kAgent: return {own && right <= Right::kAppend};
+    case Identity::Kind::kPerson: return {own && right != Right::kReplicate};
   }
-  return false;
+  return {};
 }
 
 // A '*' at the end of a pattern stands for anything.
@@ -162,7 +163,7 @@ Verdict AccessRules::Judge(const Identity& caller, const Wish& wish, const std::
     const bool last = !wish.log.empty() || entry.logs == std::vector<std::string>{"*"};
     if (grants || last) return {grants, entry.letter};
   }
-  return {!named && AllowsKind(caller, wish.right, institution)};
+  return named ? Verdict() : JudgeKind(caller, wish.right, institution);
 }
 
 Result<std::shared_ptr<Access>> Access::Open(std::string institution, std::string file) {
@@ -214,7 +215,13 @@ grpc::Status Access::Process(const InputMetadata& metadata, grpc::AuthContext* c
   const std::string method =
       path == metadata.end() ? "" : std::string(path->second.data(), path->second.size());
   const Result<Identity> caller = CertifiedPeer(*connection);
-  if (!caller.ok()) return {grpc::StatusCode::UNAUTHENTICATED, caller.status().message()};
+  if (!caller.ok()) {
+    const auto was = connection->FindPropertyValues(GRPC_PEER_SPIFFE_ID_PROPERTY_NAME);
+    ReportRefusal(Refused::kCall,
+                  was.empty() ? "unknown" : std::string(was.front().data(), was.front().size()),
+                  caller.status().message());
+    return {grpc::StatusCode::UNAUTHENTICATED, caller.status().message()};
+  }
   const Result<Right> right = RightFor(method);
   const Verdict verdict = right.ok() ? Judge(*caller, {.right = *right}) : Verdict();
   const std::string needed = right.ok() ? std::string(RightName(*right)) : "none";

@@ -2,10 +2,10 @@
 // access.h — who may do what, on which log. Before the handler of a call runs, its method needs a
 // right on some log. Gate (gate.h) then asks for the right on the log that the call names.
 //
-// Without a file everybody may do what his kind needs, on every log: a node replicates, an agent
-// appends and reads, a person of the node's own institution does everything, and a person of
-// another institution reads the status. Whom the file names has only the rights that it gives
-// him. The first entry that names both the caller and the log decides:
+// Without a file a node replicates every log. An agent of the node's own institution appends and
+// reads, and a person of it does everything else too. Whoever belongs to another institution reads
+// the status of the logs that a node of his institution shares. Whom the file names has only the
+// rights that it gives him. The first entry that names both the caller and the log decides:
 //
 //   [[caller]]
 //   who = "spiffe://tebo.go.id/agent/spse"        # a '*' at the end stands for anything
@@ -51,6 +51,7 @@ struct Wish {
 struct Verdict {
   bool allowed = false;
   std::string letter = {};
+  bool if_shared = false;  // it holds only if a node of his institution belongs to the log
 };
 
 // The entries of the file.

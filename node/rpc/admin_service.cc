@@ -3,6 +3,7 @@
 #include <grpcpp/grpcpp.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 #include <map>
@@ -55,41 +56,69 @@ Status CheckText(const char* field, const std::string& text) {
 // People who have agreed that somebody else destroys data of a log.
 class Approvals {
  public:
-  void Add(const std::string& log, const std::string& person) {
+  enum class Act : uint8_t { kLoss, kRemoval };
+  struct Approval {
+    std::shared_ptr<const grpc::AuthContext> connection;  // says whether he still has the right
+    uint64_t last_loss = 0;  // see LastLoss. The next accepted loss uses the approval up.
+    std::chrono::steady_clock::time_point time = std::chrono::steady_clock::now();
+  };
+
+  void Add(const std::string& log, Act act, const std::string& person, Approval approval) {
     const MutexLock lock(&mutex_);
-    given_[{log, person}] = std::chrono::steady_clock::now();
+    given_[{log, act}][person] = std::move(approval);
+  }
+  void Forget(const std::string& log) {
+    const MutexLock lock(&mutex_);
+    std::erase_if(given_, [&](const auto& entry) { return entry.first.first == log; });
   }
 
-  // Who agreed within the last hour, other than `person`; empty: nobody.
-  std::string ByAnother(const std::string& log, const std::string& person) const {
+  // Those of the last hour, by person.
+  std::map<std::string, Approval> Of(const std::string& log, Act act) {
     const auto since = std::chrono::steady_clock::now() - std::chrono::hours(1);
     const MutexLock lock(&mutex_);
-    for (const auto& [who, time] : given_) {
-      if (who.first == log && who.second != person && time > since) return who.second;
-    }
-    return {};
+    auto& people = given_[{log, act}];
+    std::erase_if(people, [&](const auto& entry) { return entry.second.time < since; });
+    return people;
   }
 
  private:
-  mutable Mutex mutex_;
-  // By log and person.
-  std::map<std::pair<std::string, std::string>, std::chrono::steady_clock::time_point> given_
-      GUARDED_BY(mutex_);
+  Mutex mutex_;
+  std::map<std::pair<std::string, Act>, std::map<std::string, Approval>> given_ GUARDED_BY(mutex_);
 };
+
+// The last epoch that began with an accepted loss; 0: none did.
+uint64_t LastLoss(const ReplicaStatus& status) {
+  uint64_t last = 0;
+  for (const EpochEntry& entry : status.history.entries()) {
+    if (entry.lossy) last = entry.epoch;
+  }
+  return last;
+}
+
+// The caller says whether a failover may lose records, because only he has heard all nodes. This
+// case the node sees by itself: the last primary may have acknowledged alone, and is left out.
+bool MustBeLossy(const ReplicaStatus& status, const ControlState& next) {
+  return status.control.config.mode != Mode::kMaxProtection &&
+         !next.config.HasMember(status.control.primary);
+}
+
+bool Belongs(const std::string& node, const ReplicaStatus& status) {
+  return status.primary == node || status.control.config.Find(node) != nullptr;
+}
 
 // What an institution keeps for another one is given up or destroyed by its own people only,
 // whatever rights others have here.
 Status CheckOwnPerson(const ServerContext& call) {
-  const Identity* const self = OwnIdentity();
-  if (self == nullptr) return {};
-  ASSIGN_OR_RETURN(const Identity caller, CertifiedPeer(*call.auth_context()));
-  if (caller.institution == self->institution) return {};
+  if (ForeignInstitution(call).empty()) return {};
   return {Code::kDenied,
-          "only people of " + self->institution + " may remove a log or records from this node",
+          "only people of " + OwnIdentity()->institution +
+              " may remove a log or records from this node",
           "somebody of that site types this command"};
 }
 
 class AdminService final : public v1::Admin::Service {
+  using Act = Approvals::Act;
+
  public:
   AdminService(const Gate& gate, AdminServiceOptions options)
       : gate_(gate), engine_(gate.engine()), options_(std::move(options)) {}
@@ -105,8 +134,9 @@ class AdminService final : public v1::Admin::Service {
     response->set_http_address(options_.http_address);
     std::map<std::string, std::string> linked;
     if (options_.linked) linked = options_.linked();
+    NodeFacts facts = options_.facts(*std::move(logs));
+    HideOtherPeers(*context, &linked, &facts);
     for (const auto& [peer, address] : linked) response->add_linked(peer);
-    const NodeFacts facts = options_.facts(*std::move(logs));
     response->set_wall_us(facts.wall_us);
     response->set_disk_full_us(facts.disk_full_us);
     for (const Alarm& alarm : NodeAlarms(facts)) {
@@ -173,8 +203,13 @@ class AdminService final : public v1::Admin::Service {
       RETURN_IF_ERROR(FromProto(request->control(), &order.state).Prepend("control"));
       order.state.actor = gate_.Actor(*context, order.state.actor);
       order.state.approved_by.clear();
-      if (order.state.lossy && !request->emergency()) {
-        ASSIGN_OR_RETURN(order.state.approved_by, SecondPerson(log, *context));
+      ASSIGN_OR_RETURN(const auto before, engine_->ReadStatus(log));
+      // An order that is repeated begins nothing.
+      if (gate_.knows_callers() && order.epoch > before.at(log).history.LastEpoch()) {
+        if (MustBeLossy(before.at(log), order.state)) order.state.lossy = true;
+        if (order.state.lossy && !request->emergency()) {
+          ASSIGN_OR_RETURN(order.state.approved_by, SecondPerson(log, Act::kLoss, *context));
+        }
       }
       ASSIGN_OR_RETURN(const Reply reply, Await(log, std::move(order), context));
       response->set_epoch(reply.epoch);
@@ -186,9 +221,13 @@ class AdminService final : public v1::Admin::Service {
   grpc::Status Approve(ServerContext* context, const v1::ApproveRequest* request,
                        v1::ApproveResponse* /*response*/) override {
     return Administer(context, *request, [&](const std::string& log) -> kembar::Status {
-      if (request->ask()) return SecondPerson(log, *context).status();
-      const std::string person = gate_.Actor(*context, "");
-      if (!person.empty()) approvals_.Add(log, person);
+      const Act act = request->remove() ? Act::kRemoval : Act::kLoss;
+      if (request->ask() || !gate_.knows_callers())
+        return SecondPerson(log, act, *context).status();
+      ASSIGN_OR_RETURN(const Identity caller, CertifiedPeer(*context->auth_context()));
+      if (caller.kind != Identity::Kind::kPerson) return {Code::kDenied, "only a person can agree"};
+      ASSIGN_OR_RETURN(const auto now, engine_->ReadStatus(log));
+      approvals_.Add(log, act, caller.ToString(), {context->auth_context(), LastLoss(now.at(log))});
       return {};
     });
   }
@@ -251,15 +290,18 @@ class AdminService final : public v1::Admin::Service {
                          v1::RemoveLogResponse* /*response*/) override {
     return Administer(context, *request, [&](const std::string& log) -> kembar::Status {
       RETURN_IF_ERROR(CheckOwnPerson(*context));
-      RETURN_IF_ERROR(SecondPerson(log, *context).status());
+      RETURN_IF_ERROR(SecondPerson(log, Act::kRemoval, *context).status());
       if (request->root().size() != sizeof(Digest)) return {Code::kInvalid, "root: not a SHA-256"};
       const kembar::RemoveLog order{.records = request->records(),
                                     .root = DigestFromBytes(request->root())};
       spdlog::warn("log_leaves log={} records={} by=\"{}\"", log, order.records,
                    gate_.Actor(*context, context->peer()));
-      return Await(context,
-                   [&](Engine::ReplyFn done) { engine_->Remove(log, order, std::move(done)); })
-          .status();
+      const auto remove = [&](Engine::ReplyFn done) {
+        engine_->Remove(log, order, std::move(done));
+      };
+      RETURN_IF_ERROR(Await(context, remove).status());
+      approvals_.Forget(log);
+      return {};
     });
   }
 
@@ -322,14 +364,21 @@ class AdminService final : public v1::Admin::Service {
  private:
   // Who agrees that the caller destroys data. Without certificates nobody is known, and nobody
   // asked.
-  Result<std::string> SecondPerson(const std::string& log, const ServerContext& call) const {
+  Result<std::string> SecondPerson(const std::string& log, Act act, const ServerContext& call) {
     if (!gate_.knows_callers()) return std::string();
-    std::string person = approvals_.ByAnother(log, gate_.Actor(call, ""));
-    if (!person.empty()) return person;
-    return kembar::Status(Code::kPrecondition, "whoever destroys data needs a second person",
-                          "a colleague runs: kembarctl approve " + options_.node +
-                              "; in a failover, --emergency goes on without him, and check is "
-                              "critical until he has used kembarctl acknowledge");
+    ASSIGN_OR_RETURN(const auto now, engine_->ReadStatus(log));
+    for (const auto& [person, approval] : approvals_.Of(log, act)) {
+      if (person != gate_.Actor(call, "") && approval.last_loss == LastLoss(now.at(log)) &&
+          gate_.Judge(*approval.connection, {.right = Right::kAdminister, .log = log}).allowed) {
+        return person;
+      }
+    }
+    return kembar::Status(
+        Code::kPrecondition, "whoever destroys data needs a second person",
+        "a colleague runs: kembarctl approve " + options_.node +
+            (act == Act::kRemoval ? " --remove"
+                                  : "; --emergency goes on without him, and check is critical "
+                                    "until he has used kembarctl acknowledge"));
   }
 
   // Of the log that a call names, or of all on which its caller has this right.
@@ -337,11 +386,36 @@ class AdminService final : public v1::Admin::Service {
                                                         const std::string& asked,
                                                         Right right) const {
     if (!asked.empty()) RETURN_IF_ERROR(gate_.Check(call, {.right = right, .log = asked}));
-    ASSIGN_OR_RETURN(auto logs, engine_->ReadStatus(asked));
-    std::erase_if(logs, [&](const auto& log) {
-      return !gate_.Allows(call, {.right = right, .log = log.first});
+    const std::string institution = ForeignInstitution(call);
+    auto logs = engine_->ReadStatus(asked);
+    // Another institution cannot tell a log that is missing from one that is hidden.
+    if (logs.status().code() == Code::kNotFound && !institution.empty()) {
+      return std::map<std::string, ReplicaStatus>();
+    }
+    RETURN_IF_ERROR(logs.status());
+    std::set<std::string> his;
+    if (!institution.empty()) his = options_.peers_of(institution);
+    std::erase_if(*logs, [&](const auto& log) {
+      const Verdict verdict = gate_.Judge(*call.auth_context(), {.right = right, .log = log.first});
+      const auto shares = [&log](const std::string& node) { return Belongs(node, log.second); };
+      return !verdict.allowed || (verdict.if_shared && std::ranges::none_of(his, shares));
     });
     return logs;
+  }
+
+  // Another institution hears only of its own nodes, and of those of the logs that it may see.
+  void HideOtherPeers(const ServerContext& call, std::map<std::string, std::string>* linked,
+                      NodeFacts* facts) const {
+    const std::string institution = ForeignInstitution(call);
+    if (institution.empty()) return;
+    const std::set<std::string> his = options_.peers_of(institution);
+    const auto hidden = [&](const auto& peer) {
+      const auto has = [&peer](const auto& log) { return Belongs(peer.first, log.second); };
+      return !his.contains(peer.first) && std::ranges::none_of(facts->logs, has);
+    };
+    std::erase_if(*linked, hidden);
+    std::erase_if(facts->refused_links, hidden);
+    std::erase_if(facts->clocks_apart_ms, hidden);
   }
 
   // Names the packages of the first few missing documents. Each costs the reading of one record.
@@ -392,8 +466,8 @@ class AdminService final : public v1::Admin::Service {
   }
 
   // Gives `act` the log that a request names, if its caller may administer it.
-  template <class Request, class Act>
-  grpc::Status Administer(ServerContext* context, const Request& request, const Act& act) {
+  template <class Request, class Handler>
+  grpc::Status Administer(ServerContext* context, const Request& request, const Handler& act) {
     const Result<std::string> log = gate_.Log(*context, Right::kAdminister, request.log());
     return ToAnswer(log.ok() ? act(*log) : log.status(), context, request.log());
   }

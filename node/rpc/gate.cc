@@ -5,6 +5,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
+#include <mutex>
 #include <vector>
 
 #include "node/service/refusals.h"
@@ -15,6 +16,8 @@
 namespace kembar {
 namespace {
 
+constexpr size_t kForeignShares = 8;
+
 // By his certificate; without one, by his address.
 std::string CallerOf(const grpc::ServerContextBase& call) {
   const Result<Identity> caller = CertifiedPeer(*call.auth_context());
@@ -23,34 +26,76 @@ std::string CallerOf(const grpc::ServerContextBase& call) {
   return address.substr(0, address.rfind(':'));
 }
 
+// gRPC calls both methods on the thread that serves the call, and sends the answer between them.
+class ThreadLimit final : public grpc::Server::GlobalCallbacks {
+  void PreSynchronousRequest(grpc::ServerContext* call) override {
+    Result<std::shared_ptr<void>> entered = limit_.Enter(*call);
+    if (!entered.ok()) return call->TryCancel();
+    Slot() = *std::move(entered);
+  }
+  void PostSynchronousRequest(grpc::ServerContext* /*call*/) override { Slot().reset(); }
+
+  static std::shared_ptr<void>& Slot() {
+    thread_local std::shared_ptr<void> slot;
+    return slot;
+  }
+  // So other institutions get half of the 2,048 threads at most.
+  StreamLimit limit_{128};
+};
+
 }  // namespace
 
+std::string ForeignInstitution(const grpc::ServerContextBase& call) {
+  const Identity* const self = OwnIdentity();
+  if (self == nullptr) return {};
+  const Result<Identity> caller = CertifiedPeer(*call.auth_context());
+  if (!caller.ok()) return "an unknown institution";
+  return caller->institution == self->institution ? std::string() : caller->institution;
+}
+
+void LimitThreadsOfCallers() {
+  static std::once_flag once;
+  std::call_once(once, [] { grpc::Server::SetGlobalCallbacks(new ThreadLimit); });
+}
+
 Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& call) const {
-  const std::string caller = CallerOf(call);
+  std::string caller = ForeignInstitution(call);
+  const size_t foreign = caller.empty() ? 0 : 1;
+  if (caller.empty()) caller = CallerOf(call);
   const MutexLock lock(&counts_->mutex);
-  size_t& count = counts_->of[caller];
-  if (count >= each_caller_) {
-    ReportRefusal(Refused::kStream, caller, "too many streamed answers are not read yet");
-    return Status(Code::kFull,
-                  caller + " reads " + std::to_string(count) + " streamed answers already",
-                  "read them to their end, or cancel them");
+  const auto his = counts_->of.find(caller);
+  const bool too_many = his != counts_->of.end() && his->second >= each_caller_;
+  if (too_many || counts_->foreign + foreign > kForeignShares * each_caller_) {
+    const std::string why =
+        (too_many ? caller + " has" : "other institutions have") + " too many unread answers";
+    ReportRefusal(Refused::kStream, CallerOf(call), why);
+    return Status(Code::kFull, why, "read them to their end, or cancel them");
   }
-  ++count;
-  return std::shared_ptr<void>(nullptr, [counts = counts_, caller](void*) {
+  ++counts_->of[caller];
+  counts_->foreign += foreign;
+  return std::shared_ptr<void>(nullptr, [counts = counts_, caller, foreign](void*) {
     const MutexLock leave(&counts->mutex);
+    counts->foreign -= foreign;
     if (--counts->of[caller] == 0) counts->of.erase(caller);
   });
 }
 
+Verdict Gate::Judge(const grpc::AuthContext& connection, const Wish& wish) const {
+  if (access_ == nullptr) return {.allowed = true};
+  const Result<Identity> caller = CertifiedPeer(connection);
+  return caller.ok() ? access_->Judge(*caller, wish) : Verdict();
+}
+
 bool Gate::Allows(const grpc::ServerContextBase& call, const Wish& wish) const {
-  if (access_ == nullptr) return true;
-  const Result<Identity> caller = CertifiedPeer(*call.auth_context());
-  return caller.ok() && access_->Judge(*caller, wish).allowed;
+  return access_ == nullptr || Judge(*call.auth_context(), wish).allowed;
 }
 
 Status Gate::Check(const grpc::ServerContextBase& call, const Wish& wish) const {
   if (Allows(call, wish)) return {};
-  const std::string caller = CallerOf(call);
+  const Result<Identity> known = CertifiedPeer(*call.auth_context());
+  // A new connection may show a renewed certificate.
+  if (!known.ok()) return {Code::kUnavailable, known.status().message()};
+  const std::string caller = known->ToString();
   ReportRefusal(Refused::kCall, caller, "no right to " + wish.ToString());
   return {Code::kDenied, caller + " has no right here to " + wish.ToString(),
           "ask whoever keeps this node's access.toml"};

@@ -19,8 +19,12 @@
 
 namespace kembar {
 
-// Counts the streamed answers that a caller has not read to their end. Each holds memory, and some
-// hold a thread.
+// The institution of a caller who belongs to another one than this node; otherwise empty.
+std::string ForeignInstitution(const grpc::ServerContextBase& call);
+
+// Counts the answers that a caller has not read to their end. Each holds memory, and some hold a
+// thread. Another institution counts as one caller, because it can sign as many names as it likes.
+// All other institutions together may have eight times as many as one caller.
 class StreamLimit {
  public:
   explicit StreamLimit(size_t each_caller) : each_caller_(each_caller) {}
@@ -31,10 +35,16 @@ class StreamLimit {
   struct Counts {
     Mutex mutex;
     std::map<std::string, size_t> of GUARDED_BY(mutex);  // by caller
+    size_t foreign GUARDED_BY(mutex) = 0;
   };
   size_t each_caller_;
   std::shared_ptr<Counts> counts_ = std::make_shared<Counts>();
 };
+
+// Every call that is served on a thread of gRPC's holds it as long as its caller likes: he need
+// only not read the answer. So from now on a caller's calls are cancelled when he holds too many.
+// Call this before the program starts its first server.
+void LimitThreadsOfCallers();
 
 class Gate {
  public:
@@ -53,6 +63,7 @@ class Gate {
                                   const std::string& source) const;
   // For calls about a log that does not exist yet, and about several logs.
   Status Check(const grpc::ServerContextBase& call, const Wish& wish) const;
+  Verdict Judge(const grpc::AuthContext& connection, const Wish& wish) const;
   bool Allows(const grpc::ServerContextBase& call, const Wish& wish) const;
   // Whether callers are known by their certificates.
   bool knows_callers() const { return access_ != nullptr; }

@@ -47,6 +47,11 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
     std::string address;    // where clients reach it, as its last hello said
     std::string refused;    // because of its identity, or of ours
     std::string told;       // what was logged last, so that each problem is logged once
+
+    // Whose authority must vouch for it; empty: none has yet.
+    const std::string& home() const {
+      return config.institution.empty() ? identity.institution : config.institution;
+    }
   };
 
   Links(RpcServer* server_in, LinkOptions options_in, Engine* engine_in)
@@ -116,6 +121,14 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
       if (peer.link) addresses[name] = peer.address;
     });
     return addresses;
+  }
+
+  std::set<std::string> PeersOf(const std::string& institution) const override {
+    std::set<std::string> names;
+    ForEachPeer([&](const std::string& name, const Peer& peer) {
+      if (peer.home() == institution) names.insert(name);
+    });
+    return names;
   }
 
   std::map<std::string, int64_t> ClocksApart() const override {
@@ -224,6 +237,11 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
     if (it != peers.end()) {
       Peer& peer = it->second;
       if (peer.dialling == stream) peer.dialling.reset();
+      // Only a new connection shows certificates that were renewed.
+      if (why.error_code() == grpc::StatusCode::PERMISSION_DENIED ||
+          why.error_code() == grpc::StatusCode::UNAUTHENTICATED) {
+        peer.channel.reset();
+      }
       if (peer.link == stream) {
         peer.link.reset();
         Down(it->first);
@@ -282,17 +300,16 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
               "at " + peers.at(stream.peer()).config.address + " is node " + hello.node() +
                   ", not " + stream.peer() + ": the configuration of node " + self + " is wrong"};
     }
+    // The refusals below raise an alarm about this peer, so only he himself may come so far.
+    if (hello.node() != self) {
+      if (grpc::Status may = CheckRights(stream, hello.node()); !may.ok()) return may;
+    }
     if (hello.node() == self || hello.node_uuid() == context.options.node_uuid) {
       return {grpc::StatusCode::FAILED_PRECONDITION,
               "node " + hello.node() + " has the " +
                   (hello.node() == self ? "name" : "identity " + hello.node_uuid()) + " of node " +
                   self + ": a copied data directory or configuration"};
     }
-    if (!IsListed(hello.node())) {
-      return {grpc::StatusCode::PERMISSION_DENIED,
-              "node " + hello.node() + " is not among the peers of node " + self};
-    }
-    if (grpc::Status may = CheckRights(stream, hello.node()); !may.ok()) return may;
     if (hello.node_uuid().empty()) {
       return {grpc::StatusCode::INVALID_ARGUMENT, "node " + hello.node() + " names no identity"};
     }
@@ -308,9 +325,11 @@ struct Links final : LinkManager, LinkOwner, v1::Replication::AsyncService {
 
   // Each authority that is trusted here could make a certificate for a node of this name.
   grpc::Status CheckRights(const LinkStream& stream, const std::string& name) const {
-    const Peer& peer = peers.at(name);
-    const std::string& home =
-        peer.config.institution.empty() ? peer.identity.institution : peer.config.institution;
+    if (!IsListed(name)) {
+      return {grpc::StatusCode::PERMISSION_DENIED,
+              "node " + name + " is not among the peers of node " + context.options.node};
+    }
+    const std::string& home = peers.at(name).home();
     const Result<Identity> shown = stream.Certified();
     if (shown.ok() && context.options.may_speak && !context.options.may_speak(*shown, "")) {
       return {grpc::StatusCode::PERMISSION_DENIED,

@@ -32,6 +32,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -93,6 +94,8 @@ class LinkManager {
 
   // The peers with a live link: name, and the address where clients reach it.
   virtual std::map<std::string, std::string> Linked() const = 0;
+  // The names of the peers that belong to this institution.
+  virtual std::set<std::string> PeersOf(const std::string& institution) const = 0;
   // Peers whose link is refused, here or there, because of an identity: name and reason.
   virtual std::map<std::string, std::string> Refused() const = 0;
   // By how many milliseconds, at least, the clock of each linked peer differs from this node's.

@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,8 @@ struct AdminServiceOptions {
   std::string version;       // of the program
   // Nodes with a live link, and where clients reach them; may be empty.
   std::function<std::map<std::string, std::string>()> linked;
+  // The names of the peers of an institution. It is needed with TLS only.
+  std::function<std::set<std::string>(const std::string& institution)> peers_of;
   // What the node knows about itself and about these logs.
   std::function<NodeFacts(std::map<std::string, ReplicaStatus> logs)> facts;
   std::function<Status()> check_files;  // checks the store's files, for Verify; may be empty

@@ -2,7 +2,9 @@
 // acknowledged.cc — see acknowledged.h.
 #include "node/view/acknowledged.h"
 
+#include <algorithm>
 #include <map>
+#include <string_view>
 
 #include "replicator/health/alarms.h"
 #include "replicator/log/control.h"
@@ -15,7 +17,24 @@ namespace {
 // By the key of the alarm, and then by the name of the site: the sources of the records.
 using People = std::map<std::string, std::map<std::string, std::set<std::string>>>;
 
-Result<People> ReadPeople(const Store& store, const std::string& log, uint64_t as_of) {
+// The institution in a source "kembarctl/spiffe://INSTITUTION/person/NAME"; of others: empty.
+std::string_view InstitutionOfPerson(std::string_view source) {
+  const std::string before = std::string(kPersonSource) + "spiffe://";
+  if (!source.starts_with(before)) return {};
+  source.remove_prefix(before.size());
+  const std::string_view institution = source.substr(0, source.find('/'));
+  return source.substr(institution.size()).starts_with("/person/") ? institution : "";
+}
+
+// What somebody says about a loss before it has happened is left out.
+Result<People> ReadPeople(const Store& store, const std::string& log, uint64_t as_of,
+                          const EpochHistory& history) {
+  std::map<std::string, uint64_t> begun;  // by the key of the alarm: the first record of the epoch
+  for (const EpochEntry& entry : history.entries()) {
+    if (!entry.lossy) continue;
+    begun[AcknowledgementKey(Condition::kLossAccepted, std::to_string(entry.epoch))] =
+        entry.first_index;
+  }
   People people;
   Status read;
   const ItemQuery query{.package = kNoPackage,
@@ -28,7 +47,8 @@ Result<People> ReadPeople(const Store& store, const std::string& log, uint64_t a
     if (!read.ok()) return false;
     const std::string rest = version.item.substr(query.item_prefix.size());
     const size_t slash = std::min(rest.find('/'), rest.size() - 1);
-    people[rest.substr(slash + 1)][rest.substr(0, slash)].insert(record->source);
+    const std::string key = rest.substr(slash + 1);
+    if (version.index > begun[key]) people[key][rest.substr(0, slash)].insert(record->source);
     return true;
   }));
   RETURN_IF_ERROR(read);
@@ -43,7 +63,8 @@ Result<bool> HasSecondPerson(const Store& store, const std::string& log, const E
   if (!state.approved_by.empty()) return true;
   for (const auto& [site, sources] : sites) {
     for (const std::string& source : sources) {
-      if (source.starts_with(kPersonSource) && source != kPersonSource + state.actor) return true;
+      if (!InstitutionOfPerson(source).empty() && source != kPersonSource + state.actor)
+        return true;
     }
   }
   return false;
@@ -53,13 +74,16 @@ Result<bool> HasSecondPerson(const Store& store, const std::string& log, const E
 
 Result<Acknowledged> ReadAcknowledged(const Store& store, const std::string& log,
                                       const std::string& site, uint64_t as_of,
-                                      const EpochHistory& history, bool known_people) {
-  ASSIGN_OR_RETURN(People people, ReadPeople(store, log, as_of));
+                                      const EpochHistory& history, const std::string& institution) {
+  ASSIGN_OR_RETURN(People people, ReadPeople(store, log, as_of, history));
   Acknowledged out;
+  const auto is_ours = [&institution](const std::string& source) {
+    return institution.empty() || InstitutionOfPerson(source) == institution;
+  };
   for (const auto& [key, sites] : people) {
-    if (sites.contains(site)) out.keys.insert(key);
+    if (sites.contains(site) && std::ranges::any_of(sites.at(site), is_ours)) out.keys.insert(key);
   }
-  if (!known_people) return out;
+  if (institution.empty()) return out;
   for (const EpochEntry& entry : history.entries()) {
     if (!entry.lossy) continue;
     const std::string key =

@@ -20,10 +20,11 @@ struct Acknowledged {
   std::set<uint64_t> losses_by_one_person;
 };
 
-// `site` is the name of its node. Records up to `as_of` count. Without certificates nobody knows
-// who a person is (`known_people` false), so nobody asks for a second one.
+// `site` is the name of its node, and only people of `institution` speak for it. Records up to
+// `as_of` count. Without certificates (`institution` is empty) nobody knows who a person is: every
+// record counts, and nobody asks for a second person.
 Result<Acknowledged> ReadAcknowledged(const Store& store, const std::string& log,
                                       const std::string& site, uint64_t as_of,
-                                      const EpochHistory& history, bool known_people);
+                                      const EpochHistory& history, const std::string& institution);
 
 }  // namespace kembar

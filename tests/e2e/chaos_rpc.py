@@ -124,6 +124,14 @@ class Connection:
         self._socket.sendall(opening + b"".join(self._body(stream, body)))
         return stream
 
+    def hold(self, path, message, seconds):
+        """Starts a call that never ends: its requests go on, or its answer finds no room."""
+        self._socket.sendall(_frame(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SIZE, 0)))
+        if message is None:
+            self._socket.sendall(self._begin(path, seconds)[1])
+        else:
+            self.send(path, message, seconds)
+
     def send_unfinished(self, path, size, piece=16_000):
         """Sends nearly all of a message of `size` bytes. Raises OSError if the node ends the call."""
         stream, opening = self._begin(path, 60)

@@ -2,6 +2,7 @@
 """Two institutions that do not share an authority, and what strangers and legitimate callers may do to their nodes
 (docs/security.md). The nodes are started once; each part ends as it began. What single messages of a peer can
 do is tested in tests/unit/node/link_test.cc."""
+import contextlib
 import os
 import re
 import resource
@@ -12,10 +13,12 @@ import unittest
 from unittest import mock
 
 import raw_grpc
-from chaos_rpc import Connection, Refused, data, number
-from cluster import LOG, SOURCE, ClusterTest, program, run, wait_for
+from chaos_rpc import Connection, Fields, Refused, data, number
+from cluster import LOG, PATIENCE, SOURCE, ClusterTest, program, run, wait_for
+from documents_case import DocumentsAgent
 
-TEBO, JAMBI = "tebo.go.id", "jambi.go.id"
+TEBO, JAMBI, BUNGO = "tebo.go.id", "jambi.go.id", "bungo.go.id"
+STATUS = "/kembar.v1.Admin/Status"
 PROTOCOL = os.path.join(SOURCE, "proto", "kembar", "v1")
 
 
@@ -97,7 +100,9 @@ class SecurityTest(ClusterTest):
         self.cluster.wait_level()
         for part in (self.strangers, self.wrong_certificates, self.every_method_for_every_role,
                      self.rights_on_one_log, self.people, self.a_typing_error, self.a_revoked_peer,
+                     self.logs_of_others, self.open_connections,
                      self.a_renewed_certificate, self.a_stolen_name, self.a_false_node, self.lines_of_the_log,
+                     self.a_stolen_node_key, self.threads_of_an_institution,
                      self.a_flood_of_refused_calls, self.unread_answers, self.huge_messages, self.a_flood_of_connections):
             with self.subTest(part.__name__):
                 self.act_as(self.siti)
@@ -147,6 +152,8 @@ class SecurityTest(ClusterTest):
                 "without an identity": self.sign("DNS:siti"),
                 "with two identities": self.sign(f"{siti},URI:spiffe://{JAMBI}/person/budi")}.items():
             self.assertNotIn("answered: ", self.refusal(tebo, status, b"", certificate), what)
+        self.assertIn(f"connection_refused caller=spiffe://{TEBO}/person/siti why='the certificate is refused: no authority",
+                      tebo.log_tail(1000))
         old = self.context(self.siti)
         old.maximum_version = ssl.TLSVersion.TLSv1_2
         for _ in range(50):
@@ -162,6 +169,7 @@ class SecurityTest(ClusterTest):
         for certificate, allowed in ((self.path("jambi.certificate"), "/Status|/Link"),
                                      (self.make(TEBO, "agent", TEBO, "spse"), f"/Status|/Log/|/Blob/|{reads}"),
                                      (self.siti, "/(Admin|Log|Blob|Tender)/"), (self.budi, "/Status"),
+                                     (self.make(JAMBI, "agent", JAMBI, "spse"), "/Status"),
                                      (reader, reads), (nobody, "^$")):
             for path in methods():
                 refused = "may not call" in self.refusal(tebo, path, data(1, "tiada"), certificate)
@@ -239,15 +247,120 @@ class SecurityTest(ClusterTest):
         self.cluster.ctl("status", node="tebo")
         self.assertEqual(tebo.log_tail(1000).count("link_up"), links)
 
-    def greet(self, node, name, certificate):
+    def greet(self, node, name, certificate, uuid="uuid"):
         """The first message of a peer."""
-        self.refusal(node, "/kembar.v1.Replication/Link", data(2, data(1, name) + data(2, "uuid") + b"\x18\x01"),
+        self.refusal(node, "/kembar.v1.Replication/Link", data(2, data(1, name) + data(2, uuid) + b"\x18\x01"),
                      certificate)
 
     def a_stolen_name(self, _tebo, jambi):
         """Jambi's authority may sign for a node called tebo, but that is not the one of Tebo."""
-        self.greet(jambi, "tebo", self.make(JAMBI, "node", JAMBI, "tebo"))
+        own = self.status_at(jambi, self.budi).text(2)  # the identity of its directory
+        self.greet(jambi, "tebo", self.make(JAMBI, "node", JAMBI, "tebo"), own)
         wait_for("the refusal", lambda: "node tebo belongs to tebo.go.id" in jambi.log_tail(50))
+        self.assertNotIn("copied data directory", self.cluster.try_ctl("check", node="jambi").out)
+
+    def status_at(self, node, certificate):
+        return Fields(raw_grpc.call(node.address, STATUS, tls=self.context(certificate)))
+
+    def trust(self, text):
+        self.path("authorities.pem.new", text)
+        os.replace(self.path("authorities.pem.new"), self.path("authorities.pem"))
+
+    def third_institution(self, node):
+        """Returns the certificate of a person of it, once the node trusts it."""
+        if not os.path.exists(self.path(BUNGO)):
+            self.make(BUNGO, "authority", BUNGO)
+        self.trust(self.read(self.path("authorities.pem")) + self.read(self.path(f"{BUNGO}/authority.pem")))
+        person = self.make(BUNGO, "person", BUNGO, "rina")
+        wait_for("the new authority", lambda: "answered: " in self.refusal(node, STATUS, b"", person))
+        return person
+
+    def logs_of_others(self, tebo, _jambi):
+        """An institution hears of the logs that its node shares, and of no other log or node."""
+        self.trusted = self.read(self.path("authorities.pem"))
+        self.rina = self.third_institution(tebo)
+        self.assertIn("jambi", self.refusal(tebo, STATUS, b"", self.budi))
+        for log in ("", LOG, "tiada"):
+            answer = self.refusal(tebo, STATUS, data(1, log), self.rina)
+            self.assertIn("answered: ", answer)
+            self.assertNotIn("jambi", answer)
+        # A node with several peers and logs is told to keep each peer to its own log.
+        config = self.read(tebo.config_path).replace("[[peer]]\n", f'[[peer]]\ninstitution = "{JAMBI}"\n')
+        for more, fault in (("", "take the name of peer bungo"), (f'institution = "{BUNGO}"', "may replicate every log")):
+            hub = self.path("hub.toml", f'[[peer]]\nname = "bungo"\n{more}\n{config}')
+            self.assertIn(fault, run(program("kembard"), "--config", hub, "--check").out)
+
+    def open_connections(self, tebo, _jambi):
+        """Whoever loses his right, his certificate or his authority is refused on a connection that he has."""
+        def answer(connection):
+            try:
+                return str(connection.call(STATUS, b"", 5))
+            except Refused as error:
+                return str(error)
+
+        tono, wati = (self.make(TEBO, "person", TEBO, name) for name in ("tono", "wati"))
+        # Of its 30 days, a few seconds are left.
+        brief = self.sign(f"URI:spiffe://{TEBO}/person/sebentar", "faketime", "-f", f"-{30 * 86_400 - int(3 * PATIENCE)}")
+        callers = {"it has expired": brief, "may not call": tono, "it is revoked": wati, "no authority of": self.rina}
+        opened = {why: Connection(tebo.address, 5, self.context(pem)) for why, pem in callers.items()}
+        for connection in opened.values():
+            self.addCleanup(connection.close)
+            connection.call(STATUS, b"", 5)
+        self.grant("tebo", (f"{TEBO}/person/tono", "[]", ""))
+        self.trust(self.trusted + self.revoke(wati))
+        for why, connection in opened.items():
+            wait_for(f"the refusal '{why}'", lambda why=why, connection=connection: why in answer(connection))
+        self.grant("tebo")
+
+    def revoke(self, certificate):
+        """Returns the line for the file of authorities."""
+        done = run("env", "-C", self.path(TEBO), os.path.join(SOURCE, "deploy", "certificates.sh"), "revoke", certificate)
+        self.assertEqual(done.code, 0, str(done))
+        return done.out
+
+    def a_stolen_node_key(self, tebo, jambi):
+        """The link and a client's connection that were made with the old certificate end. New ones take their place."""
+        stolen = self.revoke(self.path("jambi.certificate"))
+        links = tebo.log_tail(10_000).count("link_up")
+        agent = DocumentsAgent("uji", self.path("agent"))
+        self.addCleanup(agent.stop)
+        pem = self.make(TEBO, "agent", TEBO, "spse")
+        stolen += self.revoke(pem)
+        self.cluster.agent_tls = f'[tls]\ncertificate = "{pem}"\nauthorities = "{self.path("authorities.pem")}"\n'
+        os.makedirs(self.path("uploads/paket/1"))
+        agent.write_config(self.cluster, self.path("uploads"), "canary_every_s = 0").start()
+
+        def upload(name):
+            self.path(f"uploads/paket/1/{name}", name)
+            wait_for(f"{name} to be recorded", lambda: name in self.cluster.try_ctl("package", "show", "paket/1", node="tebo").out)
+
+        upload("pertama")
+        self.make(TEBO, "agent", TEBO, "spse")
+        renewed = self.read(self.make(JAMBI, "node", JAMBI, "jambi"))
+        for part in ("key", "certificate"):
+            self.path(f"jambi.{part}", renewed)
+        self.trust(self.read(self.path("authorities.pem")) + stolen)
+        wait_for("a new link", lambda: tebo.log_tail(10_000).count("link_up") > links)
+        self.assertIn("it is revoked", tebo.log_tail(50) + jambi.log_tail(50))
+        upload("kedua")
+        agent.stop()
+        self.cluster.wait_level()
+
+    def threads_of_an_institution(self, tebo, _jambi):
+        """Each name keeps within the limit, but the institution does not. Calls of every kind count."""
+        before = tebo.labelled("kembar_refused_total", what="stream")
+        calls = (("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", None),
+                 ("/grpc.health.v1.Health/Watch", b""), (STATUS, b""))
+        with contextlib.ExitStack() as opened:
+            for i, call in enumerate(calls):
+                connection = Connection(tebo.address, 5, self.context(self.make(JAMBI, "person", JAMBI, f"nama{i}")))
+                opened.callback(connection.close)
+                for _ in range(50):
+                    connection.hold(*call, 60)
+            wait_for("all but 128 calls to be refused",
+                     lambda: tebo.labelled("kembar_refused_total", what="stream") == before + 150 - 128)
+            self.cluster.ctl("status", node="tebo")
+        wait_for("the institution to be served again", lambda: "answered: " in self.refusal(tebo, STATUS, b"", self.budi))
 
     def a_false_node(self, _tebo, _jambi):
         """Somebody with a certificate of his own says that he is node tebo. Nobody believes him."""
@@ -335,6 +448,11 @@ class SecurityTest(ClusterTest):
             ids = [alarm["id"] for alarm in self.cluster.status(node)["alarms"]]
             return [each for each in ids if each.startswith("loss-")]
 
+        def approved(remove=0):
+            return "answered: " in self.refusal(jambi, "/kembar.v1.Admin/Approve",
+                                                data(1, LOG) + number(2, 1) + number(3, remove), self.budi)
+
+        jambi, dewi = self.cluster["jambi"], self.make(JAMBI, "person", JAMBI, "dewi")
         self.cluster.ctl("config", "set", "--mode", "max-performance", "--yes")
         self.cluster.wait_level()
         tebo.kill9()
@@ -344,17 +462,34 @@ class SecurityTest(ClusterTest):
         refused = self.cluster.try_ctl(*order)
         self.assertIn("needs a second person", str(refused))
         self.assertEqual(refused.code, 1)
+        # The node sees the loss by itself, if the order does not name it.
+        control = data(2, "jambi") + data(3, data(1, data(1, "jambi")) + number(4, 3))
+        self.assertIn("needs a second person", self.refusal(
+            jambi, "/kembar.v1.Admin/Promote", data(1, LOG) + number(2, 1 << 62) + data(3, control), self.budi))
+        self.cluster.ctl("--tls-cert", dewi, "approve", "jambi")
+        self.assertTrue(approved())
         self.cluster.ctl(*order, "--emergency")
+        self.assertFalse(approved(), "the next loss uses an approval up")
         self.assertEqual(alarms(), ["loss-by-one-person"])
         self.cluster.ctl("acknowledge", "jambi")
         self.cluster.ctl("acknowledge", "jambi")
         self.assertEqual(alarms(), ["loss-by-one-person"])
-        dewi = self.make(JAMBI, "person", JAMBI, "dewi")
         self.act_as(dewi)
         self.cluster.ctl("acknowledge", "jambi")
         self.assertEqual(alarms(), [])
 
+        self.act_as(self.siti)
+        self.assertIn("only people of jambi.go.id can end", self.cluster.try_ctl("acknowledge", "jambi").err)
+
+        # An approval is for one kind of act, and counts as long as the colleague has his right.
+        self.act_as(dewi)
+        self.cluster.ctl("approve", "jambi", "--remove")
+        self.assertEqual((approved(), approved(remove=1)), (False, True))
         self.cluster.ctl("approve", "jambi")
+        self.grant("jambi", (f"{JAMBI}/person/dewi", "[]", ""))
+        wait_for("her approval to count no more", lambda: not approved())
+        self.grant("jambi")
+        wait_for("her approval to count again", approved)
         self.act_as(self.budi)
         self.cluster.ctl(*order)
 

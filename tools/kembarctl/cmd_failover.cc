@@ -69,11 +69,12 @@ std::string Described(client::NodeStubs* node, const std::string& log, const std
 }
 
 // Agrees that somebody else destroys data of the log at `node`, or asks whether somebody has
-// agreed.
-Status Approve(Context* context, const std::string& node, bool ask) {
+// agreed. `remove`: by removing the log, and not by accepting a loss.
+Status Approve(Context* context, const std::string& node, bool ask, bool remove) {
   ASSIGN_OR_RETURN(const client::NodeView* view, context->Site(node));
   auto request = client::RequestFor<v1::ApproveRequest>(context->log());
   request.set_ask(ask);
+  request.set_remove(remove);
   return Call(context->cluster()->Stubs(view->address)->admin.get(), &v1::Admin::Stub::Approve,
               request, kCallTimeout, "node " + node)
       .status();
@@ -91,7 +92,7 @@ class Pump {
   Result<Answer> Run() {
     // Before anything changes: a node that is asked too late would leave the log without a primary.
     if (request_.accept_loss && !request_.emergency) {
-      RETURN_IF_ERROR(Approve(context_, request_.to, /*ask=*/true));
+      RETURN_IF_ERROR(Approve(context_, request_.to, /*ask=*/true, /*remove=*/false));
     }
     std::optional<failover::Action> action = proposer_.Begin(MonoMs());
     while (action) {
@@ -272,13 +273,19 @@ class Pump {
   int64_t confirmed_ns_ = 0;
 };
 
-Result<Answer> RunApprove(Context* context, const std::string& node) {
+struct ApproveOptions {
+  std::string node;
+  bool remove = false;
+};
+
+Result<Answer> RunApprove(Context* context, const ApproveOptions& options) {
   RETURN_IF_ERROR(context->Open());
-  RETURN_IF_ERROR(Approve(context, node, /*ask=*/false));
+  RETURN_IF_ERROR(Approve(context, options.node, /*ask=*/false, options.remove));
   return Answer{
-      {{"node", node}, {"log", context->log()}},
-      Line(
-          "for an hour, a colleague may accept a loss of log {log} at {node}, or remove it there")};
+      {{"node", options.node}, {"log", context->log()}},
+      options.remove
+          ? Line("within an hour, a colleague may remove log {log} at {node}")
+          : Line("within an hour, a colleague may accept one loss of log {log} at {node}")};
 }
 
 constexpr char kFailoverFooter[] =
@@ -339,11 +346,11 @@ void AddFailover(CLI::App* app, Context* context) {
 }
 
 void AddApprove(CLI::App* app, Context* context) {
-  const auto [command, node] = AddCommand(
+  const auto [command, options] = AddCommand(
       app, context, "approve",
-      "Agree that a colleague accepts a loss of data, or removes the log, within an hour",
-      RunApprove);
-  command->add_option("node", *node, "The node that becomes primary")->required();
+      "Agree that a colleague accepts a loss of data, once and within an hour", RunApprove);
+  command->add_option("node", options->node, "The node that becomes primary")->required();
+  command->add_flag("--remove", options->remove, "Agree instead that he removes the log there");
 }
 
 void AddSwitchover(CLI::App* app, Context* context) {

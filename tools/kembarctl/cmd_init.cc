@@ -203,10 +203,13 @@ Status MakeCertificates(const InitOptions& site) {
   return GiveToService("agent-spse.pem");
 }
 
-// The rights that the runbook needs. The people of the other institution get them on the log that
-// both sites hold, and on no other.
-Status WriteAccess(const InitOptions& site, const v1::Site& other) {
-  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
+// The rights that the runbook needs. The other institution gets them on the log that both sites
+// hold, and on no other.
+Status WriteAccess(const InitOptions& site, const std::string& institution) {
+  const auto entry = [&](const std::string& kind, const std::string& may) {
+    return "[[caller]]\nwho = " + Quoted("spiffe://" + institution + "/" + kind + "/*") +
+           "\nmay = [\"status\", " + may + "]\nlogs = [" + Quoted(site.log) + "]\n";
+  };
   std::string text =
       "# Written by kembarctl init. Who may do what at this site: docs/security.md\n"
       "# A change counts from the next call on. Nothing has to be restarted.\n"
@@ -222,24 +225,26 @@ Status WriteAccess(const InitOptions& site, const v1::Site& other) {
         "\n# It is for your institution to decide what the people of the other one may do here. "
         "The\n"
         "# runbook needs these rights: \"administer\" to make the other site the primary one, to\n"
-        "# repair and to verify, \"append\" to add records again, and \"read\" to find a package.\n"
-        "[[caller]]\nwho = " +
-        Quoted("spiffe://" + institution + "/person/*") +
-        "\nmay = [\"status\", \"read\", \"append\", \"administer\"]\nlogs = [" + Quoted(site.log) +
-        "]\n";
+        "# repair and to verify, \"append\" to add records again, and \"read\" to find a "
+        "package.\n" +
+        entry("person", R"("read", "append", "administer")") +
+        "\n# Its agents record here when this site is the primary one, and so do its drills.\n" +
+        entry("agent", R"("read", "append")") +
+        "\n# Its node brings and copies this log, and no other.\n" +
+        entry("node", R"("replicate")");
   }
   return WriteFile("access.toml", text);
 }
 
-Status WriteNode(const InitOptions& site, const v1::Site& other) {
+Status WriteNode(const InitOptions& site, const v1::Site& other, const std::string& institution) {
   return WriteFile("kembard.toml",
                    "# Written by kembarctl init. Every key: docs/configuration.md\n"
                    "[node]\nname = " +
                        Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
                        "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
                        "\ndisk_reserve = \"2GiB\"\n\n[[peer]]\nname = " + Quoted(other.name()) +
-                       "\naddress = " + Quoted(other.address()) + "\n\n[mirror]\naccept_logs = [" +
-                       Quoted(site.log) +
+                       "\naddress = " + Quoted(other.address()) + "\ninstitution = " +
+                       Quoted(institution) + "\n\n[mirror]\naccept_logs = [" + Quoted(site.log) +
                        "]\n\n[tls]\ncertificate = " + Quoted("node-" + site.site + ".pem") +
                        "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
 }
@@ -268,9 +273,10 @@ Status WriteAgent(const InitOptions& site, const v1::Site& other) {
 }
 
 Status WriteConfiguration(const InitOptions& site, const v1::Site& self, const v1::Site& other) {
+  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
   RETURN_IF_ERROR(WriteFile("authorities.pem", self.authority() + other.authority()));
   RETURN_IF_ERROR(WriteAgent(site, other));
-  RETURN_IF_ERROR(WriteAccess(site, other));
+  RETURN_IF_ERROR(WriteAccess(site, institution));
   RETURN_IF_ERROR(WriteFile(
       "kembarctl.toml",
       "# Written by kembarctl init: what kembarctl uses when no option says otherwise.\n[sites]\n"
@@ -279,7 +285,7 @@ Status WriteConfiguration(const InitOptions& site, const v1::Site& self, const v
           "\ntls-cert = " + Quoted(site.dir + "/person-" + PersonName() + ".pem") +
           "\ndrill-cert = " + Quoted(site.dir + "/agent-drill.pem") +
           "\ntls-ca = " + Quoted(site.dir + "/authorities.pem") + "\n"));
-  return WriteNode(site, other);  // last: with this file the server counts as set up
+  return WriteNode(site, other, institution);  // last: with this file the server counts as set up
 }
 
 Status StartNode() {

@@ -218,6 +218,13 @@ Result<v1::AppendResponse> State(Context* context, const std::string& item) {
 
 Result<Answer> RunAcknowledge(Context* context, const std::string& node) {
   ASSIGN_OR_RETURN(const client::NodeView* view, context->Site(node));
+  const Identity* const self = OwnIdentity();
+  if (self != nullptr &&
+      (self->kind != Identity::Kind::kPerson || self->institution != view->institution)) {
+    return Status(Code::kDenied,
+                  "only people of " + view->institution + " can end the alarms of " + node,
+                  "somebody of that site types this command");
+  }
   Json alarms = Json::array();
   const v1::StatusResponse status = view->status;  // Appending may refresh the views.
   for (const v1::Alarm& alarm : status.alarms()) {

@@ -56,10 +56,31 @@ TEST(AccessTest, WithoutAFileEachKindMayDoWhatItNeeds) {
   EXPECT_FALSE(may("spiffe://jambi.go.id/node/jambi", Right::kAdminister));
   EXPECT_TRUE(may("spiffe://tebo.go.id/agent/spse", Right::kAppend));
   EXPECT_FALSE(may("spiffe://tebo.go.id/agent/spse", Right::kAdminister));
+  EXPECT_TRUE(may("spiffe://jambi.go.id/agent/spse", Right::kStatus));
+  EXPECT_FALSE(may("spiffe://jambi.go.id/agent/spse", Right::kRead));
+  EXPECT_FALSE(may("spiffe://jambi.go.id/agent/spse", Right::kAppend));
   EXPECT_TRUE(may("spiffe://tebo.go.id/person/siti", Right::kAdminister));
   EXPECT_FALSE(may("spiffe://tebo.go.id/person/siti", Right::kReplicate));
   EXPECT_TRUE(may("spiffe://jambi.go.id/person/budi", Right::kStatus));
   EXPECT_FALSE(may("spiffe://jambi.go.id/person/budi", Right::kRead));
+}
+
+TEST(AccessTest, TheSampleOfAHubKeepsEachOfficeToItsOwnLog) {
+  const auto rules = AccessRules::Load(KEMBAR_SOURCE_DIR "/deploy/config/hub-access.toml");
+  ASSERT_TRUE(rules.ok()) << rules.status().ToString();
+  const auto may = [&rules](const std::string& who, Right right, const char* log) {
+    return rules->Judge(Who("spiffe://" + who), {right, log}, "jambi.go.id", 0).allowed;
+  };
+  EXPECT_TRUE(may("tebo.go.id/node/tebo", Right::kReplicate, "tebo"));
+  EXPECT_TRUE(may("tebo.go.id/agent/spse", Right::kAppend, "tebo"));
+  EXPECT_TRUE(may("tebo.go.id/person/siti", Right::kAdminister, "tebo"));
+  for (const char* who : {"bungo.go.id/node/bungo", "bungo.go.id/node/tebo", "bungo.go.id/agent/a",
+                          "bungo.go.id/person/a", "muna.go.id/node/muna"}) {
+    for (const Right right :
+         {Right::kStatus, Right::kRead, Right::kAppend, Right::kReplicate, Right::kAdminister}) {
+      EXPECT_FALSE(may(who, right, "tebo")) << who << " " << RightName(right);
+    }
+  }
 }
 
 AccessRules Parse(const char* text) {

@@ -31,8 +31,8 @@ class AcknowledgedTest : public ::testing::Test, protected MemoryLog {
                   .package = std::string(kNoPackage),
                   .item = AcknowledgedItem(site, "loss-accepted/7")});
   }
-  Acknowledged Read(bool known_people = true) {
-    return *ReadAcknowledged(store_, kLog, "jambi", last_, history_, known_people);
+  Acknowledged Read(const std::string& institution = "jambi.go.id") {
+    return *ReadAcknowledged(store_, kLog, "jambi", last_, history_, institution);
   }
 
   EpochHistory history_;
@@ -47,6 +47,9 @@ TEST_F(AcknowledgedTest, WhoeverAcceptedALossIsNotTheSecondPerson) {
   EXPECT_EQ(Read().losses_by_one_person, (std::set<uint64_t>{7}));
   Acknowledge(std::string("postgres/") + kDewi);  // an agent is nobody
   EXPECT_EQ(Read().losses_by_one_person, (std::set<uint64_t>{7}));
+  Acknowledge(std::string(kPersonSource) + "spiffe://jambi.go.id/agent/drill");
+  Acknowledge(std::string(kPersonSource) + "spiffe://person/agent/drill");
+  EXPECT_EQ(Read().losses_by_one_person, (std::set<uint64_t>{7}));
   Acknowledge(dewi_, "tebo");  // at any site
   EXPECT_TRUE(Read().losses_by_one_person.empty());
 }
@@ -58,9 +61,25 @@ TEST_F(AcknowledgedTest, TheOtherSiteAcknowledgesForItself) {
   EXPECT_TRUE(Read().keys.empty());
 }
 
+TEST_F(AcknowledgedTest, OnlyItsOwnPeopleSpeakForASite) {
+  AcceptLoss(kDewi);
+  Acknowledge(std::string(kPersonSource) + "spiffe://tebo.go.id/person/siti");
+  Acknowledge(std::string(kPersonSource) + "spiffe://jambi.go.id/agent/drill");
+  Acknowledge("postgres/epns");
+  EXPECT_TRUE(Read().keys.empty());
+  EXPECT_FALSE(Read(/*institution=*/"").keys.empty());
+}
+
+TEST_F(AcknowledgedTest, NobodyAcknowledgesALossInAdvance) {
+  Acknowledge(dewi_);
+  AcceptLoss();
+  EXPECT_TRUE(Read().keys.empty());
+  EXPECT_EQ(Read().losses_by_one_person, (std::set<uint64_t>{7}));
+}
+
 TEST_F(AcknowledgedTest, WithoutCertificatesNobodyIsASecondPerson) {
   AcceptLoss();
-  EXPECT_TRUE(Read(/*known_people=*/false).losses_by_one_person.empty());
+  EXPECT_TRUE(Read(/*institution=*/"").losses_by_one_person.empty());
 }
 
 }  // namespace
