@@ -77,6 +77,15 @@ if(KEMBAR_GRPC)
 
   add_subdirectory(e2e)
 
+  # kembar-bench is a script that uses the harness of the end-to-end tests. Its load comes from a program.
+  add_executable(kembar-load bench/load.cc)
+  target_link_libraries(kembar-load PRIVATE kembar_allocator kembar_client CLI11::CLI11 nlohmann_json::nlohmann_json)
+  target_precompile_headers(kembar-load REUSE_FROM kembar_grpc_pch)
+  file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  file(RELATIVE_PATH BENCH_SCRIPT ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_CURRENT_SOURCE_DIR}/bench/kembar_bench.py)
+  file(CREATE_LINK ${BENCH_SCRIPT} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/kembar-bench SYMBOLIC)
+  add_custom_target(kembar-bench DEPENDS kembar-load)
+
   # The load for the systems that kembar-bench compares Kembar with.
   add_executable(kembar-peer-load peers/load.cc)
   target_link_libraries(kembar-peer-load PRIVATE kembar_allocator PkgConfig::GRPC PostgreSQL::PostgreSQL kembar_warnings)

@@ -51,7 +51,6 @@ LAYERS = {
                     "tools/restore", "replicator/health", *WIRE],
     "tools/kembarctl": [*TOOL, "replicator/failover", "replicator/health", "tools/client", "tools/import", "tools/capture",
                         "tools/documents", "tools/postgres", "tools/restore", *WIRE],
-    "tools/bench": ["replicator/base", "tools/client", "tools/postgres", *WIRE],
     "tests": ["replicator", "node", "tools", "tests", *WIRE],
 }
 

@@ -63,13 +63,3 @@ target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 add_executable(kembarctl kembarctl/main.cc)
 target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)
-
-# kembar-bench is a script that uses the harness of the end-to-end tests; its load comes from a program.
-file(GLOB BENCH_SOURCES CONFIGURE_DEPENDS bench/*.cc)
-add_executable(kembar-load ${BENCH_SOURCES})
-target_link_libraries(kembar-load PRIVATE kembar_allocator kembar_client CLI11::CLI11 nlohmann_json::nlohmann_json Threads::Threads)
-target_precompile_headers(kembar-load REUSE_FROM kembar_grpc_pch)
-file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-file(RELATIVE_PATH BENCH_SCRIPT ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_SOURCE_DIR}/tests/bench/kembar_bench.py)
-file(CREATE_LINK ${BENCH_SCRIPT} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/kembar-bench SYMBOLIC)
-add_custom_target(kembar-bench DEPENDS kembar-load)

@@ -114,17 +114,12 @@ void CatchUpReader::Serve(const std::string& log, const ReadAndSend& order) {
   const std::string& peer = order.peer;
   if (!room_->Enter(peer, [this, log, order] { Serve(log, order); })) return;
   PeerRead read = ReadForPeer(*store_, log, order);
-  if (SharedBatch batch = std::move(read.entries.batch)) {
-    const size_t bytes = batch->bytes;
+  if (read.entries.batch != nullptr) {
+    const size_t bytes = read.entries.batch->bytes;
     room_->Hold(peer, bytes);
     bytes_ += bytes;
-    // This is the same batch, but when its last owner drops it, the room is free again.
-    const FrameBatch* const frames = batch.get();
-    read.entries.batch = SharedBatch(
-        frames, [room = room_, peer, bytes, batch = std::move(batch)](const FrameBatch*) mutable {
-          batch.reset();
-          room->Release(peer, bytes);
-        });
+    read.entries.claim = std::shared_ptr<void>(
+        nullptr, [room = room_, peer, bytes](void*) { room->Release(peer, bytes); });
     send_(peer, log, std::move(read.entries));
   }
   done_(log, std::move(read.done));

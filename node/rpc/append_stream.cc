@@ -62,22 +62,22 @@ class AppendStream final : public Call {
     const auto give_up_at = GiveUpTime(context, calls_->options.append_wait_ms);
     if (!std::exchange(timed_, true)) SetTimer(give_up_at, [this] { OnTimer(); });
     for (int i = 0; i <= more.size() && !no_more_; ++i) {
-      const v1::AppendRequest& request = i == 0 ? request_ : more[i - 1];
+      v1::AppendRequest& request = i == 0 ? request_ : more[i - 1];
       Pending& pending = pending_.emplace_back(Pending{.position = request.position(),
                                                        .bytes = request.ByteSizeLong(),
                                                        .give_up_at = give_up_at});
       bytes_ += pending.bytes;
-      const Status status = Append(request, /*first=*/i == 0, &pending);
+      const Status status = Append(&request, /*first=*/i == 0, &pending);
       if (!status.ok()) OnReply(&pending, {.status = status});
     }
   }
 
-  Status Append(const v1::AppendRequest& request, bool first, Pending* pending) {
+  Status Append(v1::AppendRequest* request, bool first, Pending* pending) {
     // The caller's right is judged once for each message, unless log or source change in it.
-    pending->log = request.log();
-    if (first || request.log() != last_log_ || request.source() != last_source_) {
+    pending->log = request->log();
+    if (first || request->log() != last_log_ || request->source() != last_source_) {
       ASSIGN_OR_RETURN(pending->log,
-                       calls_->gate.LogToAppend(context, request.log(), request.source()));
+                       calls_->gate.LogToAppend(context, request->log(), request->source()));
     }
     AppendRequest append;
     RETURN_IF_ERROR(FromProto(request, &append));

@@ -193,13 +193,12 @@ void LinkStream::TakeAll(Result<LinkPayload> first) {
 }
 
 void LinkStream::Count(Entries* entries) {
-  SharedBatch batch = std::move(entries->batch);
-  inbox_bytes_ += batch->bytes;
-  const FrameBatch* const frames = batch.get();
-  entries->batch = SharedBatch(frames, [this, batch, weak = weak_from_this()](const void*) {
+  const size_t bytes = entries->batch->bytes;
+  inbox_bytes_ += bytes;
+  entries->claim = std::shared_ptr<void>(nullptr, [this, bytes, weak = weak_from_this()](void*) {
     const auto alive = weak.lock();
     if (!alive) return;
-    Later([this, bytes = batch->bytes] {
+    Later([this, bytes] {
       inbox_bytes_ -= bytes;
       ReadMore();
     });

@@ -104,7 +104,7 @@ class LinkStream : public Call {
   void TakeAll(Result<LinkPayload> first);
   void Take(const v1::LinkMessage& message, Result<LinkPayload> read);
   bool MaySpeak(const std::string& log);
-  // Counts the records until the engine has let go of them.
+  // Counts the records until they are durable or refused.
   void Count(Entries* entries);
   void TakeHello(const v1::LinkHello& hello);
 

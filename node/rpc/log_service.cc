@@ -22,7 +22,7 @@ class AppendCall final : public WaitingCall<v1::AppendRequest, v1::AppendRespons
   void Begin() {
     const Result<std::string> log = gate_->LogToAppend(context, request_.log(), request_.source());
     AppendRequest append;
-    const Status status = log.ok() ? FromProto(request_, &append) : log.status();
+    const Status status = log.ok() ? FromProto(&request_, &append) : log.status();
     if (!status.ok()) return End(status);
     const Ticket ticket = calls_->Append(*log, std::move(append), Kept([this](const Reply& reply) {
       FillResponse(reply, request_.position(), &response_);

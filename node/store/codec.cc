@@ -55,10 +55,9 @@ Result<LogEnd> DecodeLogEnd(std::string_view bytes) {
   return Finish(reader, end, "end of log");
 }
 
-std::string EncodeItemVersion(const RecordView& record) {
-  std::string out;
-  out.reserve(64);  // enough for a row
-  ByteWriter writer(&out);
+void EncodeItemVersion(const RecordView& record, std::string* out) {
+  out->clear();
+  ByteWriter writer(out);
   writer.U8(kVersion);
   writer.U8(static_cast<uint8_t>(record.kind));
   writer.U8(record.documents.empty() ? 0 : 1);
@@ -70,7 +69,6 @@ std::string EncodeItemVersion(const RecordView& record) {
   writer.Str(record.unit);
   writer.Varint(record.documents.size());
   for (const std::string_view document : record.documents) writer.Str(document);
-  return out;
 }
 
 Result<ItemVersion> DecodeBriefVersion(std::string_view bytes) {

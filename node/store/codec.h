@@ -25,8 +25,9 @@ struct LogEnd {
 std::string EncodeLogEnd(const LogEnd& end);
 Result<LogEnd> DecodeLogEnd(std::string_view bytes);
 
-// The item version that a record makes. It begins with what ItemRange::brief asks for.
-std::string EncodeItemVersion(const RecordView& record);
+// Sets `out` to the item version that a record makes. It begins with what ItemRange::brief asks
+// for.
+void EncodeItemVersion(const RecordView& record, std::string* out);
 inline constexpr size_t kBriefVersionBytes = 11;
 // `package`, `item` and `index` of the answer stay empty: they come from the key.
 Result<ItemVersion> DecodeItemVersion(std::string_view bytes);

@@ -7,7 +7,6 @@
 #include <rocksdb/sst_file_writer.h>
 
 #include <algorithm>
-#include <iterator>
 
 #include "node/store/keys.h"
 #include "replicator/base/bytes.h"
@@ -29,10 +28,27 @@ std::string IndexValue(uint64_t index) {
   return value;
 }
 
-// For family `newest`, from the entry of an item's newest version.
-std::string NewestValue(std::string_view version_key, std::string_view value) {
-  std::string newest(version_key.substr(version_key.size() - 8));
-  return newest.append(value.substr(0, kBriefVersionBytes));
+// Adds the value for family `newest` to `out`, from the entry of an item's newest version.
+void AppendNewest(std::string_view version_key, std::string_view value, std::string* out) {
+  out->append(version_key.substr(version_key.size() - 8));
+  out->append(value.substr(0, kBriefVersionBytes));
+}
+
+// Adds an entry to a list of IndexEntries, and returns its size.
+size_t AddEntry(std::string_view key, std::string_view value, std::string* list) {
+  ByteWriter out(list);
+  out.Str(key);
+  out.Str(value);
+  return key.size() + value.size();
+}
+
+std::vector<IndexEntry> EntriesOf(std::string_view list) {
+  std::vector<IndexEntry> entries;
+  for (ByteReader in(list); !in.AtEnd();) {
+    const std::string_view key = in.Str();
+    entries.emplace_back(key, in.Str());
+  }
+  return entries;
 }
 
 }  // namespace
@@ -77,43 +93,41 @@ Status ItemScan::status() const {
 
 void IndexEntries::Add(const std::string& log, std::span<const RecordView> records,
                        const LogEnd& end) {
+  std::string key = keys::ItemsPrefix(log);
+  const size_t names_at = key.size();
+  std::string value;
   for (const RecordView& record : records) {
     if (IsItem(record.kind)) {
-      const std::string value = EncodeItemVersion(record);
+      EncodeItemVersion(record, &value);
       ForIndexedNames(record, [&](std::string_view name) {
-        std::string key = keys::VersionKey(keys::ItemKey(log, record.package, name), record.index);
-        bytes += key.size() + value.size();
-        versions[key.size()].emplace_back(std::move(key), value);
+        key.resize(names_at);
+        key = keys::VersionKey(keys::WithItem(std::move(key), record.package, name), record.index);
+        bytes += AddEntry(key, value, &versions[key.size()]);
       });
     }
     // All records of a source's batch share one position, which is written once.
     const RecordView* const next = &record == &records.back() ? nullptr : &record + 1;
     if (!record.source.empty() &&
         (next == nullptr || next->source != record.source || next->position != record.position)) {
-      std::string key = keys::PositionKey(log, record.source, record.position);
-      bytes += key.size();
-      positions.emplace_back(std::move(key), IndexValue(record.index));
+      bytes += AddEntry(keys::PositionKey(log, record.source, record.position),
+                        IndexValue(record.index), &positions);
     }
   }
   ends[log] = end;
 }
 
-void IndexEntries::Add(IndexEntries later) {
-  for (auto& [size, more] : later.versions) {
-    std::vector<Item>& equal = versions[size];
-    equal.insert(equal.end(), std::make_move_iterator(more.begin()),
-                 std::make_move_iterator(more.end()));
-  }
+void IndexEntries::Add(const IndexEntries& later) {
+  for (const auto& [size, more] : later.versions) versions[size] += more;
+  positions += later.positions;
   for (const auto& [log, end] : later.ends) ends[log] = end;
   bytes += later.bytes;
-  std::move(later.positions.begin(), later.positions.end(), std::back_inserter(positions));
 }
 
-Status IndexWriter::Add(IndexEntries entries) {
+Status IndexWriter::Add(const IndexEntries& entries) {
   MutexLock lock(&mutex_);
   RETURN_IF_ERROR(failed_);
   const bool were_few = waiting_.bytes < kWaitingBytesMax;
-  waiting_.Add(std::move(entries));
+  waiting_.Add(entries);
   const bool are_few = waiting_.bytes < kWaitingBytesMax;
   const bool too_many = waiting_.bytes >= kWaitingBytesMax * 3 / 2;
   lock.Unlock();
@@ -145,9 +159,9 @@ void IndexWriter::Forget() {
 Status IndexWriter::StoreWaiting() {
   MutexLock lock(&mutex_);
   if (!failed_.ok() || waiting_.ends.empty()) return failed_;
-  IndexEntries entries = std::exchange(waiting_, {});
+  const IndexEntries entries = std::exchange(waiting_, {});
   lock.Unlock();
-  return Remember(Store(&entries));
+  return Remember(Store(entries));
 }
 
 Status IndexWriter::Remember(const Status& status) {
@@ -155,36 +169,38 @@ Status IndexWriter::Remember(const Status& status) {
   return failed_ = status;
 }
 
-Status IndexWriter::Store(IndexEntries* entries) const {
+Status IndexWriter::Store(const IndexEntries& entries) const {
   rocksdb::WriteBatch batch;
   // The rows of a table are often numbered, and are copied in that order. Numbers of equal length
   // sort as texts, so the files of a table do not overlap, and RocksDB never has to merge them.
-  for (auto& [size, equal] : entries->versions) {
-    if (!std::is_sorted(equal.begin(), equal.end())) std::sort(equal.begin(), equal.end());
-    std::vector<Entry> versions;
-    std::vector<Entry> newest;
+  for (const auto& [size, list] : entries.versions) {
+    std::vector<IndexEntry> versions = EntriesOf(list);
+    const auto before = [](const IndexEntry& a, const IndexEntry& b) { return a.first < b.first; };
+    if (!std::is_sorted(versions.begin(), versions.end(), before)) {
+      std::stable_sort(versions.begin(), versions.end(), before);  // it profits from sorted runs
+    }
+    std::vector<IndexEntry> newest;
     std::string values;  // of `newest`
-    values.reserve(equal.size() * kNewestBytes);
-    for (const auto& [key, value] : equal) {
+    values.reserve(versions.size() * kNewestBytes);
+    for (const auto& [key, value] : versions) {
       const std::string_view item = keys::ItemKeyOf(key);
-      versions.emplace_back(key, value);
       if (!newest.empty() && newest.back().first == item) continue;
-      values += NewestValue(key, value);
+      AppendNewest(key, value, &values);
       newest.emplace_back(item, std::string_view(values).substr(values.size() - kNewestBytes));
     }
     RETURN_IF_ERROR(StoreEntries(Family::kItems, Family::kManyItems, versions, &batch));
     RETURN_IF_ERROR(StoreEntries(Family::kNewest, Family::kManyNewest, newest, &batch));
   }
-  for (const auto& [key, value] : entries->positions) {
-    batch.Put(engine_.family(Family::kPositions), key, value);
+  for (const auto& [key, value] : EntriesOf(entries.positions)) {
+    batch.Put(engine_.family(Family::kPositions), SliceOf(key), SliceOf(value));
   }
-  for (const auto& [log, end] : entries->ends) {
+  for (const auto& [log, end] : entries.ends) {
     batch.Put(engine_.family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
   }
   return Write(&batch);
 }
 
-Status IndexWriter::StoreEntries(Family some, Family many, std::span<const Entry> entries,
+Status IndexWriter::StoreEntries(Family some, Family many, std::span<const IndexEntry> entries,
                                  rocksdb::WriteBatch* batch) const {
   if (entries.size() < kFileEntriesMin) {
     for (const auto& [key, value] : entries) {
@@ -237,8 +253,9 @@ Status RemoveFromIndex(const RocksEngine& engine, const std::string& log, const 
     changes->Delete(engine.family(Family::kManyNewest), item);
     versions->Seek(keys::VersionKey(item, after));
     if (versions->Valid() && versions->key().starts_with(item)) {
-      changes->Put(engine.family(Family::kNewest), item,
-                   NewestValue(versions->key(), versions->value()));
+      std::string newest;
+      AppendNewest(versions->key(), versions->value(), &newest);
+      changes->Put(engine.family(Family::kNewest), item, newest);
     } else {
       changes->Delete(engine.family(Family::kNewest), item);
     }

@@ -48,18 +48,20 @@ class ItemScan {
   PrefixScan* at_ = nullptr;
 };
 
+using IndexEntry = std::pair<std::string_view, std::string_view>;  // key, value
+
 // What records add to the index. Not thread-safe.
 struct IndexEntries {
-  using Item = std::pair<std::string, std::string>;  // key, value
   // These records follow one another, and the log ends with them.
   void Add(const std::string& log, std::span<const RecordView> records, const LogEnd& end);
   // Entries that were made after these.
-  void Add(IndexEntries later);
+  void Add(const IndexEntries& later);
 
-  std::map<size_t, std::vector<Item>> versions;  // by length of the key; each key only once
-  std::vector<Item> positions;                   // of two with the same key, the later one counts
-  std::map<std::string, LogEnd> ends;            // how far the index has come in each log
-  size_t bytes = 0;                              // of all, roughly
+  // Entries lie one after the other in a string: key and value, each behind its length.
+  std::map<size_t, std::string> versions;  // by length of the key; each key only once
+  std::string positions;                   // of two with the same key, the later one counts
+  std::map<std::string, LogEnd> ends;      // how far the index has come in each log
+  size_t bytes = 0;                        // of all, roughly
 };
 
 // RocksStore owns it. Every method may be called from any thread. After an error, each call returns
@@ -70,7 +72,7 @@ class IndexWriter {
 
   // Of records that are durable in the log. If many entries are waiting, another thread stores
   // them. The caller waits only if that thread does not keep up.
-  Status Add(IndexEntries entries) EXCLUDES(mutex_);
+  Status Add(const IndexEntries& entries) EXCLUDES(mutex_);
   // Stores the entries that wait. Whoever reads the index must call this first.
   Status Store() EXCLUDES(mutex_);
   // Makes these changes durable. To be called before the log is truncated, so that the index is
@@ -80,12 +82,11 @@ class IndexWriter {
   void Forget() EXCLUDES(mutex_);
 
  private:
-  using Entry = std::pair<std::string_view, std::string_view>;  // key, value
   Status StoreWaiting() REQUIRES(storing_);
   Status Remember(const Status& status) EXCLUDES(mutex_);
-  Status Store(IndexEntries* entries) const;
+  Status Store(const IndexEntries& entries) const;
   // Puts sorted entries into `batch`, for family `some`. Many become a file of family `many`.
-  Status StoreEntries(Family some, Family many, std::span<const Entry> entries,
+  Status StoreEntries(Family some, Family many, std::span<const IndexEntry> entries,
                       rocksdb::WriteBatch* batch) const;
   Status Write(rocksdb::WriteBatch* batch) const;
 

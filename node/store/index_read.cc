@@ -115,7 +115,7 @@ Status RocksStore::BringIndexUp(const std::string& log, const IndexProgress& pro
     applied = {.last_index = frames.last_index(), .root = frames.root};
     IndexEntries entries;
     entries.Add(log, *records, applied);
-    RETURN_IF_ERROR(index_->Add(std::move(entries)));
+    RETURN_IF_ERROR(index_->Add(entries));
     const bool done = applied.last_index == end.last_index;
     if (!progress || (!done && applied.last_index < reported + kRecordsBetweenReports)) continue;
     reported = applied.last_index;

@@ -93,11 +93,13 @@ std::string ItemsPrefix(std::string_view log, std::string_view package,
 }
 
 std::string ItemKey(std::string_view log, std::string_view package, std::string_view item) {
-  std::string key = ItemsPrefix(log);
-  key.reserve(key.size() + package.size() + item.size() + 12);  // two ends, and a number behind it
-  AppendStr(&key, package);
-  AppendStr(&key, item);
-  return key;
+  return WithItem(ItemsPrefix(log), package, item);
+}
+
+std::string WithItem(std::string items_prefix, std::string_view package, std::string_view item) {
+  AppendStr(&items_prefix, package);
+  AppendStr(&items_prefix, item);
+  return items_prefix;
 }
 
 std::string VersionKey(std::string item_key, uint64_t index) {

@@ -65,6 +65,8 @@ std::string ItemsPrefix(std::string_view log, std::string_view package);
 std::string ItemsPrefix(std::string_view log, std::string_view package,
                         std::string_view item_prefix);
 std::string ItemKey(std::string_view log, std::string_view package, std::string_view item);
+// Makes the same key from ItemsPrefix(log), and uses the memory of that string again.
+std::string WithItem(std::string items_prefix, std::string_view package, std::string_view item);
 // The keys of an item's versions begin with its own key. The newest version comes first.
 std::string VersionKey(std::string item_key, uint64_t index);
 std::string_view ItemKeyOf(std::string_view version_key);

@@ -30,7 +30,7 @@ Status RocksWriter::WriteGroup(std::span<const LogWrite> writes) {
   if (group.index_changes.Count() > 0) RETURN_IF_ERROR(index_->Rewind(&group.index_changes));
   RETURN_IF_ERROR(Commit(&group.batch, /*sync=*/true));
   for (auto& [log, end] : group.ends) ends_[log] = end;
-  return index_->Add(std::move(group.index_entries));
+  return index_->Add(group.index_entries);
 }
 
 Status RocksWriter::Add(const LogWrite& write, Group* group) {

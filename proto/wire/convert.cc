@@ -11,7 +11,8 @@
 namespace kembar {
 namespace {
 
-Status DraftFromProto(const v1::Draft& in, Draft* out) {
+Status DraftFromProto(v1::Draft* draft, Draft* out) {
+  const v1::Draft& in = *draft;
   switch (in.kind()) {
     case v1::RECORD_KIND_PUT: out->kind = RecordKind::kPut; break;
     case v1::RECORD_KIND_DELETE: out->kind = RecordKind::kDelete; break;
@@ -25,7 +26,7 @@ Status DraftFromProto(const v1::Draft& in, Draft* out) {
   out->title = in.title();
   out->value = in.value();
   out->unit = in.unit();
-  out->payload = in.payload();
+  out->payload = std::move(*draft->mutable_payload());
   out->documents = {in.documents().begin(), in.documents().end()};
   return {};
 }
@@ -47,7 +48,8 @@ void MemberToProto(const Member& in, v1::Member* out) {
 
 // ---- Records -----------------------------------------------------------------------------------
 
-Status FromProto(const v1::AppendRequest& in, AppendRequest* out) {
+Status FromProto(v1::AppendRequest* request, AppendRequest* out) {
+  const v1::AppendRequest& in = *request;
   if (in.more_size() > 0) {
     return {Code::kInvalid,
             "more: only a message of AppendStream may have it, with at most 1,023 requests"};
@@ -64,7 +66,8 @@ Status FromProto(const v1::AppendRequest& in, AppendRequest* out) {
   out->drafts.clear();
   out->drafts.resize(static_cast<size_t>(in.drafts_size()));
   for (int i = 0; i < in.drafts_size(); ++i) {
-    Status status = DraftFromProto(in.drafts(i), &out->drafts[static_cast<size_t>(i)]);
+    Status status =
+        DraftFromProto(request->mutable_drafts(i), &out->drafts[static_cast<size_t>(i)]);
     if (!status.ok()) return status.Prepend("drafts[" + std::to_string(i) + "]");
   }
   return {};

@@ -37,8 +37,9 @@ constexpr Ours FromProtoEnum(Wire value) {
 
 // ---- Records -----------------------------------------------------------------------------------
 
-// Converts everything except log and ticket. Whoever appends the drafts checks their limits.
-Status FromProto(const v1::AppendRequest& in, AppendRequest* out);
+// Converts everything except log and ticket, and moves the payloads out of `request`. Whoever
+// appends the drafts checks their limits.
+Status FromProto(v1::AppendRequest* request, AppendRequest* out);
 void ToProto(const Record& in, v1::Record* out);
 // Decodes a frame, and adds its exact bytes if `with_frame`. kCorrupt: it is no record.
 Status FrameToProto(const std::string& frame, bool with_frame, v1::Record* out);

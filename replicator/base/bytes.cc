@@ -6,14 +6,6 @@
 
 namespace kembar {
 
-void ByteWriter::Varint(uint64_t v) {
-  while (v >= 0x80) {
-    U8(static_cast<uint8_t>(v | 0x80));
-    v >>= 7;
-  }
-  U8(static_cast<uint8_t>(v));
-}
-
 uint64_t ByteReader::LongVarint() {
   uint64_t v = 0;
   for (unsigned shift = 0; shift < 64; shift += 7) {

@@ -24,7 +24,10 @@ class ByteWriter {
   void U32(uint32_t v) { Number(v); }
   void U64(uint64_t v) { Number(v); }
   void I64(int64_t v) { U64(static_cast<uint64_t>(v)); }
-  void Varint(uint64_t v);  // LEB128, as in Protocol Buffers
+  void Varint(uint64_t v) {  // LEB128, as in Protocol Buffers
+    for (; v >= 0x80; v >>= 7) U8(static_cast<uint8_t>(v | 0x80));
+    U8(static_cast<uint8_t>(v));
+  }
   void Raw(std::string_view bytes) { out_->append(bytes); }
   void Str(std::string_view bytes) {  // varint length, then the bytes
     Varint(bytes.size());

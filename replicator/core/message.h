@@ -58,6 +58,9 @@ struct Entries {
   EpochHistory history;  // see above
   uint64_t commit_index = 0;
   bool catch_up = false;  // read back from disk; not told to the peer: links send these last
+  // Whoever limits the memory of records puts a claim here, and counts the records until the last
+  // copy of the claim is gone. A mirror keeps it until they are durable. It may be null.
+  std::shared_ptr<void> claim;
 };
 
 struct Ack {

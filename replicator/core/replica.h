@@ -132,7 +132,8 @@ class Replica {
     std::string promised_to;
     Ticket fence_ticket = 0;
     std::optional<Reply> reply;
-    std::optional<Event> again;  // step this event (once more) when durable
+    std::optional<Event> again;   // step this event (once more) when durable
+    std::shared_ptr<void> claim;  // see Entries::claim
   };
 
   // One other node of the log, as the primary sees it.

@@ -11,6 +11,33 @@
 #include "replicator/core/replica.h"
 
 namespace kembar {
+namespace {
+
+// Whether a record may follow one with this epoch and time. A mirror refuses each record that a
+// primary would refuse as a draft.
+bool MayFollow(const RecordView& record, uint64_t epoch, int64_t time_us) {
+  if (record.epoch < epoch || record.time_us < time_us || !ValidateRecord(record).ok())
+    return false;
+  // Only the first record of an epoch begins it.
+  if (IsControl(record.kind) != (record.epoch > epoch)) return false;
+  if (!IsControl(record.kind)) return true;
+  const Result<ControlState> state = DecodeControl(record.payload);
+  return state.ok() && ValidateControl(*state).ok() && IsUtf8(record.payload);
+}
+
+// Returns the frames of `batch` behind the end of `held`. They are copied only if some are left
+// out.
+SharedBatch Behind(const merkle::Frontier& held, const SharedBatch& batch) {
+  const Digest root = held.Root();
+  if (batch->first_index == held.size() + 1 && batch->prev_root == root) return batch;
+  FrameBatch rest{.first_index = held.size() + 1, .prev_root = root, .root = batch->root};
+  const auto skip = static_cast<ptrdiff_t>(rest.first_index - batch->first_index);
+  rest.frames.assign(batch->frames.begin() + skip, batch->frames.end());
+  for (const std::string& frame : rest.frames) rest.bytes += frame.size();
+  return std::make_shared<const FrameBatch>(std::move(rest));
+}
+
+}  // namespace
 
 bool Replica::IsStranger(const std::string& node) const {
   return last_index_ != 0 && control_.config.Find(node) == nullptr && hard_.promised_to != node;
@@ -183,41 +210,26 @@ void Replica::OnOverlap(const std::string& from, const Entries& entries, Actions
 // comparison proves that everything before is equal too.
 void Replica::AppendEntries(const std::string& from, const Entries& entries, Actions* out) {
   const FrameBatch& batch = *entries.batch;
-  const size_t skip = last_index_ + 1 - batch.first_index;
-  auto fresh = std::make_shared<FrameBatch>();
-  fresh->first_index = last_index_ + 1;
-  fresh->prev_root = frontier_.Root();
-  fresh->frames.assign(batch.frames.begin() + static_cast<ptrdiff_t>(skip), batch.frames.end());
-
+  SharedBatch fresh = Behind(frontier_, entries.batch);
   std::vector<RecordView> records;
   records.reserve(fresh->frames.size());
   merkle::Frontier after = frontier_;
   std::vector<merkle::Node> nodes;
+  nodes.reserve(2 * fresh->frames.size());
   uint64_t epoch = history_.LastEpoch();
   int64_t time_us = last_time_us_;
-  for (size_t i = 0; i < fresh->frames.size(); ++i) {
-    const std::string& frame = fresh->frames[i];
+  for (const std::string& frame : fresh->frames) {
+    after.Append(merkle::HashLeaf(frame), &nodes);
     Result<RecordView> record = ViewRecord(frame);
-    // What a primary does not take as a draft is not taken as a record either.
-    bool good = record.ok() && record->index == fresh->first_index + i &&
-                record->epoch <= entries.epoch && record->epoch >= epoch &&
-                record->time_us >= time_us && ValidateRecord(*record).ok();
-    if (good && IsControl(record->kind)) {
-      const Result<ControlState> state = DecodeControl(record->payload);
-      good = state.ok() && ValidateControl(*state).ok() && IsUtf8(record->payload);
-    }
-    // Only its first record begins an epoch.
-    if (good) good = (record->kind == RecordKind::kEpochStart) == (record->epoch > epoch);
-    if (!good) {
-      trouble_ = "node " + from + " sent a malformed record " +
-                 std::to_string(fresh->first_index + i) + "; not taken";
+    if (!record.ok() || record->index != after.size() || record->epoch > entries.epoch ||
+        !MayFollow(*record, epoch, time_us)) {
+      trouble_ = "node " + from + " sent a malformed record " + std::to_string(after.size()) +
+                 "; not taken";
       return;
     }
     epoch = record->epoch;
     time_us = record->time_us;
     records.push_back(*std::move(record));
-    fresh->bytes += frame.size();
-    after.Append(merkle::HashLeaf(frame), &nodes);
   }
   if (after.Root() != batch.root) {
     // Either the frames are damaged or what we hold differs: the primary finds out which by our
@@ -228,10 +240,12 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries, Act
   trouble_.clear();
   frontier_ = std::move(after);
   for (size_t i = 0; i < records.size(); ++i) ApplyRecord(fresh->frames[i], records[i]);
-  fresh->root = batch.root;
   following_.verified_index = last_index_;
   SetCommit(std::min(entries.commit_index, durable_index_));
-  PendingWrite then{.last_index = last_index_, .root = fresh->root, .ack_epoch = following_.epoch};
+  PendingWrite then{.last_index = last_index_,
+                    .root = fresh->root,
+                    .ack_epoch = following_.epoch,
+                    .claim = entries.claim};
   PersistWrite(LogWrite{.batch = std::move(fresh), .nodes = std::move(nodes)}, std::move(then),
                out);
 }

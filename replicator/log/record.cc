@@ -2,6 +2,9 @@
 // record.cc — see record.h.
 #include "replicator/log/record.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "replicator/base/bytes.h"
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
@@ -16,16 +19,23 @@ constexpr uint8_t kFlagClock = 2;
 constexpr uint8_t kFlagDocuments = 4;
 constexpr uint8_t kFlagsKnown = kFlagBatchEnd | kFlagClock | kFlagDocuments;
 
-Status BadFrame(std::string what) { return {Code::kCorrupt, "frame: " + std::move(what)}; }
+[[gnu::noinline]] Status BadFrame(std::string what) {
+  return {Code::kCorrupt, "frame: " + std::move(what)};
+}
 
-[[gnu::cold]] Status BadText(const ByteReader& in, const char* field) {
+// The texts of a frame that come before its documents, in their order.
+constexpr std::pair<const char*, std::string_view RecordView::*> kTextFields[] = {
+    {"source", &RecordView::source}, {"package", &RecordView::package}, {"item", &RecordView::item},
+    {"title", &RecordView::title},   {"value", &RecordView::value},     {"unit", &RecordView::unit},
+    {"key", &RecordView::key}};
+
+Status BadText(const ByteReader& in, const char* field) {
   return BadFrame(std::string(field) + (in.ok() ? " too long" : " cut short"));
 }
 
-inline Status ReadText(ByteReader* in, const char* field, std::string_view* text,
-                       size_t bytes_max = kNameBytesMax) {
+bool ReadText(ByteReader* in, std::string_view* text, size_t bytes_max = kNameBytesMax) {
   *text = in->Str();
-  return in->ok() && text->size() <= bytes_max ? Status() : BadText(*in, field);
+  return in->ok() && text->size() <= bytes_max;
 }
 
 // What stands before the texts.
@@ -59,9 +69,22 @@ Status ReadDocuments(ByteReader* in, std::vector<std::string_view>* documents) {
   if (count == 0 || count > kRecordDocumentsMax) return BadFrame("documents are malformed");
   documents->resize(count);
   for (std::string_view& document : *documents) {
-    RETURN_IF_ERROR(ReadText(in, "document", &document));
+    if (!ReadText(in, &document)) return BadText(*in, "document");
   }
   return Status::Ok();
+}
+
+// Each record is read several times on its way, so all that this calls is inlined.
+[[gnu::flatten]] Status ReadFrame(std::string_view frame, RecordView* record) {
+  ByteReader in(frame);
+  bool has_documents = false;
+  RETURN_IF_ERROR(ReadNumbers(&in, record, &has_documents));
+  for (const auto& [field, text] : kTextFields) {
+    if (!ReadText(&in, &(record->*text))) return BadText(in, field);
+  }
+  if (has_documents) RETURN_IF_ERROR(ReadDocuments(&in, &record->documents));
+  if (!ReadText(&in, &record->payload, kPayloadBytesMax)) return BadText(in, "payload");
+  return in.AtEnd() ? Status() : BadFrame("bytes after the end");
 }
 
 Status Invalid(std::string_view field, std::string_view why) {
@@ -78,6 +101,8 @@ Status ValidateText(std::string_view field, std::string_view text) {
 
 Status ValidateName(std::string_view field, std::string_view name) {
   if (name.empty()) return Invalid(field, "is empty");
+  const auto plain = [](char c) { return c >= ' ' && c <= '~'; };
+  if (name.size() <= kNameBytesMax && std::all_of(name.begin(), name.end(), plain)) return {};
   RETURN_IF_ERROR(ValidateText(field, name));
   if (HasControlCharacter(name)) return Invalid(field, "contains a control character");
   return Status::Ok();
@@ -151,28 +176,17 @@ std::string EncodeRecord(const Record& record) {
 }
 
 Result<RecordView> ViewRecord(std::string_view frame) {
-  ByteReader in(frame);
-  bool has_documents = false;
   RecordView record;
-  RETURN_IF_ERROR(ReadNumbers(&in, &record, &has_documents));
-  RETURN_IF_ERROR(ReadText(&in, "source", &record.source));
-  RETURN_IF_ERROR(ReadText(&in, "package", &record.package));
-  RETURN_IF_ERROR(ReadText(&in, "item", &record.item));
-  RETURN_IF_ERROR(ReadText(&in, "title", &record.title));
-  RETURN_IF_ERROR(ReadText(&in, "value", &record.value));
-  RETURN_IF_ERROR(ReadText(&in, "unit", &record.unit));
-  RETURN_IF_ERROR(ReadText(&in, "key", &record.key));
-  if (has_documents) RETURN_IF_ERROR(ReadDocuments(&in, &record.documents));
-  RETURN_IF_ERROR(ReadText(&in, "payload", &record.payload, kPayloadBytesMax));
-  if (!in.AtEnd()) return BadFrame("bytes after the end");
+  RETURN_IF_ERROR(ReadFrame(frame, &record));
   return record;
 }
 
 Result<std::vector<RecordView>> ViewRecords(const FrameBatch& batch) {
   std::vector<RecordView> records(batch.frames.size());
   for (size_t i = 0; i < records.size(); ++i) {
-    if (batch.frames[i].empty()) continue;
-    ASSIGN_OR_RETURN(records[i], ViewRecord(batch.frames[i]));
+    // Another thread has written the frames, so they are not in this processor's cache.
+    if (i + 4 < records.size()) __builtin_prefetch(batch.frames[i + 4].data());
+    if (!batch.frames[i].empty()) RETURN_IF_ERROR(ReadFrame(batch.frames[i], &records[i]));
   }
   return records;
 }

@@ -55,7 +55,7 @@ void StateFromClient(std::string_view bytes) {
 void AppendFromClient(std::string_view bytes) {
   v1::AppendRequest in;
   AppendRequest request;
-  if (!Parse(bytes, &in) || !FromProto(in, &request).ok()) return;
+  if (!Parse(bytes, &in) || !FromProto(&in, &request).ok()) return;
   for (Draft& draft : request.drafts) {
     if (ValidateDraft(draft).ok()) Store(draft.kind, std::move(draft.payload));
   }

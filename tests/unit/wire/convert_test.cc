@@ -23,15 +23,15 @@ TEST(Convert, AppendRequest) {
   draft->set_item("i");
   draft->set_payload("p");
   AppendRequest out;
-  ASSERT_TRUE(FromProto(in, &out).ok());
+  ASSERT_TRUE(FromProto(&in, &out).ok());
   EXPECT_EQ(out.after_position, 8u);
   EXPECT_EQ(out.drafts.at(0).package, "-");
   EXPECT_EQ(out.drafts.at(0).kind, RecordKind::kDelete);
   in.set_after_position(9);
-  EXPECT_THAT(FromProto(in, &out).message(), HasSubstr("after_position"));
+  EXPECT_THAT(FromProto(&in, &out).message(), HasSubstr("after_position"));
   in.clear_after_position();
   in.add_drafts()->set_kind(v1::RECORD_KIND_EPOCH_START);
-  EXPECT_THAT(FromProto(in, &out).message(), HasSubstr("drafts[1]: kind"));
+  EXPECT_THAT(FromProto(&in, &out).message(), HasSubstr("drafts[1]: kind"));
 }
 
 TEST(Convert, RecordsAndUnknownKinds) {

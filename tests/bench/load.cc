@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// main.cc — kembar-load: a load generator whose clients append as fast as the log acknowledges.
+// load.cc — kembar-load: a load generator whose clients append as fast as the log acknowledges.
 //
 // Each client is a source of its own: NAME/1, NAME/2 …. Its positions have no gaps, and each
 // payload is computed from source and position. A client repeats an unacknowledged batch with the
