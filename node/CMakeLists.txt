@@ -52,6 +52,8 @@ add_library(kembar_node STATIC checks.cc config.cc hooks.cc node.cc)
 target_link_libraries(kembar_node PUBLIC kembar_rpc kembar_http PRIVATE grpc++_reflection)
 target_precompile_headers(kembar_node REUSE_FROM kembar_grpc_pch)
 
+kembar_optimise_less(kembar_http kembar_daemon kembar_node)
+
 add_executable(kembard main.cc)
 target_link_libraries(kembard PRIVATE kembar_allocator kembar_node kembar_daemon)
 target_precompile_headers(kembard REUSE_FROM kembar_grpc_pch)

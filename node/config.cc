@@ -21,12 +21,13 @@ constexpr ConfigRange kSilenceMs = Between(100, 600'000);
 constexpr int64_t kHeartbeatsPerSilence = 3;
 static_assert(kSilenceMs.max >= kHeartbeatsPerSilence * kHeartbeatMs.max);
 
-Status CheckLogId(const std::string& log) {
+Status CheckLogPattern(const std::string& log) {
   const bool printable = std::none_of(log.begin(), log.end(), [](char c) { return c == ' '; });
   if (printable && (log == "*" || log.find('*') == std::string::npos)) return {};
   return {Code::kInvalid, Quoted(log) + " is not a log id", "\"*\" alone stands for every log"};
 }
-constinit const ConfigRange kLogIds{.text = "a list of log ids, or `[\"*\"]`", .check = CheckLogId};
+constinit const ConfigRange kLogIds{.text = "a list of log ids, or `[\"*\"]`",
+                                    .check = CheckLogPattern};
 
 Status CheckProgram(const std::string& text) {
   if (text.starts_with('/')) return {};

@@ -9,7 +9,6 @@ if(KEMBAR_SANITIZE)
 else()
   target_compile_options(kembar_proto PRIVATE -w -O1)
 endif()
-set_target_properties(kembar_proto PROPERTIES UNITY_BUILD OFF)  # generated files share names
 
 # Generates the messages and services of these files, whose names are relative to `root`.
 function(kembar_generate root)
@@ -18,6 +17,7 @@ function(kembar_generate root)
     string(REPLACE .proto "" stem ${proto})
     set(stem ${CMAKE_CURRENT_BINARY_DIR}/${stem})
     list(APPEND outputs ${stem}.pb.cc ${stem}.pb.h ${stem}.grpc.pb.cc ${stem}.grpc.pb.h)
+    set_source_files_properties(${stem}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # these share names
   endforeach()
   add_custom_command(OUTPUT ${outputs} DEPENDS ${inputs}
     COMMAND protobuf::protoc -I ${root} --cpp_out=. --plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin
@@ -28,13 +28,13 @@ file(GLOB KEMBAR_PROTOS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS k
 kembar_generate(${CMAKE_CURRENT_SOURCE_DIR} ${KEMBAR_PROTOS})
 kembar_generate(/usr/share/grpc-proto grpc/health/v1/health.proto)  # from Debian's package grpc-proto
 
-# gRPC's headers cost some 80,000 lines a file: compile them once.
+# The headers of gRPC and JSON cost some 100,000 lines a file, so they are compiled once.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/pch.cc "// Carries the precompiled gRPC headers.\n")
 add_library(kembar_grpc_pch STATIC ${CMAKE_CURRENT_BINARY_DIR}/pch.cc)
 target_link_libraries(kembar_grpc_pch PUBLIC kembar_proto kembar_warnings)
 target_precompile_headers(kembar_grpc_pch PRIVATE <grpcpp/grpcpp.h>
   <kembar/v1/admin.grpc.pb.h> <kembar/v1/log.grpc.pb.h> <kembar/v1/replication.grpc.pb.h>
-  <kembar/v1/tender.grpc.pb.h> <kembar/v1/blob.grpc.pb.h> <string> <vector> <map> <functional>)
+  <kembar/v1/tender.grpc.pb.h> <kembar/v1/blob.grpc.pb.h> <nlohmann/json.hpp>)
 
 # What both ends of a connection share: status codes, conversions, limits, settings, credentials.
 file(GLOB WIRE_SOURCES CONFIGURE_DEPENDS wire/*.cc)

@@ -49,14 +49,19 @@ endfunction()
 
 # These need no gRPC, so they also run under ThreadSanitizer.
 set(pch kembar_gtest_pch)
-kembar_unit(replicator kembar_replicator)
-kembar_unit(schema kembar_replicator)
 kembar_unit(service kembar_service)
 kembar_unit(store kembar_store RocksDB::rocksdb-shared)
 kembar_unit(engine kembar_engine)
 kembar_unit(blob kembar_content kembar_view RocksDB::rocksdb-shared)
 kembar_unit(view kembar_view)
 kembar_unit(http kembar_http)
+
+# Everything below has no threads, or needs gRPC.
+if(KEMBAR_SANITIZE STREQUAL "thread")
+  return()
+endif()
+kembar_unit(replicator kembar_replicator)
+kembar_unit(schema kembar_replicator)
 
 if(KEMBAR_GRPC)
   kembar_unit(capture kembar_postgres)
@@ -84,14 +89,16 @@ if(KEMBAR_GRPC)
   file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   file(RELATIVE_PATH BENCH_SCRIPT ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_CURRENT_SOURCE_DIR}/bench/kembar_bench.py)
   file(CREATE_LINK ${BENCH_SCRIPT} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/kembar-bench SYMBOLIC)
-  add_custom_target(kembar-bench DEPENDS kembar-load)
+  add_custom_target(kembar-bench DEPENDS kembar-load kembar-peer-load)
 
   # The load for the systems that kembar-bench compares Kembar with.
   add_executable(kembar-peer-load peers/load.cc)
   target_link_libraries(kembar-peer-load PRIVATE kembar_allocator PkgConfig::GRPC PostgreSQL::PostgreSQL kembar_warnings)
 endif()
 
-add_subdirectory(model)
+if(NOT KEMBAR_SANITIZE)
+  add_subdirectory(model)
+endif()
 add_subdirectory(sim)
 if(KEMBAR_FUZZERS)
   add_subdirectory(fuzz)

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Reads every source file of the product with clang: each by itself, or together with its
-neighbours under clang-tidy, which is much faster than one by one.
+"""Reads every source file of the product with clang: each by itself, or under clang-tidy.
+
+clang-tidy spends most of its time on the headers of libraries. So it reads all files of a top
+directory together, and names in their anonymous namespaces must differ.
 
 Usage: lint.py alone|tidy BUILD_DIR [JOBS]. BUILD_DIR is a build by clang that is complete,
 because its precompiled headers are used. Prints what was found; exit status 1 if there was
@@ -16,7 +18,8 @@ import shlex
 import subprocess
 import sys
 
-PRODUCT = ("replicator/", "node/", "tools/", "proto/wire/")
+ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+PRODUCT = ("tools", "node", "replicator", "proto/wire")  # the largest first
 
 
 def members(path):
@@ -27,26 +30,37 @@ def members(path):
         return re.findall(r'^#include "(.*)"$', file.read(), re.M)
 
 
-def units(build):
-    """(entry of the compile database, product files in it) for all that holds such files."""
-    root = os.path.dirname(os.path.abspath(__file__)).removesuffix("tests")
+def sources(build, folder):
+    """Returns the command that compiles each file of `folder`, without input and output."""
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as file:
         database = json.load(file)
+    commands = {}
     for entry in database:
-        files = [name for name in members(entry["file"])
-                 if name.startswith(tuple(root + folder for folder in PRODUCT))]
-        if files:
-            yield entry, files
+        words = shlex.split(entry["command"].split(" -o ")[0])
+        compiler = next(i for i, word in enumerate(words) if os.path.basename(word).startswith("clang"))
+        commands.update((name, words[compiler:]) for name in members(entry["file"])
+                        if name.startswith(f"{ROOT}/{folder}/"))
+    return commands
 
 
-def compile_alone(entry, source):
-    command = shlex.split(entry["command"].split(" -o ")[0])
-    compiler = next(i for i, word in enumerate(command) if os.path.basename(word).startswith("clang"))
-    return run([*command[compiler:], "-fsyntax-only", source], entry["directory"])
+def compile_alone(build, command, source):
+    return run([*command, "-fsyntax-only", "-w", "-fdelayed-template-parsing", source], build)
 
 
-def tidy(build, source):
-    return run(["clang-tidy", "-p", build, "--quiet", source], build)
+def tidy(build, folder):
+    commands = sources(build, folder)
+    together = os.path.join(build, f"tidy-{os.path.basename(folder)}.cc")
+    with open(together, "w", encoding="utf-8") as file:
+        for number, source in enumerate(sorted(commands)):
+            file.write(f'#define main main_{number}\n#include "{source}"\n#undef main\n')
+    options = {}  # of all files, each once
+    for command in commands.values():
+        for before, word in zip(command, command[1:]):
+            if word.startswith(("-D", "-I", "-std=")):
+                options[word] = None
+            elif before == "-isystem":
+                options[before + word] = None
+    return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", together, "--", *options], build)
 
 
 def run(command, directory):
@@ -61,13 +75,12 @@ def run(command, directory):
 
 def fingerprint():
     """A digest of every file that can change the result."""
-    root = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
     names = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "--", "*.h", "*.cc",
                             "*.proto", "*CMakeLists.txt", ".clang-tidy"],
-                           cwd=root, capture_output=True, text=True, check=True).stdout.split()
+                           cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
     digest = hashlib.sha256()
-    for name in sorted(name for name in names if os.path.exists(os.path.join(root, name))):
-        with open(os.path.join(root, name), "rb") as file:
+    for name in sorted(name for name in names if os.path.exists(os.path.join(ROOT, name))):
+        with open(os.path.join(ROOT, name), "rb") as file:
             digest.update(name.encode() + hashlib.sha256(file.read()).digest())
     return digest.hexdigest()
 
@@ -83,10 +96,10 @@ def main():
                 return
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         if what == "alone":
-            work = [pool.submit(compile_alone, entry, source)
-                    for entry, files in units(build) for source in files]
+            work = [pool.submit(compile_alone, build, command, source)
+                    for folder in PRODUCT for source, command in sources(build, folder).items()]
         else:
-            work = [pool.submit(tidy, build, entry["file"]) for entry, _ in units(build)]
+            work = [pool.submit(tidy, build, folder) for folder in PRODUCT]
         found = sorted({line for job in work for line in job.result()})
     print(f"{len(work)} compilations", *found, sep="\n")
     if found or not work:

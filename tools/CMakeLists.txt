@@ -60,6 +60,7 @@ add_library(kembar_ctl STATIC ${CTL_SOURCES})
 target_link_libraries(kembar_ctl PUBLIC kembar_client kembar_import kembar_documents kembar_restore CLI11::CLI11 nlohmann_json::nlohmann_json
   PRIVATE OpenSSL::Crypto fmt::fmt)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
+kembar_optimise_less(kembar_ctl)
 add_executable(kembarctl kembarctl/main.cc)
 target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)

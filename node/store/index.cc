@@ -15,7 +15,7 @@
 namespace kembar {
 namespace {
 
-constexpr size_t kWaitingBytesMax = size_t{8} << 20;
+constexpr size_t kUnstoredBytesMax = size_t{8} << 20;
 // From this number on, a file costs less than single writes.
 constexpr size_t kFileEntriesMin = 10'000;
 constexpr size_t kNewestBytes = 8 + kBriefVersionBytes;
@@ -126,10 +126,10 @@ void IndexEntries::Add(const IndexEntries& later) {
 Status IndexWriter::Add(const IndexEntries& entries) {
   MutexLock lock(&mutex_);
   RETURN_IF_ERROR(failed_);
-  const bool were_few = waiting_.bytes < kWaitingBytesMax;
+  const bool were_few = waiting_.bytes < kUnstoredBytesMax;
   waiting_.Add(entries);
-  const bool are_few = waiting_.bytes < kWaitingBytesMax;
-  const bool too_many = waiting_.bytes >= kWaitingBytesMax * 3 / 2;
+  const bool are_few = waiting_.bytes < kUnstoredBytesMax;
+  const bool too_many = waiting_.bytes >= kUnstoredBytesMax * 3 / 2;
   lock.Unlock();
   if (too_many) return Store();
   if (were_few && !are_few)

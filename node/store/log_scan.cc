@@ -16,7 +16,7 @@ namespace kembar {
 namespace {
 
 // RocksDB compresses smaller blocks together with their neighbours.
-constexpr size_t kCompressFromBytes = 4'096;
+constexpr size_t kSmallBlockBytes = 4'096;
 
 }  // namespace
 
@@ -28,7 +28,7 @@ void BlockWriter::Add(std::string_view hashes, std::string_view frame) {
 
 std::string BlockWriter::Take() {
   std::string packed;
-  const bool compressed = frames_.size() >= kCompressFromBytes && Compress(frames_, &packed);
+  const bool compressed = frames_.size() >= kSmallBlockBytes && Compress(frames_, &packed);
   std::string block;
   ByteWriter out(&block);
   out.Varint(records_);

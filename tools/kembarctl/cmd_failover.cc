@@ -79,9 +79,9 @@ Status Approve(Context* context, const std::string& node, bool ask) {
       .status();
 }
 
-class Pump {
+class FailoverRun {
  public:
-  Pump(Context* context, failover::Request request)
+  FailoverRun(Context* context, failover::Request request)
       : context_(context),
         cluster_(context->cluster()),
         log_(context->log()),
@@ -317,7 +317,7 @@ Result<Answer> RunFailover(Context* context, const failover::Request& options) {
     request.without.insert(context->cluster()->NameOf(typed));
   }
   request.actor = Context::Actor();
-  return Pump(context, std::move(request)).Run();
+  return FailoverRun(context, std::move(request)).Run();
 }
 
 void AddFailover(CLI::App* app, Context* context) {

@@ -92,7 +92,5 @@ AddFunction AddLogList, AddLogRemove, AddImportExport;  // below `log` and `impo
 inline constexpr char kSavedSites[] = "/etc/kembar/kembarctl.toml";
 // Takes each value that is not given from such a file, if it exists.
 Status UseSavedSites(const std::string& path, Globals* globals);
-// Reads the command line, runs the command and prints its error. Returns the exit code.
-int Main(int argc, char** argv);
 
 }  // namespace kembar::ctl

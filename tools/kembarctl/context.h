@@ -128,4 +128,7 @@ void PrintError(const Status& status);
 // "a,b , c" without the blanks; empty parts are dropped.
 std::vector<std::string> SplitList(const std::string& text);
 
+// Reads the command line, runs the command and prints its error. Returns the exit code.
+int Main(int argc, char** argv);
+
 }  // namespace kembar::ctl
