@@ -13,7 +13,8 @@ file(GLOB SIM_SCENARIOS CONFIGURE_DEPENDS scenarios/*.txt)
 # when it is linked, so they take the place of what is in the library.
 if(NOT KEMBAR_SANITIZE)
   file(GLOB MUTATED RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS
-    ${PROJECT_SOURCE_DIR}/replicator/core/*.cc ${PROJECT_SOURCE_DIR}/replicator/failover/*.cc)
+    ${PROJECT_SOURCE_DIR}/replicator/core/*.cc ${PROJECT_SOURCE_DIR}/replicator/failover/*.cc
+    ${PROJECT_SOURCE_DIR}/replicator/content/*.cc)
   set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
   string(REGEX REPLACE "([a-z]+)/([a-z]+)/" "${mutants}/\\1_\\2_" MUTATED_COPIES "${MUTATED}")
   list(TRANSFORM MUTATED PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE MUTATED_ORIGINALS)

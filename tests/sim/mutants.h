@@ -14,6 +14,7 @@ namespace kembar::sim {
 struct Mutant {
   std::string name;
   std::string what;
+  bool documents = false;  // it is in the exchange or the ledger, which have their own simulation
 };
 extern const std::vector<Mutant> kMutants;
 

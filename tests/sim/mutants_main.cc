@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tests/sim/chaos.h"
+#include "tests/sim/documents.h"
 #include "tests/sim/mutants.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/trace.h"
@@ -26,6 +27,13 @@ constexpr char kUsage[] =
 
 constexpr uint64_t kSeedsFirst = 100;  // most defects show in them; the stories come next
 
+// Returns what the seed has found wrong, or nothing.
+std::string Try(const Mutant& mutant, uint64_t seed, Trace* trace) {
+  if (mutant.documents) return RunDocumentsSeed(seed, DocumentsMutant::kNone, trace).failure;
+  const RunResult run = RunSeed(seed, trace);
+  return run.ok ? "" : run.failure;
+}
+
 // 0 when a seed or a story catches the defect that is switched on.
 int Catch(const Mutant& mutant, uint64_t seeds, const std::vector<std::string>& stories) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
@@ -35,10 +43,10 @@ int Catch(const Mutant& mutant, uint64_t seeds, const std::vector<std::string>& 
       return 0;
     }
     Trace trace(0);
-    const RunResult run = RunSeed(seed, &trace);
-    if (run.ok) continue;
+    const std::string failure = Try(mutant, seed, &trace);
+    if (failure.empty()) continue;
     std::printf("%-24s seed %4llu: %s\n", mutant.name.c_str(),
-                static_cast<unsigned long long>(seed), run.failure.c_str());
+                static_cast<unsigned long long>(seed), failure.c_str());
     return 0;
   }
   std::printf("%-24s NOT CAUGHT within %llu seeds: %s\n", mutant.name.c_str(),
@@ -86,8 +94,8 @@ int Main(std::vector<std::string> args) {
     if (one) {
       Trace trace(0);
       trace.set_sink([](const std::string& line) { std::puts(line.c_str()); });
-      const RunResult run = RunSeed(number, &trace);
-      std::printf("%s\n", run.ok ? "not caught" : run.failure.c_str());
+      const std::string failure = Try(mutant, number, &trace);
+      std::printf("%s\n", failure.empty() ? "not caught" : failure.c_str());
     } else if (!IsCaught(mutant, number, stories)) {
       ++missed;
     }

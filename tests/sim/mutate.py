@@ -89,7 +89,8 @@ def main():
         sys.exit("\n".join(errors))
     lines = ['#include "tests/sim/mutants.h"', "namespace kembar { int broken = 0; }",
              "const std::vector<kembar::sim::Mutant> kembar::sim::kMutants = {"]
-    lines += [f"    {{{json.dumps(name)}, {json.dumps(what)}}}," for name, what, _ in mutants] + ["};\n"]
+    lines += [f"    {{{json.dumps(name)}, {json.dumps(what)}, {json.dumps('/content/' in edits[0][0])}}},"
+              for name, what, edits in mutants] + ["};\n"]
     write(os.path.join(out, "mutants.cc"), "\n".join(lines))
 
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Simulates the replication protocol: `run.sh --seeds N` runs N seeds in two processes,
+# Simulates the protocol and the exchange of documents: `run.sh --seeds N` runs N seeds of each in two processes,
 # `run.sh --seed S` runs one again and shows its whole trace. Other arguments go to kembar-sim as
 # they are (see README.md). Builds kembar-sim first if it is not there or is older than the sources.
 #
@@ -47,10 +47,13 @@ fi
 half=$((seeds / 2))
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
-"$sim" --seeds "$half" --base "$base" >"$out/first" 2>&1 &
+simulate() {  # count, first seed
+  "$sim" --seeds "$1" --base "$2" && "$sim" --documents "$1" "$2"
+}
+simulate "$half" "$base" >"$out/first" 2>&1 &
 first=$!
 status=0
-"$sim" --seeds $((seeds - half)) --base $((base + half)) >"$out/second" 2>&1 || status=1
+simulate $((seeds - half)) $((base + half)) >"$out/second" 2>&1 || status=1
 wait "$first" || status=1
 cat "$out/first" "$out/second"
 exit $status
