@@ -23,7 +23,7 @@ Status CheckLog(const AgentConfig& config) {
   return config.postgres ? log.CheckOnlyDatabase() : Status::Ok();
 }
 
-// The nodes were asked all at once.
+// All nodes were asked at the same time, between `asked_us` and `answered_us`.
 Status CheckClocks(const client::Cluster& nodes, int64_t asked_us, int64_t answered_us) {
   for (const client::NodeView& node : nodes.nodes()) {
     if (!node.reachable) continue;
@@ -56,7 +56,7 @@ Status CheckReadable(const std::string& dir) {
           "sudo setfacl -R -m " + rights + "-m d:" + rights + dir};
 }
 
-// The canary shows that documents still come. It is replaced as a whole, so the folder counts.
+// The canary proves that the capture works. Replacing it needs write access to the folder.
 Status CheckCanary(const documents::SourceOptions& options) {
   if (options.canary_every_s == 0 || ::access(options.dir.c_str(), W_OK | X_OK) == 0) return {};
   return {Code::kPrecondition,

@@ -30,7 +30,7 @@ struct Report {
   std::string component;  // "source postgres/epns_prod"
   std::string state;
   std::vector<Alarm> alarms;  // the worst first
-  // Of a capture only; the reporter writes it into the log.
+  // Only a capture sets the following fields. The reporter writes them into the log.
   std::string source = {};  // "postgres/epns_prod"
   int64_t progress_us = 0;  // when it last made progress; 0: it has not yet
   int64_t every_s = 0;      // how often it makes progress when all is well
@@ -49,13 +49,13 @@ class SourceMetrics {
   void Counter(const std::string& name, const char* help, uint64_t value) {
     page_->Counter(prefix_ + name, help, value, labels_);
   }
-  // The seconds since then; +Inf if it never was.
+  // Adds a gauge with the seconds since `then_us`; +Inf if that time is 0 (never).
   void Age(const std::string& name, const char* help, int64_t then_us) {
     Gauge(name, help, AgeSeconds(then_us, now_us_));
   }
-  // A sample for each of `states`: 1 for the one in which the component is.
+  // Adds a sample for each of `states`. The sample of the current state is 1.
   void State(const std::string& now, std::initializer_list<const char*> states);
-  // How many alarms there are of each severity.
+  // Adds the number of alarms of each severity.
   void Alarms(const std::vector<Alarm>& alarms);
 
  private:
@@ -73,19 +73,18 @@ class Component {
   // appear in the report meanwhile.
   virtual Status Run(const std::stop_token& stop) = 0;
 
-  // The other functions may be called by any thread at any time. Now adds metrics to `page`, unless
-  // that is null.
+  // Any thread may call the functions below at any time. Now also adds metrics to `page`, unless
+  // `page` is null.
   virtual Report Now(MetricsPage* page) const = 0;
   // Asks for an audit now. A component without audits ignores it.
   virtual void AskAudit() {}
 };
 
-// Each is made from its section of the configuration, which must be there.
+// Each function creates a component from its section of the configuration, which must exist.
 //
-// [postgres] captures a database, session after session. A session that fails is followed by
-// another after a growing pause, for ever. Only what no other attempt can cure, found by the first
-// session, ends the agent: a wrong configuration, or another database under the same name, unless
-// `accept_new_database`.
+// [postgres] captures a database. When a session fails, the next one starts after a growing pause.
+// The agent ends only if the first session finds an error that no retry can solve: a wrong
+// configuration, or another database under the same name (unless `accept_new_database`).
 std::shared_ptr<Component> MakePostgres(const AgentConfig& config, bool accept_new_database);
 // [documents] captures a directory. kInvalid: a pattern in it is wrong.
 Result<std::shared_ptr<Component>> MakeDocuments(const AgentConfig& config);
@@ -94,7 +93,7 @@ Result<std::shared_ptr<Component>> MakeDocuments(const AgentConfig& config);
 std::shared_ptr<Component> MakeSink(const AgentConfig& config);
 std::shared_ptr<Component> MakeDocumentsSink(const AgentConfig& config);
 
-// The alarms that follow from `status`, the worst first. Pure.
+// Return the alarms that follow from `status`, the worst first. These functions are pure.
 std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
                                    const documents::SourceOptions& options, int64_t now_us);
 std::vector<Alarm> SinkAlarms(const restore::SinkStatus& status, const SinkConfig& config,
@@ -102,7 +101,7 @@ std::vector<Alarm> SinkAlarms(const restore::SinkStatus& status, const SinkConfi
 std::vector<Alarm> SinkAlarms(const documents::DirectorySinkStatus& status,
                               const StandbyConfig& config, int64_t now_us);
 
-// Pure.
+// These functions only add metrics to `page`.
 void AddDocumentsMetrics(const documents::SourceStatus& status, const std::vector<Alarm>& alarms,
                          int64_t now_us, MetricsPage* page);
 void AddSinkMetrics(const restore::SinkStatus& status, const std::vector<Alarm>& alarms,

@@ -46,7 +46,7 @@ std::string SlotFor(const std::string& name) {
 Status CheckSlot(const std::string& text) {
   if (text.size() <= kSlotBytesMax && std::all_of(text.begin(), text.end(), FitsSlot)) return {};
   return {Code::kInvalid,
-          Quoted(text) + " is not a slot's name: lower-case letters, digits and '_'"};
+          Quoted(text) + " is not a slot name: use lower-case letters, digits and '_'"};
 }
 
 Status CheckTablePattern(const std::string& text) {
@@ -86,10 +86,10 @@ constexpr ConfigRange kBytesPerSecond = BytesBetween(0, kTiB);
 
 // The meaning of keys that two sections have.
 constexpr char kAtMeaning[] =
-    "node to read from while it is reachable, best the one at the same site; empty: the primary";
+    "node to read from while it is reachable, preferably at the same site; empty: the primary";
 constexpr char kStandbyWarnMeaning[] = "a warning when the standby is this far behind the log";
 constexpr char kMassDeletePercentMeaning[] =
-    "deletions wait for an operator when more than this part of all files vanishes at once";
+    "deletions wait for an operator when more than this percentage of all files vanishes at once";
 
 std::vector<ConfigKey> AgentKeys(AgentConfig* c) {
   return {
@@ -105,7 +105,7 @@ std::vector<ConfigKey> AgentKeys(AgentConfig* c) {
 std::vector<ConfigKey> PostgresKeys(PostgresConfig* c) {
   return {
       {"name", &c->name, kName, "the source is `postgres/NAME`; keep it for ever", "epns_prod"},
-      {"dsn", &c->dsn, kDsn, "the database; a password belongs into `~/.pgpass`",
+      {"dsn", &c->dsn, kDsn, "the database; a password belongs in `~/.pgpass`",
        "host=/var/run/postgresql dbname=epns_prod"},
       {"slot", &c->slot, kSlot, "replication slot; empty: `kembar_NAME`"},
       {"publication", &c->publication, kNotEmpty, "publication"},
@@ -158,7 +158,7 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
        "most bytes to send in a second; 0: no limit"},
       {"mass_delete_percent", &o->mass_delete.percent, Between(0, 100), kMassDeletePercentMeaning},
       {"mass_delete_min", &o->mass_delete.min, Between(1, 1'000'000'000),
-       "and more files than this"},
+       "deletions wait only if at least this many files vanish"},
       {"audit_every_s", &o->audit_every_s, kPeriod,
        "how often every byte is compared with the log; 0: only when asked for"},
       {"audit_limit", &o->audit_limit, kBytesPerSecond,
@@ -170,7 +170,7 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
 std::vector<ConfigKey> SinkKeys(SinkConfig* c) {
   return {
       {"dsn", &c->dsn, kDsn,
-       "the standby database, empty at first; docs/restore.md tells which user it needs",
+       "the standby database, empty at first; docs/restore.md says which user it needs",
        "host=/var/run/postgresql dbname=epns_siaga"},
       {"source", &c->source, kRowSource, "the captured database; empty: the newest in the log"},
       {"at", &c->at, kAnyText, kAtMeaning},
@@ -193,7 +193,7 @@ std::vector<ConfigKey> DocumentsSinkKeys(DocumentsSinkConfig* c) {
       {"mass_delete_percent", &c->options.mass_delete.percent, Between(0, 100),
        kMassDeletePercentMeaning},
       {"mass_delete_min", &c->options.mass_delete.min, Between(1, 1'000'000'000),
-       "and more files than this"},
+       "deletions wait only if at least this many files vanish"},
   };
 }
 
@@ -202,7 +202,7 @@ Status CheckLags(const ConfigSection& section, const auto& config) {
   return section.Error("lag_critical_s", "is less than lag_warn_s");
 }
 
-// Fills in what follows from other keys, and compares those that belong together.
+// Sets the defaults that depend on other keys, and checks related keys against each other.
 Status CompletePostgres(const ConfigSection& section, const std::string& file, PostgresConfig* c) {
   if (c->slot.empty()) c->slot = SlotFor(c->name);
   if (c->application_name.empty()) c->application_name = c->name;

@@ -57,7 +57,7 @@ struct DocumentsConfig {
   capture::Mapping mapping;  // the contents of mapping_file
 };
 
-// What a warm standby follows, and when it is behind.
+// The source that a warm standby follows, and the limits for its lag alarms.
 struct StandbyConfig {
   std::string source;  // "postgres/NAME", "documents/NAME"; empty: the only one in the log
   std::string at;      // the node to read from while it is reachable; empty: the primary
@@ -104,11 +104,11 @@ Result<AgentConfig> LoadConfig(const std::string& file);
 // into `config`, which must outlive them.
 std::vector<ConfigTable> AgentTables(AgentConfig* config);
 
-// For an agent that reads its configuration again: gives each key in `next` that cannot change now
-// the value that it has in `running`. Returns those that the file changes, such as "agent.http".
+// Call this when the configuration is reloaded. It resets each key in `next` that needs a restart
+// to its value in `running`. Returns the keys that it had to reset, such as "agent.http".
 std::vector<std::string> KeepFixed(const AgentConfig& running, AgentConfig* next);
-// Whether the component of this section ("[postgres]") would be the same: it also depends on the
-// mappings, and on whether rows and documents are captured together.
+// Whether both configurations give the same component for this section ("[postgres]"). That also
+// depends on the mappings, and on whether rows and documents are captured together.
 bool SameSection(std::string_view section, const AgentConfig& one, const AgentConfig& other);
 
 // Whether the table matches a pattern of `include` and none of `exclude`. '*' matches any text.

@@ -11,7 +11,7 @@ namespace {
 constexpr double kBehindWarnS = 300;
 constexpr double kBehindCriticalS = 3'600;
 
-// A time that was never set does not mean OK: it counts as old as this process.
+// A time that was never set must not look healthy, so it counts as the start of this process.
 int64_t SinceOrStart(int64_t then_us, const documents::SourceStatus& status) {
   return then_us != 0 ? then_us : status.started_us;
 }

@@ -72,7 +72,7 @@ class AgentDaemon : public Daemon {
       ASSIGN_OR_RETURN(socket, ListeningSocket::Open(config_.http));
     }
     for (const auto& [section, component] : components) Run(section, component);
-    // Whoever gets an answer sees all components.
+    // HTTP starts last, so that every answer includes all components.
     if (socket) {
       http_ =
           HttpServer::Start(*std::move(socket),
@@ -85,7 +85,7 @@ class AgentDaemon : public Daemon {
     return "agent=" + config_.name + " http=" + (http_ ? http_->address() : "-");
   }
 
-  // Only the components whose sections have changed begin anew.
+  // Restarts only the components whose sections have changed.
   Result<std::vector<std::string>> Reload(const std::string& file) override {
     ASSIGN_OR_RETURN(AgentConfig next, LoadConfig(file));
     std::vector<std::string> fixed = KeepFixed(config_, &next);
@@ -110,7 +110,7 @@ class AgentDaemon : public Daemon {
   Status Stop() override {
     reporter_ = {};  // this joins the thread
     {
-      const MutexLock lock(&mutex_);  // all end at the same time
+      const MutexLock lock(&mutex_);  // all components stop at the same time
       for (auto& [section, part] : parts_) part.thread.request_stop();
     }
     for (const std::string_view section : kSections) Run(section, nullptr);
@@ -120,7 +120,7 @@ class AgentDaemon : public Daemon {
   }
 
  private:
-  // Ends the component that the section had before, and runs the new one.
+  // Stops the section's previous component, and runs the new one.
   void Run(std::string_view section, const std::shared_ptr<Component>& component) {
     Part before;
     {
@@ -137,7 +137,7 @@ class AgentDaemon : public Daemon {
   }
 
   void StartReporter() {
-    reporter_ = {};  // one at a time
+    reporter_ = {};  // stop the old reporter first
     reporter_ = std::jthread([this, options = LogClient::Options{.nodes = config_.nodes,
                                                                  .log = config_.log,
                                                                  .source = "agent/" + config_.name,
@@ -160,7 +160,7 @@ class AgentDaemon : public Daemon {
   std::vector<Report> Reports() const {
     std::vector<Report> reports;
     for (const auto& component : Components()) reports.push_back(component->Now(nullptr));
-    // The first capture tells it to all sites.
+    // The first capture's report carries the certificate alarms to all sites.
     for (Alarm& alarm : CertificateAlarms(OwnSecondsValid())) {
       if (!reports.empty()) reports.front().alarms.push_back(std::move(alarm));
     }

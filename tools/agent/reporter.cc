@@ -23,9 +23,9 @@ namespace kembar::agent {
 namespace {
 
 constexpr std::chrono::seconds kLookEvery{1};
-constexpr int64_t kLastsUs = 5'000'000;     // what passes sooner is not worth a record
+constexpr int64_t kLastsUs = 5'000'000;     // a shorter alarm is not recorded
 constexpr int64_t kRewriteUs = 30'000'000;  // when only a number or a text has changed
-constexpr int64_t kProgressEveryS = 30;     // of a capture that does not say
+constexpr int64_t kProgressEveryS = 30;     // for a capture without its own period
 
 }  // namespace
 
@@ -37,7 +37,7 @@ ReportDiary::ReportDiary(const std::string& source, const std::string& recorded)
   }
 }
 
-// Those alarms that have lasted; empty: there is none.
+// Encodes the alarms that have lasted long enough; empty: there are none.
 std::string ReportDiary::TroubleOf(const Report& report, int64_t now_us) {
   std::map<Condition, int64_t> since_us;
   std::vector<Alarm> lasting;
@@ -53,7 +53,7 @@ std::string ReportDiary::TroubleOf(const Report& report, int64_t now_us) {
 
 std::vector<v1::Draft> ReportDiary::Look(const Report& report, int64_t now_us) {
   std::vector<v1::Draft> drafts;
-  // Half of the period: it is not kept to the microsecond. The clock may be set back meanwhile.
+  // Use half of the period, because it is not exact. The clock may also be set back.
   const int64_t every_s = report.every_s > 0 ? report.every_s : kProgressEveryS;
   if (std::abs(report.progress_us - progress_us_) >= every_s * 500'000) {
     progress_us_ = report.progress_us;
@@ -73,8 +73,8 @@ std::vector<v1::Draft> ReportDiary::Look(const Report& report, int64_t now_us) {
 
 namespace {
 
-// Until something fails. Then everything is read from the log again, because nobody knows what came
-// there.
+// Runs until something fails. The next call reads the log again, because we do not know which
+// records have arrived.
 Status ReportUntilFailure(const LogClient::Options& options,
                           const std::function<std::vector<Report>()>& look,
                           const std::stop_token& stop) {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// reporter.h — writes into the log how the captures of this agent are, so that the nodes of all
+// reporter.h — writes the state of this agent's captures into the log, so that the nodes of all
 // sites raise their alarms.
 //
-// It works beside the captures, because one that hangs or begins anew every second cannot say so.
-// Progress of a capture is written as "progress/SOURCE"; a node counts the time since then.
-// Alarms that last are written as "trouble/SOURCE", which is deleted when all is well.
+// The reporter has its own thread, because a capture that hangs or restarts cannot report that. It
+// writes a capture's progress as "progress/SOURCE"; a node measures the time since then. It writes
+// lasting alarms as "trouble/SOURCE", and deletes that item when all is well.
 //
 // Thread-safety: none.
 #pragma once
@@ -20,13 +20,13 @@
 
 namespace kembar::agent {
 
-// What of one capture must be written. Pure, for tests.
+// Decides what must be written about one capture. It is pure, so that tests can run it.
 class ReportDiary {
  public:
   // `recorded`: the trouble that the log holds; empty: none.
   ReportDiary(const std::string& source, const std::string& recorded);
 
-  // Records for the log; they count as written.
+  // Returns the records to append, and assumes from now on that they were written.
   std::vector<v1::Draft> Look(const Report& report, int64_t now_us);
 
  private:
@@ -38,7 +38,7 @@ class ReportDiary {
   int64_t progress_us_ = 0;  // as written
 };
 
-// Writes what `look` finds, every second until `stop`.
+// Calls `look` every second until `stop`, and writes its reports to the log.
 void ReportToLog(const LogClient::Options& options,
                  const std::function<std::vector<Report>()>& look, const std::stop_token& stop);
 

@@ -30,7 +30,7 @@ struct FoundLog {
 // Finds the node that a sink reads from. Used by one thread.
 class LogFinder {
  public:
-  // `who` reads, in the agent's log.
+  // `who` names the reader in the agent's log messages.
   LogFinder(const AgentConfig& agent, const StandbyConfig& standby, std::string who)
       : cluster_(agent.nodes), log_(agent.log), at_(standby.at), who_(std::move(who)) {}
 
@@ -89,8 +89,8 @@ std::vector<Alarm> StandbyAlarms(std::string_view state, const std::string& erro
   return alarms;
 }
 
-// Lets the node and the database of this machine go first. Linux sets both for one thread and the
-// threads that it starts. If it is not allowed, the sink works all the same.
+// Gives the node and the database of this machine priority for CPU and disk. Linux sets both for
+// one thread and the threads that it starts. If that is not allowed, the sink still works.
 void LowerPriority() {
   constexpr int kNice = 10;
   // The values are those of ioprio_set(2). Some versions of <linux/ioprio.h> are not valid C++.
@@ -148,7 +148,7 @@ std::vector<Alarm> SinkAlarms(const SinkStatus& status, const SinkConfig& config
     alarms.push_back(
         {Condition::kStandbyLeftOut, {std::to_string(status.refused), status.why_refused}});
   }
-  // Since the source committed the log's newest transaction.
+  // The time since the source committed the log's newest transaction.
   const double quiet = AgeSeconds(status.newest_time_us, now_us);
   if (config.quiet_warn_s > 0 && status.newest_time_us != 0 &&
       quiet >= static_cast<double>(config.quiet_warn_s)) {
@@ -179,7 +179,7 @@ void AddSinkMetrics(const DirectorySinkStatus& s, const std::vector<Alarm>& alar
                     MetricsPage* page) {
   SourceMetrics out("kembar_agent_documents_sink_", s.source, now_us, page);
   out.State(s.state, {"starting", "filling", "following", "failing", "stopped"});
-  out.Gauge("lag_seconds", "How far the standby directory is behind the log; +Inf: not level yet.",
+  out.Gauge("lag_seconds", "How far the standby directory is behind the log; +Inf: never in sync.",
             std::floor(AgeSeconds(s.level_us, now_us)));
   out.Gauge("applied_index", "Every record up to this index was applied.", s.applied_index);
   out.Gauge("files", "Files of the source in the log.", s.files);

@@ -47,7 +47,7 @@ TEST(AgentConfig, ErrorsNameTheLineAndTheKey) {
   EXPECT_NE(
       Error(std::string(kSmall) + "include = [\"paket\"]\n").find("a.toml:7: postgres.include"),
       std::string::npos);
-  EXPECT_NE(Error(std::string(kSmall) + "slot = \"A b\"\n").find("not a slot's name"),
+  EXPECT_NE(Error(std::string(kSmall) + "slot = \"A b\"\n").find("not a slot name"),
             std::string::npos);
   EXPECT_NE(Error(std::string(kSmall) + "lag_warn_s = 900\n").find("postgres.lag_critical_s"),
             std::string::npos);

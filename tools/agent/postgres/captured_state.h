@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// captured_state.h — what the agent remembers of what the log holds of a database, so that a change
-// that brings only a key can be written down whole; and what the stream changed since a snapshot.
+// captured_state.h — what the agent remembers about the rows in the log, and which rows the stream
+// has changed since a snapshot. The agent needs it to record a change that brings only a key.
 //
-// Belongs to one session: rebuilt from the log at its start, changed only by what is then handed
-// to the log. Thread-safety: none.
+// The state belongs to one session, which rebuilds it from the log at its start. After that, it
+// changes only together with records that are passed to the log. Thread-safety: none.
 #pragma once
 
 #include <algorithm>
@@ -30,12 +30,12 @@ struct DigestHash {
   size_t operator()(const Digest& digest) const { return ReadBigEndian64(AsBytes(digest)); }
 };
 
-// How often each equal row stands in the tables without a key.
+// Counts equal rows in the tables that have no key.
 class Multiset {
  public:
-  // The new count.
+  // Returns the new count.
   uint64_t Add(const TableName& table, const Digest& row) { return ++counts_[table][row]; }
-  // The count before; 0: there was none.
+  // Returns the previous count; 0: there was no such row.
   uint64_t Remove(const TableName& table, const Digest& row) {
     auto& rows = counts_[table];
     const uint64_t before = rows[row];
@@ -51,7 +51,7 @@ class Multiset {
     known = std::max(known, count);
   }
   void Clear(const TableName& table) { counts_.erase(table); }
-  // Forgets all rows that `keep` does not name.
+  // Forgets all rows for which `keep` returns false.
   void Keep(const TableName& table, const auto& keep) {
     std::erase_if(counts_[table], [&](const auto& row) { return !keep(row.first); });
   }
@@ -60,9 +60,9 @@ class Multiset {
   std::map<TableName, std::unordered_map<Digest, uint64_t, DigestHash>> counts_;
 };
 
-// The newest payloads of wide rows: where the values stand that the server does not send again
-// because an update left them alone (TOAST). When the newer half is full, the older one is
-// forgotten.
+// A cache of the newest payloads of wide rows. The server does not send a large value (TOAST) again
+// if an update did not change it, so the agent looks here. The cache has two halves: when the newer
+// half is full, the older half is dropped.
 class WideRows {
  public:
   static constexpr size_t kWideBytes = 1'024;  // shorter rows are not stored out of line
@@ -91,7 +91,7 @@ class WideRows {
 
  private:
   const size_t half_bytes_max_;
-  size_t newer_bytes_ = 0;  // that were put there, with those that are forgotten again
+  size_t newer_bytes_ = 0;  // bytes put into newer_; Forget does not subtract
   std::unordered_map<std::string, std::string> newer_, older_;  // by item
 };
 
@@ -104,7 +104,7 @@ struct CapturedState {
   std::map<TableName, TableShape> tables;  // as recorded by table/ items
   std::set<TableName> pending;             // to be reconciled
 
-  // Remembers what the log is to say of a table. False: it says so already.
+  // Remembers the shape that will be written to the log. False: the log already has this shape.
   bool Record(const TableShape& table) {
     TableShape& known = tables[table.name];
     if (known == table) return false;
@@ -113,23 +113,23 @@ struct CapturedState {
   }
 };
 
-// What the stream changed since a snapshot was asked for.
+// The rows and tables that the stream has changed since a snapshot was requested.
 //
-// The stream goes on while the server makes a snapshot (commits may be waiting for that), so that
-// it can be past the snapshot's LSN when that becomes known. What was touched at or after that LSN
-// is newer in the log than in the snapshot, and a comparison leaves it alone.
+// The stream continues while the server creates a snapshot, because commits may wait for the
+// stream. So it may already be past the snapshot's LSN when that LSN becomes known. A row changed
+// at or after that LSN is newer in the log than in the snapshot, and a comparison skips it.
 class Touches {
  public:
   void Row(const std::string& item, Lsn commit) { touched_[NameOf(item)] = commit; }
-  // The log lacked something at this commit, or the table's shape changed there.
+  // Notes that the log lacked a row of the table at this commit, or that its shape changed.
   void Pending(const TableName& table, Lsn commit) { touched_[TableItem(table)] = commit; }
 
   bool HasRow(const std::string& item, Lsn since) const { return Has(NameOf(item), since); }
   bool IsPending(const TableName& table, Lsn since) const { return Has(TableItem(table), since); }
 
  private:
-  // Equal rows without key are numbered: touching one may renumber the others. So the number is
-  // left out.
+  // Equal rows without a key are numbered, and a change of one may renumber the others. So the name
+  // leaves the number out.
   static std::string NameOf(const std::string& item) {
     const size_t key = item.find("/~") + 1;
     return key != 0 && ParseKeylessKey(item.substr(key)) ? item.substr(0, item.rfind('/')) : item;

@@ -18,7 +18,7 @@ using postgres::RelationMessage;
 
 // Whether the columns that identify a row in the stream are those of `key`.
 bool SameKey(const std::vector<std::string>& key, const RelationMessage& relation) {
-  if (relation.replica_identity == 'f') return true;  // every column is flagged: tells nothing
+  if (relation.replica_identity == 'f') return true;  // all columns are flagged, whatever the key
   size_t flagged = 0;
   for (const RelationColumn& column : relation.columns) {
     if (!column.key) continue;
@@ -28,8 +28,8 @@ bool SameKey(const std::vector<std::string>& key, const RelationMessage& relatio
   return flagged == key.size();
 }
 
-// From the message, with what only `base` knows: the root, and the order of the key. The types stay
-// unknown until the table is reconciled.
+// Builds a shape from the message. Only `base` knows the root and the order of the key. The types
+// stay unknown until the table is reconciled.
 TableShape ShapeFrom(const RelationMessage& relation, const TableShape* base) {
   TableShape shape{.name = relation.name, .root = relation.name};
   if (base != nullptr) shape.root = base->root;
@@ -60,7 +60,7 @@ Status Capturer::Handle(const postgres::PgMessage& message) {
   }
   if (const auto* relation = std::get_if<RelationMessage>(&message)) return OnRelation(*relation);
   if (std::holds_alternative<postgres::OtherMessage>(message)) return Status::Ok();
-  if (!in_transaction_) return Status(Code::kCorrupt, "a change outside of a transaction");
+  if (!in_transaction_) return Status(Code::kCorrupt, "a change is outside of a transaction");
   if (const auto* commit = std::get_if<postgres::CommitMessage>(&message)) return OnCommit(*commit);
   if (skipping_) return Status::Ok();
   if (const auto* truncate = std::get_if<postgres::TruncateMessage>(&message)) {
@@ -76,7 +76,7 @@ Status Capturer::Handle(const postgres::PgMessage& message) {
   return WithoutOddOnes(gone.relation, OnDelete(gone));
 }
 
-// A change that makes no sense must not stop all that follow it: its table is read anew.
+// A malformed change must not stop the following ones. Its table is reconciled instead.
 Status Capturer::WithoutOddOnes(uint32_t id, const Status& status) {
   const auto relation = relations_.find(id);
   const bool checked = relation != relations_.end() && relation->second.checked;
@@ -90,15 +90,15 @@ Status Capturer::VerifyResent() {
   return Status(Code::kDiverged,
                 "the server does not have transaction " + std::to_string(marker_.xid) + " at " +
                     capture::FormatLsn(marker_.lsn) + ", which the log holds",
-                "was an old copy of it put back?");
+                "was the server restored from an old copy?");
 }
 
 Status Capturer::OnBegin(const postgres::BeginMessage& begin) {
   in_transaction_ = true;
   change_ = 0;
   skip_changes_ = 0;
-  // The end of a transaction is only known at its end; that its commit record begins before the
-  // end of another's says the same. The marker of a part bears the place where it begins.
+  // A transaction's end LSN is known only at its commit, so compare where its commit record begins.
+  // That gives the same order. The marker of a part also holds this begin LSN.
   skipping_ = begin.commit_lsn < marker_.lsn;
   current_ = {.lsn = begin.commit_lsn, .xid = begin.xid, .committed_us = begin.committed_us};
   if (begin.commit_lsn == marker_.lsn && !marker_.last && marker_.xid == begin.xid) {
@@ -118,7 +118,7 @@ Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
     resent_end_ = commit.end_lsn;
     return Status::Ok();
   }
-  if (batch_.drafts().empty() && current_.part == 1) return Status::Ok();  // nothing of ours
+  if (batch_.drafts().empty() && current_.part == 1) return Status::Ok();  // nothing captured
   ++counts_.transactions;
   current_.lsn = commit.end_lsn;
   current_.changes = change_;
@@ -128,7 +128,7 @@ Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
 Status Capturer::OnRelation(const RelationMessage& message) {
   Relation& relation = relations_[message.id];
   if (relation.checked && relation.message == message) return Status::Ok();
-  // Another type of a column may have changed rows without a word in the stream.
+  // A changed column type may have rewritten rows, and the stream does not show that.
   const bool altered = relation.checked && relation.message.columns != message.columns;
   relation = {.message = message, .altered = altered};
   relation.captured = options_.captures(message.name);
@@ -143,14 +143,14 @@ Result<Capturer::Relation*> Capturer::BeginChange(uint32_t id) {
                                       ", which the server did not describe");
   }
   if (++change_ <= skip_changes_ || !found->second.captured) return nullptr;
-  // Before the next change and not after the last, so that the last batch is never empty.
+  // Flush before a change and not after it, so that the last batch is never empty.
   if (batch_.Full()) RETURN_IF_ERROR(FlushBeforeChange());
   if (!found->second.checked) RETURN_IF_ERROR(Check(&found->second));
   return &found->second;
 }
 
-// Compares a relation with what is recorded of its table. Done at its first change that counts:
-// what is skipped may be older than the record.
+// Compares a relation with its table's record in the log. This happens at its first change that is
+// not skipped, because skipped changes may be older than the record.
 Status Capturer::Check(Relation* relation) {
   const RelationMessage& message = relation->message;
   const auto fits = [&](const TableShape* shape) {
@@ -173,7 +173,7 @@ Status Capturer::Check(Relation* relation) {
   for (const std::string& column : relation->shape.key) {
     const auto at = std::find(relation->columns.begin(), relation->columns.end(), column);
     if (at == relation->columns.end()) {
-      relation->key.clear();  // the key of another shape; the reconciliation will know
+      relation->key.clear();  // the key is outdated; the reconciliation corrects it
       break;
     }
     relation->key.push_back(static_cast<size_t>(at - relation->columns.begin()));
@@ -193,7 +193,7 @@ bool Capturer::IsParent(const TableShape& table) const {
   });
 }
 
-// The log may lack rows of the table, and says so, until it is reconciled.
+// Records in the log that it may lack rows of the table until the table is reconciled.
 void Capturer::MarkPending(TableShape table) {
   if (touches_ != nullptr) touches_->Pending(table.name, current_.lsn);
   state_->pending.insert(table.name);
@@ -209,7 +209,7 @@ void Capturer::Add(v1::Draft draft) {
   batch_.Add(std::move(draft));
 }
 
-// The batch ends before the change under way.
+// Ends the batch before the current change.
 Status Capturer::FlushBeforeChange() {
   current_.changes = change_ - 1;
   return Flush(false);

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// capturer.h — what the server says it committed, as batches of drafts for the log
-// (docs/capture.md).
+// capturer.h — turns the transactions that the server has committed into batches of drafts for the
+// log (docs/capture.md).
 //
-// Pure but for what it asks its host, and the host is asked rarely: for a value that the server did
-// not send again, for the rows of a truncated table, for a relation that has changed. Memory is
-// bounded by one batch and the CapturedState.
+// The capturer does no I/O itself. In rare cases it asks its host: for a value that the server did
+// not send again, for the rows of a truncated table, or about a changed relation. It holds only one
+// batch and the CapturedState in memory.
 //
-// A relation that is not as recorded gives a new table item in the same transaction, and the table
-// is marked as pending: what cannot be known from the stream (rows rewritten by ALTER TABLE, DDL)
-// is put right by the reconciliation that the host makes of it soon. What that writes, and all else
-// that does not come from the stream, goes through a PartWriter.
+// If a relation differs from its record, the capturer writes a new table item in the same
+// transaction and marks the table as pending. The host soon reconciles that table, which corrects
+// what the stream does not show (DDL, rows rewritten by ALTER TABLE). All records that do not come
+// from the stream, including those of a reconciliation, go through a PartWriter.
 //
 // Thread-safety: none; used by the thread of its source.
 #pragma once
@@ -32,7 +32,7 @@
 namespace kembar::agent {
 
 using client::MakeDraft;
-// A record that puts an item, with what a row says of its package.
+// Returns a PUT of an item, with the package and the package's details from `placement`.
 v1::Draft PutDraft(const std::string& item, std::string payload,
                    const capture::Placement& placement = {});
 // The record that ends a part of a transaction, or the whole of it.
@@ -42,13 +42,13 @@ v1::Draft MarkerDraft(const std::string& source, const Marker& marker);
 struct Batch {
   std::vector<v1::Draft> drafts;
   Marker marker;
-  bool canary = false;  // the canary's row came back
+  bool canary = false;  // the batch contains the canary row
 };
 
 class CaptureHost {
  public:
   virtual ~CaptureHost() = default;
-  // Hands a batch over; waits while too many are under way.
+  // Passes a batch to the log. Waits while too many batches are in flight.
   virtual Status Emit(Batch batch) = 0;
   // The item's payload as of everything emitted so far. nullopt: it is not in the log.
   virtual Result<std::optional<std::string>> CurrentPayload(const std::string& package,
@@ -65,11 +65,11 @@ class CaptureHost {
 struct CapturerOptions {
   std::string source;
   size_t records_max = 4'096;          // of a batch
-  size_t bytes_max = size_t{1} << 20;  // of its payloads, exceeded by one change at most
+  size_t bytes_max = size_t{1} << 20;  // of a batch's payloads; one change may exceed it
   std::function<bool(const TableName&)> captures;
 };
 
-// The drafts of the batch under way.
+// The drafts of the batch that is being built.
 class OpenBatch {
  public:
   explicit OpenBatch(const CapturerOptions& options) : options_(options) {}
@@ -79,7 +79,7 @@ class OpenBatch {
     drafts_.push_back(std::move(draft));
   }
   const std::vector<v1::Draft>& drafts() const { return drafts_; }
-  // One more is for the marker.
+  // One place stays free for the marker.
   bool Full() const {
     return drafts_.size() + 1 >= options_.records_max || bytes_ >= options_.bytes_max;
   }
@@ -99,38 +99,38 @@ class Capturer {
     uint64_t transactions = 0;
     uint64_t rows = 0;
     std::map<TableName, uint64_t> unmapped;  // rows put into "-"; empty without a mapping
-    uint64_t incomplete = 0;  // changes that the log lacked something for; repaired later
+    uint64_t incomplete = 0;  // changes that needed a row which the log lacked; repaired later
   };
 
-  // All outlive the capturer.
+  // `mapping`, `state` and `host` must outlive the capturer.
   Capturer(CapturerOptions options, const capture::Mapping* mapping, CapturedState* state,
            CaptureHost* host);
 
-  // Where the log stands: transactions before are skipped, one that is partly there is resumed.
-  // `resent`: the server sends again what the log holds. The last transaction there must be among
-  // it, or this server has another history (an old copy of it was put back). kDiverged.
+  // Skips the transactions up to `marker`, and resumes one that is only partly in the log.
+  // `resent`: the server sends again what the log holds. That must include the log's last
+  // transaction, or this server has another history (it was restored from an old copy): kDiverged.
   void StartAfter(const Marker& marker, bool resent = false) {
     marker_ = marker;
     verify_ = resent && marker.xid != 0;
   }
   Status VerifyResent();
-  // Relations are compared anew with what is recorded: a reconciliation has changed that.
+  // Compares all relations with their records again. Call it after a reconciliation.
   void Recheck() {
     for (auto& [id, relation] : relations_) relation.checked = false;
   }
-  // The last marker that was emitted, or where the log stood.
+  // The last marker that was emitted, or the one from StartAfter.
   const Marker& marker() const { return marker_; }
 
-  // What is changed from now on is noted there; null: no more.
+  // Notes all further changes in `touches`. Null stops this.
   void NoteTouches(Touches* touches) { touches_ = touches; }
 
   Status Handle(const postgres::PgMessage& message);
   bool in_transaction() const { return in_transaction_; }
-  // Everything up to here was handled, empty and foreign transactions too.
+  // All transactions up to this LSN were handled, also those without captured changes.
   Lsn handled() const { return handled_; }
-  // Since the last call.
+  // Returns the counts since the last call.
   Counts TakeCounts() { return std::exchange(counts_, {}); }
-  // For what does not come from the stream.
+  // Returns an empty batch for records that do not come from the stream.
   OpenBatch NewBatch() const { return OpenBatch(options_); }
 
  private:
@@ -139,8 +139,8 @@ class Capturer {
     TableShape shape;
     std::vector<std::string> columns;
     std::vector<size_t> key;  // places of the key's columns; empty: a multiset
-    bool altered = false;     // the server described it otherwise before
-    bool checked = false;     // against what is recorded
+    bool altered = false;     // its columns differ from the previous description
+    bool checked = false;     // it was compared with its record in the log
     bool captured = false;
     bool mapped = false;
     bool parent = false;  // rows of other tables find their package through its rows
@@ -156,7 +156,7 @@ class Capturer {
 
   Status WithoutOddOnes(uint32_t id, const Status& status);
 
-  // The relation of a change that is to be captured; null: the change is to be passed over.
+  // Returns the relation of a change; null: the change is skipped.
   Result<Relation*> BeginChange(uint32_t id);
   Status Check(Relation* relation);
   void MarkPending(TableShape table);
@@ -188,7 +188,7 @@ class Capturer {
   CaptureHost* const host_;
   std::map<uint32_t, Relation> relations_;
 
-  Marker marker_;  // the last that was emitted, or where the log stood
+  Marker marker_;  // see marker()
   Lsn handled_ = 0;
   Touches* touches_ = nullptr;
   bool verify_ = false;
@@ -196,11 +196,11 @@ class Capturer {
   Lsn resent_end_ = 0;
   Counts counts_;
 
-  // The transaction under way.
+  // The current transaction.
   bool in_transaction_ = false;
   bool skipping_ = false;
   Marker current_;
-  uint64_t change_ = 0;  // its number, from 1
+  uint64_t change_ = 0;  // the number of the current change, from 1
   uint64_t skip_changes_ = 0;
   OpenBatch batch_;
   std::unordered_map<std::string, size_t> newest_;  // item -> its newest draft in batch_
@@ -219,7 +219,7 @@ class PartWriter {
   Status Delete(const std::string& package, const std::string& item) {
     return Add(MakeDraft(v1::RECORD_KIND_DELETE, package, item, {}));
   }
-  // The last part, if it holds the marker alone. Returns that marker.
+  // Writes the last part, even if it holds only the marker. Returns that marker.
   Result<Marker> Finish();
   uint64_t written() const { return marker_.changes + batch_.drafts().size(); }
 

@@ -32,8 +32,8 @@ capture::Row RowOf(const std::vector<std::string>& columns, const Tuple& tuple) 
   return row;
 }
 
-// Values that were not sent again, from what the server tells of the row before: all of it, its
-// key, which is sent when it is stored out of line, or nothing.
+// Fills values that the server did not send again from the old row. The server sends all of the old
+// row, or its key (also when the key is stored out of line), or nothing.
 void FillFrom(const Tuple& before, Tuple* row) {
   for (size_t i = 0; i < before.size(); ++i) {
     const bool told = before[i].kind == TupleValue::Kind::kText;
@@ -64,8 +64,8 @@ std::string Capturer::PayloadOf(const Relation& relation, const Tuple& row) cons
   return capture::EncodeRow(relation.columns, values);
 }
 
-// Writes the row as it is now. `named`: its item, if the table has a key. `was`: the item under
-// which it stood before; empty: it is new.
+// Writes the new version of a row. `named` is its item, if the table has a key. `was` is its
+// previous item; empty: the row is new.
 Status Capturer::PutRow(const Relation& relation, const std::string& named, const std::string& was,
                         const Tuple& row) {
   std::string payload = PayloadOf(relation, row);
@@ -82,7 +82,7 @@ Status Capturer::PutRow(const Relation& relation, const std::string& named, cons
   if (!was.empty() && (was != item || before != placement.package)) {
     DeleteItem(before, was);
   } else if (was.empty() && before != kNoPackage && before != placement.package) {
-    DeleteItem(before, item);  // the log has it, under another package: it must not live twice
+    DeleteItem(before, item);  // remove it from its old package, or it would exist twice
   }
   WriteRow(item, placement, std::move(payload));
   if (relation.message.name == kCanaryTable) canary_ = true;
@@ -90,8 +90,8 @@ Status Capturer::PutRow(const Relation& relation, const std::string& named, cons
   return moved && relation.parent ? MoveDescendants(before) : Status::Ok();
 }
 
-// What is too large for one record. If this fills a batch, the change counts as none of those in
-// it: resumed there, the change is written again from its beginning.
+// Writes the parts of a payload that is too large for one record. If they fill a batch, its marker
+// does not count this change. So a session that resumes there writes the whole change again.
 Status Capturer::WriteParts(std::string_view payload) {
   if (payload.size() <= kPayloadBytesMax) return {};
   const auto put = [this](const std::string& item, std::string part) -> Status {
@@ -105,7 +105,7 @@ Status Capturer::WriteParts(std::string_view payload) {
   return {};
 }
 
-// The row, with what it says of its package.
+// Writes the row, with the details of its package.
 void Capturer::WriteRow(const std::string& item, const capture::Placement& placement,
                         std::string payload) {
   state_->packages.Set(item, placement.package);
@@ -114,10 +114,10 @@ void Capturer::WriteRow(const std::string& item, const capture::Placement& place
   ++counts_.rows;
 }
 
-// A row left the package `from`: those that belong to packages through it follow. Not cut in the
-// middle: resumed there, nobody would know that there is more to move.
+// Moves the descendants of a row that has left the package `from`. The moves stay in one batch,
+// because a session that resumed in the middle would not know that more rows must move.
 Status Capturer::MoveDescendants(const std::string& from) {
-  // Of the rows that are still there.
+  // Collect the payloads of the rows that are still in that package.
   ASSIGN_OR_RETURN(auto payloads, host_->PackageRows(from));
   for (const auto& [item, at] : newest_) {
     const v1::Draft& draft = batch_.drafts()[at];
@@ -200,29 +200,29 @@ Status Capturer::OnDelete(const postgres::DeleteMessage& gone) {
   return Status::Ok();
 }
 
-// The log lacks the row that a change builds on (its table is being reconciled, or must be), or the
-// change does not fit its relation: it is left out and the table reconciled.
+// Skips a change and marks its table for reconciliation. Either the log lacks the row that the
+// change needs, or the change does not fit its relation.
 Status Capturer::MissingBefore(const Relation& relation) {
   ++counts_.incomplete;
   MarkPending(relation.shape);
   return Status::Ok();
 }
 
-// The item of a new row: the next number among equal ones.
+// Returns the item of a new row. It gets the next number among equal rows.
 std::string Capturer::AddKeyless(const Relation& relation, const std::string& payload) {
   const Digest digest = capture::StoredDigest(payload);
   const uint64_t n = state_->keyless.Add(relation.message.name, digest);
   return KeylessRowItem(relation.message.name, digest, n);
 }
 
-// The item of the row that goes, the highest number among equal ones; empty: there is none.
+// Returns the item to delete, which has the highest number among equal rows; empty: there is none.
 std::string Capturer::RemoveKeyless(const Relation& relation, const Tuple& row) {
   const Digest digest = capture::StoredDigest(PayloadOf(relation, row));
   const uint64_t n = state_->keyless.Remove(relation.message.name, digest);
   return n == 0 ? std::string() : KeylessRowItem(relation.message.name, digest, n);
 }
 
-// False: the version before is not known.
+// False: the previous version of the row is not known.
 Result<bool> Capturer::FillUnchanged(const Relation& relation, const std::string& item,
                                      Tuple* row) {
   if (!HasUnchanged(*row)) return true;
@@ -265,8 +265,8 @@ Status Capturer::OnTruncate(const postgres::TruncateMessage& truncate) {
   return Status::Ok();
 }
 
-// A delete for every row. If it takes several batches they count as none of its changes: resumed,
-// it goes on with the rows that are left.
+// Writes a delete for every row. If that takes several batches, their markers do not count the
+// truncate. So a session that resumes there deletes the remaining rows.
 Status Capturer::TruncateTable(const Relation& relation) {
   const TableName& table = relation.message.name;
   const std::string prefix = RowPrefix(table);

@@ -41,8 +41,8 @@ std::string WhyRefused(const postgres::TableInfo& table) {
   return identified ? "" : kNoIdentity;
 }
 
-// Both parts are of one moment: a constraint of a table that the other part does not have could
-// never be restored.
+// Dumps both parts from one snapshot. Otherwise one part could have a constraint on a table that
+// the other part lacks, and a restore would fail.
 Result<SchemaTexts> DumpTexts(const std::string& dsn, std::string snapshot) {
   ASSIGN_OR_RETURN(
       const std::unique_ptr<postgres::Connection> own,
@@ -91,7 +91,7 @@ void Inventory::Refuse(const TableName& table, const std::string& why) {
 }
 
 postgres::ConnectOptions Database::Options(const PostgresConfig& config, const std::string& role) {
-  // Only the stream bears the plain name: nothing else must look like the synchronous standby.
+  // Only the stream uses the plain name. No other connection may look like the synchronous standby.
   return {.dsn = config.dsn,
           .application_name =
               role.empty() ? config.application_name : config.application_name + "-" + role};
@@ -132,7 +132,7 @@ Status Database::Check() {
   return Status::Ok();
 }
 
-// The application's role, to which most tables belong, is the first one that is no superuser.
+// The first row names the application's role: the non-superuser that owns most tables.
 Status Database::CheckRights() {
   ASSIGN_OR_RETURN(
       const Rows rows,
@@ -174,7 +174,7 @@ Status Database::CheckKeptWal() {
                                            "WHERE name = 'max_slot_wal_keep_size'"));
   if (keeps != "-1") return Status::Ok();  // before version 13 there is no limit to set
   return Status(Code::kPrecondition,
-                "while this agent is away, the server keeps WAL for it until its disk is full",
+                "while this agent is down, the server keeps WAL for it until its disk is full",
                 "sudo -u postgres psql -c \"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'\" -c "
                 "'SELECT pg_reload_conf()'");
 }
@@ -198,7 +198,7 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
   }
   for (postgres::TableInfo& table : tables) {
     const TableName& name = table.shape.name;
-    // What happens to a table that is not published, or not all of it, is not sent.
+    // The server does not send all changes of a table that is unpublished or only partly published.
     const auto member = inventory.published.find(name);
     const bool sent = member != inventory.published.end() && !member->second.empty();
     table.shape.storage = sent ? table.shape.storage + "/" + member->second : "";
@@ -219,8 +219,8 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
   return inventory;
 }
 
-// Whoever reads a table waits behind this statement while it waits for its lock. A table that is
-// busy, or not ours, is tried again at the next look at the schema.
+// While this statement waits for its lock, it blocks all readers of the table. If a table is busy
+// or belongs to another role, the next schema check tries again.
 Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
   for (const TableName& table : tables) {
     const Status status =
@@ -251,8 +251,8 @@ Status Database::PreparePublication(Inventory* inventory, bool ours) {
   return AddToPublication(alter, add, inventory);
 }
 
-// Makes the publication, or gives it back the options that somebody has changed. Its tables are
-// then read anew, because ReadInventory sees the change as well.
+// Creates the publication, or restores options that somebody has changed. Its tables are then read
+// again, because ReadInventory notices the change, too.
 Status Database::PrepareOptions(const std::string& name, bool ours) {
   const int version = connection_->server_version();
   ASSIGN_OR_RETURN(
@@ -281,7 +281,7 @@ Status Database::PrepareOptions(const std::string& name, bool ours) {
       (version >= kVersionViaRoot ? ", publish_via_partition_root = false)" : ")"));
 }
 
-// All at once, or else each by itself: one of them may belong to somebody else.
+// Adds all tables at once. If that fails, adds them one by one: one may belong to another role.
 Status Database::AddToPublication(const std::string& alter, const std::vector<TableName>& tables,
                                   Inventory* inventory) {
   std::string list;
@@ -320,7 +320,7 @@ Status Database::WriteCanary() {
 Result<bool> Database::CanaryIsOlder(const std::string& at) {
   ASSIGN_OR_RETURN(const Value table,
                    connection_->QueryValue("SELECT pg_catalog.to_regclass('kembar.canary')"));
-  // Without its table nothing is known: somebody may have dropped it.
+  // A missing table proves nothing, because somebody may have dropped it.
   if (!table) return false;
   ASSIGN_OR_RETURN(const Value newer,
                    connection_->QueryValue("SELECT 1 FROM kembar.canary "
@@ -342,7 +342,7 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
   if (Text(row[0]) != "pgoutput" || Text(row[1]) != "t") {
     return Status(Code::kInvalid,
                   connection_->where() + ": slot " + config_.slot +
-                      " is not ours: it is of another plugin or another database",
+                      " is not ours: it belongs to another plugin or another database",
                   "set postgres.slot to another name");
   }
   SlotState state{.confirmed = LsnOf(row[2]), .retained_bytes = Number(row[3])};

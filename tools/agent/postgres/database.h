@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// database.h — what the agent asks of the captured server, and what it sets up there: publication,
-// replica identities, canary, slot.
+// database.h — the agent's queries to the captured server, and what the agent sets up there:
+// publication, replica identities, canary, slot.
 //
 // Thread-safety: none; belongs to the thread of its session.
 #pragma once
@@ -27,14 +27,14 @@ using capture::Lsn;
 // The tables to capture, and those that can't be.
 struct Inventory {
   std::vector<postgres::TableInfo> captured;
-  std::map<TableName, std::string> refused;  // why; the log keeps what it holds of them
-  std::vector<TableName> without_identity;   // of these: no key and no REPLICA IDENTITY FULL
+  std::map<TableName, std::string> refused;  // with the reason; the log keeps their old rows
+  std::vector<TableName> without_identity;   // refused: no key, no REPLICA IDENTITY FULL
   std::vector<TableName> unlogged;
-  // Those in the publication, each with a text that changes when it is taken out and in again, or
-  // when the publication is altered. Empty: not all rows and columns are published.
+  // The tables in the publication. The text changes when the table is removed and added again, or
+  // when the publication is altered. It is empty if not all rows and columns are published.
   std::map<TableName, std::string> published;
 
-  // Whether the database still has the table, and the log should.
+  // Whether the database still has the table, so that the log should keep it.
   bool Has(const TableName& table) const;
   void Refuse(const TableName& table, const std::string& why);
 };
@@ -46,40 +46,40 @@ struct SlotState {
 };
 
 struct ServerState {
-  Lsn wal = 0;  // written
+  Lsn wal = 0;  // the server has written WAL up to here
   std::optional<SlotState> slot;
   bool synchronous = false;                 // commits wait for the slot's standby
   std::optional<uint64_t> disk_free_bytes;  // for WAL; only if the server is on this machine
 };
 
-// One ordinary connection. Nothing it commits waits for a synchronous standby, which may be this
-// very agent. No lock that would hold up an application is waited for longer than it would notice.
+// One ordinary connection. Its commits never wait for a synchronous standby, which may be this
+// agent itself. It waits only briefly for a lock that would block an application.
 class Database {
  public:
   static Result<std::unique_ptr<Database>> Open(const PostgresConfig& config);
 
-  // Version, wal_level, privileges. kInvalid names what to set.
+  // Checks wal_level and the role's privileges. kInvalid: the error says what to set.
   Status Check();
-  // Whether the role may make its publication, and capture all tables that the configuration names.
+  // Checks that the role may create its publication and capture all configured tables.
   Status CheckRights();
-  // Whether the server limits how much WAL it keeps for an agent that is away.
+  // Checks that the server limits the WAL that it keeps while the agent is not connected.
   Status CheckKeptWal();
   Status SetReplicaIdentityFull(const std::vector<TableName>& tables);
-  // Makes the publication, or takes tables in and out, so that it has just the captured ones. A
-  // table that the server does not publish becomes a refused one.
-  // `ours`: the agent has captured by it before. Then it is put right; otherwise it may belong to
-  // somebody else, which is kInvalid.
+  // Creates the publication, or adds and removes tables, so that it has exactly the captured ones.
+  // A table that the server does not publish is marked as refused. `ours`: the agent has used this
+  // publication before, so it corrects wrong options. Otherwise, wrong options give kInvalid,
+  // because the publication may belong to somebody else.
   Status PreparePublication(Inventory* inventory, bool ours);
-  // Schema and table of the canary. Not OK: it may not.
+  // Creates the schema and the table of the canary. Fails if the role lacks the rights.
   Status PrepareCanary();
   Status WriteCanary();
-  // Whether the canary that the server has is older than `at`, or gone while its table is there.
+  // Whether the server's canary row is older than `at`, or is missing although its table exists.
   Result<bool> CanaryIsOlder(const std::string& at);
 
   Result<std::optional<SlotState>> ReadSlot();
   Status DropSlot();
   Result<ServerState> ReadServer();
-  // The oldest transactions that have written something and are open: a snapshot waits for them.
+  // Describes the oldest open transactions that have written something. A snapshot waits for them.
   Result<std::string> OpenTransactions();
 
   // The table as the catalog shows it now; nullopt: it is not visible there.
@@ -97,10 +97,10 @@ class Database {
 
   const PostgresConfig& config_;
   std::unique_ptr<postgres::Connection> connection_;
-  std::string data_dir_;  // of a server on this machine, if this role may know it
+  std::string data_dir_;  // set if the server is local and this role may read the setting
 };
 
-// What `connection` sees: now, or in its snapshot.
+// Lists the tables that `connection` sees, now or in its snapshot.
 Result<Inventory> ReadInventory(postgres::Connection* connection, const PostgresConfig& config);
 
 using restore::NamesText;
@@ -111,11 +111,11 @@ struct SchemaTexts {
   std::string post_data;
 };
 
-// The SQL of the schema, dumped by pg_dump on a thread of its own: it may have to wait for locks,
-// and meanwhile the stream must go on (a commit that holds the lock may be waiting for exactly
-// that). The last copy of a SchemaDump waits for the thread.
+// The SQL of the schema. pg_dump runs on its own thread, because it may wait for a lock, and the
+// stream must continue meanwhile: the commit that holds the lock may be waiting for the stream. The
+// destructor of the last copy of a SchemaDump waits for the thread.
 using SchemaDump = std::shared_future<Result<SchemaTexts>>;
-// `snapshot` may be empty: one is taken now.
+// If `snapshot` is empty, a new snapshot is taken.
 SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot);
 inline bool IsDone(const SchemaDump& dump) {
   return dump.valid() && dump.wait_for(std::chrono::seconds(0)) == std::future_status::ready;

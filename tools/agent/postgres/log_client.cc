@@ -13,14 +13,14 @@ namespace {
 
 using client::Deadline;
 
-// Positions jump at each session, by more than may be under way: a batch of an earlier session that
-// arrives late has a position below and counts as appended already.
+// Each session skips more positions than can be in flight. So a late batch of an earlier session
+// has a lower position, and the log ignores it as a duplicate.
 constexpr uint64_t kSessionPositions = 2'048;
 static_assert(kSessionPositions > 2 * kBatchesInFlightMax);
 
 constexpr size_t kBytesInFlightMax = size_t{32} << 20;
 constexpr client::Millis kGiveUpAfter{20'000};  // without any acknowledgement
-// Batches are gathered for so long, unless they are many or large.
+// Batches are collected for this long, unless they are many or large.
 constexpr client::Millis kGatherFor{50};
 constexpr size_t kGatherBytesMax = size_t{256} << 10;
 
@@ -61,7 +61,7 @@ Result<LogStanding> LogClient::Standing() {
     return Status(Code::kCorrupt,
                   "the last record of source " + options_.source + ", at index " +
                       std::to_string(last.index()) + " of log " + log_ + ", is not a marker",
-                  "does something else append under this name? give the source another one");
+                  "does something else append under this name? give the source another name");
   }
   ASSIGN_OR_RETURN(standing.marker, capture::DecodeMarker(record.payload()));
   return standing;
@@ -89,7 +89,7 @@ Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool 
       ReadAsOf(appended->index());
       return standing;
     }
-    // A batch of the session before is there but not committed yet: look again.
+    // A batch of the previous session is in the log but not committed yet. Ask again.
     if (appended.status().code() != Code::kGap || !backoff.Wait(deadline)) {
       return appended.status().Prepend("begin a session of source " + options_.source);
     }
@@ -140,7 +140,7 @@ Status LogClient::CheckOnlyDatabase() {
     if (!other || last.second == ItemKind::kRetired) continue;
     return {Code::kInvalid,
             "log " + log_ + " already holds the database " + source + ", and a log holds one",
-            "make another log for " + options_.source +
+            "create another log for " + options_.source +
                 " (kembarctl log create). If the capture of " + source +
                 " has ended for good: kembarctl source retire " + source};
   }
@@ -151,7 +151,7 @@ LogWriter::LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* 
     : source_(log.options_.source),
       wakeup_(wakeup),
       cluster_(log.options_.nodes, log.channels_),
-      // The window is more than is ever under way: the appender itself never waits for room.
+      // The window is larger than what can be in flight, so the appender never waits for room.
       appender_(&cluster_,
                 {.log = log.log_,
                  .source = source_,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_client.h — the log of a source as the agent sees it: where it stands and what it holds, as
-// the primary has it committed, and the writer that hands batches to it.
+// log_client.h — the agent's access to the log. LogClient reads a source's position and its
+// committed records from the primary. LogWriter appends the source's batches.
 #pragma once
 
 #include <algorithm>
@@ -24,15 +24,15 @@
 
 namespace kembar::agent {
 
-// How many batches may be under way: what a killed session may have left in flight.
+// The most batches in flight. A killed session may leave this many on their way to the log.
 inline constexpr size_t kBatchesInFlightMax = 512;
 
 struct LogStanding {
   uint64_t position = 0;  // of the source's last batch
-  Marker marker;          // at its end; lsn 0: nothing of this source yet
+  Marker marker;          // ends that batch; lsn 0: this source has written nothing yet
 };
 
-// Nothing here repeats a call that failed; the session ends and another one begins.
+// The client does not repeat a failed call. The session ends, and the next one begins.
 //
 // Thread-safety: none; belongs to the thread of its session.
 class LogClient {
@@ -50,30 +50,29 @@ class LogClient {
   Status Connect();
   const std::string& log() const { return log_; }
 
-  // Appends under the name of the source. For what may be lost or come twice, such as the present
-  // state of something.
+  // Appends under the name of the source. Use it only for records that may be lost or repeated,
+  // such as a report of the current state.
   Status Append(std::vector<v1::Draft> drafts);
 
-  // Where the source stands, after a batch of this session's own that makes sure of it: batches
-  // that an earlier session left on their way can't come to the log after it. `drafts` go along.
-  // With `discontinued` its marker says, to later sessions too, that the log is not whole at any
-  // LSN.
+  // Appends a batch with `drafts`, and returns the source's new position. After this batch, the log
+  // ignores batches of earlier sessions that are still in flight. With `discontinued`, the batch's
+  // marker says that the log is not complete at any LSN; later sessions see that, too.
   Result<LogStanding> Fence(const std::vector<v1::Draft>& drafts, bool discontinued);
-  // The same without the batch.
+  // Returns the source's position without appending anything.
   Result<LogStanding> Standing();
 
-  // Reads show the log as of this index, the last that this source is known to have committed. What
-  // a primary that has begun anew holds further back would otherwise be taken for the present.
+  // Later reads show the log as of this index, the last one that this source has committed. Without
+  // it, a restarted primary could answer with an older state.
   void ReadAsOf(uint64_t index) { as_of_ = std::max(as_of_, index); }
-  // The payload; nullopt: not there (any more).
+  // Returns the item's payload; nullopt: the item does not exist or is deleted.
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
-  // As restore::LogReader; `query.as_of` is not looked at.
+  // Like restore::LogReader::List, but ignores `query.as_of`.
   Status List(restore::ItemQuery query, const restore::LogReader::EachVersion& each);
-  // Calls `read` with a reader of the log, and with the moment for which `read` must ask: it covers
-  // everything up to ReadAsOf.
+  // Calls `read` with a reader of the log and with the moment that `read` must ask for. That moment
+  // includes everything up to the index from ReadAsOf.
   Status Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read);
-  // kInvalid: the log holds another database whose capture is not retired. Tables of both may have
-  // the same names, and there is one schema.
+  // kInvalid: the log holds another database whose capture is not retired. That is not allowed,
+  // because table names could collide, and a log has only one schema.
   Status CheckOnlyDatabase();
 
  private:
@@ -84,26 +83,26 @@ class LogClient {
   client::Cluster cluster_;
   std::string log_;
   std::unique_ptr<client::PrimaryFollower> follower_;
-  uint64_t as_of_ = 0;     // 0: nothing is known; now
+  uint64_t as_of_ = 0;     // 0: not known, so reads show the newest state
   uint64_t position_ = 0;  // of the last Append; 0: there was none
 };
 
-// Hands batches to the log on a thread of its own, so that the session's thread stays free to
-// answer the PostgreSQL server while a node is away.
+// Appends batches on its own thread, so that the session's thread can answer the PostgreSQL server
+// while a node is unreachable.
 //
-// Thread-safety: used by one thread; acknowledgements come on others and wake it.
+// Thread-safety: used by one thread. Acknowledgements arrive on another thread and wake it.
 class LogWriter {
  public:
-  // Gives up when nothing was acknowledged for 20 s. Begins where LogClient::Fence left the source.
-  // `wakeup` is woken by acknowledgements and failures. It and `log` outlive the writer. The
-  // destructor drops what is not acknowledged.
+  // Starts at the position from LogClient::Fence. Gives up when nothing was acknowledged for 20 s.
+  // Acknowledgements and failures wake `wakeup`. `wakeup` and `log` must outlive the writer. The
+  // destructor drops unacknowledged batches.
   LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup);
 
-  // Takes a batch; never waits. The caller keeps below kBatchesInFlightMax.
-  // Batches that follow each other closely are gathered for a moment, because a group costs both
-  // sites hardly more than one batch.
+  // Takes a batch and never waits. The caller must stay below kBatchesInFlightMax. Batches that
+  // follow each other closely are collected for a moment, because a group costs the sites hardly
+  // more than one batch.
   void Push(Batch batch);
-  // Sends what has gathered at once, because somebody waits for it.
+  // Sends the collected batches at once, because somebody waits for them.
   void Hurry();
   bool HasRoom() const;
   bool Idle() const {  // everything is acknowledged
@@ -139,8 +138,8 @@ class LogWriter {
 
   const std::string source_;
   Wakeup* const wakeup_;
-  client::Cluster cluster_;    // the thread's only
-  client::Appender appender_;  // the thread's too
+  client::Cluster cluster_;    // used only by thread_
+  client::Appender appender_;  // used only by thread_
   const uint64_t position_at_start_;
 
   mutable std::mutex mutex_;

@@ -38,7 +38,7 @@ class PostgresComponent : public Component {
         options.discontinued = status.code() == Code::kDiverged;
         if (session.streamed()) {
           options.first = false;
-          // Accepted once: a third database would be news again.
+          // Accept only one new database. Yet another one must be refused again.
           options.accept_new_database = false;
           pause = kRetryFirst;
         }

@@ -9,7 +9,7 @@
 namespace kembar::agent {
 namespace {
 
-// Rows of the log that are held in memory.
+// The most rows of the log that are held in memory.
 constexpr uint64_t kKnownMax = 1'000'000;
 
 }  // namespace
@@ -22,7 +22,7 @@ Result<std::vector<TableDifference>> Reconciler::Run(std::vector<postgres::Table
   for (const postgres::TableInfo& table : tables) parts_.state->packages.Learn(table.shape);
   std::vector<TableDifference> differences;
   for (const postgres::TableInfo& table : tables) {
-    // Its shape may be newer in the log, too; it is reconciled once more.
+    // The log may have a newer shape of this table, so it is reconciled later.
     if (parts_.touches->IsPending(table.shape.name, parts_.lsn)) continue;
     const Status status = RunTable(table);
     if (!log_failure_.ok()) return log_failure_.Prepend("reconcile " + table.shape.name.Display());
@@ -48,7 +48,7 @@ Status Reconciler::ReadKnown(const TableName& table) {
     if (!InSlice(version.item)) return {};
     Known row{.package = std::move(version.package), .payload = version.sha256};
     const auto [there, fresh] = known_.try_emplace(version.item, std::move(row));
-    // Twice alive, under two packages: one of them ends.
+    // The row exists in two packages. Delete one copy.
     return fresh ? Status::Ok() : writer_->Delete(row.package, version.item);
   };
   RETURN_IF_ERROR(parts_.log->List({.item_prefix = RowPrefix(table)}, take));
@@ -76,8 +76,8 @@ Status Reconciler::RunTable(const postgres::TableInfo& info) {
   return read;
 }
 
-// In a savepoint: to go back there gives the table's lock back, and keeps the snapshot when the
-// server could not read the table.
+// Reads inside a savepoint. Rolling back to it releases the table's lock, and keeps the snapshot
+// usable if the server could not read the table.
 Status Reconciler::ReadRows(const postgres::TableInfo& table) {
   log_failure_ = parts_.snapshot->Execute("SAVEPOINT one_table");
   RETURN_IF_ERROR(log_failure_);
@@ -103,7 +103,7 @@ Status Reconciler::ReadLocked(const postgres::TableInfo& info) {
   });
 }
 
-// How often equal rows stand in a table without a key. `whole`: all of it was read.
+// Updates the counts of equal rows in a table without a key. `whole`: all its rows were read.
 void Reconciler::CountKeyless(const TableName& table, bool whole) {
   Multiset& keyless = parts_.state->keyless;
   if (whole) {
@@ -150,7 +150,7 @@ Status Reconciler::OneRow(const TableShape& table, restore::FoundRow row) {
   return Status::Ok();
 }
 
-// What the log has and the database has not.
+// Deletes the rows that the log has but the database does not.
 Status Reconciler::RowsLeft() {
   std::vector<std::string> items;
   for (const auto& [item, known] : known_) items.push_back(item);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// reconcile.h — makes the log equal to a snapshot of the database, and says how they differed
+// reconcile.h — makes the log equal to a snapshot of the database, and reports the differences
 // (docs/capture.md, "Reconciliation").
 //
-// The caller has brought the log to the snapshot's LSN or beyond, and keeps the stream still
-// meanwhile; what is newer in the log than in the snapshot is left alone (see Touches). Each table
-// is read by itself, and locked only as long as that takes: one that can't be read stops no other.
-// Memory: some 200 bytes for each row that the log has of the table, of a million rows at most. A
-// larger table is read several times.
+// The caller must bring the log to the snapshot's LSN or beyond, and then pause the stream. Rows
+// that are newer in the log than in the snapshot are skipped (see Touches). Each table is read
+// separately and is locked only during that time. An unreadable table does not stop the others. The
+// reconciler needs about 200 bytes for each row of a table in the log, and holds at most a million
+// rows. It reads a larger table in several passes.
 //
 // Thread-safety: none; used by the thread of its session.
 #pragma once
@@ -31,10 +31,10 @@ namespace kembar::agent {
 struct TableDifference {
   TableName table;
   uint64_t rows = 0;               // in the database
-  uint64_t missing = 0;            // in the log
+  uint64_t missing = 0;            // in the database, not in the log
   uint64_t extra = 0;              // in the log, not in the database
   uint64_t differing = 0;          // in content or package
-  std::set<std::string> packages;  // the first few that are concerned
+  std::set<std::string> packages;  // the first few that have differences
 
   uint64_t differences() const { return missing + extra + differing; }
   bool equal() const { return differences() == 0; }
@@ -43,24 +43,24 @@ struct TableDifference {
 class Reconciler {
  public:
   struct Parts {
-    postgres::Connection* snapshot;  // in a transaction that sees it
+    postgres::Connection* snapshot;  // in a transaction that uses the snapshot
     LogClient* log;
     const capture::Mapping* mapping;
     CapturedState* state;
-    const Touches* touches;  // by the stream, since before the snapshot
+    const Touches* touches;  // the stream's changes since the snapshot was requested
     Lsn lsn;                 // of the snapshot
-    // Rows that say something of their package are written again even if equal: what they say may
-    // differ under another mapping.
+    // Rows with details of their package are written again even if they are equal, because a new
+    // mapping may give other details.
     bool rewrite_packages;
     std::function<Status()> tick;  // called often: keeps the stream alive
-    // This table could not be read, or not to its end. It must be read again later.
+    // Called when a table could not be read completely. It must be read again later.
     std::function<void(const TableName& table, const Status& why)> left_out;
   };
   Reconciler(Parts parts, PartWriter* writer) : parts_(std::move(parts)), writer_(writer) {}
 
-  // Tables in the order in which their rows find their packages.
+  // Reconciles the tables in the order of Mapping::Rank: parents before their children.
   Result<std::vector<TableDifference>> Run(std::vector<postgres::TableInfo> tables);
-  // Ends the rows and the item of a table that is not captured any more.
+  // Deletes the rows and the table item of a table that is no longer captured.
   Status EndTable(const TableName& table);
 
  private:
@@ -89,14 +89,14 @@ class Reconciler {
   const Parts parts_;
   PartWriter* const writer_;
 
-  // The table under way.
+  // The current table.
   std::unordered_map<std::string, Known> known_;
   TableDifference difference_;
   std::vector<std::string> columns_;
-  uint64_t slices_ = 1;  // of its rows, by their names: so many times it is read
-  uint64_t slice_ = 0;   // the one under way
+  uint64_t slices_ = 1;  // number of passes; rows are divided by the hash of their names
+  uint64_t slice_ = 0;   // the current pass
   std::unordered_map<Digest, uint64_t, DigestHash> equal_rows_;
-  Status log_failure_;  // the log did not take a row: nothing goes on
+  Status log_failure_;  // set if the log refused a row; this stops all tables
   uint64_t ticks_ = 0;
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// session.cc — see session.h: the loop, what keeps the server informed, and what the capturer asks.
+// session.cc — see session.h: the loop, the feedback to the server, and the calls of the capturer.
 #include "tools/agent/postgres/session.h"
 
 #include <spdlog/spdlog.h>
@@ -16,7 +16,7 @@ using std::chrono::seconds;
 constexpr seconds kFeedbackEvery{5};          // wal_sender_timeout is a minute
 constexpr milliseconds kFeedbackPause{1};     // between confirmations
 constexpr seconds kAdvanceEvery{60};          // idle: a marker moves the boundary
-constexpr Lsn kAdvanceBytes = Lsn{16} << 20;  // or so much WAL of others
+constexpr Lsn kAdvanceBytes = Lsn{16} << 20;  // also after this much uncaptured WAL
 constexpr seconds kShutdownWait{10};
 
 }  // namespace
@@ -31,8 +31,8 @@ Status Session::Loop() {
   return Shutdown();
 }
 
-// Tells the server what the log has committed. An acknowledged boundary is told at once: a commit
-// may be waiting for it.
+// Reports to the server what the log has committed. An acknowledged boundary is reported at once,
+// because a commit may be waiting for it.
 Status Session::Feedback(bool now) {
   const LogWriter::Acknowledged acknowledged = writer_->acknowledged();
   const auto time = Clock::now();
@@ -47,7 +47,7 @@ Status Session::Feedback(bool now) {
   return Status::Ok();
 }
 
-// Between transactions: everything that is not the stream itself.
+// Does all work other than streaming. It runs between transactions.
 Status Session::Boundary() {
   if (snapshot_) RETURN_IF_ERROR(AdvanceSnapshot());
   const bool wanted = !complete_ || rewrite_packages_ || !DueTables().empty();
@@ -59,9 +59,9 @@ Status Session::Boundary() {
   return complete_ ? AdvanceIdle() : Status::Ok();
 }
 
-// WAL that holds nothing for us is confirmed too, or it would be kept forever, and commits that
-// changed no captured table would wait. The log comes first all the same: a slot that stands beyond
-// the log always means a loss.
+// Confirms WAL that has no captured changes. Otherwise the server would keep it for ever, and
+// commits that changed no captured table would wait. A marker is written to the log first, because
+// a slot that is ahead of the log always means that changes were lost.
 Status Session::AdvanceIdle() {
   const Lsn boundary = capturer_->marker().lsn;
   if (covered_ <= boundary || !writer_->Idle()) return Status::Ok();
@@ -89,12 +89,12 @@ Status Session::Next() {
   return Status::Ok();
 }
 
-// The publication was not there yet, or not any more, where the server decodes: it can't go on from
-// there, ever.
+// The publication did not exist at the position that the server decodes. The slot can never get
+// past that position.
 Status Session::OnStreamFailure(Status status) {
   if (stream_->sqlstate() != "42704") return status;
   stream_.reset();
-  spdlog::error("source={} slot {} can't be read: {}; it is made anew", source_, postgres_.slot,
+  spdlog::error("source={} slot {} can't be read: {}; it is created again", source_, postgres_.slot,
                 status.ToString());
   RETURN_IF_ERROR(database_->DropSlot());
   return status;
@@ -162,7 +162,7 @@ Result<std::optional<std::string>> Session::CurrentPayload(const std::string& pa
 Status Session::VisitRows(const TableName& table, const EachRow& each) {
   RETURN_IF_ERROR(WaitIdle());
   return log_.List({.item_prefix = RowPrefix(table)}, [&](const restore::Version& version) {
-    return each(version.package, version.item);  // Emit ticks
+    return each(version.package, version.item);  // Emit calls Tick
   });
 }
 
@@ -177,7 +177,7 @@ Result<std::map<std::string, std::string>> Session::PackageRows(const std::strin
   return rows;
 }
 
-// What is on its way is waited for; what the server has not been told it sends again.
+// Waits for the batches in flight. The server later sends again what was not confirmed.
 Status Session::Shutdown() {
   const auto deadline = Clock::now() + kShutdownWait;
   while (!writer_->Idle() && writer_->status().ok() && Clock::now() < deadline) {

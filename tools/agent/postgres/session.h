@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// session.h — one attempt at capturing: from connecting to both sides until either fails or the
-// program is to stop.
+// session.h — one attempt to capture a database. It connects to the server and to the log, and runs
+// until one of them fails or the program stops.
 //
-// Everything a session knows it reads from the log and the server at its start; a failure of any
-// kind ends it, and the next one goes on exactly where the log stands (docs/capture.md, "Exactly
-// once").
+// A session reads all its state from the log and the server at its start. Any failure ends it, and
+// the next session continues exactly at the end of the log (docs/capture.md, "Exactly once").
 //
 // All work is done on one thread, which never blocks for long: while it waits for the log it
 // answers the server. Files: session_start.cc, session.cc (the loop), session_snapshot.cc
@@ -34,26 +33,26 @@ namespace kembar::agent {
 
 struct SessionOptions {
   bool accept_new_database = false;
-  bool first = true;          // of the process: what can't be captured refuses the start
-  bool discontinued = false;  // the session before found that the server has another history
+  bool first = true;          // the first session refuses to start if a table cannot be captured
+  bool discontinued = false;  // the previous session found that the server has another history
 };
 
 class Session : private CaptureHost {
  public:
-  // `config`, `board` and `wakeup` outlive the session. Who requests the stop also wakes it.
+  // `config`, `board` and `wakeup` outlive the session. After a stop request, wake `wakeup`.
   Session(const AgentConfig& config, SessionOptions options, std::stop_token stop,
           StatsBoard* board, Wakeup* wakeup);
 
-  // OK: stopped as told. kDiverged: the server has another history than the log.
+  // OK: a stop was requested. kDiverged: the server has another history than the log.
   Status Run();
-  // After a failure: trying again will not help.
+  // Whether Run failed with an error that no retry can solve.
   bool fatal() const { return fatal_; }
-  // Whether it came as far as streaming.
+  // Whether the session started to stream.
   bool streamed() const { return streamed_; }
 
  private:
   using Clock = std::chrono::steady_clock;
-  // A snapshot on its way, and what it is for.
+  // A snapshot that was requested, and its purpose.
   struct Snapshot {
     bool audit = false;  // all tables, and the result is recorded
     bool all = false;
@@ -63,18 +62,18 @@ class Session : private CaptureHost {
     SchemaDump dump;
     Touches touches;
 
-    // Whether it tells how this table is. What is newer in the log is reconciled once more.
+    // Whether the snapshot reconciles this table. If the log is newer, another snapshot is needed.
     bool Settles(const TableName& table) const {
       return (all || tables.contains(table)) && !touches.IsPending(table, slot->consistent_point);
     }
   };
-  // Of a table that could not be read.
+  // Why a table could not be read, and when it is tried again.
   struct Failure {
     LeftOutTable told;
     std::chrono::seconds pause{0};
     Clock::time_point retry_at;
   };
-  // Something that is done every so often.
+  // The schedule of a periodic task.
   struct Period {
     int64_t every_s = 0;  // 0: never
     Clock::time_point next = {};
@@ -107,7 +106,7 @@ class Session : private CaptureHost {
   Status Tick();
   Status WaitIdle();
   Status Shutdown();
-  // Appends drafts of our own between transactions: the boundary stays where it is.
+  // Appends the agent's own drafts between transactions. The boundary does not move.
   Status EmitAside(std::vector<v1::Draft> drafts);
   bool Reached(Lsn lsn) const { return covered_ >= lsn; }
 
@@ -171,7 +170,7 @@ class Session : private CaptureHost {
   postgres::SystemIdentity identity_;
   LogClient log_;
   LogStanding standing_;
-  std::vector<v1::Draft> identity_record_;  // to be written; empty: it is there
+  std::vector<v1::Draft> identity_record_;  // still to be written; empty: the log has it
   CapturedState state_;
   std::unique_ptr<LogWriter> writer_;
   std::unique_ptr<Capturer> capturer_;
@@ -179,26 +178,26 @@ class Session : private CaptureHost {
   // What the log holds besides rows; its tables are moved to state_.
   restore::Captured recorded_;
 
-  // False until the log is whole at some LSN: what comes before that is not taken from the stream.
+  // False until the log is complete at some LSN. Earlier changes are copied, not streamed.
   bool complete_ = false;
-  bool discontinued_ = options_.discontinued;  // the server is not where the log left it
+  bool discontinued_ = options_.discontinued;  // the server does not match the log's end
   bool resent_ = false;            // the server sends the last transaction of the log again
-  bool rewrite_packages_ = false;  // the mapping has changed: all rows are looked at
+  bool rewrite_packages_ = false;  // the mapping has changed, so all rows are checked
   bool canary_on_ = false;
   Inventory inventory_;
 
   Lsn covered_ = 0;    // everything that was committed before has been handled
-  Lsn confirmed_ = 0;  // told to the server
+  Lsn confirmed_ = 0;  // last reported to the server
   bool reply_wanted_ = false;
   Clock::time_point feedback_at_;
-  std::optional<postgres::PgMessage> held_;  // the first after a snapshot that is waited for
+  std::optional<postgres::PgMessage> held_;  // the first message after a pending snapshot
   std::unique_ptr<Snapshot> snapshot_;
-  Clock::time_point say_at_;          // what a slot waits for
-  Clock::time_point snapshot_after_;  // not sooner, after a failure
+  Clock::time_point say_at_;          // when to report next what a new slot waits for
+  Clock::time_point snapshot_after_;  // after a failure, no snapshot is taken before this
   std::map<TableName, Failure> failures_;
-  int dump_failures_ = 0;                             // one after the other
-  SchemaDump schema_dump_;                            // under way between snapshots
-  bool schema_outdated_ = false;                      // the log was given a newer schema than that
+  int dump_failures_ = 0;         // consecutive failures of pg_dump
+  SchemaDump schema_dump_;        // a dump that runs between snapshots
+  bool schema_outdated_ = false;  // the log has a newer schema than schema_dump_
   std::map<TableName, TableName> refused_sequences_;  // see postgres::Sequences
   std::vector<std::string> refused_objects_;          // large objects that the role may not read
   bool synchronous_ = false;
@@ -213,7 +212,7 @@ class Session : private CaptureHost {
   Period audit_due_{.every_s = postgres_.audit_every_s};
   Clock::time_point advanced_at_;
   bool audit_asked_ = false;
-  bool audit_follows_up_ = false;  // on one that found differences; is not followed by another
+  bool audit_follows_up_ = false;  // this audit repeats one with differences; no third follows
   Lsn target_wal_ = 0;             // what the server had written at `target_us_`
   int64_t target_us_ = 0;
 };

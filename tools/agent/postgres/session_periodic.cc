@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_periodic.cc — see session.h: what is done every so often between transactions.
+// session_periodic.cc — see session.h: the periodic tasks, which run between transactions.
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -25,7 +25,7 @@ Status Session::Periodic() {
   RETURN_IF_ERROR(when_due(&poll_, &Session::PollServer));
   if (!complete_) return Status::Ok();
   RETURN_IF_ERROR(when_due(&canary_, &Session::Canary));
-  // Only when there is nothing better to do would starve them; the writer's room is the limit.
+  // Do not wait for an idle moment: under load, none comes. Wait only for room in the writer.
   if (!writer_->HasRoom()) return Status::Ok();
   RETURN_IF_ERROR(when_due(&sequences_due_, &Session::Sequences));
   if (IsDone(schema_dump_)) RETURN_IF_ERROR(TakeSchema());
@@ -51,11 +51,11 @@ Status Session::PollServer() {
   if (!lost.empty()) {
     return Status(Code::kUnavailable, "slot " + postgres_.slot + " is lost: " + lost);
   }
-  // Everything before `covered_` is in the log once nothing is on its way.
+  // When no batch is in flight, everything before `covered_` is in the log.
   const bool idle = writer_->Idle() && complete_ && !capturer_->in_transaction();
   const Lsn safe = idle ? std::max(covered_, confirmed_) : confirmed_;
   const int64_t now = WallUs();
-  // Under load the server is always ahead: what counts is when we passed where it was.
+  // Under load, the server is always ahead. So measure when we pass an earlier position of it.
   const bool level = complete_ && safe >= server.wal;
   const bool passed = complete_ && target_us_ != 0 && safe >= target_wal_;
   const int64_t caught_up_us = level ? now : target_us_;
@@ -63,7 +63,7 @@ Status Session::PollServer() {
     target_wal_ = server.wal;
     target_us_ = now;
   }
-  // The server tells how far it has decoded when it is asked.
+  // The server reports how far it has decoded only when we ask.
   if (!level) RETURN_IF_ERROR(Feedback(true));
   board_->Update([&](SourceStats* stats) {
     stats->server_seen_us = now;
@@ -95,7 +95,7 @@ void Session::ReportProgress() {
   reported_acknowledged_ = acknowledged;
 }
 
-// What is not in the log, and why.
+// Lists what is not in the log, with the reasons.
 std::map<std::string, LeftOutTable> Session::NotCaptured() const {
   std::map<std::string, LeftOutTable> tables;
   for (const auto& [table, why] : inventory_.refused) tables[table.Display()] = {.why = why};
@@ -149,14 +149,14 @@ Status Session::Canary() {
 Status Session::Sequences() {
   auto listed = postgres::ListSequences(
       database_->connection(), [this](const TableName& name) { return Captures(postgres_, name); });
-  // One is locked, or was dropped or given away meanwhile. They are read again the next time.
+  // A sequence is locked, was dropped, or has a new owner. The next period tries again.
   const std::string& sqlstate = database_->connection()->sqlstate();
   const bool passes = sqlstate == "55P03" || sqlstate == "42P01" || sqlstate == "42501";
   if (!listed.ok() && passes) return Status::Ok();
   RETURN_IF_ERROR(listed.status());
   std::map<TableName, capture::SequenceState> now = std::move(listed->readable);
   std::map<TableName, capture::SequenceState>& before = recorded_.sequences;
-  // The log keeps what it has of those that can't be read.
+  // The log keeps the last known values of sequences that cannot be read.
   for (const auto& [name, table] : listed->refused) {
     if (const auto known = before.find(name); known != before.end()) now.insert(*known);
   }
@@ -177,11 +177,11 @@ Status Session::Sequences() {
   return drafts.empty() ? Status::Ok() : EmitAside(std::move(drafts));
 }
 
-// Tables that are new, changed or gone: into the publication or out of it, and reconciled.
+// Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
 Status Session::CheckSchema() {
   RETURN_IF_ERROR(ReadTables());
   RETURN_IF_ERROR(database_->PreparePublication(&inventory_, true));
-  if (!complete_) return Status::Ok();  // the copy comes to all of them
+  if (!complete_) return Status::Ok();  // the full copy will include all of them
   std::vector<v1::Draft> drafts;
   for (TableShape& table : Changed()) {
     state_.pending.insert(table.name);
@@ -194,7 +194,7 @@ Status Session::CheckSchema() {
   return EmitAside(std::move(drafts));
 }
 
-// Tables whose rows the log does not have as `inventory_` says; each as it is recorded, if it is.
+// Lists the tables in which the log differs from `inventory_`, with their recorded shape if any.
 std::vector<TableShape> Session::Changed() const {
   std::vector<TableShape> changed;
   for (const postgres::TableInfo& table : inventory_.captured) {
@@ -211,19 +211,19 @@ std::vector<TableShape> Session::Changed() const {
   return changed;
 }
 
-// What pg_dump says now: indexes, views, functions and the like change without any table's shape.
+// Records the finished dump. Indexes, views and functions can change without any table's shape.
 Status Session::TakeSchema() {
   const SchemaDump dump = std::exchange(schema_dump_, {});
   NoteSchema(dump.get().status());
   if (schema_outdated_) return Status::Ok();
   std::vector<v1::Draft> drafts = NewSchema(dump.get());
   if (drafts.empty()) return Status::Ok();
-  // Tables that changed since the last look must be known as pending before the log has their SQL.
+  // Mark changed tables as pending before their SQL reaches the log.
   RETURN_IF_ERROR(CheckSchema());
   return EmitAside(std::move(drafts));
 }
 
-// The records of what the log does not have yet of a dump.
+// Returns records for the parts of a dump that the log does not have yet.
 std::vector<v1::Draft> Session::NewSchema(const Result<SchemaTexts>& dump) {
   std::vector<v1::Draft> drafts;
   if (!dump.ok()) return drafts;
@@ -237,7 +237,7 @@ std::vector<v1::Draft> Session::NewSchema(const Result<SchemaTexts>& dump) {
   return drafts;
 }
 
-// Large objects are not in the stream: all are read and what changed is written.
+// Large objects are not in the stream. So read them all, and write those that changed.
 Status Session::LargeObjects() {
   std::map<std::string, Digest> known;
   RETURN_IF_ERROR(log_.List({.package = kNoPackage, .item_prefix = kLargeObjectPrefix},
@@ -262,7 +262,7 @@ Status Session::LargeObjects() {
   return writer.Finish().status();
 }
 
-// Takes the object's parts out of `known`: what is left in the end is gone from the database.
+// Removes the object's parts from `known`. Parts that remain in the end were deleted.
 Status Session::OneLargeObject(const std::string& oid, std::map<std::string, Digest>* known,
                                PartWriter* writer) {
   const auto number = postgres::Number<uint32_t>(oid);
@@ -274,7 +274,7 @@ Status Session::OneLargeObject(const std::string& oid, std::map<std::string, Dig
     if (!rows.ok() && database_->connection()->sqlstate() == "42704") break;  // gone meanwhile
     if (!rows.ok() && database_->connection()->sqlstate() == "42501") {
       refused_objects_.push_back(oid);
-      // The log keeps what it has of it.
+      // The log keeps the parts that it already has.
       while (known->erase(LargeObjectItem(number, part)) > 0) ++part;
       break;
     }

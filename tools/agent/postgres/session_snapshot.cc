@@ -23,7 +23,7 @@ constexpr seconds kPauseLongest{600};
 constexpr seconds kSayEvery{10};
 constexpr int kDumpsMax = 3;  // then the rows are captured without the schema
 
-// docs/agent.md. What is not captured is not equal, unless that passes by itself.
+// See docs/agent.md. An uncaptured table counts as unequal, unless the cause is temporary.
 std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDifference>& tables,
                         const std::map<std::string, LeftOutTable>& not_captured) {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();
@@ -62,15 +62,15 @@ Status Session::BeginSnapshot(bool audit) {
   return Status::Ok();
 }
 
-// A copy of everything covers what came before it: the stream waits for it from the beginning.
-// While the log is whole, the stream goes on until the snapshot is known, and a little beyond.
+// A full copy includes all earlier changes, so the stream waits for it from the start. If the log
+// is complete, the stream continues until it has reached the snapshot's LSN.
 bool Session::HoldsStream() const {
   if (!complete_) return true;
   return snapshot_ && snapshot_->slot && Reached(snapshot_->slot->consistent_point);
 }
 
-// Returns nullopt while the server has not made the slot yet. It waits until all transactions that
-// have written something are over, so the log and the status name the open ones.
+// Returns nullopt until the server has created the slot. The server waits for all open transactions
+// that have written something, so the agent's log and its status name them.
 Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::ReplicationStream* stream,
                                                                int timeout_ms) {
   ASSIGN_OR_RETURN(std::optional<postgres::CreatedSlot> slot, stream->PollCreatedSlot(timeout_ms));
@@ -85,7 +85,7 @@ Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::Replica
   return slot;
 }
 
-// Why pg_dump failed, or that it did not. A lock that was busy is no trouble at first.
+// Notes the result of pg_dump. The first few failures because of a busy lock are not reported.
 void Session::NoteSchema(const Status& status) {
   dump_failures_ = status.ok() ? 0 : dump_failures_ + 1;
   if (!status.ok()) spdlog::warn("source={} no schema: {}", source_, status.ToString());
@@ -106,7 +106,7 @@ Status Session::AdvanceSnapshot() {
     snapshot.dump = BeginSchemaDump(postgres_.dsn, snapshot.slot->snapshot);
   }
   if (complete_ && !Reached(snapshot.slot->consistent_point)) {
-    // An idle server tells how far it is only when it is asked.
+    // An idle server reports its position only when we ask.
     return Clock::now() - feedback_at_ >= kAskEvery ? Feedback(true) : Status::Ok();
   }
   if (!IsDone(snapshot.dump)) return Status::Ok();
@@ -156,18 +156,18 @@ Status Session::UseSnapshot() {
       "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT " +
       postgres::QuoteLiteral(snapshot_->slot->snapshot)));
   ASSIGN_OR_RETURN(Inventory inventory, ReadInventory(connection.get(), postgres_));
-  // What the server does not publish is no better in the snapshot.
+  // A table that the server does not publish is also left out of the snapshot.
   for (const auto& [table, why] : inventory_.refused) inventory.Refuse(table, why);
   inventory_ = inventory;
   if (!snapshot_->all) {
-    // The log gets the SQL of the snapshot, and with it the rows of every table that it changes.
+    // The log gets the snapshot's SQL, so it also needs the rows of every table that has changed.
     for (const TableShape& table : Changed()) state_.pending.insert(table.name);
     snapshot_->tables = DueTables();
     std::erase_if(inventory.captured, [this](const postgres::TableInfo& table) {
       return !snapshot_->tables.contains(table.shape.name);
     });
   }
-  // The transaction has the snapshot now; the temporary slot, which keeps WAL, may go.
+  // The transaction has the snapshot now. Drop the temporary slot, because it keeps WAL.
   snapshot_->connection.reset();
   Status status = Reconcile(connection.get(), std::move(inventory.captured));
   if (status.ok()) board_->Update([](SourceStats* stats) { stats->copy_steps = 0; });
@@ -188,8 +188,8 @@ Reconciler::Parts Session::ReconcilerParts(postgres::Connection* connection) {
           .left_out = [this](const TableName& table, const Status& why) { LeaveOut(table, why); }};
 }
 
-// A copy that was cut short compares again what is in the log already. It makes progress when it
-// comes further than any before it.
+// After an interruption, a copy first compares rows that are already in the log. So it counts as
+// progress only when it gets further than every earlier attempt.
 Status Session::CopyTick() {
   ++copy_steps_;
   if (copy_steps_ % 16 == 0) {
@@ -252,9 +252,8 @@ Status Session::Reconcile(postgres::Connection* connection,
   return Status::Ok();
 }
 
-// An audit is a reconciliation whose result is recorded with it: the log is equal again at once.
-// One that found differences is followed by another, so that the newest record tells of the state
-// since.
+// An audit is a reconciliation that also records its result, so the log is corrected at once. If it
+// found differences, a second audit follows, so that the newest record shows the corrected state.
 Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64_t found,
                          PartWriter* writer) {
   const int64_t time_us = WallUs();

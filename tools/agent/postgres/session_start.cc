@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_start.cc — see session.h: both sides are asked where they stand, and set up.
+// session_start.cc — see session.h: reads the positions of server and log, and sets up both.
 #include <spdlog/spdlog.h>
 
 #include <array>
@@ -13,7 +13,7 @@
 namespace kembar::agent {
 namespace {
 
-// "source/SOURCE": which database this is, so that another one under the same name is noticed.
+// The item "source/SOURCE" identifies the database, so that a replaced one is noticed.
 std::string EncodeIdentity(const postgres::SystemIdentity& identity) {
   const nlohmann::ordered_json json = {{"system_identifier", identity.system_identifier},
                                        {"timeline", identity.timeline},
@@ -61,7 +61,7 @@ Status Session::Run() {
   return Loop();
 }
 
-// For checks whose kInvalid no other attempt can cure.
+// Marks kInvalid as fatal. Use it for checks that no retry can pass.
 Status Session::FatalIfInvalid(Status status) {
   fatal_ = status.code() == Code::kInvalid;
   return status;
@@ -98,10 +98,10 @@ Status Session::CheckIdentity() {
     }
     if (same && identity_.timeline < known->timeline && !options_.accept_new_database) {
       return Status(Code::kPrecondition,
-                    "this server stands in timeline " + std::to_string(identity_.timeline) +
-                        ", and the log in " + std::to_string(known->timeline) +
+                    "this server is on timeline " + std::to_string(identity_.timeline) +
+                        ", and the log is on " + std::to_string(known->timeline) +
                         ": another server took over from it",
-                    "point postgres.dsn at that one; --accept-new-database takes this one back");
+                    "point postgres.dsn at it, or keep this one: --accept-new-database");
     }
     if (!same || known->timeline != identity_.timeline) {
       discontinued_ = true;
@@ -116,9 +116,9 @@ Status Session::CheckIdentity() {
   return Status::Ok();
 }
 
-// Whether the server is the one that wrote what the log holds, or an older copy of it that was put
-// back. Its WAL may have grown past the log's marker since; the canary tells then, and where the
-// server sends the last transaction again, the capturer.
+// Checks that the server is not an older copy of the one that wrote the log. If its WAL has grown
+// past the log's marker since, the canary reveals the old copy. The capturer also checks this when
+// the server sends the last transaction again.
 Status Session::CheckHistory(const Marker& marker) {
   if (marker.last && identity_.flushed < marker.lsn) {
     spdlog::error("source={} the server is at {} and the log at {}: it was set back", source_,
@@ -141,7 +141,7 @@ Status Session::CheckHistory(const Marker& marker) {
   return Status::Ok();
 }
 
-// What can be refused is refused here, before anything is written on either side.
+// Runs all checks that can refuse the start, before anything is written to the server or the log.
 Status Session::CheckBoth() {
   RETURN_IF_ERROR(CheckIdentity());
   ASSIGN_OR_RETURN(const LogStanding before, log_.Standing());
@@ -159,7 +159,7 @@ Status Session::CheckBoth() {
 Status Session::LoadLog() {
   ASSIGN_OR_RETURN(standing_, log_.Fence(identity_record_, discontinued_));
   const Marker& marker = standing_.marker;
-  // Inside of a reconciliation, or before the first: what the log holds is of no single moment.
+  // During a reconciliation, or before the first one, the log shows no consistent moment.
   complete_ = marker.lsn != 0 && (marker.last || marker.xid != 0);
   RETURN_IF_ERROR(log_.Read([this](restore::LogReader* log, const v1::AsOf& as_of) -> Status {
     const restore::Boundary here{.source = source_, .index = as_of.index(), .marker = {}};
@@ -171,7 +171,7 @@ Status Session::LoadLog() {
   return Status::Ok();
 }
 
-// Which packages the rows are in, and how often equal ones stand in tables without a key.
+// Loads the package of each row, and counts equal rows in tables without a key.
 Status Session::LoadRows() {
   for (const auto& [name, shape] : state_.tables) state_.packages.Learn(shape);
   std::set<TableName> seen;
@@ -195,7 +195,7 @@ Status Session::LoadRows() {
                                 return Status::Ok();
                               }));
   }
-  // Rows without a table item come from a copy that was cut short: they are reconciled with it.
+  // Rows without a table item come from an interrupted copy. The next copy reconciles them.
   for (const TableName& table : seen) {
     state_.tables.try_emplace(table, TableShape{.name = table, .root = table});
   }
@@ -223,7 +223,7 @@ Status Session::PrepareServer() {
   return PrepareSlot();
 }
 
-// Which tables there are, after the server was told how to identify their rows.
+// Lists the tables. Sets REPLICA IDENTITY FULL where it is needed and allowed.
 Status Session::ReadTables() {
   ASSIGN_OR_RETURN(inventory_, ReadInventory(database_->connection(), postgres_));
   if (inventory_.without_identity.empty() || !postgres_.set_replica_identity) return Status::Ok();
@@ -237,19 +237,19 @@ Status Session::ReadTables() {
 Status Session::PrepareSlot() {
   ASSIGN_OR_RETURN(std::optional<SlotState> slot, database_->ReadSlot());
   const Lsn held = standing_.marker.lsn;
-  std::string lost = discontinued_ ? "the server is not where the log left it" : "";
+  std::string lost = discontinued_ ? "the server does not match the end of the log" : "";
   if (slot && !slot->why_lost.empty()) {
     lost = slot->why_lost;
     RETURN_IF_ERROR(database_->DropSlot().Prepend("drop slot " + postgres_.slot));
     slot.reset();
   } else if (slot && complete_ && slot->confirmed > held) {
-    lost = "it stands at " + capture::FormatLsn(slot->confirmed) + ", beyond the log's " +
+    lost = "it is at " + capture::FormatLsn(slot->confirmed) + ", beyond the log's " +
            capture::FormatLsn(held);
   } else if (!slot && held != 0) {
     lost = "it is gone";
   }
   if (!lost.empty()) {
-    spdlog::error("source={} slot {} lost changes: {}; everything is copied anew, history is kept",
+    spdlog::error("source={} slot {} lost changes: {}; everything is copied again, history is kept",
                   source_, postgres_.slot, lost);
     board_->Update([](SourceStats* stats) { ++stats->slots_lost; });
     complete_ = false;
@@ -284,8 +284,8 @@ Status Session::StartStream() {
     if (standing_.marker.last) confirmed_ = standing_.marker.lsn;
   }
   writer_ = std::make_unique<LogWriter>(log_, standing_, wakeup_);
-  // From where the slot stands: what the log holds beyond that is sent again, skipped, and tells
-  // whether this is the same server.
+  // Start at the slot's position. The server sends again what the log holds beyond it. The capturer
+  // skips that, and uses it to check that this is the same server.
   RETURN_IF_ERROR(stream_->Start(postgres_.slot, postgres_.publication));
   streamed_ = true;
   spdlog::info("source={} streaming from {} log={} position={} packages={}{}", source_,

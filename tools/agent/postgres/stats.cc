@@ -30,7 +30,7 @@ std::vector<Alarm> Alarms(const SourceStats& s, const PostgresConfig& config, in
     add(lag >= critical_lag ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
         {WholeSeconds(lag)});
   }
-  // When half of what was free is used, nobody may have much time left.
+  // When the kept WAL is as large as the free space, the disk may soon be full.
   const bool fills = s.retained_wal_bytes >= config.retained_wal_critical_bytes ||
                      (s.wal_disk_free_bytes && s.retained_wal_bytes >= *s.wal_disk_free_bytes);
   if (fills || s.retained_wal_bytes >= config.retained_wal_warn_bytes) {
@@ -83,10 +83,10 @@ void AddMetrics(const SourceStats& s, const std::string& source, const std::vect
   out.Counter("transactions_total", "Transactions written to the log.", s.transactions);
   out.Counter("batches_total", "Batches that the log acknowledged.", s.batches);
   out.Counter("reconnects_total", "Sessions after the first.", s.reconnects);
-  out.Counter("slots_lost_total", "Times that changes were lost and copied anew.", s.slots_lost);
+  out.Counter("slots_lost_total", "Times that changes were lost and copied again.", s.slots_lost);
   out.Counter("reconciliations_total", "Reconciliations, first copies included.",
               s.reconciliations);
-  out.Counter("reconciled_rows_total", "Rows that they wrote.", s.reconciled_rows);
+  out.Counter("reconciled_rows_total", "Rows that reconciliations wrote.", s.reconciled_rows);
   out.Counter("incomplete_changes_total",
               "Changes whose row was not known; their tables were reconciled.", s.incomplete);
   out.Counter("audit_repaired_total", "Rows that audits found and repaired.", s.audit_repaired);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// stats.h — what the source `postgres` knows of itself, for metrics and alarms.
+// stats.h — the statistics of the source `postgres`, for metrics and alarms.
 //
 // Thread-safety: StatsBoard may be used from many threads; the rest are values.
 #pragma once
@@ -17,27 +17,27 @@
 
 namespace kembar::agent {
 
-// A table that should be in the log as it is in the database, and is not.
+// A table that should be captured but is not up to date in the log.
 struct LeftOutTable {
   std::string why;
   int64_t since_us = 0;
-  bool passes = false;  // by itself, such as a lock: it is no alarm at first
+  bool passes = false;  // the cause is temporary, such as a lock: no alarm at first
 };
 
 struct SourceStats {
   std::string state = "starting";  // "starting", "copying", "streaming", "waiting", "stopped"
-  // Why the last attempt ended. It stays until the capture makes progress: a new session is none.
+  // Why the last attempt ended. Only progress clears it; a new session alone does not.
   std::string trouble;
 
   // Times are microseconds since 1970 UTC; 0: never.
   int64_t started_us = 0;
-  int64_t progress_us = 0;       // the log last came nearer to the server, or was level
+  int64_t progress_us = 0;       // the lag last shrank, or the log was in sync
   int64_t failing_since_us = 0;  // the first failure since then
   int64_t caught_up_us = 0;      // everything that the server had written then is in the log
   int64_t committed_us = 0;      // commit time of the last transaction in the log
   bool canary_on = false;
   std::string canary_why_off;
-  // When a canary last came into the log, or else when the first was written. 0: none is expected.
+  // When a canary last reached the log, or else when the first was written. 0: none is expected.
   int64_t canary_us = 0;
   int64_t server_seen_us = 0;
 
@@ -58,15 +58,15 @@ struct SourceStats {
 
   int64_t audit_us = 0;
   uint64_t audit_differences = 0;  // of the last audit
-  uint64_t audit_repaired = 0;     // of all: what was found and put right
+  uint64_t audit_repaired = 0;     // rows that all audits have repaired
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
   std::string schema_trouble;                        // why the schema is not captured; empty: it is
   std::string waits_for;                             // open transactions, which hold up a copy
 
-  // How far the capture has ever come. Less is a repetition and no progress.
+  // The highest LSN that the capture has reached. Repeating earlier work is not progress.
   uint64_t reached_lsn = 0;
-  uint64_t copy_steps = 0;  // of the copy under way
+  uint64_t copy_steps = 0;  // of the current copy
 
   void NoteProgress(int64_t now_us) {
     progress_us = now_us;
@@ -79,10 +79,10 @@ struct SourceStats {
   }
 };
 
-// When the capture last made progress, from end to end: the canary counts as well.
+// When the capture last made progress from end to end. The canary must have arrived, too.
 int64_t ProgressUs(const SourceStats& stats, const PostgresConfig& config);
 
-// What in `stats` must alarm somebody, the worst first.
+// Returns the alarms that follow from `stats`, the worst first.
 std::vector<Alarm> Alarms(const SourceStats& stats, const PostgresConfig& config, int64_t now_us);
 void AddMetrics(const SourceStats& stats, const std::string& source,
                 const std::vector<Alarm>& alarms, int64_t now_us, MetricsPage* page);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// wakeup.h — how other threads wake one that waits in poll: acknowledgements, signals.
+// wakeup.h — lets other threads (acknowledgements, signals) wake a thread that waits in poll.
 //
-// Thread-safety: Wake and AskAudit from any thread; the rest by the one that waits.
+// Thread-safety: any thread may call Wake and AskAudit. Only the waiting thread calls the rest.
 #pragma once
 
 #include <poll.h>
@@ -17,16 +17,16 @@ class Wakeup {
   void Wake() {
     if (!woken_.exchange(true)) Signal(fd_);
   }
-  // An audit is asked for now (SIGUSR1).
+  // Asks for an audit now (SIGUSR1).
   void AskAudit() {
     audit_ = true;
     Wake();
   }
   bool TakeAudit() { return audit_.exchange(false); }
 
-  // Readable after Wake, until Wait.
+  // The descriptor is readable after Wake, until Wait is called.
   int fd() const { return fd_.get(); }
-  // Waits for Wake or so long.
+  // Waits until Wake is called or the timeout expires.
   void Wait(int timeout_ms) {
     pollfd waiting{.fd = fd(), .events = POLLIN, .revents = 0};
     eventfd_t count = 0;
