@@ -2,7 +2,7 @@
 // facts.h — the small JSON payloads of a captured database: table shapes, transaction markers,
 // sequences (docs/capture.md).
 //
-// Decoders are total: any bytes give a value or kCorrupt. Unknown JSON keys are ignored.
+// Decoders accept any bytes: they return a value or kCorrupt. They ignore unknown JSON keys.
 //
 // Thread-safety: pure functions and values.
 #pragma once
@@ -35,15 +35,15 @@ struct TableShape {
   TableName root;  // of a partition: the topmost partitioned table; otherwise `name`
   std::vector<Column> columns;
   std::vector<std::string> key;  // primary key, in key order; empty: none
-  // Where and how the server stores its rows: another text after DDL that may have changed rows
-  // without changing any column's name or type (ALTER … TYPE … USING, a column dropped and added
-  // again, a renamed label of an enum, a changed composite type, a new name of what a regclass
-  // points to), and after what leaves the rows alone too (TRUNCATE, VACUUM FULL). In a log: as it
-  // was when the log had all rows. Empty: the log may lack some, until the agent reads them again.
+  // A fingerprint of how the server stores the rows. It changes after DDL that may change rows
+  // without changing a column's name or type: ALTER … TYPE … USING, a column dropped and added
+  // again, a renamed enum label, a changed composite type, a renamed target of a regclass. It also
+  // changes after TRUNCATE and VACUUM FULL. The log keeps the value from the time when it had all
+  // rows. Empty: the log may lack rows until the agent reads the table again.
   std::string storage = {};
 
   bool operator==(const TableShape&) const = default;
-  // Apart from `storage`.
+  // Compares everything except `storage`.
   bool HasFormOf(const TableShape& other) const {
     return name == other.name && root == other.root && columns == other.columns && key == other.key;
   }

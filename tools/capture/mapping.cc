@@ -63,7 +63,7 @@ class Reader {
  private:
   Status CheckFirst(const TableName& table, const ConfigSection& section) {
     if (tables_.insert(table).second) return {};
-    return section.Error("table", table.Display() + " stands twice");
+    return section.Error("table", table.Display() + " appears twice");
   }
 
   Status ReadPackage(const ConfigSection& section) {
@@ -80,8 +80,8 @@ class Reader {
     for (const PackageTable& other : out_->packages) {
       // Two tables with one prefix would put rows with the same key into one package.
       if (other.prefix != package.prefix) continue;
-      return section.Error("prefix",
-                           Quoted(package.prefix) + " is that of " + other.table.Display());
+      return section.Error(
+          "prefix", Quoted(package.prefix) + " is already the prefix of " + other.table.Display());
     }
     out_->packages.push_back(std::move(package));
     return Status::Ok();
@@ -107,7 +107,7 @@ class Reader {
     RETURN_IF_ERROR(section.Read({{"table", &table, kTableName, {}, "public.satuan_kerja"},
                                   {"name", &unit.name, kNameText, {}, "stk_nama"}}));
     if (out_->unit) {
-      return section.Error("table", "is the second; work units have one table");
+      return section.Error("table", "is a second table of work units; only one is allowed");
     }
     unit.table = *ParseTableName(table);
     out_->unit = std::move(unit);
@@ -163,14 +163,14 @@ class Reader {
     }
     if (at == nullptr) return {};
     return section.Error(
-        "parent", member.parent.Display() + " goes round in a circle and never reaches a package");
+        "parent", member.parent.Display() + " is part of a cycle and never reaches a package");
   }
 
   MappedTables* const out_;
   std::set<TableName> tables_;
 };
 
-// Blanks for what a log or a terminal would not take; cut at a character.
+// Replaces characters that a log or a terminal would refuse by blanks. Cuts between two characters.
 std::string OneLine(std::string_view text) {
   std::string out;
   while (!text.empty()) {
@@ -225,7 +225,7 @@ std::optional<std::string> Mapping::PackageOfDocument(std::string_view path) con
     if (!rule.path.Matches(path, &key)) continue;
     const size_t at = rule.package.find(kKey);
     if (at == std::string::npos) return rule.package;
-    // As rows name their package: the key encoded like that of a row.
+    // Encode the key like the key of a row, so that rows and documents get the same package name.
     return FittingName(rule.package.substr(0, at),
                        PercentEncode(key, {}) + rule.package.substr(at + kKey.size()));
   }
@@ -298,7 +298,7 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
   if (mapping_->IsUnitTable(table.root)) NoteUnit(item, row);
   Placement placement{.documents = mapping_->DocumentsOf(table.root, row)};
   if (const PackageTable* package = mapping_->FindPackage(table.root)) {
-    // Without a key nothing tells one row, and so one package, from another.
+    // Without a key, rows cannot be distinguished, and neither can their packages.
     if (table.key.empty()) return placement;
     placement.package = FittingName(package->prefix, ParseItem(item).key);
     if (const std::string* title = Text(row, package->title)) placement.title = OneLine(*title);

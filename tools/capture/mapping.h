@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // mapping.h — which package a captured row belongs to (docs/capture.md, "Packages").
 //
-// Mapping is the configuration: pure and constant. PackageIndex remembers the package of every row
-// that has one, because a delete brings only the key, a child only its parent's key, and a row that
-// changes its package must be ended in the old one. Memory: some 100 bytes a mapped row.
+// Mapping is the configuration; it is constant. PackageIndex remembers the package of every row
+// that has one: a delete brings only the key, a child has only its parent's key, and a row that
+// changes its package must be deleted in the old one. It needs about 100 bytes for each such row.
 //
 // Thread-safety: a const Mapping may be read from many threads; a PackageIndex belongs to one.
 #pragma once
@@ -39,23 +39,23 @@ struct MemberTable {
   TableName parent;
   std::string unit;  // column, may be empty; see UnitTable
 };
-// Work units by name: what a `unit` column holds is the key of a row here, whose `name` is told
-// instead. Without such a table, or such a row, the column's own value is.
+// The table with the names of work units. A `unit` column holds the key of a row here, and that
+// row's `name` is shown. Without this table or that row, the column's own value is shown.
 struct UnitTable {
   TableName table;
   std::string name;  // column
 };
 
-// Documents by their path (docs/documents.md, "Mapping").
+// Assigns documents to packages by their path (docs/documents.md, "Mapping").
 struct DocumentRule {
   PathPattern path;
-  std::string package;  // "{key}" in it stands for what the pattern's has matched
+  std::string package;  // "{key}" is replaced by the part of the path that it matched
 };
 // A column whose rows refer to documents.
 struct DocumentColumn {
   TableName table;
   std::string column;
-  std::string base;  // what the column's paths begin with and documents' paths do not
+  std::string base;  // a prefix that is removed from the column's paths
 };
 
 // What a mapping says, section by section.
@@ -69,20 +69,20 @@ struct MappedTables {
 
 class Mapping {
  public:
-  // kInvalid names `name`, line and key: unknown keys, a table twice, a parent that is neither, a
-  // cycle.
+  // kInvalid: a key is unknown, a table appears twice, a parent is neither a package nor a member,
+  // or parents form a cycle. The error has `name`, the line and the key.
   static Result<Mapping> Parse(std::string_view toml, const std::string& name);
 
   const PackageTable* FindPackage(const TableName& table) const;
   const MemberTable* FindMember(const TableName& table) const;
   const std::vector<PackageTable>& packages() const { return tables_.packages; }
   const std::optional<UnitTable>& unit_table() const { return tables_.unit; }
-  // Whether rows of this table (of a partition: its root) say something of their package, or refer
-  // to documents.
+  // Whether rows of this table give details of their package or refer to documents. For a
+  // partition, pass its root.
   bool States(const TableName& root) const;
-  // The order in which rows find their packages: what others are found by comes first. So work
-  // units have 0, packages 1, and members 2, 3, … by the length of their chain. kUnmapped: the
-  // mapping says nothing of this table. Of a partition, TableShape::root is mapped.
+  // The order in which tables are processed, so that a row comes after the rows that it refers to.
+  // Work units have rank 0, packages 1, and members 2, 3, … by their distance from the package.
+  // kUnmapped: the table is not in the mapping. For a partition, pass TableShape::root.
   static constexpr size_t kUnmapped = SIZE_MAX;
   size_t Rank(const TableName& root) const;
   bool IsUnitTable(const TableName& root) const {
@@ -91,8 +91,8 @@ class Mapping {
   // The package of a document by the first pattern that matches its path (bytes, relative); nothing
   // when none does.
   std::optional<std::string> PackageOfDocument(std::string_view path) const;
-  // The items of documents that this row refers to, each once. Values that are no path below the
-  // uploads directory refer to nothing.
+  // The items of the documents that this row refers to, each once. Values that are not a path below
+  // the uploads directory are ignored.
   std::vector<std::string> DocumentsOf(const TableName& root, const Row& row) const;
   // The text that was parsed.
   const std::string& text() const { return text_; }
@@ -102,7 +102,7 @@ class Mapping {
   MappedTables tables_;
 };
 
-// What one row says of its package. All texts are UTF-8, whatever the row contains.
+// The package of one row, and its details. All texts are UTF-8, whatever the row contains.
 struct Placement {
   std::string package = kNoPackage;
   std::string title = {};  // of the package's own row, at most 1,024 bytes, cut at a character
@@ -115,15 +115,14 @@ class PackageIndex {
  public:
   explicit PackageIndex(const Mapping* mapping) : mapping_(mapping) {}
 
-  // Tells of a partition, under whose name its rows are remembered, while children name its root.
-  // Call it for every table before the index is filled from a log; Place does so by itself.
+  // Registers a partition: its rows are remembered under its own name, but children refer to its
+  // root. Call it for every table before the index is filled from a log. Place calls it itself.
   void Learn(const TableShape& table);
 
-  // Remembers the name of a work unit, which a row of the mapping's unit table says. Place does so,
-  // too.
+  // Remembers the name of a work unit from a row of the unit table. Place calls it itself.
   void NoteUnit(const std::string& item, const Row& row);
 
-  // Where this row belongs now. `item` is its name. Does not remember it: see Set.
+  // Finds the package of a row whose name is `item`. Call Set to remember the result.
   Placement Place(const TableShape& table, const std::string& item, const Row& row);
   // The package the item was last in; "-" when it was in none.
   std::string Of(const std::string& item) const;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// parts.cc — see parts.h. A reference is what the items of its parts begin with, and how many there
-// are: "payload-part/SHA256/18".
+// parts.cc — see parts.h. A reference consists of the common prefix of the parts' items and the
+// number of parts: "payload-part/SHA256/18".
 #include "tools/capture/parts.h"
 
 #include "replicator/base/decimal.h"

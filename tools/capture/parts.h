@@ -17,9 +17,9 @@
 
 namespace kembar::capture {
 
-// What the record of an item with this payload holds: the payload itself, or a reference.
+// Returns what the item's record holds: the payload itself, or a reference to its parts.
 std::string StoredPayload(std::string payload);
-// The SHA-256 of that. The index of a log has it, so it tells whether a row is as in the log.
+// The SHA-256 of StoredPayload. The log's index has it, so rows can be compared by it.
 Digest StoredDigest(std::string_view payload);
 
 // Calls `put` for each part, in order. The parts must be in the log before the reference. A payload

@@ -23,13 +23,13 @@ std::vector<std::string_view> Split(std::string_view path) {
   }
 }
 
-// How far a text takes us in a pattern, both of these lengths; or kNoMatch. Place `p` of the
-// pattern stands for any run if `is_star(p)`, or else for place `t` of the text if `fits(p, t)`.
+// Takes the lengths of a pattern and a text. Returns how far the pattern matched, or kNoMatch. Its
+// element `p` matches any run if `is_star(p)`, or else element `t` of the text if `fits(p, t)`.
 template <class IsStar, class Fits>
 size_t Match(size_t pattern, size_t text, const IsStar& is_star, const Fits& fits) {
   size_t p = 0;
   size_t t = 0;
-  size_t star = kNoMatch;  // the last one passed, and where its run ends: a place to go back to
+  size_t star = kNoMatch;  // the last star and the end of its run, for backtracking
   size_t run_end = 0;
   while (t < text) {
     if (p < pattern && is_star(p)) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// path_pattern.h — which documents a mapping means: paths as databases write them, and patterns
-// (docs/documents.md, "Mapping"). Paths are plain (replicator/schema/percent.h).
+// path_pattern.h — cleans the paths of documents that databases hold, and matches them against
+// patterns (docs/documents.md, "Mapping"). Paths are plain (replicator/schema/percent.h).
 //
 // Thread-safety: pure functions and values.
 #pragma once
@@ -14,8 +14,8 @@
 
 namespace kembar::capture {
 
-// `text` as people and databases write a path, without `base` at its beginning, doubled slashes and
-// "." parts. Nothing when that is empty or not a plain path.
+// Removes the prefix `base`, doubled slashes and "." parts from a path. Returns nothing if the
+// result is empty or is not a plain path.
 std::optional<std::string> CleanPath(std::string_view text, std::string_view base);
 
 inline constexpr std::string_view kKey = "{key}";

@@ -89,7 +89,7 @@ class Parser {
       default: return false;
     }
   }
-  // The character after \u; one above U+FFFF stands as two surrogates. These are rare.
+  // Reads the character after \u. One above U+FFFF is written as two surrogates. These are rare.
   bool Unicode(std::string* out) {
     for (const size_t size : {size_t{4}, size_t{10}}) {
       const std::string quoted = "\"\\u" + std::string(in_.substr(at_, size)) + "\"";
@@ -145,7 +145,7 @@ std::string EncodeRow(std::span<const std::string> columns, std::span<const Valu
 Result<Row> DecodeRow(std::string_view payload) {
   Row row;
   RETURN_IF_ERROR(Parser(payload).Read(&row));
-  if (HasTwice(row.columns)) return Status(Code::kCorrupt, "row: a column stands twice");
+  if (HasTwice(row.columns)) return Status(Code::kCorrupt, "row: a column appears twice");
   return row;
 }
 

@@ -25,7 +25,7 @@ using ValueView = std::optional<std::string_view>;
 
 struct Row {
   std::vector<std::string> columns;
-  std::vector<Value> values;  // as many
+  std::vector<Value> values;  // one for each column
 
   // Null when there is no such column.
   const Value* Find(std::string_view column) const;
@@ -34,8 +34,7 @@ struct Row {
 
 // `columns` and `values` are of the same length (CHECKed).
 std::string EncodeRow(std::span<const std::string> columns, std::span<const ValueView> values);
-// kCorrupt when `payload` is not an object of texts and nulls. Total: any bytes give a row or an
-// error.
+// Accepts any bytes. kCorrupt: `payload` is not a JSON object of texts and nulls.
 Result<Row> DecodeRow(std::string_view payload);
 
 }  // namespace kembar::capture

@@ -92,19 +92,19 @@ TEST(Mapping, RefusalsNameFileLineAndKey) {
 
 TEST(Mapping, RefusesContradictions) {
   const std::string paket = "[[package]]\ntable = \"a.p\"\nprefix = \"p/\"\n";
-  EXPECT_THAT(Refusal(paket + paket), HasSubstr("peta.toml:5: package.table: a.p stands twice"));
+  EXPECT_THAT(Refusal(paket + paket), HasSubstr("peta.toml:5: package.table: a.p appears twice"));
   EXPECT_THAT(Refusal(paket + "[[package]]\ntable = \"a.q\"\nprefix = \"p/\"\n"),
-              HasSubstr("\"p/\" is that of a.p"));
+              HasSubstr("\"p/\" is already the prefix of a.p"));
   EXPECT_THAT(Refusal(paket + "[[member]]\ntable = \"a.p\"\ncolumn = \"c\"\nparent = \"a.p\"\n"),
-              HasSubstr("peta.toml:5: member.table: a.p stands twice"));
+              HasSubstr("peta.toml:5: member.table: a.p appears twice"));
   EXPECT_THAT(Refusal(paket + "[[member]]\ntable = \"a.m\"\ncolumn = \"c\"\nparent = \"a.o\"\n"),
               HasSubstr("peta.toml:7: member.parent: a.o is neither a package nor a member "
                         "(hint: did you mean a.p?)"));
   EXPECT_THAT(Refusal(paket + "[[member]]\ntable = \"a.m\"\ncolumn = \"c\"\nparent = \"a.m\"\n"),
-              HasSubstr("goes round in a circle"));
+              HasSubstr("is part of a cycle"));
   EXPECT_THAT(Refusal("[[member]]\ntable = \"a.m\"\ncolumn = \"c\"\nparent = \"a.n\"\n"
                       "[[member]]\ntable = \"a.n\"\ncolumn = \"c\"\nparent = \"a.m\"\n"),
-              HasSubstr("goes round in a circle"));
+              HasSubstr("is part of a cycle"));
   EXPECT_THAT(Refusal(std::string(2 << 20, '#')), HasSubstr("larger than 1MiB"));
 }
 
@@ -176,7 +176,7 @@ name = "stk_nama"
   EXPECT_EQ(placement.package, "paket/7");
   EXPECT_EQ(index.Place(shape, "row/public.paket_satker/7", Row{{"pkt_id"}, {"7"}}).unit, "");
   const std::string second = "[[unit]]\ntable = \"a.b\"\nname = \"n\"\n";
-  EXPECT_THAT(Refusal(second + second), HasSubstr("have one table"));
+  EXPECT_THAT(Refusal(second + second), HasSubstr("only one is allowed"));
 }
 
 TEST_F(PlaceTest, CutsTitlesAtACharacter) {
