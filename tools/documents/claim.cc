@@ -24,7 +24,7 @@ Status ClaimFailed(const std::string& what) {
   return {Code::kIo, what + " " + kClaimFile + ": " + std::strerror(errno)};
 }
 
-// A line that a power cut has damaged counts as one of a sink that has just begun.
+// A line that a power cut has damaged is read as the claim of a sink that has just started.
 Standing ParseStanding(const std::string& text) {
   Standing standing;
   std::istringstream line(text.substr(0, text.find('\n')));
@@ -42,7 +42,7 @@ Result<Claim> Claim::Lock(const Tree& tree) {
   if (!claim.fd_.ok()) return errno == ENOENT ? none : ClaimFailed("open");
   if (flock(claim.fd_.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return ClaimFailed("lock");
-    return Status(Code::kUnavailable, "another process works in the directory just now");
+    return Status(Code::kUnavailable, "another process is working in the directory");
   }
   struct stat facts {};
   if (fstat(claim.fd_.get(), &facts) != 0) return ClaimFailed("look at");
@@ -88,7 +88,7 @@ Status Claim::Write(const Standing& standing) {
 Status Claim::Delete(const Tree& tree) {
   ASSIGN_OR_RETURN(const Fd root, tree.OpenDirectory(""));
   if (unlinkat(root.get(), kClaimFile, 0) != 0) return ClaimFailed("delete");
-  // From now on, these files are the only ones that an application has.
+  // From now on, an application depends on these files, so they must be on disk.
   return syncfs(root.get()) == 0 ? Status() : ClaimFailed("sync the file system of");
 }
 
@@ -100,7 +100,8 @@ Result<Standing> TakeOver(const std::string& dir, uint64_t newest, client::Milli
   while (true) {
     Result<Claim> claim = Claim::Lock(tree);
     if (claim.status().code() == Code::kNotFound) {
-      return Status(Code::kNotFound, dir + " is no standby directory: " + claim.status().message(),
+      return Status(Code::kNotFound,
+                    dir + " is not a standby directory: " + claim.status().message(),
                     "a sink of kembar-agent must have filled it; was it promoted already?");
     }
     const bool locked = claim.status().code() != Code::kUnavailable;  // the sink works there
@@ -114,10 +115,10 @@ Result<Standing> TakeOver(const std::string& dir, uint64_t newest, client::Milli
     }
     if (late) {
       return Status(Code::kPrecondition,
-                    dir + " stands at record " + std::to_string(standing.index) + " of " +
+                    dir + " is at record " + std::to_string(standing.index) + " of " +
                         std::to_string(newest) + ", and " + std::to_string(standing.waiting) +
                         " files are not as in the log",
-                    "is the sink running? --accept-behind gives up what it lacks");
+                    "is the sink running? --accept-behind promotes it without the missing data");
     }
     claim = Status(Code::kUnavailable, "released");
     backoff.Wait(deadline);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// claim.h — the file that makes a directory the warm standby of a log. It says which capture the
-// directory follows, and up to which record it has everything.
+// claim.h — the file that marks a directory as the warm standby of a log. It says which capture the
+// directory follows, and up to which record the directory is complete.
 //
-// The sink locks the file while it works in the directory. Whoever deletes the file takes the
-// directory away from the sink for good: no sink begins in a directory that holds files.
+// The sink locks the file while it works in the directory. Deleting the file takes the directory
+// away from the sink permanently, because no sink starts in a directory that holds other files.
 //
 // Thread-safety: none; used by one thread. The lock holds between processes.
 #pragma once
@@ -22,7 +22,7 @@ inline constexpr char kClaimFile[] = ".kembar-sink";
 
 struct Standing {
   uint64_t index = 0;    // every record up to here was applied
-  uint64_t waiting = 0;  // files that nevertheless are not as the log says
+  uint64_t waiting = 0;  // files that still differ from the log
   std::string owner;     // "LOG documents/NAME"
   bool operator==(const Standing&) const = default;
 };
@@ -36,9 +36,9 @@ class Claim {
   static Result<Claim> Make(const Tree& tree, const std::string& owner);
 
   const Standing& standing() const { return standing_; }
-  // A power cut may take this back. Then the sink looks at some files again.
+  // A power cut may undo this write. Then the sink checks some files again.
   Status Write(const Standing& standing);
-  // Gives the directory to whoever wants to write there.
+  // Deletes the claim, so that other programs may write to the directory.
   Status Delete(const Tree& tree);
 
  private:
@@ -48,8 +48,8 @@ class Claim {
 };
 
 // Waits until a standby directory has every record up to `newest`, and then takes it away from the
-// sink. kPrecondition: it stays behind for `timeout`, and this is not accepted. Returns how it
-// stands.
+// sink. Returns the state of its claim. kPrecondition: it is still behind after `timeout`, and
+// `accept_behind` is false.
 Result<Standing> TakeOver(const std::string& dir, uint64_t newest, client::Millis timeout,
                           bool accept_behind);
 

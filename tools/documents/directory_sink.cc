@@ -91,7 +91,7 @@ uint64_t CountLost(const std::map<std::string, FileFacts>& gone, const Documents
   }));
 }
 
-// One list of the log's documents, and what follows it, until something fails.
+// A session lists the log's documents once, and then follows the log until something fails.
 class DirectorySink::Session {
  public:
   Session(DirectorySink* sink, std::stop_token stop)
@@ -120,7 +120,7 @@ class DirectorySink::Session {
     if (claim.status().code() == Code::kNotFound) {
       if (sink_->owned_) {
         return Incurable({Code::kPrecondition, "it was taken away from the sink"},
-                         "end this sink; a new standby begins with an empty directory");
+                         "stop this sink; a new standby begins with an empty directory");
       }
       claim = Claim::Make(tree, Owner());
       if (claim.status().code() == Code::kExists) {
@@ -142,7 +142,7 @@ class DirectorySink::Session {
     return claim.standing();
   }
 
-  // Lists the log and the directory. Every path of both is looked at.
+  // Lists the log and the directory, and checks every path of both.
   Status Begin() {
     Result<FoundCapture> found = sink_->find_();
     sink_->incurable_ = found.status().code() == Code::kInvalid;
@@ -153,9 +153,9 @@ class DirectorySink::Session {
     ASSIGN_OR_RETURN(seen_, found_.newest());
     ASSIGN_OR_RETURN(const Standing standing, StandingOf(tree));
     if (seen_ < standing.index) {  // it would look as if files had been deleted
-      return {Code::kUnavailable,
-              "the directory stands at record " + std::to_string(standing.index) +
-                  ", but this node holds the log only up to " + std::to_string(seen_)};
+      return {Code::kUnavailable, "the directory is at record " + std::to_string(standing.index) +
+                                      ", but this node holds the log only up to " +
+                                      std::to_string(seen_)};
     }
     v1::AsOf as_of;
     as_of.set_index(seen_);
@@ -177,7 +177,7 @@ class DirectorySink::Session {
     return {};
   }
 
-  // Makes all changed files as the log says.
+  // Updates all changed files to match the log.
   Status Apply() {
     ASSIGN_OR_RETURN(const Tree tree, Tree::Open(sink_->options_.dir));
     ASSIGN_OR_RETURN(Claim claim, LockDirectory(tree));
@@ -206,8 +206,8 @@ class DirectorySink::Session {
     return {};
   }
 
-  // Deletes what the log has deleted, unless that is so much that an operator must confirm it. A
-  // confirmation that nothing waits for is removed, so that it does not confirm the next loss.
+  // Deletes what the log has deleted, unless so many files are gone that an operator must confirm
+  // it. Removes an unneeded confirmation, so that it does not confirm the next loss.
   Status Delete(const Tree& tree, std::map<std::string, FileFacts> gone) {
     ASSIGN_OR_RETURN(const Fd root, tree.OpenDirectory(""));
     const bool confirmed = unlinkat(root.get(), kConfirmFile, 0) == 0;
@@ -233,7 +233,7 @@ class DirectorySink::Session {
     return {};
   }
 
-  // The oldest records first, so that the claim can say how far it has come.
+  // Writes the oldest records first, so that the claim can record the progress.
   Status Write(std::vector<const PlacedDocument*> writes, Claim* claim) {
     std::sort(writes.begin(), writes.end(),
               [](const auto* one, const auto* other) { return one->index < other->index; });
@@ -286,11 +286,11 @@ class DirectorySink::Session {
     }
   }
 
-  // Takes what is there, and what comes within a second.
+  // Reads the available records, and those that arrive within a second.
   Status Follow() {
     const int64_t asked_us = WallUs();
     ASSIGN_OR_RETURN(const uint64_t newest, found_.newest());
-    const bool behind = newest < seen_;  // the node catches up again, so it knows nothing new
+    const bool behind = newest < seen_;  // the node is catching up, so it knows nothing new
     const client::Deadline end = client::Deadline::After(kWatch);
     v1::ReadRequest request;
     request.set_log(found_.log);
@@ -308,7 +308,7 @@ class DirectorySink::Session {
   }
 
   void Take(const v1::Record& record) {
-    // After a failover that lost records, the log may be another one before this record, too.
+    // After a failover that lost records, the log may also differ before this record.
     const uint64_t before = std::exchange(epoch_, record.epoch());
     if (before != 0 && before != record.epoch()) list_again_ = true;
     seen_ = record.index();
@@ -344,7 +344,7 @@ class DirectorySink::Session {
   int64_t asked_us_ = 0;  // at this time, the log ended at seen_ or before
   bool list_again_ = false;
   std::set<std::string> changed_;  // paths to look at
-  // Files that cannot be made as the log says, and why. They are tried again now and then.
+  // Files that cannot be written or deleted, with the reasons. They are retried regularly.
   std::map<std::string, std::string> refused_;
   int64_t try_again_ns_ = 0;               // steady
   std::map<std::string, FileFacts> held_;  // files whose deletion an operator must confirm

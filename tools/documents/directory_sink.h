@@ -2,14 +2,14 @@
 // directory_sink.h — keeps a directory equal to the documents of a log, as a warm standby: content,
 // mode and time of each file.
 //
-// A file appears when it is complete. A document that this site does not hold completely keeps its
-// last version in the directory, is counted, and is tried again. If too many files were deleted at
-// once, an operator must confirm it, as at the source (source.h).
+// A file appears only when it is complete. If this site lacks chunks of a document, the old version
+// stays in the directory; the document is counted and tried again. If too many files were deleted
+// at once, an operator must confirm it, as at the source (source.h).
 //
-// After a crash, files whose size, mode and time are right are not read again, except those whose
-// record came after the one that the claim names (claim.h).
+// After a crash, the sink does not read files whose size, mode and time are right, unless their
+// record is newer than the index in the claim (claim.h).
 //
-// Thread-safety: Run is called by one thread, once at a time; status() by any.
+// Thread-safety: only one call of Run may be active. Any thread may call status().
 #pragma once
 
 #include <cstdint>
@@ -40,16 +40,16 @@ struct DirectorySinkStatus {
   uint64_t files = 0;              // of the source in the log
   uint64_t pending = 0;            // of these, still to be written
   uint64_t held = 0;               // deletions that wait for an operator's confirmation
-  uint64_t refused = 0;            // files that cannot be made as the log says
-  std::string why_refused;         // of the first
+  uint64_t refused = 0;            // files that cannot be written or deleted
+  std::string why_refused;         // the reason for the first of them
   uint64_t written = 0;            // files that this process wrote
   uint64_t bytes = 0;              // in the files that it wrote
   uint64_t deleted = 0;            // files that this process deleted
   uint64_t applied_index = 0;      // every record up to here was applied
-  int64_t level_us = 0;  // when the directory last had all that the log had then; 0: never yet
+  int64_t level_us = 0;            // when the directory was last in sync with the log; 0: never
 };
 
-// What a node has of the log to follow.
+// The capture that the sink follows, and the node from which it reads.
 struct FoundCapture {
   std::shared_ptr<client::NodeStubs> node;
   std::string log;
@@ -63,8 +63,8 @@ Result<std::string> FindCapture(const v1::LogStatus& log, const std::string& wan
 
 using Documents = std::map<std::string, PlacedDocument>;  // by path
 
-// What has to be done with one path. `wanted`, `there`: the document and the file; null: there is
-// none. A file with the right facts is also right in content if its record is not after `checked`.
+// Decides what to do with one path. `wanted` is the document, `there` is the file; null: none. If
+// size, mode and time match and the record is not after `checked`, the content is trusted.
 enum class Task : uint8_t { kNothing, kWrite, kDelete };
 Task TaskFor(const PlacedDocument* wanted, const FileFacts* there, uint64_t checked);
 
@@ -74,14 +74,14 @@ uint64_t CountLost(const std::map<std::string, FileFacts>& gone, const Documents
 
 class DirectorySink : public client::StandbyKeeper<DirectorySinkStatus> {
  public:
-  // Asked at the start, after every failure and every few minutes. It may give another node.
+  // Called at the start, after every failure and every few minutes. It may choose another node.
   using FindFn = std::function<Result<FoundCapture>()>;
 
   DirectorySink(DirectorySinkOptions options, FindFn find)
       : options_(std::move(options)), find_(std::move(find)) {}
 
-  // Runs until `stop`, or until an error that waiting does not cure: the directory belongs to
-  // somebody else, or was taken away from the sink; it is not clear which capture is meant.
+  // Runs until `stop`, or until an error that no retry can solve: the directory belongs to somebody
+  // else or was taken away from the sink, or it is not clear which capture is meant.
   Status Run(const std::stop_token& stop);
 
  private:

@@ -44,7 +44,7 @@ inline constexpr std::string_view kDocumentsSources = "documents/";
 // Which documents to list.
 struct Listing {
   std::vector<std::string> packages = {};  // empty: all. "-": documents without a package
-  std::string source = {};  // only what it recorded, and what names no source; empty: all
+  std::string source = {};  // only documents of this source or without one; empty: all
   std::stop_token stop = {};
 };
 
@@ -56,9 +56,9 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
                                                   const v1::AsOf& as_of, const Listing& listing,
                                                   std::vector<Trouble>* unreadable = nullptr);
 
-// The documents that belong to a moment of a log, beside those that were there. An application
-// writes first the file and then the row, and Kembar captures them separately. So a row may refer
-// to a document that was recorded a little later, or that was already deleted.
+// Documents that rows refer to at some moment, but that did not exist in the log at that moment. An
+// application writes first the file and then the row, and Kembar captures them separately. So a
+// document may be recorded a little later than its row, or may already be deleted.
 struct Referenced {
   // The version nearest to `as_of`: the newest one before it, or else the oldest one after it.
   std::vector<PlacedDocument> documents;
@@ -68,7 +68,7 @@ struct Referenced {
 
 // Finds the documents that the rows of `packages` (empty: all rows) refer to at `as_of`, and that
 // are not in `living`, the documents of these packages. Adds them to `living` if they were there at
-// that moment, in another package. If a restore writes all documents that this gives, the only
+// that moment, in another package. If a restore writes all documents that this returns, the only
 // missing files are those in `dangling`.
 Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& log,
                                   const v1::AsOf& as_of, const std::vector<std::string>& packages,
@@ -123,17 +123,17 @@ struct RestoreRules {
 
 // Writes documents below `dir`, which is created if it does not exist. A file gets its name only
 // after it is complete, synced, and has its mode (only the bits 0777) and time. Errors concern the
-// directory itself, or are kTimeout when a node fell silent. Then the same call continues.
+// directory itself, or are kTimeout when a node fell silent. Repeat the call to continue.
 Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
                                        const std::vector<PlacedDocument>& documents,
                                        const std::string& dir, const RestoreRules& rules,
                                        const OnBytes& progress);
 
-// Removes the unfinished files of a killed restore from a directory. Those of a restore that still
-// runs stay.
+// Removes the unfinished files of a killed restore from a directory. It keeps the files of a
+// restore that is still running.
 void RemoveUnfinished(int directory);
 
-// Whether the bits of a mode are equal that a restore sets.
+// Compares only the mode bits that a restore sets (0777).
 bool HaveSameMode(uint32_t one, uint32_t other);
 
 enum class FileState { kIdentical, kDiffers, kMissing, kExtra };

@@ -32,7 +32,7 @@ struct Known {
   bool operator==(const Known&) const = default;
 };
 Known KnownFrom(const std::string& package, const Document& document);
-// sorted by path: the files of a directory are neighbours
+// Sorted by path, so the files of a directory are neighbours.
 using KnownFiles = std::map<std::string, Known>;
 
 // Whether the file's size, mode and time are those in the log. The content is not read.
@@ -52,8 +52,8 @@ uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& van
 
 // How many files may vanish at once without an operator's confirmation.
 struct DeletionLimit {
-  uint64_t percent = 20;  // of all files,
-  uint64_t min = 100;     // or fewer files than this
+  uint64_t percent = 20;  // this share of all files is allowed
+  uint64_t min = 100;     // fewer files than this are always allowed
 
   bool IsExceeded(uint64_t lost, uint64_t all) const {
     return lost >= min && lost * 100 > all * percent;
@@ -68,7 +68,7 @@ class Settling {
   // Takes the file's current `facts`, with the time by the steady clock and by the wall clock.
   // True: the file has not changed for `settle_ns`.
   bool IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns);
-  // Stable for so long that the file is recorded even if a process still has it open.
+  // Whether the file was stable so long that it is recorded even if a process still has it open.
   bool IsLongStable(int64_t now_ns) const;
 
  private:

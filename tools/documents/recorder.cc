@@ -18,7 +18,7 @@ namespace kembar::documents {
 namespace {
 
 constexpr size_t kAppendFiles = 256;
-// of contents; a larger file is a batch of its own
+// The most document bytes in one batch. A larger file gets a batch of its own.
 constexpr uint64_t kAppendContentBytes = uint64_t{64} << 20;
 constexpr size_t kBatchPayload = size_t{2} << 20;
 constexpr int64_t kBatchNs = 5 * kSecondNs;  // after this time no further file is added to a batch
@@ -46,7 +46,7 @@ Status Recorder::Load(uint64_t from_index) {
   const auto deadline = client::Deadline::After(kPatience);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
                    client::ReadSourcePosition(follower_.get(), options_.source, deadline));
-  // Read as of the index of that position: the node that answers may be another one, and behind.
+  // Read as of the index of that position, because another node may answer, and may be behind.
   v1::AsOf as_of;
   if (const uint64_t index = std::max(last.index(), from_index); index > 0) as_of.set_index(index);
   std::vector<PlacedDocument> listed;

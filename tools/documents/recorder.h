@@ -49,7 +49,7 @@ class Recorder {
   // The package that a path belongs to now.
   std::string PackageOf(const std::string& path) const;
 
-  // What became of each file. kOk: it is recorded. kNotFound: it does not exist any more.
+  // The result for each file. kOk: it is recorded. kNotFound: it does not exist any more.
   // kUnavailable: it changed while it was read; try again. kIo, kInvalid: it cannot be read, for
   // example because of permissions or a bad disk, or because it is too large.
   using Outcomes = std::vector<std::pair<std::string, Status>>;

@@ -28,7 +28,7 @@ namespace {
 // Set-uid, set-gid and sticky bits are not restored: no record may create a program of root.
 constexpr mode_t kFileModes = 0777;
 constexpr char kUnfinished[] = ".kembar-restore-";
-// Each file waits for the line and for its fsync, so several are restored at the same time.
+// Each file waits for the network and its fsync, so several are restored at the same time.
 constexpr size_t kFilesAtOnce = 8;
 
 Status Errno(const std::string& what) {
@@ -204,7 +204,7 @@ class Restorer {
       return WriteAll(fd, bytes);
     }));
     if (size != document.size || whole.Finish() != document.sha256) {
-      return Status(Code::kNotFound, "its chunks do not give the document that was recorded");
+      return Status(Code::kNotFound, "its chunks do not match the document that was recorded");
     }
     RETURN_IF_ERROR(SetFacts(fd, document));
     if (fsync(fd) != 0) return Errno("sync");

@@ -236,7 +236,7 @@ void DocumentsSource::NoteUnreadable(const std::string& path, const std::string&
 // The files behind a link may be used as before, but they are not captured.
 void DocumentsSource::NoteLink(const std::string& path) {
   NoteUnreadable(path,
-                 "it is a symbolic link, which is not followed; mount what it leads to there");
+                 "it is a symbolic link, which is not followed; mount its target there instead");
 }
 
 void DocumentsSource::TakeHints(const Tree& tree, const Hints& hints) {

@@ -170,7 +170,7 @@ class DocumentsSource {
   uint64_t lost_lately_ = 0;            // files deleted since a reconciliation, without moved ones
   std::string too_many_;                // why deletions need an operator; empty: they do not
   std::optional<FileFacts> spent_;      // the confirmation file that was already used
-  bool confirmed_ = false;              // there is another one, which an operator has created
+  bool confirmed_ = false;              // an operator has created a new confirmation file
   int64_t reconcile_at_ns_ = 0;         // steady
   int64_t canary_at_ns_ = 0;
   int64_t audit_at_ns_ = 0;          // the next audit, or the next slice of the running one

@@ -18,7 +18,7 @@ namespace {
 
 constexpr size_t kTroublesRecorded = 100;
 constexpr size_t kTroublesNoted = 10;
-constexpr uint64_t kSliceBytes = uint64_t{4} << 20;  // that one turn reads
+constexpr uint64_t kSliceBytes = uint64_t{4} << 20;  // the most that one turn reads
 constexpr uint64_t kOpenBytes = uint64_t{4} << 10;   // opening a file takes as long as reading this
 
 }  // namespace
@@ -79,7 +79,7 @@ void DocumentsSource::AddTrouble(Audit* audit, Trouble trouble) {
   audit->report.troubles.push_back(std::move(trouble));
 }
 
-// Goes on where the last turn stopped. The time until the next slice keeps the limit.
+// Continues where the last turn stopped. The pause before the next slice enforces audit_limit.
 void DocumentsSource::ReadSlice(const Tree& tree) {
   uint64_t bytes = 0;
   while (bytes < kSliceBytes) {
@@ -94,7 +94,7 @@ void DocumentsSource::ReadSlice(const Tree& tree) {
   }
 }
 
-// Reads one chunk of a file, and judges the file when that was the last. Returns how much it read.
+// Reads one chunk of a file, and compares the file after its last chunk. Returns the bytes read.
 uint64_t DocumentsSource::ReadSome(const Tree& tree, const std::string& path, const Known& known) {
   Status read;
   if (audit_->reader == nullptr) {

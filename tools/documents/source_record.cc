@@ -28,7 +28,7 @@ Candidates::Verdict DocumentsSource::Judge(const Tree& tree, const std::string& 
   const int64_t now = MonoNs();
   const Result<FileFacts> facts = tree.Stat(path);
   if (!facts.ok()) {
-    // The file was deleted or is no regular file any more. After kIo we do not know; a later
+    // The file was deleted or is no longer a regular file. After kIo we do not know; a later
     // reconciliation checks it again.
     const bool gone = facts.status().code() != Code::kIo;
     if (!gone) {
@@ -98,8 +98,8 @@ std::string DocumentsSource::WhyOtherTree(const Tree& tree) const {
   return {};
 }
 
-// Why these deletions need an operator's confirmation; empty: they do not. `lost`: so many files
-// are gone by now, without those that were only moved.
+// Why these deletions need an operator's confirmation; empty: they do not. `lost` counts the files
+// that are gone by now, without those that were only moved.
 std::string DocumentsSource::WhyTooMany(size_t deletions, uint64_t lost) const {
   const size_t known = recorder_->known().size();
   if (known > 1 && deletions >= known) {

@@ -37,7 +37,7 @@ std::string Shown(const std::string& path) {
   return out;
 }
 
-// A directory of the same disk can be mounted there, too.
+// Also detects a bind mount of a directory from the same disk.
 bool IsMounted(int directory, const std::string& name) {
   struct statx facts;
   return statx(directory, name.c_str(), AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, 0, &facts) == 0 &&

@@ -57,7 +57,7 @@ class Tree {
     std::function<void(const std::string& path, int fd)> entered;
   };
 
-  // kNotFound, kIo: the root does not exist or is no directory.
+  // kNotFound, kIo: the root does not exist or is not a directory.
   static Result<Tree> Open(const std::string& root);
 
   // Device and inode of the root.
@@ -65,16 +65,16 @@ class Tree {
   const Id& id() const { return id_; }
 
   // Adds everything below `path` ("": the whole tree) to `scan`. Adds nothing if `path` does not
-  // exist or is no directory.
+  // exist or is not a directory.
   void Scan(const std::string& path, const Visitor& visitor, TreeScan* scan) const;
-  // kNotFound: the path does not exist. kInvalid: it is no regular file.
+  // kNotFound: the path does not exist. kInvalid: it is not a regular file.
   Result<FileFacts> Stat(const std::string& path) const;
   // The first symbolic link on the way to `path`, or `path` itself if it is one; empty: none.
   std::string LinkOnTheWayTo(const std::string& path) const;
   // Opens a file for reading. Errors: as Stat.
   Result<Fd> OpenFile(const std::string& path) const;
   // Opens the directory that contains `path`, part by part, and never through a symbolic link. Sets
-  // `name` to the last part. `create`: directories that do not exist are made.
+  // `name` to the last part. `create`: directories that do not exist are created.
   Result<Fd> OpenParent(const std::string& path, bool create, std::string* name) const;
   // Opens a directory below the root ("": the root itself).
   Result<Fd> OpenDirectory(const std::string& path) const;

@@ -10,7 +10,7 @@ namespace kembar::documents {
 namespace {
 
 constexpr size_t kWindowBytes = size_t{16} << 20;
-// a limit of its own, because small files have small chunks
+// Chunks are limited separately from bytes, because small files have small chunks.
 constexpr size_t kWindowChunks = 4'096;
 static_assert(kWindowChunks <= kDigestsMax, "one call asks for a whole window");
 // For one attempt; short, so that a stop or a dead primary is noticed.
@@ -131,7 +131,7 @@ Status Uploader::Ensure() {
       return node.blob->Ensure(context, request, &response);
     };
     const Status status = CallPrimary(client::Deadline::After(options_.timeout), ensure);
-    // This primary lacks some. It is a new one, and we sent them to the old one.
+    // The primary lacks some chunks: it is a new primary, and we sent them to the old one.
     if (status.code() == Code::kPrecondition) {
       return Status(Code::kGap, "the primary changed: " + status.message());
     }
