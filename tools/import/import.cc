@@ -25,7 +25,7 @@ constexpr std::string_view kBlanks = " \t\r\n";
 // and costs only itself. If a quote or a bracket is missing, nobody can say for certain where the
 // next row begins. Then the file is refused as a whole. The time is linear.
 
-// Where a part stands in the file.
+// The position of a part in the file.
 struct Slice {
   size_t begin = 0;
   size_t end = 0;
@@ -99,7 +99,7 @@ Result<std::vector<Slice>> Elements(std::string_view bytes, const Slice& object,
   return std::vector<Slice>();
 }
 
-// Adds the releases of a package, or the value itself if it is none.
+// Adds the releases of a package. Adds the value itself if it is not a package.
 Status AddReleases(std::string_view bytes, const Slice& value, std::vector<Slice>* rows) {
   bool is_package = false;
   ASSIGN_OR_RETURN(const auto releases, Elements(bytes, value, "releases", &is_package));
@@ -169,7 +169,7 @@ Status ToDraft(Format format, std::string_view bytes, const Slice& slice, Draft*
   return CheckLimits(*draft);
 }
 
-// What is no text is named, with what makes text of it.
+// Recognises common files that are not UTF-8 text, and says how to convert them.
 Status CheckText(std::string_view bytes) {
   struct Known {
     std::string_view begin;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// import.h — reads published tender files and makes a draft of a record from each row or release.
+// import.h — reads published tender files and turns each row or release into a draft.
 //
 // Pure, except the functions that read a whole file into memory. There are four formats:
 //   kRup   SiRUP procurement plans: a JSON array of packages. Package "rup/<id>", item "rup"; a
@@ -7,7 +7,7 @@
 //   kOcds  OCDS 1.1: a release package, a record package with embedded releases, or a release;
 //          also an array of these, or one in each line (JSON Lines). Package = ocid, item
 //          "release/<id>".
-//   kIsb   LKPP's ISB exports of an SPSE: JSON arrays, one file a dataset; what a row is shows from
+//   kIsb   LKPP's ISB exports of an SPSE: JSON arrays, one file a dataset; a row is recognised by
 //          its fields. Package "tender/<kd_tender>" or "nontender/<kd_nontender>", item
 //          "<dataset>/<natural key>"; rows of all files join into the same packages (mapping.cc).
 //   kManual  CSV of procurement that was done by hand (manual.h).

@@ -19,7 +19,7 @@
 namespace kembar::import {
 namespace {
 
-// Length of the line break at `pos`; 0 if there is none. A single CR is no line break.
+// Length of the line break at `pos`; 0 if there is none. A single CR is not a line break.
 size_t LineEnd(std::string_view bytes, size_t pos) {
   if (bytes[pos] == '\n') return 1;
   return bytes.substr(pos, 2) == "\r\n" ? 2 : 0;
@@ -111,7 +111,7 @@ Result<std::vector<const Column*>> ReadHeader(const CsvRow& row) {
 }
 
 // Finds the separator. Where the comma is the decimal sign, as in Indonesia, spreadsheets use
-// semicolons. The one that cuts the header into more fields is meant.
+// semicolons. We choose the separator that cuts the header into more fields.
 Result<Sheet> ReadSheet(std::string_view bytes) {
   Sheet sheet;
   sheet.rows = ReadCsv(bytes);
@@ -133,7 +133,7 @@ Status WrongCount(const CsvRow& row, const Sheet& sheet) {
   std::string what = "has " + std::to_string(row.fields.size()) + " fields, the header has " +
                      std::to_string(sheet.columns.size());
   if (sheet.separator == ';' && row.fields.size() > sheet.columns.size()) {
-    what += ": several attachments stand in quotes, \"a.pdf;b.pdf\"";
+    what += ": write several attachments in quotes, \"a.pdf;b.pdf\"";
   }
   return {Code::kInvalid, std::move(what)};
 }
@@ -208,7 +208,7 @@ Result<Draft> ToDraft(const CsvRow& row, const Sheet& sheet) {
   return draft;
 }
 
-// Removes the dots of "150.000.000". Empty: they do not stand before each three digits.
+// Removes the dots of "150.000.000". Empty: they do not separate groups of three digits.
 std::string Ungroup(std::string digits) {
   if (digits.starts_with('.')) return {};
   for (size_t i = 0; i < digits.size(); ++i) {

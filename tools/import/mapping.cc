@@ -27,7 +27,7 @@ Result<std::string> ReadIdentifier(const Row& row, std::string_view key, bool nu
 }
 
 // The amount at `path` if it is in rupiah. The standard allows an amount without a currency. A text
-// that is no number, such as "221,000,000.00", is an error: the package would have no value.
+// that is not a number, such as "221,000,000.00", is an error: the package would have no value.
 Result<std::string> RupiahAmount(const Row& row, const std::string& path) {
   const Field* currency = row.Find(path + "/currency");
   bool other = currency != nullptr && currency->type == Field::Type::kString &&

@@ -209,7 +209,7 @@ Result<std::string> ReadCode(const Row& row, std::string_view key) {
   bool text = field->type == Field::Type::kString || field->type == Field::Type::kNumber;
   if (!text) return odd("is not a number");
   if (!IsDigits(field->text)) {
-    // The parser also returns integers above 64 bits as digits, so this is no integer.
+    // The parser also returns integers above 64 bits as digits, so this is not an integer.
     return odd("\"" + Tidy(field->text, 40) + "\" is not a whole positive number");
   }
   if (field->text.front() == '0') {

@@ -49,7 +49,7 @@ std::string Tidy(std::string_view utf8, size_t bytes_max);
 std::string Excerpt(std::string_view bytes, size_t pos);
 
 // "-?digits[.digits]" without leading zeros, equal to the JSON number `text` ("1.5e3" is "1500");
-// empty if it is no number, or would have more than 60 digits.
+// empty if it is not a number, or would have more than 60 digits.
 std::string ExactDecimal(std::string_view text);
 // Whether the amount is zero. An empty text counts as zero.
 bool IsZero(std::string_view decimal);

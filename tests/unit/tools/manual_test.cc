@@ -191,7 +191,7 @@ TEST(Manual, Semicolons) {
   EXPECT_THAT(file.drafts[0].attachments, ElementsAre("ba.pdf", "spk.pdf"));
   EXPECT_EQ(file.drafts[1].value, "1500.5");
   ASSERT_EQ(file.rejected.size(), 2U) << "decided once, by the header";
-  EXPECT_THAT(file.rejected[0].reason, HasSubstr("several attachments stand in quotes"));
+  EXPECT_THAT(file.rejected[0].reason, HasSubstr("write several attachments in quotes"));
   EXPECT_THAT(file.rejected[1].reason, HasSubstr("has 1 fields"));
 }
 
