@@ -17,7 +17,7 @@ constexpr size_t kSharedMessageBytes = size_t{128} << 10;
 
 }  // namespace
 
-// One AppendStream. One read is under way until the stream has ended.
+// One AppendStream call. A read is always pending until the stream has ended.
 struct Appender::Stream {
   grpc::ClientContext context;
   std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::AppendRequest, v1::AppendResponse>> call;
@@ -92,7 +92,7 @@ Status Appender::WaitUntil(const std::function<bool()>& reached, const Deadline&
   return failed_;
 }
 
-// Does the next thing that can be done, or waits for one.
+// Takes the next possible step, or waits until one is possible.
 Status Appender::Step(const Deadline& deadline) {
   const Deadline give_up = Deadline::After(std::chrono::ceil<Millis>(options_.timeout - waited_));
   if (stream_ && stream_->ended()) return OnEnd(give_up);
@@ -169,7 +169,7 @@ void Appender::Read() {
 Status Appender::OnResponse(const v1::AppendResponse& response) {
   if (sent_ == 0 || pending_.front().request.position() != response.position()) {
     return {Code::kInternal, "answer for position " + std::to_string(response.position()) + " of " +
-                                 options_.source + ", which was not asked"};
+                                 options_.source + ", which was not sent"};
   }
   if (on_ack_) on_ack_(response);
   pending_bytes_ -= pending_.front().bytes;

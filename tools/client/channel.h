@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// channel.h — connections to nodes, shared by everything in one program that speaks to them.
+// channel.h — connections to nodes. All parts of a program share them.
 //
 // Thread-safety: ChannelPool and NodeStubs may be used from many threads.
 #pragma once

@@ -137,7 +137,7 @@ Result<v1::AppendResponse> AppendNext(PrimaryFollower* follower, const std::stri
                      ReadSourcePosition(follower, source, Deadline::After(timeout)));
     *last = answer.position();
   }
-  // By the clock, because the log does not show the position of an append that still waits.
+  // Use the clock, because the log does not show the position of an append that still waits.
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const auto now_us = std::chrono::duration_cast<std::chrono::microseconds>(now).count();
   *last = std::max(*last + 1, static_cast<uint64_t>(now_us));

@@ -35,10 +35,10 @@ class PrimaryFollower {
   bool hinted_ = false;  // current_ came from a hint: the next hint is not followed
 };
 
-// One record of a batch. What it says of its package is set afterwards.
+// Creates one record of a batch. The caller may then set the details of its package.
 v1::Draft MakeDraft(v1::RecordKind kind, const std::string& package, const std::string& item,
                     std::string payload);
-// A record as a draft, to append it again.
+// Turns a record into a draft, so that it can be appended again.
 v1::Draft MakeDraft(const v1::Record& record);
 
 // Appends one batch and waits until it is acknowledged. Until the timeout, it repeats the call with
@@ -47,7 +47,7 @@ Result<v1::AppendResponse> AppendOnce(PrimaryFollower* follower, const v1::Appen
                                       Millis timeout);
 
 // Appends one batch under the next position of `source`. `last` remembers the position; 0: it is
-// not known yet. For what may come twice, such as the present state of something.
+// not known yet. Use it only for records that may be repeated, such as a current state.
 Result<v1::AppendResponse> AppendNext(PrimaryFollower* follower, const std::string& source,
                                       std::vector<v1::Draft> drafts, uint64_t* last,
                                       Millis timeout);
@@ -58,7 +58,7 @@ Result<v1::SourcePositionResponse> ReadSourcePosition(PrimaryFollower* follower,
 
 // Calls `read` with the primary. `read` reads as of an index that is known to be committed. After a
 // restart, a primary learns from its mirrors what is committed, and answers kGap until then. So
-// `read` is repeated on kGap, until the deadline. It must use no result before.
+// `read` is repeated on kGap, until the deadline. It must not use results of a failed attempt.
 Status ReadCommitted(PrimaryFollower* follower, const Deadline& deadline,
                      const std::function<Status(NodeStubs*)>& read);
 

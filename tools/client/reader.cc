@@ -27,7 +27,7 @@ Status ReadStream(const std::unique_ptr<Stub>& stub, Method<Stub, Request, Respo
   Response response;
   bool stopped = false;
   while (!stopped && reader->Read(&response)) stopped = !take(response);
-  // gRPC says "no more" also for a message that it cannot decode. Finish would then wait for ever.
+  // Read also returns false for a message that gRPC cannot decode. Finish would then wait for ever.
   const bool torn = !stopped && reader->Read(&response);
   if (stopped || torn) {
     context.TryCancel();

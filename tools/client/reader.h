@@ -3,7 +3,7 @@
 //
 // Each function asks one node. It blocks until the answer ends, `each` returns false, or an error
 // occurs. No function retries: the caller decides what to do after an error. A function without a
-// deadline may take as long as the answer is.
+// deadline has no time limit.
 //
 // Thread-safety: may be called from many threads.
 #pragma once
@@ -29,7 +29,7 @@ Status ReadRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadli
 // deadline, or with an error.
 Status WatchRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadline& deadline,
                     const Each<v1::Record>& each);
-// All packages that the request asks for. A log has some ten thousand.
+// Returns all packages that the request asks for. A log has some tens of thousands.
 Result<std::vector<v1::Package>> ListPackages(NodeStubs* node,
                                               const v1::ListPackagesRequest& request);
 // Sets `package` before the first item.
@@ -39,7 +39,7 @@ Status PackageHistory(NodeStubs* node, const v1::PackageHistoryRequest& request,
                       const Each<v1::Record>& each);
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
                  const Each<v1::ItemVersion>& each);
-// The same items as records: the request asks as_records. DecodeRecord reads them.
+// Like ListItems, for a request with as_records. DecodeRecord reads the records.
 Status ListItemRecords(NodeStubs* node, const v1::ListItemsRequest& request,
                        const Each<v1::ListItemsResponse>& each);
 // The items of a package ("": of all packages) that are not deleted and whose name begins with
@@ -50,7 +50,7 @@ Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as
 // One item with its payload. kNotFound: the log never had this item.
 Status GetItem(NodeStubs* node, const v1::GetItemRequest& request, const Deadline& deadline,
                v1::ItemVersion* item);
-// Chunks of documents, in this order. kNotFound, kCorrupt: the node has no intact copy of the next.
+// Reads chunks in this order. kNotFound, kCorrupt: the node has no intact copy of the next one.
 Status GetChunks(NodeStubs* node, const std::string& log, std::span<const Digest> digests,
                  const Deadline& deadline, const Each<v1::GetResponse>& each);
 Status ReadQuarantine(NodeStubs* node, const v1::ReadQuarantineRequest& request,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// standby_keeper.h — what the sinks of databases and of directories have in common: they tell how
-// far they are, and begin anew after a failure.
+// standby_keeper.h — the base class of the database sink and the directory sink. It reports their
+// progress, and starts a new session after a failure.
 //
 // Thread-safety: any thread may call status(); all else belongs to the thread that runs the sink.
 #pragma once
@@ -31,11 +31,11 @@ class StandbyKeeper {
   std::function<void(bool good, const std::string& text)> on_note;
 
  protected:
-  // How long one watch of the log lasts, and how long when something is known to be on its way.
+  // How long one watch of the log lasts: normally, and when more records are known to follow.
   static constexpr Millis kWatch{1'000};
   static constexpr Millis kWatchLongest{30'000};
 
-  // Runs sessions until `stop`, or until one fails and says that waiting does not cure it.
+  // Runs sessions until `stop`, or until one fails with an error that no retry can solve.
   Status KeepTrying(const std::stop_token& stop, const std::function<Status()>& session) {
     while (!stop.stop_requested()) {
       incurable_ = false;
