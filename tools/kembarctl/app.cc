@@ -28,12 +28,12 @@ void AddGlobals(CLI::App* app, Globals* globals) {
       ->check(CLI::Range(0.1, 86'400.0))
       ->capture_default_str();
   app->add_option("--tls-ca", globals->tls.authorities,
-                  "The authorities of all institutions that are trusted, a PEM file")
+                  "The certificate authorities of all trusted institutions, a PEM file")
       ->envname("KEMBAR_TLS_CA");
   app->add_option("--tls-cert", globals->tls.certificate, "Your certificate, a PEM file")
       ->envname("KEMBAR_TLS_CERT");
   app->add_option("--tls-key", globals->tls.key,
-                  "The key of your certificate (default: it stands in the same file)")
+                  "The key of your certificate (default: it is in the same file)")
       ->envname("KEMBAR_TLS_KEY");
 }
 
@@ -59,7 +59,7 @@ const CLI::App* Chosen(const CLI::App& app, std::string* path) {
   return command;
 }
 
-// What is wrong with a word that no command takes, and the word that was probably meant.
+// Explains why no command accepts this word, and suggests the word that was probably meant.
 Status Unknown(const CLI::App& app, const std::string& word) {
   std::string path;
   const CLI::App* command = Chosen(app, &path);
@@ -70,7 +70,7 @@ Status Unknown(const CLI::App& app, const std::string& word) {
     }
   }
   for (const CLI::App* sub : command->get_subcommands({})) {
-    // Commands are English. People may type the word that they read.
+    // Commands are English, but people may type the Indonesian word that they have read.
     const bool indonesian = Translate(sub->get_name(), Language::kIndonesian) == word;
     if (indonesian)
       return {Code::kInvalid, "there is no command " + word,
@@ -247,7 +247,7 @@ void AddShared(CLI::App* command, Context* context, const std::vector<std::strin
 }
 
 int Main(int argc, char** argv) {
-  // An error is one line, and gRPC's own lines would stand before it.
+  // An error must be one line, so gRPC must not print its own lines before it.
   setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);
   // SIGPIPE keeps its default action, so `kembarctl … | head` ends quietly.
   Context context;

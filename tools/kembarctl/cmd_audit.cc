@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_audit.cc — `audit`: what the capture's audits found, or one made now.
+// cmd_audit.cc — `audit`: shows the results of the agents' audits, or runs an audit now.
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
@@ -20,12 +20,12 @@ struct AuditOptions {
   std::string dsn;
   std::string dir;
   std::vector<std::string> exclude;
-  double max_age_h = 49;  // the agent makes one a day (audit_every_s); two missed are too many
+  double max_age_h = 49;  // the agent runs one a day (audit_every_s); allow one to be missed
 };
 
 constexpr char kNever[] = " was never audited";
 
-// What audits found, and what they do not show to be equal.
+// The results of audits, and the problems that they show.
 struct AuditFindings {
   Json json = {{"tables", Json::array()}, {"files", Json::object()}, {"sources", Json::array()}};
   std::vector<std::string> troubles;
@@ -61,14 +61,14 @@ struct AuditFindings {
 
 std::string HintFor(const std::string& trouble) {
   if (trouble.starts_with("not captured: ")) {
-    return "kembar-agent --check says what to type; or name it in postgres.exclude";
+    return "kembar-agent --check says what to do; or list the table in postgres.exclude";
   }
   if (trouble.starts_with("table ")) {
     return "kembarctl compare postgres --dsn DSN names packages and rows";
   }
   if (!trouble.ends_with(kNever)) return "";
-  return "kembar-agent makes one every audit_every_s, the first so long after its start; SIGUSR1 "
-         "asks it for one now, --dsn and --dir make one here";
+  return "kembar-agent runs an audit every audit_every_s, counted from its start; SIGUSR1 "
+         "asks it for one now, and --dsn or --dir runs one here";
 }
 
 Answer ToAnswer(AuditFindings findings) {
@@ -128,7 +128,7 @@ void Judge(const documents::FileFinding& finding, documents::AuditReport* report
     return;
   }
   std::string what = finding.what;
-  // What the directory has too much is missing in the log.
+  // An extra file in the directory is a missing file in the log, and the other way round.
   if (finding.state == FileState::kExtra) what = documents::kMissingInLog;
   if (finding.state == FileState::kMissing) what = documents::kExtraInLog;
   report->troubles.push_back({finding.package, finding.path, std::move(what)});
@@ -171,8 +171,8 @@ Result<restore::RecordedAudit> AuditDirectory(Context* context, const std::strin
 
 // ---- Recorded audits ---------------------------------------------------------------------------
 
-// The captures that feed the log, by what it holds of them and by what nodes have heard, and
-// whether each has ended. Then nothing is left to compare the log with.
+// Lists the captures that feed the log, from its records and from the nodes' status, and whether
+// each is retired. A retired capture needs no audit.
 Result<std::map<std::string, bool>> KnownSources(Context* context, restore::LogReader* log) {
   ASSIGN_OR_RETURN(const auto node, context->Reader());
   ASSIGN_OR_RETURN(std::set<std::string> names, restore::CapturedDatabases(log));
@@ -252,19 +252,18 @@ Result<Answer> RunAudit(Context* context, const AuditOptions& options) {
 void AddAudit(CLI::App* app, Context* context) {
   const auto [command, options] = AddCommand(
       app, context, "audit",
-      "Does the log hold what its living sources hold? The latest audit, or one now", RunAudit);
+      "Check that the log equals its sources: show the last audit, or run one now", RunAudit);
   command->footer(
       "Exit code 1 when anything is unequal, the latest audit of a source is too old, a source\n"
-      "has none, or one could not be made: a check that did not run has failed. kembar-agent\n"
-      "makes the first one audit_every_s after its start; SIGUSR1 asks it for one now.");
+      "has none, or one could not run: a check that did not run counts as failed. kembar-agent\n"
+      "runs the first one audit_every_s after its start; SIGUSR1 asks it for one now.");
   command->add_option("--dsn", options->dsn,
-                      "Audit this living source now (its user needs REPLICATION)");
-  command->add_option(
-      "--dir", options->dir,
-      "Audit this living uploads directory now: every byte of every file (of several\n"
-      "sources: --source documents/NAME)");
+                      "Audit this running database now (its user needs REPLICATION)");
+  command->add_option("--dir", options->dir,
+                      "Audit this uploads directory now: every byte of every file (with several\n"
+                      "sources: --source documents/NAME)");
   command->add_option("--exclude", options->exclude,
-                      "Paths of it that the agent leaves out (patterns of documents.exclude)");
+                      "Paths in it that the agent leaves out (patterns of documents.exclude)");
   command
       ->add_option("--max-age", options->max_age_h, "Hours after which a recorded audit is too old")
       ->check(CLI::PositiveNumber)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_compare.cc — `compare postgres` and `compare documents`: a database or a directory beside the
-// log, package by package.
+// cmd_compare.cc — `compare postgres` and `compare documents`: compare a database or a directory
+// with the log, package by package.
 #include <set>
 
 #include "node/service/config_file.h"
@@ -21,10 +21,10 @@ struct ComparePostgresOptions {
 };
 
 Result<Answer> RunComparePostgres(Context* context, const ComparePostgresOptions& options) {
-  // In the machine's zone, as an official would say it.
+  // Today is the date in the machine's time zone.
   const std::string date = options.date.empty() ? FormatTime(WallUs()).substr(0, 10) : options.date;
   if (!IsDate(date)) {
-    return context->WrongUsage("--date " + date + " is no date", "such as 2026-11-24");
+    return context->WrongUsage("--date " + date + " is not a date", "such as 2026-11-24");
   }
   for (std::string& package : context->selected.packages) {
     ASSIGN_OR_RETURN(package, CompletePackage(context, package));
@@ -52,13 +52,13 @@ Result<Answer> RunComparePostgres(Context* context, const ComparePostgresOptions
 using documents::FileFinding;
 using documents::FileState;
 
-// What the JSON calls the files, and the packages, in a state.
+// The JSON key for the files or packages in this state.
 std::string GroupOf(FileState state) {
   static constexpr const char* kGroups[] = {"identical", "differing", "missing", "extra"};
   return kGroups[static_cast<size_t>(state)];
 }
 
-// A package of which nothing is there is missing; one that only has more than it should is extra.
+// A package is missing if all its files are missing. It is extra if it only has additional files.
 FileState StateOf(const std::set<FileState>& files) {
   const bool missing = files.contains(FileState::kMissing);
   if (missing && files.size() == 1) return FileState::kMissing;
@@ -99,8 +99,8 @@ Json FindingsJson(const std::vector<FileFinding>& findings) {
   return json;
 }
 
-// A restore brings the referenced back for the rows' sake; where they are not, nothing is missing.
-// Of what the log has a record that cannot be read, no file can be equal, and none is extra.
+// Documents that are listed only because a row refers to them may be absent. A file whose record
+// cannot be read counts neither as equal nor as extra.
 void Judge(const DocumentsOfMoment& found, std::vector<FileFinding>* findings) {
   std::set<std::string> may_lack;
   std::set<std::string> unreadable;
@@ -137,7 +137,7 @@ Result<Answer> RunCompareDocuments(Context* context, const std::string& dir) {
 }  // namespace
 
 void AddCompare(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "compare", "What is the same, and what is not");
+  CLI::App* group = AddGroup(app, "compare", "Compare a database or a directory with the log");
   group->footer("Nothing is written. Exit code 0: identical; 1: not identical, or not compared.");
   const auto add_selection = [context](CLI::App* command, const std::string& packages) {
     command->add_option("--package", context->selected.packages, packages);
@@ -147,18 +147,17 @@ void AddCompare(CLI::App* app, Context* context) {
       AddCommand(group, context, "postgres",
                  "A PostgreSQL database: identical, differing, missing, extra, by package",
                  RunComparePostgres);
-  postgres->add_option("--dsn", options->dsn, "The database to look at, as libpq takes it")
-      ->required();
+  postgres->add_option("--dsn", options->dsn, "The database to compare (libpq DSN)")->required();
   postgres->add_option("--thresholds", options->thresholds,
                        "Limits of direct procurement, TOML (default: as built in)");
   postgres->add_option("--date", options->date,
                        "The day whose limits count, YYYY-MM-DD (default: today)");
-  add_selection(postgres, "Tell only of these packages");
+  add_selection(postgres, "Report only these packages");
   const auto [documents, dir] = AddCommand(
       group, context, "documents", "A directory: identical, differing, missing, extra, by package",
       RunCompareDocuments);
-  documents->add_option("--dir", *dir, "The directory to look at")->required();
-  add_selection(documents, "Only the documents of these packages; - has those of no package");
+  documents->add_option("--dir", *dir, "The directory to compare")->required();
+  add_selection(documents, "Only the documents of these packages; - means those without a package");
 }
 
 }  // namespace kembar::ctl

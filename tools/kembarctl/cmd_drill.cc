@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_drill.cc — `drill run` and `drill list`: restores that are only tried, recorded in the log.
-// `recovery`: what each log could give back if its primary site were lost now.
+// cmd_drill.cc — `drill run` and `drill list`: test restores, whose results are recorded in the
+// log. `recovery`: what could be restored of each log if its primary site were lost now.
 #include <algorithm>
 #include <cstdlib>
 #include <set>
@@ -21,7 +21,7 @@ Layout ShowDrills() {
                 Line("{:size} drills")});
 }
 
-// The mirror that holds most; the primary has SPSE to serve. Without one, any node.
+// Chooses the mirror with the most records, because the primary serves SPSE; otherwise any node.
 Result<std::string> SiteToTry(Context* context) {
   if (!context->selected.at.empty()) return context->selected.at;
   RETURN_IF_ERROR(context->Open());
@@ -31,7 +31,7 @@ Result<std::string> SiteToTry(Context* context) {
   return best->name;
 }
 
-// Tries it, and writes the result where all sites see it.
+// Runs the drill, and records the result in the log, where all sites see it.
 Result<Json> DrillAndRecord(Context* context, const DrillOptions& options) {
   ASSIGN_OR_RETURN(const std::string site, SiteToTry(context));
   const Drill drill = RunDrill(context, options, site);
@@ -46,14 +46,14 @@ int CodeOf(const Json& drill) {
   return drill["result"] == DrillWord(DrillResult::kPassed) ? kExitOk : kExitFailed;
 }
 
-// For the timer: each log that this server mirrors, if a month has passed.
+// For the timer: runs a drill for each log that this server mirrors, if one is due.
 Result<Answer> RunDueDrills(Context* context, const DrillOptions& options) {
   const std::string& here =
       context->selected.at.empty() ? context->globals.here : context->selected.at;
   if (here.empty()) {
     return context->WrongUsage("--due needs to know which site this is", "--at NAME");
   }
-  // Of a file that cannot be read each drill tells.
+  // If the file cannot be read, each drill reports that.
   const Result<DrillConfig> config = ReadDrillConfig(options.config);
   const int64_t every_days = (config.ok() ? *config : DrillConfig()).every_days;
   ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
@@ -133,7 +133,7 @@ Result<int64_t> FirstMoment(client::Cluster* cluster, const client::NodeView& no
   return first_us == 0 ? status.begun_us() : first_us;
 }
 
-// The site that would give back most if the primary were lost. Null: no other site answers.
+// The site with the newest data if the primary were lost. Null: no other site answers.
 const NodeRow* BestOther(const LogView& view) {
   const NodeRow* best = nullptr;
   for (const NodeRow& row : view.nodes) {
@@ -143,7 +143,7 @@ const NodeRow* BestOther(const LogView& view) {
   return best;
 }
 
-// Of the node with the least room.
+// The days of room that are left at the node with the least room.
 Json RoomOf(const std::vector<client::NodeView>& nodes, const std::string& log) {
   std::optional<int64_t> least;
   for (const client::NodeView& node : nodes) {
@@ -205,7 +205,7 @@ Result<Answer> RunRecovery(Context* context) {
 }  // namespace
 
 void AddDrill(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "drill", "Try a restore before it is needed");
+  CLI::App* group = AddGroup(app, "drill", "Test a restore before it is needed");
   const auto [run, options] =
       AddCommand(group, context, "run",
                  "Restore database and documents from the mirror, compare them with the "
@@ -214,7 +214,7 @@ void AddDrill(CLI::App* app, Context* context) {
   const char* const temporary = std::getenv("TMPDIR");
   options->directory = temporary != nullptr ? temporary : "/var/tmp";
   run->footer(
-      "The log takes the result, and all sites show it. Exit code 1: not everything could be\n"
+      "The log records the result, and all sites show it. Exit code 1: not everything could be\n"
       "restored, or the drill could not run. Nothing stays here, also after Ctrl-C.");
   run->add_option("--dir", options->directory,
                   "Where to restore to; it needs room for twice the log")
@@ -224,7 +224,7 @@ void AddDrill(CLI::App* app, Context* context) {
   run->add_option("--config", options->config,
                   std::string("Your own questions and limits (default: ") + kDrillConfig + ")");
   run->add_flag("--due", options->due,
-                "For the timer: only logs that this site mirrors and that were not tried for "
+                "For the timer: only logs that this site mirrors and that had no drill for "
                 "every_days");
   run->add_option("--at", context->selected.at, "The site to restore from (default: a mirror)");
   run->preparse_callback([context](size_t) { context->globals.drill = true; });

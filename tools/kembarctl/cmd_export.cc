@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_export.cc — `export`, `import export` and `log remove`: a copy of a log in files, the way
-// back, and the end of a log at one node.
+// cmd_export.cc — `export` copies a log into files, `import export` appends such a copy to a log,
+// and `log remove` deletes a log from one node.
 #include <algorithm>
 
 #include "proto/wire/convert.h"
@@ -20,7 +20,7 @@ constexpr size_t kChunksAtOnce = 256;
 
 struct CopyOptions {
   std::string dir;
-  std::string from;  // the log's name in the copy; empty: as it is called now
+  std::string from;  // the log's name in the copy; empty: its current name
   bool incomplete = false;
 };
 
@@ -37,7 +37,7 @@ Status CopyRecords(client::NodeStubs* node, const std::string& log, LogCopy* cop
   return added;
 }
 
-// Copies the contents of documents. A chunk that the node lacks itself is passed over.
+// Copies the contents of documents. Skips chunks that the node itself lacks.
 Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy) {
   const std::vector<Digest> missing = copy->Missing();
   ProgressBar progress("documents");
@@ -61,7 +61,7 @@ Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy
   return {};
 }
 
-// Brings the copy up to date with the node, and proves it: everything is read again from the disk.
+// Brings the copy up to date with the node, and verifies it by reading it again from the disk.
 Result<Json> ExportLog(Context* context, const std::string& dir) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->Reader());
   const std::string& log = context->log();
@@ -90,7 +90,7 @@ Result<Json> ExportLog(Context* context, const std::string& dir) {
 Layout CopyText() {
   return Stack(
       {Line("{dir} has all {records} records of log {log} and their documents, {bytes:bytes}. "
-            "Everything was read again and is whole."),
+            "Everything was read again and is intact."),
        If("missing_chunks", Line("{missing_chunks} parts of documents were missing at the "
                                  "node too."))});
 }
@@ -105,8 +105,8 @@ Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
   const std::string& node = context->selected.at;
   exported["removed_from"] = node;
   RETURN_IF_ERROR(context->Confirm(
-      "The copy is whole. Type the name of the log to delete it from " + node + ":", context->log(),
-      "not confirmed; the log was copied, and nothing was deleted"));
+      "The copy is complete. Type the name of the log to delete it from " + node + ":",
+      context->log(), "not confirmed; the log was copied, and nothing was deleted"));
   auto request = client::RequestFor<v1::RemoveLogRequest>(context->log());
   request.set_records(exported["records"]);
   request.set_root(*FromHex(std::string(exported["root"])));
@@ -191,7 +191,7 @@ class CopyImporter {
     return appender_->Start();
   }
 
-  // What the copy lacks, the log shows as missing.
+  // Uploads a document's chunks. Chunks that the copy lacks are shown as missing in the log.
   Status Upload(const std::string& payload) {
     const Result<Document> document = DecodeDocument(payload);
     if (!document.ok()) return {};
@@ -220,7 +220,7 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
   if (!options.incomplete) {
     RETURN_IF_ERROR(copy.CheckEnd()
                         .Prepend("nothing was imported")
-                        .WithHint("copy the files again from where they are whole, or export the "
+                        .WithHint("copy the files again from an intact copy, or export the "
                                   "log again; to import what is left: --incomplete"));
   }
   ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(context, &copy));
@@ -253,7 +253,7 @@ void AddExport(CLI::App* app, Context* context) {
 
 void AddImportExport(CLI::App* group, Context* context) {
   const auto [command, options] =
-      AddCommand(group, context, "export", "A copy that kembarctl export has made", RunImportCopy);
+      AddCommand(group, context, "export", "A copy that kembarctl export created", RunImportCopy);
   command->add_option("dir", options->dir, "Its directory")->required();
   command->add_option("--from", options->from, "The name that the log had (default: the same)");
   command->add_flag("--incomplete", options->incomplete, "Import what is left of a damaged copy");

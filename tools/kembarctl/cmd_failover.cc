@@ -21,7 +21,7 @@ constexpr client::Millis kCallTimeout{5'000};
 constexpr size_t kPackagesNamedMax = 20;
 constexpr uint64_t kRecordsLookedAt = 200;
 
-// What this program cannot read proves nothing.
+// An answer that this program cannot read proves nothing.
 void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
   fact->promised_epoch = answer.promised_epoch();
   fact->promised_to = answer.promised_to();
@@ -54,7 +54,7 @@ NodeFact FactOf(const client::NodeView& view, const std::string& log) {
   return fact;
 }
 
-// A package by its name, title and value.
+// Describes a package by its name, title and value.
 std::string Described(client::NodeStubs* node, const std::string& log, const std::string& name) {
   auto request = client::RequestFor<v1::ShowPackageRequest>(log);
   request.set_package(name);
@@ -68,8 +68,8 @@ std::string Described(client::NodeStubs* node, const std::string& log, const std
   return line;
 }
 
-// Agrees that somebody else destroys data of the log at `node`, or asks whether somebody has
-// agreed.
+// Approves that a colleague destroys data of the log at `node`. With `ask`, it only checks whether
+// somebody has approved.
 Status Approve(Context* context, const std::string& node, bool ask) {
   ASSIGN_OR_RETURN(const client::NodeView* view, context->Site(node));
   auto request = client::RequestFor<v1::ApproveRequest>(context->log());
@@ -89,7 +89,7 @@ class Pump {
         proposer_(request_, context->timeout().count()) {}
 
   Result<Answer> Run() {
-    // Before anything changes: a node that is asked too late would leave the log without a primary.
+    // Check the approval first. A later refusal would leave the log without a primary.
     if (request_.accept_loss && !request_.emergency) {
       RETURN_IF_ERROR(Approve(context_, request_.to, /*ask=*/true));
     }
@@ -139,14 +139,14 @@ class Pump {
       facts_.push_back(Look(cluster_->Ask(action.node)));
       return failover::Seen{facts_};
     }
-    // When no node answers, every fact says so.
+    // If no node answers, the facts show that.
     cluster_->Refresh().IgnoreError();
     for (const client::NodeView& view : cluster_->nodes()) facts_.push_back(Look(view));
     return failover::Seen{facts_};
   }
 
-  // The node says what it would say with a promise, so that the account before the question and the
-  // judgement after it rest on the same facts.
+  // Asks for the same facts that the node reports with a promise. So the summary before the
+  // question and the decision after it are based on the same facts.
   NodeFact Look(const client::NodeView& view) {
     NodeFact fact = FactOf(view, log_);
     if (view.Log(log_) == nullptr) return fact;
@@ -162,7 +162,7 @@ class Pump {
     return {.name = fact.name, .address = fact.address};
   }
 
-  // A possible loss is shown by the names of packages.
+  // Names the packages that a possible loss would affect.
   void AddPackagesInDoubt(std::vector<std::string>* account) {
     const failover::Plan& plan = proposer_.plan();
     const NodeFact& candidate = *failover::FindNode(facts_, request_.to);
@@ -187,7 +187,7 @@ class Pump {
     const uint64_t last = candidate.commit_index;
     list(request_.to, last > kRecordsLookedAt ? last - kRecordsLookedAt + 1 : 1, last,
          "packages of the last records that " + request_.to +
-             " holds, which are the likeliest to lack some:");
+             " holds, which are most likely to lack records:");
   }
 
   // What a source accepted after its last capture was never in the log.
@@ -211,7 +211,8 @@ class Pump {
          request_.to + ": what is known");
     for (const std::string& line : answer.account) Note("  " + line);
     answer.yes =
-        context_->Confirm("type the name of the site that becomes primary to go on:", request_.to)
+        context_
+            ->Confirm("type the name of the site that becomes primary to continue:", request_.to)
             .ok();
     confirmed_ns_ = MonoNs();
     return answer;
@@ -224,7 +225,7 @@ class Pump {
         Call(action.node, "pause appends on", &v1::Admin::Stub::PauseAppends, request).status()};
   }
 
-  // Adds to `fact` what the node testifies, with its promise or, if `action` is empty, without one.
+  // Adds the node's answer to `fact`. The node also makes a promise, unless `action` is empty.
   Status AskPromise(const failover::Fence& action, NodeFact* fact) {
     auto request = client::RequestFor<v1::FenceRequest>(log_);
     request.set_epoch(action.epoch);
@@ -288,7 +289,7 @@ constexpr char kFailoverFooter[] =
 
 }  // namespace
 
-// An error is a line of the list, because the operator decides by what he sees.
+// An error becomes a line of the list, because the operator decides by what he sees.
 std::vector<std::string> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
                                     uint64_t to) {
   auto request = client::RequestFor<v1::ReadRequest>(log);
@@ -332,17 +333,16 @@ void AddFailover(CLI::App* app, Context* context) {
                    "A lost node, left out from now on; may be repeated")
       ->allow_extra_args(false);
   command->add_flag("--accept-loss", request->accept_loss,
-                    "Go on although records or documents may be missing; is kept in the log");
+                    "Continue although records or documents may be missing; this is logged");
   command->add_flag("--emergency", request->emergency,
-                    "Accept a loss although no colleague can be reached who approves it");
-  command->add_option("--reason", request->reason, "Why; is kept in the log");
+                    "Accept a loss without approval, if no colleague can be reached");
+  command->add_option("--reason", request->reason, "The reason, which is recorded in the log");
 }
 
 void AddApprove(CLI::App* app, Context* context) {
   const auto [command, node] = AddCommand(
       app, context, "approve",
-      "Agree that a colleague accepts a loss of data, or removes the log, within an hour",
-      RunApprove);
+      "Allow a colleague, for one hour, to accept a loss of data or to remove the log", RunApprove);
   command->add_option("node", *node, "The node that becomes primary")->required();
 }
 
@@ -353,7 +353,7 @@ void AddSwitchover(CLI::App* app, Context* context) {
   request->switchover = true;
   request->reason = "switchover";
   command->add_option("--to", request->to, "The node that becomes primary")->required();
-  command->add_option("--reason", request->reason, "Why; is kept in the log");
+  command->add_option("--reason", request->reason, "The reason, which is recorded in the log");
 }
 
 }  // namespace kembar::ctl

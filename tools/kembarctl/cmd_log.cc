@@ -98,7 +98,7 @@ Result<Answer> RunCreate(Context* context, const CreateOptions& options) {
     const Status status = Identify(channels.Get(member.address).get(), options.log, wait, &member);
     if (status.ok()) continue;
     if (!mirror || member.directory != 0) return status;
-    // The primary names its directory when it has come and holds everything.
+    // The primary records the mirror's data directory after the mirror has caught up.
     Note("note: mirror " + member.name + " cannot be asked yet: " + status.message());
   }
   auto request = client::RequestFor<v1::CreateLogRequest>(options.log);
@@ -257,7 +257,7 @@ Result<Answer> RunRead(Context* context, const ReadOptions& options) {
       const int64_t begun_ns = MonoNs();
       const auto read = options.follow ? client::WatchRecords : client::ReadRecords;
       status = read(node->get(), request, client::Deadline::Never(), take);
-      // A quiet log says nothing for hours. Then the time counts from when the connection broke.
+      // A quiet log may be silent for hours, so the timeout starts when the connection breaks.
       const bool was_connected = SecondsSince(begun_ns) > context->globals.timeout_s;
       if (was_connected) give_up = context->deadline();
     }

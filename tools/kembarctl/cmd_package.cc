@@ -54,7 +54,7 @@ Json ItemJson(const v1::Item& item, bool with_payload) {
   return json;
 }
 
-// A request about the log, as --as-of says.
+// Creates a request for the log, at the moment of --as-of.
 template <class Request>
 Result<Request> Prepare(Context* context) {
   RETURN_IF_ERROR(context->Open());
@@ -64,7 +64,7 @@ Result<Request> Prepare(Context* context) {
   return request;
 }
 
-// Whether `part` stands somewhere in `text`, in upper or lower case.
+// Whether `text` contains `part`, in upper or lower case.
 bool Says(std::string_view text, std::string_view part) {
   const auto same = [](unsigned char a, unsigned char b) {
     return std::tolower(a) == std::tolower(b);
@@ -101,13 +101,13 @@ Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
   return ToAnswer(std::move(packages));
 }
 
-// SPSE's tables, by the names that deploy/config/spse-mapping.toml has, too: tenders by their
-// codes, vendors by their names, and who took part in which package.
+// SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the codes of tenders, the
+// names of vendors, and the vendors that took part in each package.
 constexpr const char* kTenderTables[] = {"public.lelang_seleksi", "ekontrak.nonlelang_seleksi"};
 constexpr char kVendors[] = "row/public.rekanan/";
 constexpr const char* kBidTables[] = {"public.peserta", "ekontrak.peserta_nonlelang"};
 
-// The packages in which a row, or a contract that was made by hand, says the text.
+// Finds the packages in which a row or a manual contract contains the text.
 Result<std::set<std::string>> FindInside(Context* context, const std::string& text) {
   ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
   ASSIGN_OR_RETURN(const auto node, context->Reader());
@@ -194,10 +194,10 @@ Json StoredIn(const Json& sites, const std::string& document) {
   return names;
 }
 
-// Of a document people want to know the file, not the log's record of it, and where it is stored.
+// Adds the details of each document's file (not of its record), and the sites that store it.
 Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* json) {
   ASSIGN_OR_RETURN(const auto node, context->Reader());
-  std::vector<documents::Trouble> unreadable;  // the package's state tells of them
+  std::vector<documents::Trouble> unreadable;  // the package's state already shows them
   ASSIGN_OR_RETURN(const auto placed,
                    documents::ListDocuments(node.get(), request.log(), request.as_of(),
                                             {{request.package()}}, &unreadable));
@@ -244,7 +244,7 @@ std::string ShowText(const Json& json) {
   for (const Json& item : json["items"]) {
     if (!item.contains("stored_in")) continue;
     Json& file = files.emplace_back(Json{{"time", "-"}, {"bytes", "-"}, {"sha256", "-"}});
-    file.update(item);  // has them, unless the document never arrived
+    file.update(item);  // replaces the defaults, unless the document never arrived
     const std::string name = item["item"];
     file["name"] = PercentToBytes(name.substr(name.rfind('/') + 1));
     file["digest"] = file["sha256"].get<std::string>().substr(0, 12);

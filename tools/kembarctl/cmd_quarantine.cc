@@ -89,7 +89,7 @@ Result<NewestItems> Judge(Context* context, const std::vector<SetAside>& asides,
   return items;
 }
 
-// The same for any record: if it equals its item's newest record, it has the same standing.
+// The standing of any record. If it equals its item's newest record, it has the same standing.
 Standing StandingOfRecord(const v1::Record& record, const NewestItems& items) {
   const Newest& newest = items.at({record.package(), record.item()});
   const bool equal =

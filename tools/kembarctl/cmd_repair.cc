@@ -11,8 +11,8 @@ namespace {
 constexpr char kRepairFooter[] =
     "For a node that has stopped a log because its records and the primary's contradict each "
     "other.\n"
-    "The primary's log is taken for the truth: what differs on the node goes to quarantine there,\n"
-    "readable and resubmittable, and the node catches up. If the node's log is the truth instead:\n"
+    "The primary's log is taken as correct: what differs on the node goes to quarantine there,\n"
+    "can be read and resubmitted, and the node catches up. If the node's log is correct instead:\n"
     "kembarctl failover --to NODE --accept-loss. For a damaged disk: kembard --rebuild.";
 // How long we wait until the note about the repair is committed. The repair itself is done before.
 constexpr client::Millis kNoteWait{10'000};
@@ -50,7 +50,7 @@ Result<Parties> FindParties(Context* context, const std::string& name) {
   return parties;
 }
 
-// Both histories, from the first record that differs on.
+// Prints the packages of one node's records, from the first record that differs.
 void PrintPackages(client::Cluster* cluster, const std::string& log, const client::NodeView& node,
                    uint64_t from) {
   const uint64_t to = node.Log(log)->commit_index();

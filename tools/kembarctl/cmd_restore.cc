@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_restore.cc — `restore postgres`, `restore documents`, `sink promote` and `cut list`: out of
-// the log, as it was at any moment.
+// cmd_restore.cc — `restore postgres`, `restore documents`, `sink promote` and `cut list`: restore
+// data from the log, as it was at any moment.
 #include <fstream>
 #include <set>
 
@@ -32,7 +32,7 @@ struct DatabaseOptions {
 
 Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | WHY {reason}"); }
 
-// What the server refused goes to a file of SQL, which can be run once its reason is mended.
+// Writes what the server refused to an SQL file, which can be run after the causes are fixed.
 class LeftOut {
  public:
   LeftOut(std::string path, bool strict) : path_(std::move(path)), strict_(strict) {}
@@ -41,7 +41,7 @@ class LeftOut {
     const std::string what = refused.object.type + " " + refused.object.name;
     if (strict_) {
       return Status(Code::kPrecondition, what + ": " + refused.reason,
-                    "without --strict all else is restored");
+                    "without --strict, everything else is restored");
     }
     const Json entry = {
         {"type", refused.object.type}, {"name", refused.object.name}, {"reason", refused.reason}};
@@ -54,7 +54,7 @@ class LeftOut {
     if (!file_.is_open()) file_.open(path_);
     file_ << "-- " << what << "\n-- " << refused.reason << "\n" << refused.object.sql << "\n";
     file_.flush();
-    return {};  // the rows count more than this file: see Trouble
+    return {};  // a write error must not stop the restore; see Trouble
   }
 
   void Show(Json* json) const {
@@ -66,10 +66,10 @@ class LeftOut {
     if (count_ == 0) return {};
     const std::string first = list_[0]["name"].get<std::string>();
     return Status(Code::kDiverged,
-                  "restore: all else is in the database, but the server refused " +
+                  "restore: everything else is in the database, but the server refused " +
                       FormatCount(count_) + " parts, such as " + first + ": " +
                       list_[0]["reason"].get<std::string>(),
-                  file_ ? "mend the reasons, then run " + path_ + " with psql"
+                  file_ ? "fix the causes, then run " + path_ + " with psql"
                         : "their SQL cannot be written to " + path_ + ", see --left-out");
   }
 
@@ -227,7 +227,7 @@ Result<Answer> RunRestorePostgres(Context* context, const DatabaseOptions& optio
   const bool whole = selected.packages.empty() && tables.empty();
   if (options.overwrite && whole) {
     return context->WrongUsage("--overwrite goes with --package or --table",
-                               "a whole database is only restored where there is none");
+                               "a whole database can only be restored into an empty one");
   }
   ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
   if (whole) return RestoreDatabase(context, options, as_of);
@@ -246,7 +246,7 @@ struct DocumentsOptions {
   bool overwrite = false;
 };
 
-// The node that listed first, then all others that hold the log: any may have a chunk.
+// Returns the node that listed the documents, then all others with the log: any may have a chunk.
 documents::Nodes NodesOf(Context* context, const DocumentsOfMoment& found) {
   documents::Nodes nodes = {found.node};
   for (const client::NodeView& view : context->cluster()->nodes()) {
@@ -283,7 +283,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const DocumentsOptions& opt
       ProgressBar("restore documents").Updater());
   RETURN_IF_ERROR(report.status()
                       .Prepend("restore documents")
-                      .WithHint("run the same command again: it goes on from there"));
+                      .WithHint("run the same command again: it continues where it stopped"));
   report->missing.insert(report->missing.end(), found.unreadable.begin(), found.unreadable.end());
   if (!report->refused.empty()) Note("--overwrite replaces files that differ");
   return Answer{{{"files", report->files},
@@ -328,7 +328,7 @@ Result<Answer> PromoteDatabase(Context* context, const SinkOptions& options) {
   return Answer{
       std::move(json),
       Stack({ShowLeftOut(),
-             Line(std::string("the database stands at ") + kBoundary +
+             Line(std::string("the database is at ") + kBoundary +
                   ", and no sink writes to it any more.\nNow give its roles passwords, point "
                   "the application at it, and capture it: kembar-agent with [postgres]\nand "
                   "--accept-new-database, under the name of {source}")}),
@@ -386,44 +386,44 @@ Result<Answer> RunCutList(Context* context) {
 }  // namespace
 
 void AddRestore(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "restore", "Bring back what the log holds");
+  CLI::App* group = AddGroup(app, "restore", "Restore a database or documents from the log");
   group->footer(
       "One database transaction: after a failure the database is as it was, and the same command\n"
       "can be run again. docs/restore.md has the whole procedure.");
   const std::vector<std::string> moment = {"--as-of", "--source", "--at"};
   const auto [postgres, database] = AddCommand(
       group, context, "postgres",
-      "A PostgreSQL database into an empty one, or packages into a living one", RunRestorePostgres);
-  postgres->add_option("--dsn", database->dsn, "The database to write to, as libpq takes it")
-      ->required();
+      "Restore into an empty PostgreSQL database, or packages into one in use", RunRestorePostgres);
+  postgres->add_option("--dsn", database->dsn, "The database to write to (libpq DSN)")->required();
   postgres->add_flag(
       "--overwrite", database->overwrite,
       "With --package or --table: also replace rows in a state that the log does not know, "
       "and delete rows that are deleted in the log");
   postgres->add_flag(
       "--roles", database->roles,
-      "Also make the source's roles, without passwords, with what they own and may do");
+      "Also create the source's roles (no passwords), with ownership and privileges");
   postgres->add_flag("--trust-schema", database->trust_schema, kTrustSchemaHelp);
   postgres->add_flag("--strict", database->strict,
                      "Write nothing when the server refuses any object or row");
   postgres
       ->add_option("--left-out", database->left_out,
-                   "The file that takes the SQL of what the server refuses")
+                   "The file for the SQL of what the server refuses")
       ->capture_default_str();
   std::vector<std::string>& packages = context->selected.packages;
-  postgres->add_option("--package", packages, "Repair only these packages, in a living database");
+  postgres->add_option("--package", packages, "Repair only these packages, in a database in use");
   postgres
       ->add_option("--table", database->tables,
-                   "Repair only these tables (SCHEMA.TABLE), in a living database")
+                   "Repair only these tables (SCHEMA.TABLE), in a database in use")
       ->excludes("--package");
   AddShared(postgres, context, moment);
-  const auto [documents, files] = AddCommand(
-      group, context, "documents",
-      "Files into a directory; equal ones are skipped, so it can be repeated", RunRestoreDocuments);
+  const auto [documents, files] =
+      AddCommand(group, context, "documents",
+                 "Restore files into a directory; skips equal ones, so you can repeat it",
+                 RunRestoreDocuments);
   documents->add_option("--to", files->to, "The directory to write to")->required();
   documents->add_flag("--overwrite", files->overwrite, "Replace files that differ");
   documents->add_option("--package", packages,
-                        "Only the documents of these packages; - has those of no package");
+                        "Only the documents of these packages; - means those without a package");
   AddShared(documents, context, moment);
 }
 
@@ -431,26 +431,26 @@ void AddSink(CLI::App* app, Context* context) {
   CLI::App* group = AddGroup(app, "sink", "The warm standby that kembar-agent keeps");
   const auto [promote, options] = AddCommand(
       group, context, "promote",
-      "Take a database and a directory over: end the sinks, set sequences, make roles and "
+      "Promote a standby database and directory: stop the sinks, set sequences, roles and "
       "privileges",
       RunPromote);
-  promote->add_option("--dsn", options->dsn, "The standby database, as libpq takes it");
+  promote->add_option("--dsn", options->dsn, "The standby database (libpq DSN)");
   promote->add_option("--dir", options->dir, "The standby directory; it must be on this machine");
   promote->add_flag("--trust-schema", options->trust_schema, kTrustSchemaHelp);
   promote->add_flag("--accept-behind", options->accept_behind,
-                    "Take them also when they do not get level with the log within --timeout");
+                    "Promote them even if they are not in sync with the log after --timeout");
   promote
       ->add_option("--left-out", options->left_out,
-                   "The file that takes the SQL of what the server refuses")
+                   "The file for the SQL of what the server refuses")
       ->capture_default_str();
   AddShared(promote, context, {"--source", "--at"});
 }
 
 void AddCut(CLI::App* app, Context* context) {
   CLI::App* group = AddGroup(app, "cut", "Moments to which rows and documents can be restored");
-  CLI::App* list = AddCommand(
-      group, context, "list",
-      "What --as-of cut tries: back from now to where no document was missing", RunCutList);
+  CLI::App* list =
+      AddCommand(group, context, "list",
+                 "List the moments that --as-of cut checks for missing documents", RunCutList);
   AddShared(list, context, {"--source", "--at"});
 }
 

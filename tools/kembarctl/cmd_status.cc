@@ -23,7 +23,7 @@ namespace {
 
 constexpr size_t kLogsNamed = 10;
 
-// One log at one node, with the worst that the node says of it.
+// One log at one node, with its worst alarm there.
 struct HubLog {
   const client::NodeView* node = nullptr;
   // Without a name if the alarm concerns the whole node.
@@ -107,7 +107,7 @@ Result<Answer> RunLogList(Context* context) {
              Line("{:size} logs")})};
 }
 
-// What `status` answers, too, when there are several logs and none is named.
+// `status` gives the same answer if there are several logs and none is named.
 Result<Answer> RunHubStatus(Context* context) {
   ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
   const std::vector<HubLog> logs = LogsOf(*cluster);
@@ -209,7 +209,7 @@ Result<Answer> RunVerify(Context* context) {
       code};
 }
 
-// Appends what an operator says: that he says it is the content.
+// Appends an operator's statement. Its payload has only his name and his reason.
 Result<v1::AppendResponse> State(Context* context, const std::string& item) {
   return context->Append(
       client::MakeDraft(v1::RECORD_KIND_PUT, kNoPackage, item,
@@ -261,7 +261,7 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
 
 // ---- report ------------------------------------------------------------------------------------
 
-// Who made the present primary, when, and why.
+// Who chose the current primary, when, and why.
 Result<Json> LastChange(Context* context) {
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
   const v1::LogStatus& status = *node->Log(context->log());
@@ -344,7 +344,7 @@ void AddVerify(CLI::App* app, Context* context) {
 void AddAcknowledge(CLI::App* app, Context* context) {
   const auto [command, node] =
       AddCommand(app, context, "acknowledge",
-                 "Say that you have seen what a node of your site warns of: records in quarantine, "
+                 "Confirm that you have seen a warning of your site's node: records in quarantine, "
                  "or an accepted loss",
                  RunAcknowledge);
   command->add_option("node", *node, "The node of your site")->required();
@@ -374,7 +374,7 @@ void AddReport(CLI::App* app, Context* context) {
 
 void AddHub(CLI::App* app, Context* context) {
   CLI::App* group = AddGroup(app, "hub", "A node that keeps the logs of many offices");
-  AddCommand(group, context, "status", "A line for each log that needs a look, the worst first",
+  AddCommand(group, context, "status", "A line for each log that needs attention, the worst first",
              RunHubStatus);
 }
 

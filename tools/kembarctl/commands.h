@@ -43,10 +43,10 @@ CLI::App* AddGroup(CLI::App* parent, const std::string& name, const std::string&
 
 // Adds these options: --as-of, --at, --reason, --source.
 void AddShared(CLI::App* command, Context* context, const std::vector<std::string>& names);
-// For options with a number: takes it as kembarctl prints it, "1,285,340".
+// For options with a number: accepts it as kembarctl prints it, "1,285,340".
 CLI::Validator NumberAsPrinted();
 
-// What `status` and `package show` answer.
+// The answers of `status` and `package show`.
 Result<Answer> ShowStatus(Context* context);
 Result<Answer> ShowPackage(Context* context, const std::string& package);
 
@@ -54,8 +54,8 @@ Result<Answer> ShowPackage(Context* context, const std::string& package);
 // attachments cannot be read is rejected. The file's hash then covers the attachments.
 void DescribeAttachments(import::ImportFile* file);
 
-// The packages that the records from..to concern, as the node holds them, the latest first: a line
-// with name, title and value for each. The last line says why some may be missing.
+// Lists the packages of the records from..to at this node, the latest first. Each line has name,
+// title and value. After an error, the last line says why packages may be missing.
 std::vector<std::string> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
                                     uint64_t to);
 
@@ -77,7 +77,7 @@ struct QuarantineOptions {
   uint64_t id = 0;      // 0: all
   std::string package;  // empty: all
 };
-// What `quarantine export` prints.
+// Returns the output of `quarantine export`.
 Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& options);
 
 // Each adds a command, or a group of commands, to `parent`.
@@ -88,9 +88,9 @@ AddFunction AddInit, AddDoctor, AddStatus, AddCheck, AddVerify, AddImport, AddEx
     AddMember, AddQuarantine, AddAcknowledge, AddRepair, AddCompletion;
 AddFunction AddLogList, AddLogRemove, AddImportExport;  // below `log` and `import`
 
-// What `init` has written down for this machine.
+// The settings that `init` has saved for this machine.
 inline constexpr char kSavedSites[] = "/etc/kembar/kembarctl.toml";
-// Takes each value that is not given from such a file, if it exists.
+// Fills each unset value of `globals` from this file, if the file exists.
 Status UseSavedSites(const std::string& path, Globals* globals);
 // Reads the command line, runs the command and prints its error. Returns the exit code.
 int Main(int argc, char** argv);

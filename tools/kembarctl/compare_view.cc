@@ -12,7 +12,7 @@ namespace {
 
 using restore::PackageFinding;
 
-// Kinds of differences named for one package in a table for people; JSON has all rows.
+// The most kinds of differences that a table shows for one package. JSON has all rows.
 constexpr size_t kGroupsShown = 6;
 
 Json RowJson(const restore::RowFinding& row) {
@@ -43,7 +43,7 @@ Json TableJson(const restore::TableFinding& table) {
           {"columns_extra", table.columns_extra}};
 }
 
-// Rows of one table that differ in the same way are told together: "jadwal 3 rows: dtj_tglakhir".
+// Groups the rows of a table that differ in the same way: "jadwal 3 rows: dtj_tglakhir".
 std::string WhatOf(const Json& package) {
   if (package["rows"].is_number()) return Line("{rows} rows")(package);
   Json groups = Json::object();  // "TABLE\nHOW" to the rows' keys
@@ -157,7 +157,7 @@ std::string CompareText(const Json& json) {
                    Line("table {name} has columns that the log does not know: {columns_extra}"))})),
       NotInLog(),
       Each("sequences_behind",
-           Line("sequence {name} stands at {database}, and would give out numbers again "
+           Line("sequence {name} is at {database}, and would give out numbers again "
                 "up to {needed}")),
       Line(std::string("identical {identical}, differing {differing:size}, missing {missing:size}, "
                        "extra {extra:size} packages; {rows.compared} rows compared, as of ") +

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// compare_view.h — a comparison as JSON and as text for the Pokja: which packages, with titles,
-// values and what must be tendered again.
+// compare_view.h — shows a comparison as JSON, and as text for the Pokja (the tender committee):
+// the packages with their titles and values, and which of them must be tendered again.
 //
 // Pure.
 #pragma once
@@ -14,8 +14,8 @@
 
 namespace kembar::ctl {
 
-// The value of what is missing, split by the thresholds of a day: "total", and "count" and "value"
-// of "tender_needed", "direct_procurement_possible" and "unknown". Values are exact decimals.
+// Splits the value of the missing packages by the thresholds of `date`: "total", and "count" and
+// "value" of "tender_needed", "direct_procurement_possible" and "unknown", as exact decimals.
 Json SplitMissing(const restore::CompareReport& report, const restore::Thresholds& thresholds,
                   const std::string& date);
 
@@ -23,7 +23,7 @@ Json SplitMissing(const restore::CompareReport& report, const restore::Threshold
 Json CompareJson(const restore::CompareReport& report, Json missing_value);
 // The line that names the "tables_not_in_log".
 Layout NotInLog();
-// CompareJson's value for people.
+// Turns the result of CompareJson into text for people.
 std::string CompareText(const Json& json);
 
 }  // namespace kembar::ctl

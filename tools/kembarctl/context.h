@@ -34,7 +34,7 @@ inline constexpr int kExitUsage = 2;
 struct Globals {
   std::string node;    // HOST:PORT[,HOST:PORT…]
   std::string here;    // the node of this server; empty: not known
-  bool drill = false;  // the command records a drill, for which `init` made a certificate
+  bool drill = false;  // the command records a drill, with the certificate that `init` created
   std::string log;     // empty: the only one
   std::string output;  // "table", "json", or empty: the command's default
   bool yes = false;
@@ -68,11 +68,11 @@ class Context {
   // Valid after Open.
   client::Cluster* cluster() const { return cluster_.get(); }
   const std::string& log() const { return log_; }
-  // The site of this name, which must answer.
+  // Returns the site with this name. Fails if it does not answer.
   Result<const client::NodeView*> Site(const std::string& name);
   // The primary, or the node with the highest commit index.
   Result<const client::NodeView*> BestNode();
-  // The node to read from: that of --at, or the best.
+  // The node to read from: the one that --at names, or BestNode.
   Result<std::shared_ptr<client::NodeStubs>> Reader();
   // Finds the primary, for appends. Valid as long as the context.
   Result<client::PrimaryFollower*> Follower();
@@ -119,13 +119,13 @@ void Print(std::string_view text);
 // The time since a moment of MonoNs(), in whole milliseconds.
 double SecondsSince(int64_t start_ns);
 
-// Prints lines for people on standard error, in their language if texts.cc has the text. What a
-// server said in them can do no harm there. Nothing is printed of an empty text.
+// Prints lines for people on standard error, translated if texts.cc has the text. Control
+// characters are replaced, because a server may have sent them. An empty text prints nothing.
 void Note(std::string_view english);
-// Prints "error: …" and "hint: …" on standard error, likewise. Through a pipe that is one line.
+// Prints "error: …" and "hint: …" like Note. In a pipe, both are on one line.
 void PrintError(const Status& status);
 
-// "a,b , c" without the blanks; empty parts are dropped.
+// Splits "a,b , c" at the commas. Removes blanks and empty parts.
 std::vector<std::string> SplitList(const std::string& text);
 
 }  // namespace kembar::ctl

@@ -46,7 +46,7 @@ Result<std::vector<Cut>> FindCuts(Context* context) {
   std::vector<Cut> cuts;
   RETURN_IF_ERROR(Examine(node.get(), name, newest, &cuts));
 
-  // Back at growing distances, until a boundary is whole.
+  // Step back by growing distances until a boundary is whole.
   uint64_t lacking = newest.index;
   for (uint64_t distance = 1; cuts.back().missing_documents > 0; distance *= 2) {
     lacking = cuts.back().boundary.index;
@@ -57,7 +57,7 @@ Result<std::vector<Cut>> FindCuts(Context* context) {
     RETURN_IF_ERROR(Examine(node.get(), name, *earlier, &cuts));
   }
 
-  // Then forward again: up to `whole` nothing is missing, at `lacking` something is.
+  // Then bisect: nothing is missing at `whole`, and something is missing at `lacking`.
   uint64_t whole = cuts.back().boundary.index;
   while (lacking > whole + 1) {
     const uint64_t middle = whole + (lacking - whole) / 2;

@@ -24,7 +24,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kTroublesMax = 20;
-// Restores as documented: what this role may not make is left out there, too.
+// The drill restores as this plain role, so it leaves out what a real restore would leave out.
 constexpr char kOwner[] = "kembar_drill";
 constexpr uint64_t kServerBytes = uint64_t{256} << 20;
 
@@ -52,7 +52,7 @@ class Driller {
   Driller(Context* context, const DrillOptions& options, Drill* drill)
       : context_(context), options_(options), drill_(drill) {}
 
-  // Whatever it needs. A failure says nothing about the log.
+  // Prepares everything that the drill needs. A failure here says nothing about the log.
   Status Prepare() {
     ASSIGN_OR_RETURN(config_, ReadDrillConfig(options_.config));
     RETURN_IF_ERROR(context_->Open());
@@ -65,7 +65,7 @@ class Driller {
     RETURN_IF_ERROR(CheckRoom(status->stored_bytes()));
     const LogView view = MakeLogView(context_->cluster()->nodes(), name);
     ASSIGN_OR_RETURN(log_, OpenLog(context_));
-    // Rows and documents are of the same moment, whatever comes meanwhile.
+    // Restore rows and documents as of the same index, even if new records arrive meanwhile.
     drill_->as_of = status->commit_index();
     context_->selected.as_of = std::to_string(drill_->as_of);
     RETURN_IF_ERROR(FindDatabase(view));
@@ -93,7 +93,7 @@ class Driller {
       AddTrouble(fmt::format("{} {:.0f} s, and {} are allowed", what, std::floor(value), allowed));
     };
     limit("restoring took", drill_->seconds, config_.seconds_max);
-    limit("the restored moment was old:", drill_->age_seconds, config_.age_seconds_max);
+    limit("the age of the restored moment was", drill_->age_seconds, config_.age_seconds_max);
     if (more_ > 0) drill_->troubles.push_back("and " + std::to_string(more_) + " more");
   }
 
@@ -119,7 +119,7 @@ class Driller {
     }
   }
 
-  // A full disk would also stop the node, if it stores there.
+  // A full disk would also stop the node, if its data is on that disk.
   Status CheckRoom(uint64_t stored_bytes) const {
     std::error_code error;
     const fs::space_info space = fs::space(options_.directory, error);
@@ -134,7 +134,7 @@ class Driller {
 
   // ---- Rows ----
 
-  // A database of the owner's, and the names of the source's roles, because policies mention them.
+  // Creates a database for kOwner, and the source's roles, because policies refer to them.
   Status MakeDatabase(const std::string& source, const restore::Captured& captured) {
     ASSIGN_OR_RETURN(const auto server,
                      postgres::Connection::Open(
@@ -213,7 +213,7 @@ class Driller {
 
   // ---- Documents ----
 
-  // Only from this site: the other one may be lost.
+  // Restores only from this site, because the other one may be lost.
   Status RestoreFiles() {
     ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context_));
     documents::Fetcher fetcher(context_->log(), {found.node});

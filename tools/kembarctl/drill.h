@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill.h — a restore that is only tried: everything that one site holds of a log goes into a
-// throw-away database and directory, and is compared with the log (docs/restore.md, "Drill").
+// drill.h — a test restore. It restores one site's copy of a log into a temporary database and
+// directory, and compares them with the log (docs/restore.md, "Drill").
 //
 // Thread-safety: none; kembarctl runs one command on one thread.
 #pragma once
@@ -14,7 +14,7 @@
 
 namespace kembar::ctl {
 
-// A question about a restored database, and what the answer must be.
+// A query for the restored database, and its expected result.
 struct DrillCheck {
   std::string sql;
   std::string expect;  // as psql -At prints it
@@ -22,22 +22,22 @@ struct DrillCheck {
 };
 struct DrillConfig {
   int64_t every_days = 30;
-  // What the site allows itself; 0: no limit. A drill beyond them has failed.
+  // The site's own limits; 0: no limit. A drill that exceeds one has failed.
   int64_t seconds_max = 0;      // until everything is restored and checked
   int64_t age_seconds_max = 0;  // of the restored moment
   std::vector<DrillCheck> checks;
 };
 inline constexpr char kDrillConfig[] = "/etc/kembar/drill.toml";
-// `file` empty: kDrillConfig, if there is such a file.
+// If `file` is empty, reads kDrillConfig if it exists.
 Result<DrillConfig> ReadDrillConfig(const std::string& file);
 
 struct DrillOptions {
   std::string config;
   std::string directory;  // where it restores to; it needs room for twice the log
   std::string programs;   // of the PostgreSQL server; empty: of the newest that is installed
-  bool due = false;       // for the timer
+  bool due = false;       // run only the drills that are due; the timer sets this
 };
-// Restores from `site`, and leaves nothing behind. Never fails: what goes wrong is its result.
+// Restores from `site`, and then deletes everything. Errors are part of the result.
 Drill RunDrill(Context* context, const DrillOptions& options, const std::string& site);
 
 }  // namespace kembar::ctl

@@ -144,7 +144,7 @@ std::string Coloured(const std::string& text) {
       if (!line.starts_with(word)) continue;
       line = std::string(kColours[i]) + word + "\x1b[0m" + line.substr(word.size());
     }
-    // A command ends the line on which it stands.
+    // A command extends to the end of its line.
     const size_t command = line.find("kembarctl ");
     if (command != line.npos && (line.starts_with(next) || line.starts_with("  "))) {
       line.insert(command, "\x1b[1m").append("\x1b[0m");

@@ -23,7 +23,7 @@ namespace kembar {
 
 // Bahasa Indonesia if KEMBAR_LANG or the locale (LC_ALL, LC_MESSAGES, LANG) is "id…"; else English.
 Language ReaderLanguage();
-// The text in the reader's language, with these values in its places: Say("{} of {}", {"1", "2"}).
+// Translates the text and fills in the values: Say("{} of {}", {"1", "2"}).
 std::string Say(std::string_view english, const std::vector<std::string>& values = {});
 
 // "1234567890" → "Rp 1,234,567,890"; "" → "-". Sen are shown if there are any, never rounded. Text
@@ -46,12 +46,12 @@ size_t DisplayWidth(std::string_view text);
 // characters and invalid bytes become U+FFFD.
 std::string Printable(std::string_view text);
 
-// The width of the terminal on standard output. 0: it is no terminal, and nothing is cut.
+// The width of the terminal on standard output. 0: it is not a terminal, and nothing is cut.
 size_t TerminalWidth();
 // True if this stream is a terminal with colours and NO_COLOR is not set.
 bool UseColor(int fd);
-// For a terminal with colours: marks the verdict with which a line begins ("Critical: …"), and the
-// commands behind "Next: ". Each line has its line break.
+// Colours the verdict at the beginning of a line ("Critical: …") and the commands after "Next: ".
+// Each line of `text` must end with a line break.
 std::string Coloured(const std::string& text);
 
 class Table {
@@ -78,8 +78,8 @@ class Table {
   std::vector<std::vector<std::string>> rows_;
 };
 
-// The state of long work. RenderProgress makes one line of it, with the time left, at most `width`
-// columns long (0: no limit).
+// The progress of a long task. RenderProgress shows it in one line, with the time left, in at most
+// `width` columns (0: no limit).
 struct WorkProgress {
   std::string label;
   uint64_t done = 0;
@@ -89,12 +89,12 @@ struct WorkProgress {
 std::string RenderProgress(const WorkProgress& progress, size_t width);
 
 // Shows the progress on standard error, but only if standard output is a terminal. The line appears
-// after 2 s, is redrawn at most ten times a second, and goes when the work is done. For one call:
-// Work(ProgressBar("work").Updater()), because the bar lives as long as the call.
+// after 2 s, is redrawn at most ten times a second, and is erased at the end. You may write
+// Work(ProgressBar("work").Updater()), because the temporary lives as long as the call.
 class ProgressBar {
  public:
   explicit ProgressBar(std::string label);
-  // For tests: where to draw, and whether.
+  // For tests: draws to `out` if `shown` is true.
   ProgressBar(std::string label, std::FILE* out, bool shown, std::chrono::milliseconds delay);
   ~ProgressBar() { Finish(); }
   ProgressBar(const ProgressBar&) = delete;

@@ -28,7 +28,7 @@ std::string_view OriginalSource(std::string_view source) {
   return renamed ? source.substr(kImportPrefix.size()) : source;
 }
 
-// Stays the same when the record is imported into another log.
+// A hash of the record that stays the same when the record is imported into another log.
 Digest IdentityOf(const RecordView& record) {
   return Sha256(
       {OriginalSource(record.source), " ", std::to_string(record.position), " ", record.payload});

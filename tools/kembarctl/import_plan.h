@@ -41,12 +41,12 @@ std::string CommonPackagePrefix(const std::vector<import::ImportFile>& files);
 // his own name only, so the import renames the sources of people.
 std::string SourceOfImported(const std::string& source);
 
-// Finds the records of a copy of a log (log_copy.h) that a log lacks. It takes frames
-// (replicator/log/record.h): first the newest record of each item in the log, then all of the copy.
+// Finds the records of an exported copy (log_copy.h) that a log lacks. Give it frames
+// (replicator/log/record.h): first the newest record of each item in the log, then the whole copy.
 //
-// If an item's newest record in the log came from the copy, an earlier import was interrupted, or
-// the copy has grown: the log lacks what follows. Otherwise somebody else has changed the item, and
-// the log lacks only what is newer than that.
+// If an item's newest record came from the copy, an earlier import was interrupted or the copy has
+// grown. Then the log lacks the later records of the copy. Otherwise somebody else has changed the
+// item, and the log lacks only records that are newer than this change.
 class CopyPlan {
  public:
   Status AddNewest(std::string_view frame);

@@ -27,10 +27,10 @@ static_assert(kLetters.size() == 32);
 constexpr size_t kCodeLetters = 12;
 constexpr size_t kGroupLetters = 4;
 constexpr auto kAnswerWait = std::chrono::seconds(10);
-// Certificates are not valid yet, or not any more, where a clock is wrong.
+// With a wrong clock, certificates would appear to be not yet valid, or expired.
 constexpr int64_t kClocksApartUs = int64_t{60} * 1'000'000;
 
-// Each guess of the code costs some 50 ms, so that nobody finds it out from a proof.
+// Each guess of the code costs about 50 ms, so that nobody can derive the code from a proof.
 std::string KeyOf(const std::string& code) {
   constexpr std::string_view kSalt = "kembar join 1";
   std::array<unsigned char, 32> key{};
@@ -161,8 +161,8 @@ Result<v1::JoinResponse> JoinSite(const std::string& address, const std::string&
                                                          request, kAnswerWait, "join " + address));
   if (!Same(response.proof(),
             Proof(key, "waits", request.nonce(), response.site(), response.log()))) {
-    return Status(Code::kInvalid, "what " + address + " answers was not made with this code",
-                  "somebody may be in between: call the other site");
+    return Status(Code::kInvalid, "the answer of " + address + " does not match this code",
+                  "somebody may be intercepting the connection: call the other site");
   }
   return response;
 }

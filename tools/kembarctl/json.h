@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// json.h — makes the JSON that commands print. Keys keep the order in which they were set.
+// json.h — builds the JSON that commands print. Keys keep the order in which they were set.
 //
 // Pure.
 #pragma once
@@ -25,7 +25,7 @@ Json OrNull(const std::optional<T>& value) {
   return value ? Json(*value) : Json(nullptr);
 }
 
-// A list of what `make` says of each element.
+// Returns a JSON array with the result of `make` for each element.
 template <class Range, class Make>
 Json ListOf(const Range& range, const Make& make) {
   Json list = Json::array();

@@ -48,7 +48,7 @@ Layout Each(std::string path, Layout layout);
 Layout If(std::string path, Layout layout);
 // Prints all `layouts`, one below the other.
 Layout Stack(std::vector<Layout> layouts);
-// The last line: what to type next. As a Line.
+// A Line that says which command to type next. It comes last.
 Layout Next(std::string command);
 
 // The result of a command. It is printed as JSON or by its layout. A null value is not printed.

@@ -28,7 +28,7 @@ Status CopyFileError(const std::string& doing, const std::string& path) {
   return {Code::kIo, doing + " " + path + ": " + std::strerror(errno)};
 }
 
-// False: the file ends before that.
+// False: the file ends before `size` bytes were read.
 Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, std::string* out) {
   out->resize(size);
   for (size_t done = 0; done < size;) {
@@ -56,11 +56,10 @@ Result<LogCopy::File> LogCopy::OpenFile(const std::string& path, bool write, con
   const int flags = (write ? O_RDWR | O_CREAT : O_RDONLY) | O_CLOEXEC;
   File file{.path = path, .fd = Fd(open(path.c_str(), flags, 0600))};
   if (!file.fd.ok()) return CopyFileError("open", path);
-  // What is read must come from the disk, not from the memory of an export that has just written
-  // it.
+  // Drop the page cache, so that we read from the disk and not what an export has just written.
   posix_fadvise(file.fd.get(), 0, 0, POSIX_FADV_DONTNEED);
   RETURN_IF_ERROR(ReadParts(&file, each));
-  // An interrupted export leaves the beginning of a part.
+  // An interrupted export may leave an incomplete part at the end.
   if (write && ftruncate(file.fd.get(), static_cast<off_t>(file.bytes)) != 0) {
     return CopyFileError("cut", path);
   }

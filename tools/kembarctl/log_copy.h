@@ -5,9 +5,9 @@
 //   LOG.records   its committed records, as frames (replicator/log/record.h), from the first one on
 //   LOG.chunks    the contents of its documents, each chunk once
 //   LOG.end       how many records the last finished export had, and their Merkle root
-// The first two are lists of parts: four bytes with the size, big-endian, and the part itself. They
-// only grow. So a later export adds what is new, and one that was interrupted goes on. The end
-// shows when records were cut off. Records name chunks by their SHA-256.
+// The first two files are lists of parts. Each part follows its size (four bytes, big-endian).
+// These files only grow, so a later export adds what is new, and an interrupted one continues.
+// LOG.end reveals a truncated copy. Records refer to chunks by their SHA-256.
 //
 // Thread-safety: none; used by one thread.
 #pragma once
@@ -30,8 +30,8 @@ namespace kembar::ctl {
 
 class LogCopy {
  public:
-  // Reads the whole copy from the disk and checks it. Only with `write`, more can be added, and the
-  // directory and its files are made if they are not there. kCorrupt: the records cannot be read. A
+  // Reads the whole copy from the disk and checks it. `write` allows adding to the copy, and
+  // creates the directory and its files if necessary. kCorrupt: the records cannot be read. A
   // damaged chunk counts as missing.
   static Result<LogCopy> Open(const std::string& dir, const std::string& log, bool write);
 
@@ -44,7 +44,7 @@ class LogCopy {
   // The next record; its index must be records() + 1.
   Status AddRecord(std::string_view frame);
   Status AddChunk(std::string_view chunk);
-  // Writes the end. Returns when everything is on the disk.
+  // Writes LOG.end. Returns when everything is on the disk.
   Status Sync();
   // kCorrupt: the copy lacks records that the last finished export had, or has others.
   Status CheckEnd();

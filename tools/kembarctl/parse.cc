@@ -46,7 +46,7 @@ std::string PlainNumber(std::string_view text) {
 
 namespace {
 
-// 0: no month is called so, in no language.
+// Returns 0 if no month has this name in any language.
 int MonthNumber(std::string_view name) {
   for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
     const size_t place = Translate(kMonths, language).find(name);
@@ -55,7 +55,7 @@ int MonthNumber(std::string_view name) {
   return 0;
 }
 
-// "17 Dec 2026 13:56:04 WIB", "17 Des 2026 13.56.04 WIB" or "13:56:04 WIB" as ParseTime reads it.
+// Rewrites "17 Dec 2026 13:56:04 WIB", "17 Des 2026 13.56.04 WIB" or "13:56:04 WIB" for ParseTime.
 std::string Standard(std::string text, int64_t now_us) {
   int day = 0, year = 0, at = 0;
   char name[4] = "";

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // parse.h — parses small values of the command line. What kembarctl prints can be typed back.
 //
-// Pure, but for the machine's time zone.
+// Pure, except that it uses the machine's time zone.
 #pragma once
 
 #include <string>
@@ -15,10 +15,10 @@ namespace kembar::ctl {
 
 // "tebo=10.0.0.1:7301".
 Result<Member> ParseMember(std::string_view text);
-// "1,285,340.50" and "Rp 1.285.340,50" as "1285340.50". Empty: it is no number.
+// Turns "1,285,340.50" and "Rp 1.285.340,50" into "1285340.50". Empty: it is not a number.
 std::string PlainNumber(std::string_view text);
-// An index, or a time as ParseTime reads it or FormatMoment prints it; of a day, its end. Empty:
-// now. `now_us` says which day a time without a day means.
+// Reads an index, or a time as ParseTime reads it or FormatMoment prints it. A date means the end
+// of that day, and an empty text means now. A time without a date is on the day of `now_us`.
 Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us);
 
 }  // namespace kembar::ctl

@@ -45,8 +45,8 @@ struct Newest {
 // result.
 std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
 
-// Of an item's newest record in quarantine. `latest` is the item's latest version in the log (null:
-// none). `source_index` is the index of the last record of the same source in the log (0: none).
+// Judges an item's newest record in quarantine. `latest` is the item's latest version in the log
+// (null: none). `source_index` is the index of the same source's last record in the log (0: none).
 Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index);
 
 }  // namespace kembar::ctl

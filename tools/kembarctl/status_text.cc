@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kAlarmsShown = 6;
 
-// What happened, and what to do. The alarms that follow from it need not be told again.
+// What happened, and what to do. The alarms in `told` follow from it and are not shown again.
 struct Story {
   std::string verdict;  // without the severity
   std::vector<std::string> lines;
@@ -107,7 +107,7 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
     }
     text = AlarmText(alarm, ReaderLanguage());
   }
-  // What all sites say needs no name.
+  // An alarm that all sites raise needs no site names.
   const bool everywhere = row.nodes.size() == view.nodes.size();
   return row.nodes.empty() || everywhere ? text
                                          : InSites(row.nodes, ReaderLanguage()) + ": " + text;
@@ -180,7 +180,7 @@ void AddSources(const LogView& view, Table* table) {
   }
 }
 
-// As the primary counts them, or the mirror that holds most.
+// Uses the counts of the primary, or else of the mirror with the most records.
 void AddPackages(const LogView& view, Table* table) {
   const NodeRow* row = FindRow(view, view.primary);
   if (row == nullptr || !row->packages) row = BestMirror(view);
@@ -203,7 +203,7 @@ void AddLastDrill(const LogView& view, int64_t now_us, Table* table) {
 
 // Labels are quoted because of the hyphens; U is the convention's "unknown".
 std::string Figures(const LogView& view, const Limits& limits) {
-  // Of a limit that is not set, nothing is said.
+  // A limit that is not set stays empty.
   const auto limit = [](double value) { return value > 0 ? FormatTenths(value) : ""; };
   size_t answering = 0;
   uint64_t quarantines = 0;
@@ -257,7 +257,7 @@ std::string StatusText(const LogView& view) {
 
 std::string PluginLine(Severity severity, std::string text, const std::string& figures) {
   static constexpr const char* kNames[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
-  // The bar and line ends belong to the convention.
+  // The plugin format reserves '|' and line breaks.
   std::ranges::replace(text, '|', '/');
   return std::string("KEMBAR ") + kNames[static_cast<int>(severity)] + " - " + Printable(text) +
          (figures.empty() ? "" : " | " + figures);

@@ -223,12 +223,12 @@ void JudgeReach(LogView* view) {
   const bool strict = view->config.mode() != v1::MODE_MAX_PERFORMANCE;
   for (const NodeRow& row : view->nodes) {
     if (!row.counts || row.reachable) continue;
-    // Links live on when a certificate ends, but clients can connect no more.
+    // Open links survive an expired certificate, but clients cannot connect any more.
     if (row.misfit) {
       Raise(Condition::kCertificateRefused, {row.name}, view);
       continue;
     }
-    // One that another node hears only does not answer here: its own alarms are not known.
+    // If another node is in contact with it, only we cannot reach it. Its alarms are then unknown.
     const bool needed = !row.linked && (row.name == view->primary ||
                                         mirrors_in_contact < view->config.sync_mirrors());
     Raise(strict && needed ? Condition::kNeededNodeSilent : Condition::kNodeSilent, {row.name},
@@ -236,8 +236,8 @@ void JudgeReach(LogView* view) {
   }
 }
 
-// Several nodes have raised these alarms. The worst comes first; of two that are equally severe,
-// the one that stands first in the table of conditions, because `status` says what to do about it.
+// Sorts the alarms of several nodes, the worst first. Alarms of equal severity keep the order of
+// the table of conditions, because `status` gives advice for the first one.
 void SortAlarms(std::vector<AlarmRow>* alarms) {
   const auto place = [](const AlarmRow& row) {
     return row.alarm ? static_cast<size_t>(row.alarm->condition) : Conditions().size();

@@ -2,11 +2,11 @@
 // status_view.h — combines the status answers of all nodes into one view of a log, with everything
 // that is wrong.
 //
-// The nodes judge themselves (replicator/health). Added is only what takes several nodes to see: a
-// node that does not answer, and how far the nodes are apart. A value that no node has reported
+// Each node raises its own alarms (replicator/health). The view adds only what one node cannot see:
+// which nodes do not answer, and how far the nodes are apart. A value that no node has reported
 // stays unset and is shown as unknown.
 //
-// Pure, but for the reader's language and clock in the texts (format.h).
+// Pure, except that the texts use the reader's language and the clock (format.h).
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ struct NodeRow {
   std::string address;
   NodeRole role = NodeRole::kUnknown;
   bool reachable = false;                 // it answered this program
-  bool misfit = false;                    // it did not, because its certificate is refused here
+  bool misfit = false;                    // it is unreachable because we refuse its certificate
   bool linked = false;                    // another node is in contact with it
   bool counts = false;                    // it is a member: its acknowledgements count
   std::optional<uint64_t> durable_index;  // if it does not answer: the last acknowledged index
@@ -37,8 +37,8 @@ struct NodeRow {
   std::optional<uint64_t> lag_bytes;  // reported by the primary
   std::optional<double> lag_seconds;
   std::optional<int64_t> last_contact_us;  // with any other node of the log
-  // Up to when the site holds what its sources had: the older of the moments at which it held the
-  // whole log, and at which each capture last made progress.
+  // The site holds all data of its sources up to this time. It is the oldest of these times: when
+  // the site last held the whole log, and when each capture last made progress.
   std::optional<int64_t> data_to_us;
   std::optional<v1::PackageTotals> packages;
   std::string trouble;
@@ -55,15 +55,15 @@ struct AlarmRow {
   std::optional<Alarm> alarm;  // unset: a condition that this version does not know
 };
 
-// From when on kembarctl raises an alarm.
+// The thresholds at which kembarctl raises an alarm.
 struct Limits {
   double warn_lag_s = 60;
   double crit_lag_s = 600;
-  // A capture that no node has heard for so long. When one of them is set, both replace the limit
-  // of the nodes (source_silence_s).
+  // How long a capture may be silent. If one of the two is set, both replace the limit of the nodes
+  // (source_silence_s).
   double warn_source_s = 0;
   double crit_source_s = 0;
-  int64_t certificate_s = INT64_MAX;  // until the certificate of the person who asks ends
+  int64_t certificate_s = INT64_MAX;  // seconds until the operator's certificate expires
 };
 
 // How long a capture has made no progress.
@@ -81,8 +81,8 @@ struct LogView {
   uint64_t commit_index = 0;
   v1::Config config;  // the latest that a node knows; without members: none knows it
   std::vector<NodeRow> nodes;
-  // The captures that feed the log, in order of name: the newest that a node says of each, with the
-  // longest silence.
+  // The captures that feed the log, sorted by name. Each has the newest report of any node, with
+  // the longest silence.
   std::vector<v1::SourceStatus> sources;
   std::vector<AlarmRow> alarms;  // the worst first
   DrillsSeen drills;
@@ -92,16 +92,16 @@ struct LogView {
 DrillsSeen DrillsOf(const v1::LogStatus& log);
 Json DrillJson(const Drill& drill);
 
-// For how many days this node has room for the log: until the disk is full, or its quota, if the
-// log grows as it has on average. Nothing: that is not known, or more than ten years away.
+// In how many days the log fills this node's disk or its quota, at its average growth. Returns
+// nothing if that is not known or is more than ten years away.
 std::optional<int64_t> RoomDays(const v1::StatusResponse& node, const v1::LogStatus& log);
 
 // Makes the view from the answers of all nodes. Ignores nodes of other logs.
 LogView MakeLogView(const std::vector<client::NodeView>& asked, const std::string& log,
                     const Limits& limits = {});
-// The mirror that holds most, of those that answer; or null.
+// The reachable mirror with the most records, or null.
 const NodeRow* BestMirror(const LogView& view);
-// Of the worst alarm. kOk: there is none.
+// The severity of the worst alarm. kOk: there is no alarm.
 Severity WorstOf(const LogView& view);
 Json StatusJson(const LogView& view);
 Json SourcesJson(const LogView& view);
