@@ -20,7 +20,7 @@ constexpr char kOurs[] =
     "WHERE e.classid = 'pg_catalog.pg_class'::pg_catalog.regclass AND e.objid = c.oid "
     "AND e.deptype = 'e') ";
 
-// What the values of regclass, regprocedure, regtype, regnamespace, regrole and the like show.
+// Lists the names that values of regclass, regprocedure, regtype, regrole and the like can show.
 constexpr char kNamedObjects[] =
     "SELECT 'c', oid, relname, relnamespace FROM pg_catalog.pg_class "
     "WHERE oid >= 16384 AND relpersistence <> 't' AND relkind <> 't' "
@@ -39,7 +39,7 @@ constexpr size_t kSequencesPerQuery = 100;
 
 bool IsTrue(const Value& value) { return Text(value) == "t"; }
 
-// What a table inherits from, as partition; its topmost parent is the root.
+// A table, with its parent if it is a partition. Its topmost parent is the root.
 struct Found {
   TableInfo info;
   uint32_t parent = 0;
@@ -107,9 +107,9 @@ std::string Joined(const Rows& rows) {
   return text;
 }
 
-// The text of a row follows names that change without the row: labels of enums, columns of
-// composite types, and whatever a value of regclass and the like points to. Which names a table
-// uses, perhaps inside of domains, arrays or ranges, is not looked into.
+// The text of a row can change without an update when a name changes: an enum label, a column of a
+// composite type, or the target of a regclass or similar value. We do not check which of these
+// names a table really uses, for example inside domains, arrays or ranges.
 Status ReadNames(Connection* connection, Tables* tables) {
   ASSIGN_OR_RETURN(const Rows labels, connection->Query("SELECT oid, enumlabel FROM "
                                                         "pg_catalog.pg_enum ORDER BY oid"));
@@ -123,7 +123,7 @@ Status ReadNames(Connection* connection, Tables* tables) {
           "FROM pg_catalog.pg_attribute u JOIN pg_catalog.pg_type t ON t.oid = u.atttypid)) "
           "ORDER BY a.attrelid, a.attnum"));
   const std::string types = ToHex(Sha256({Joined(labels) + Joined(attributes)}));
-  std::string objects;  // read only where somebody needs them
+  std::string objects;  // read only if a table needs them
   for (auto& [oid, table] : *tables) {
     if (table.own_types) table.info.shape.storage += "/" + types;
     if (!table.points_to_names) continue;
@@ -136,10 +136,10 @@ Status ReadNames(Connection* connection, Tables* tables) {
   return Status::Ok();
 }
 
-// The primary key; without one, the index of REPLICA IDENTITY USING INDEX. A deferrable key is none
-// here: inside a statement two rows may bear the same one, and the server does not identify by it.
+// Reads the primary key, or else the index of REPLICA IDENTITY USING INDEX. A deferrable key does
+// not count: two rows may share it during a statement, and the server does not identify rows by it.
 Status ReadKeys(Connection* connection, Tables* tables) {
-  const bool includes = connection->server_version() >= 110000;  // INCLUDE columns are no key
+  const bool includes = connection->server_version() >= 110000;  // INCLUDE columns are not key
   const std::string sql = std::string(
                               "SELECT i.indrelid, i.indisprimary, a.attname, i.indisreplident "
                               "FROM pg_catalog.pg_index i "
@@ -218,7 +218,7 @@ Result<Sequences> ListSequences(Connection* connection,
       sequences.refused[name] = {name.schema, Text(row[3])};
     }
   }
-  // last_value and is_called stand in the sequence itself only.
+  // Only the sequence itself has last_value and is_called.
   for (size_t from = 0; from < names.size(); from += kSequencesPerQuery) {
     std::string sql;
     for (size_t i = from; i < std::min(from + kSequencesPerQuery, names.size()); ++i) {
@@ -235,7 +235,7 @@ Result<Sequences> ListSequences(Connection* connection,
 }
 
 Result<std::set<uint32_t>> ListRewritten(Connection* connection) {
-  // The function answers for now, the catalog's rows for the snapshot.
+  // The function returns the current file node; the catalog shows the one in the snapshot.
   ASSIGN_OR_RETURN(const Rows rows,
                    connection->Query("SELECT oid FROM pg_catalog.pg_class WHERE relkind = 'r' AND "
                                      "relfilenode <> 0 AND relfilenode IS DISTINCT FROM "

@@ -15,10 +15,10 @@
 namespace kembar::postgres {
 namespace {
 
-// What makes text forms the same at every server and for every role, and what pg_dump sets too so
-// that a long copy is not cut short. row_security off: a policy that would hide rows is an error.
-// lc_monetary: money's text form depends on it.
-// One statement: a replication connection to an early release of PostgreSQL 10 or 11 takes no more.
+// These settings make text forms equal for every server and role, and keep a long copy from timing
+// out, as in pg_dump. With row_security off, a policy that would hide rows gives an error. The text
+// form of money depends on lc_monetary. It is a single statement, because a replication connection
+// to an early release of PostgreSQL 10 or 11 accepts only one.
 constexpr char kSettings[] =
     "SELECT pg_catalog.set_config(name, value, false) FROM (VALUES "
     "('client_encoding', 'UTF8'), ('datestyle', 'ISO, YMD'), ('intervalstyle', 'postgres'), "
@@ -30,7 +30,7 @@ constexpr char kSettings[] =
 
 constexpr size_t kCopyChunkBytes = size_t{1} << 20;
 
-// Of a DSN that is not well-formed libpq quotes pieces, which may be the password.
+// libpq quotes pieces of a malformed DSN in its error, and they may contain the password.
 std::string WithoutQuotations(std::string text) {
   const size_t from = text.find('"');
   const size_t to = text.rfind('"');
@@ -68,7 +68,7 @@ std::string ConnectHint(std::string_view message) {
   return {};
 }
 
-// Whether waiting will not help: somebody must mend the server's rights or the DSN.
+// Whether a retry cannot help, because somebody must correct the server's rights or the DSN.
 bool IsRefusal(std::string_view message) {
   constexpr std::array<std::string_view, 6> kRefusals = {
       "pg_hba.conf", "authentication failed", "no password supplied",
@@ -130,7 +130,7 @@ Rows RowsOf(const PGresult* result) {
   return rows;
 }
 
-// Stops the statement under way; what it still sends must be drained.
+// Cancels the running statement. The caller must still drain its results.
 void Cancel(PGconn* conn) {
   if (PGcancel* cancel = PQgetCancel(conn)) {
     std::array<char, 256> error{};
@@ -151,7 +151,7 @@ Result<PGconn*> Begin(const ConnectOptions& options, bool replication) {
     return Status(Code::kInvalid, "the DSN is not well-formed: " + WithoutQuotations(why),
                   "write e.g. host=db.local port=5432 dbname=epns_prod user=kembar");
   }
-  // The DSN counts more than what stands before it, and less than what stands behind it.
+  // The DSN overrides the keywords before it, and the keywords after it override the DSN.
   const std::array<const char*, 6> keywords = {"connect_timeout", "dbname", "client_encoding",
                                                "application_name",
                                                replication ? "replication" : nullptr};
@@ -237,10 +237,10 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
   PQsetNoticeProcessor(conn_, IgnoreNotice, nullptr);
   if (const int version = server_version(); version < 100000) {
     return {Code::kInvalid, where_ + ": the server's version is " +
-                                std::to_string(version / 10000) + "; 10 is needed at least"};
+                                std::to_string(version / 10000) + "; at least 10 is needed"};
   }
   RETURN_IF_ERROR(Execute(kSettings));
-  // Such a database holds any bytes. As UTF-8 the server would refuse to send some of them.
+  // Such a database may hold any bytes. The server would refuse to send some of them as UTF-8.
   const char* encoding = PQparameterStatus(conn_, "server_encoding");
   if (encoding == nullptr || std::string_view(encoding) != "SQL_ASCII") return {};
   return Execute("SET client_encoding = 'SQL_ASCII'");
@@ -323,7 +323,7 @@ Result<uint64_t> Connection::CopyIn(const std::string& sql, std::string_view dat
   }
   if (sent.ok() && PQputCopyEnd(conn_, nullptr) != 1) sent = Failure(nullptr);
   uint64_t rows = 0;
-  // The server's reason says more than that the line broke while we sent.
+  // Prefer the server's error: it says more than our failure to send.
   RETURN_IF_ERROR(Drain(&rows));
   RETURN_IF_ERROR(sent);
   return rows;

@@ -4,8 +4,8 @@
 // Messages name the server (host, port, database: never the password) and carry the SQLSTATE; hints
 // come from the server or say what to set. DateStyle is ISO, IntervalStyle postgres,
 // extra_float_digits 3 and bytea_output hex on every connection, so that text forms are the same
-// wherever a row is read. client_encoding is UTF8, and SQL_ASCII where the server's is that: such a
-// database holds any bytes.
+// wherever a row is read. client_encoding is UTF8. If the server's encoding is SQL_ASCII, the
+// client uses that too, because such a database may hold any bytes.
 //
 // Thread-safety: a Connection belongs to one thread.
 #pragma once
@@ -39,7 +39,7 @@ inline const std::string& Text(const Value& value) {
   return value ? *value : empty;
 }
 
-// 0 when it is no number.
+// Returns 0 if the value is not a number.
 template <class T = uint64_t>
 T Number(const Value& value) {
   T number = 0;
@@ -60,9 +60,9 @@ class Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // One statement with parameters ($1, $2 …; nullopt is NULL), or without parameters also several
-  // (then the rows of the last). Any server error is a Status; kUnavailable when the connection is
-  // gone. sqlstate() then tells more.
+  // Runs one statement with parameters ($1, $2 …; nullopt is NULL). Without parameters, `sql` may
+  // have several statements; then the rows are those of the last. kUnavailable: the connection is
+  // lost. After any server error, sqlstate() has the details.
   Result<Rows> Query(const std::string& sql, const std::vector<ValueView>& parameters = {});
   // The first value of the first row; nullopt also when there is no row.
   Result<Value> QueryValue(const std::string& sql, const std::vector<ValueView>& parameters = {});
@@ -71,14 +71,14 @@ class Connection {
   }
   // One statement without parameters. The server refuses a second one.
   Status ExecuteOne(const std::string& sql);
-  // "55P03" of the last failure; empty when the server gave none.
+  // The SQLSTATE of the last failure, such as "55P03"; empty if the server gave none.
   const std::string& sqlstate() const { return sqlstate_; }
 
-  // COPY … TO STDOUT in text form: one call a row, unescaped. An error that it returns ends the
-  // COPY.
+  // Runs COPY … TO STDOUT in text form, and calls `each` with the unescaped values of each row. An
+  // error from `each` ends the COPY.
   using EachRow = std::function<Status(std::span<const ValueView> values)>;
   Status CopyOut(const std::string& sql, const EachRow& each);
-  // COPY … FROM STDIN: `data` is whole rows in COPY text form (see copy_text.h). Rows written.
+  // Runs COPY … FROM STDIN with whole rows in text form (copy_text.h). Returns the row count.
   Result<uint64_t> CopyIn(const std::string& sql, std::string_view data);
 
   // 150020 for 15.20.
@@ -94,9 +94,9 @@ class Connection {
   // The Status for a failed `result` (may be null: the connection itself failed). Remembers the
   // SQLSTATE.
   Status Failure(const pg_result* result);
-  // Takes all results that are still to come, and ends a COPY that is under way, so that the next
-  // statement finds the connection idle. The first error among them. `rows` is set to those that
-  // the last statement has written.
+  // Reads all remaining results and ends a running COPY, so that the connection is idle again.
+  // Returns the first error among the results. Sets `rows` to the number of rows that the last
+  // statement has written.
   Status Drain(uint64_t* rows = nullptr);
 
   pg_conn* conn_ = nullptr;
@@ -106,9 +106,9 @@ class Connection {
   std::string sqlstate_;
 };
 
-// What libpq or a program of PostgreSQL says, on one line.
+// Joins a message of libpq or of a PostgreSQL program into one line.
 std::string OneLine(std::string_view text);
-// Names and texts as SQL has them.
+// Quote a name or a text for SQL.
 std::string QuoteIdent(std::string_view name);
 std::string QuoteLiteral(std::string_view text);
 // "schema"."table": everything is qualified, since search_path may be empty.

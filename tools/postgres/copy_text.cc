@@ -11,7 +11,7 @@ namespace {
 
 using capture::ValueView;
 
-// The characters that are escaped, and the letters that stand behind the backslash instead.
+// The characters that are escaped, and the letter that follows the backslash for each.
 constexpr std::string_view kEscaped = "\b\f\n\r\t\v\\";
 constexpr std::string_view kLetters = "bfnrtv\\";
 
@@ -19,7 +19,7 @@ void AppendEscaped(std::string_view text, std::string* out) {
   size_t from = 0;
   for (size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
-    // A restore asks this of every character of the database.
+    // A restore runs this test for every character of the database, so it must be fast.
     if (c != '\\' && (c < '\b' || c > '\r')) continue;
     out->append(text.substr(from, i - from));
     out->push_back('\\');
@@ -50,8 +50,8 @@ bool Unescape(std::string_view text, std::string* out) {
   return true;
 }
 
-// A JSON text up to its closing quote, which is taken too. JSON escapes what COPY escapes, in the
-// same way, and the quote.
+// Copies a JSON string and consumes its closing quote. JSON escapes the same characters as COPY in
+// the same way, and also escapes the quote.
 bool TakeJsonText(std::string_view* in, std::string* out) {
   while (true) {
     size_t at = 0;
@@ -115,7 +115,7 @@ Result<std::vector<ValueView>> ParseCopyRow(std::string_view line,
   }
   storage->clear();
   const auto columns = static_cast<size_t>(std::count(line.begin(), line.end(), '\t')) + 1;
-  // Never grows below: views into short texts would dangle when it moved them.
+  // The vector must never reallocate: views into short strings would dangle.
   storage->reserve(columns);
   std::vector<ValueView> values;
   values.reserve(columns);

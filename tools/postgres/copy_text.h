@@ -2,7 +2,7 @@
 // copy_text.h — PostgreSQL's COPY text format: \N for NULL, backslash escapes, tab between columns,
 // newline after each row. https://www.postgresql.org/docs/15/sql-copy.html
 //
-// Thread-safety: pure functions. The parser is total: any bytes give values or kCorrupt.
+// Thread-safety: pure functions. The parser accepts any bytes: it returns values or kCorrupt.
 #pragma once
 
 #include <span>
@@ -17,13 +17,12 @@ namespace kembar::postgres {
 
 // Appends one row, newline included.
 void AppendCopyRow(std::span<const capture::ValueView> values, std::string* out);
-// The same of a captured row's payload, unparsed. `keys` are the columns that it must have, as
-// JSON:
-// `"id":`. False: it has others, or a character that COPY writes in another way, and `out` is as
-// before.
+// Appends a captured row directly from its payload, without decoding it. `keys` are the expected
+// columns in JSON form, such as `"id":`. Returns false and leaves `out` unchanged if the payload
+// has other columns, or a character that COPY escapes differently.
 bool AppendPayload(std::string_view payload, std::span<const std::string> keys, std::string* out);
-// One row without its newline. `storage` keeps unescaped texts; the views live as long as it and
-// `line`.
+// Parses one row without its newline. `storage` keeps the unescaped texts. The views are valid as
+// long as `storage` and `line` are.
 Result<std::vector<capture::ValueView>> ParseCopyRow(std::string_view line,
                                                      std::vector<std::string>* storage);
 

@@ -29,7 +29,7 @@ namespace {
 constexpr off_t kOutputBytesMax = off_t{256} << 20;
 constexpr char kPasswordVariable[] = "PGPASSWORD=";
 
-// A DSN for the command line, where everybody can read it, and apart from it the password.
+// A DSN without its password, because everybody can read a command line; and the password.
 struct SafeDsn {
   std::string dsn;
   std::string password;
@@ -41,7 +41,7 @@ Result<SafeDsn> TakePasswordOut(const std::string& dsn) {
       PQconninfoParse(dsn.c_str(), &error), PQconninfoFree);
   PQfreemem(error);  // it may quote the password
   if (options == nullptr) return Status(Code::kInvalid, "the DSN is not well-formed");
-  SafeDsn safe{.dsn = "connect_timeout=10", .password = {}};  // what comes later counts more
+  SafeDsn safe{.dsn = "connect_timeout=10", .password = {}};  // later options override this
   for (const PQconninfoOption* o = options.get(); o->keyword != nullptr; ++o) {
     if (o->val == nullptr) continue;
     const std::string_view keyword = o->keyword;
@@ -58,7 +58,7 @@ Result<SafeDsn> TakePasswordOut(const std::string& dsn) {
   return safe;
 }
 
-// For what a child writes: a file without a name, in memory.
+// Creates an anonymous file in memory for the output of a child process.
 Fd MakeOutput() { return Fd(memfd_create("pg_dump", MFD_CLOEXEC)); }
 
 Result<std::string> ReadOutput(const Fd& output) {
@@ -90,7 +90,7 @@ Result<pid_t> Spawn(std::vector<std::string> arguments, const std::string& passw
     if (!replaced) environment.emplace_back(text);
   }
   if (!password.empty()) environment.push_back(kPasswordVariable + password);
-  environment.emplace_back("LC_ALL=C");  // its messages are looked at
+  environment.emplace_back("LC_ALL=C");  // we match its English messages
   std::vector<char*> argv = Pointers(&arguments);
   std::vector<char*> envp = Pointers(&environment);
 
@@ -118,8 +118,8 @@ Result<pid_t> Spawn(std::vector<std::string> arguments, const std::string& passw
   return child;
 }
 
-// Takes away what differs from run to run, which stands before the first statement and behind the
-// last one, and what must not be in a log.
+// Removes the text before the first and after the last statement, which differs from run to run.
+// Also removes statements that must not be in a log.
 std::string Tidy(std::string dump) {
   // A line for psql, which newer versions write above the first statement.
   if (const size_t line = dump.find("\n\\restrict "); line < dump.find(';')) {
@@ -158,9 +158,9 @@ Status Failed(const std::string& section, int wait_status, std::string_view erro
   return {away ? Code::kUnavailable : Code::kInvalid, "pg_dump of " + section + ": " + why, hint};
 }
 
-// What pg_dump leaves out, in its form. The roles that own objects of the database or have rights
-// in it, their groups and their members, without passwords; and the settings that applications
-// need.
+// Dumps what pg_dump leaves out, in the format of pg_dump: the roles that own objects or have
+// rights in the database, with their groups and members but without passwords; and the settings
+// that applications need.
 Result<std::string> DumpRolesAndSettings(const std::string& dsn) {
   ASSIGN_OR_RETURN(const auto connection, Connection::Open({.dsn = dsn}));
   ASSIGN_OR_RETURN(

@@ -52,7 +52,7 @@ CommitMessage ReadCommit(WireReader* in) {
   if (in->U8() != 0) in->Fail();  // flags, unused
   in->U64();                      // where the commit record begins
   commit.end_lsn = in->U64();
-  ReadTime(in);  // Begin has told it already
+  ReadTime(in);  // the Begin message already had it
   return commit;
 }
 

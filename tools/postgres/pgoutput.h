@@ -5,7 +5,7 @@
 // Version 1 sends a transaction as a whole, after its commit: Begin, for each change a Relation
 // (once a session, and again when it changed) and the change, Commit.
 //
-// Pure. The decoder is total: any bytes give a message or kCorrupt.
+// Pure. The decoder accepts any bytes: it returns a message or kCorrupt.
 #pragma once
 
 #include <cstdint>
@@ -83,7 +83,7 @@ struct InsertMessage {
   uint32_t relation = 0;
   Tuple row;
 };
-// What the server tells of a row before: nothing, its key (other columns NULL), or all of it.
+// What the server sends of the old row: nothing, its key (other columns are NULL), or all of it.
 enum class OldRow : uint8_t { kNone, kKey, kFull };
 struct UpdateMessage {
   uint32_t relation = 0;
@@ -105,8 +105,8 @@ struct OtherMessage {};
 using PgMessage = std::variant<BeginMessage, CommitMessage, RelationMessage, InsertMessage,
                                UpdateMessage, DeleteMessage, TruncateMessage, OtherMessage>;
 
-// `bytes` is one message, as XLogData carries it. Binary values, streams and two-phase messages,
-// which are not asked for, are kCorrupt.
+// `bytes` is one message, as XLogData carries it. Binary values, streamed transactions and
+// two-phase messages give kCorrupt, because we never ask for them.
 Result<PgMessage> DecodePgMessage(std::string_view bytes);
 
 // PostgreSQL counts microseconds from 2000-01-01.

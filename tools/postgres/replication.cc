@@ -91,7 +91,7 @@ Result<std::optional<CreatedSlot>> ReplicationStream::PollCreatedSlot(int timeou
   const ResultPtr result(PQgetResult(conn_), PQclear);
   if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) {
     const Status failure = Failure(result.get());
-    Drain().IgnoreError();  // the first failure is the one that tells
+    Drain().IgnoreError();  // report only the first failure
     return failure;
   }
   if (PQntuples(result.get()) != 1 || PQnfields(result.get()) < 3) {

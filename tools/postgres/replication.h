@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // replication.h — logical replication over one walsender connection: slots, snapshots, the stream.
 //
-// Nothing here waits for longer than it is told, but for Open, IdentifySystem and Start, which wait
-// for the server's answer. Making a slot can take as long as the longest transaction that is open,
-// so it is begun and then asked about.
+// No function waits longer than its timeout, except Open, IdentifySystem and Start, which wait for
+// the server's answer. Creating a slot can take as long as the longest open transaction, so it has
+// two steps: BeginCreateSlot and PollCreatedSlot.
 //
 // Thread-safety: belongs to one thread, like every Connection.
 #pragma once
@@ -50,12 +50,12 @@ class ReplicationStream : private Connection {
 
   Result<SystemIdentity> IdentifySystem();
 
-  // A slot for a snapshot exports one, and ends with the connection.
+  // With `for_snapshot`, the slot exports a snapshot and is dropped when the connection ends.
   Status BeginCreateSlot(const std::string& name, bool for_snapshot);
-  // Waits so long; nullopt: not made yet.
+  // Waits at most `timeout_ms`. nullopt: the slot is not created yet.
   Result<std::optional<CreatedSlot>> PollCreatedSlot(int timeout_ms);
 
-  // Begins to stream from where the slot stands.
+  // Starts the stream at the slot's position.
   Status Start(const std::string& slot, const std::string& publication);
   // The next event, or nullopt after the timeout or when `wake_fd` becomes readable. kUnavailable:
   // the connection ended. A server's error carries its SQLSTATE in the message; see sqlstate().
@@ -71,7 +71,7 @@ class ReplicationStream : private Connection {
   Status WaitReadable(int timeout_ms, int wake_fd = -1);
 };
 
-// XLogData and keepalive as CopyData carries them. Total: any bytes give an event or kCorrupt.
+// Decodes XLogData or a keepalive from CopyData. Any other bytes give kCorrupt.
 Result<StreamEvent> DecodeStreamEvent(std::string_view bytes);
 std::string EncodeStandbyStatus(Lsn received, Lsn flushed, int64_t now_us, bool reply_wanted);
 

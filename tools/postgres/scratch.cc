@@ -25,8 +25,8 @@ namespace fs = std::filesystem;
 
 constexpr char kServers[] = "/usr/lib/postgresql";
 
-// $1: the directory, $2: the server's programs or nothing, $3: the superuser. It says "ready" or
-// what went wrong, and waits for the end of its input. What it writes to is perhaps gone by then.
+// $1: the directory, $2: the server's programs or nothing, $3: the superuser. The script prints
+// "ready" or an error, and waits for the end of its input. By then, its output may be closed.
 constexpr char kShell[] = R"sh(
 trap '' HUP INT TERM PIPE
 cd "$1" || exit
@@ -105,7 +105,7 @@ Result<std::unique_ptr<Scratch>> Scratch::Make(const std::string& parent,
     return Status(Code::kNotFound, "there is no PostgreSQL server in " + programs);
   }
   std::string directory = parent + "/kembar-drill-XXXXXX";
-  if (mkdtemp(directory.data()) == nullptr) return SystemError("make a directory in " + parent);
+  if (mkdtemp(directory.data()) == nullptr) return SystemError("create a directory in " + parent);
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {
     return SystemError("socketpair");

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// scratch.h — a temporary directory with a PostgreSQL server in it, for a restore that is only
-// tried. The server listens on a socket in that directory, which nobody else may enter.
+// scratch.h — a temporary directory with a PostgreSQL server in it, for a restore drill. The server
+// listens on a socket in that directory, which no other user may enter.
 //
-// A shell starts the server and waits for the end of this program. So server and directory also go
-// when this program is killed.
+// A shell starts the server and waits for the end of this program. So the server and the directory
+// are removed even if this program is killed.
 //
 // Thread-safety: one thread.
 #pragma once
@@ -24,17 +24,17 @@ Result<std::string> FindServerPrograms();
 
 class Scratch {
  public:
-  // `programs`: where initdb and pg_ctl are; empty: only the directory is made. It is made below
-  // `parent`. If this program runs as root, the server runs as the system user postgres.
+  // Creates the directory below `parent`. `programs` is where initdb and pg_ctl are; empty: no
+  // server is started. If this program runs as root, the server runs as the system user postgres.
   static Result<std::unique_ptr<Scratch>> Make(const std::string& parent,
                                                const std::string& programs);
-  // Waits until nothing is left.
+  // Waits until the server has stopped and the directory is deleted.
   ~Scratch();
   Scratch(const Scratch&) = delete;
   Scratch& operator=(const Scratch&) = delete;
 
   const std::string& directory() const { return directory_; }
-  // For a role that the server has; kSuperuser it always has.
+  // `role` must exist on the server. kSuperuser always exists.
   std::string Dsn(const std::string& role, const std::string& database) const;
   static constexpr char kSuperuser[] = "kembar_scratch";
 

@@ -17,7 +17,7 @@ bool IsNameChar(char c) {
 
 bool IsComment(std::string_view rest) { return rest.starts_with("--") || rest.starts_with("/*"); }
 
-// The end of the comment with which `rest` begins. It may hold others of its kind.
+// Returns the end of the block comment at the beginning of `rest`. Such comments may be nested.
 size_t SkipBlockComment(std::string_view rest) {
   size_t end = 2;
   for (int depth = 1; depth > 0 && end < rest.size();) {
@@ -29,8 +29,8 @@ size_t SkipBlockComment(std::string_view rest) {
   return end;
 }
 
-// The end of the text, name or comment that begins at `at`; `at` if none does. `escapes`: the last
-// text was one like E'\\', and this may be its next part, behind a doubled quote or a line end.
+// Returns the end of the string, name or comment that begins at `at`; `at` if none does. `escapes`:
+// the last string was like E'\\', and this may continue it after a doubled quote or a line break.
 size_t SkipQuoted(std::string_view sql, size_t at, bool* escapes) {
   const std::string_view rest = sql.substr(at);
   const auto behind = [&](std::string_view end, size_t from) {
@@ -56,7 +56,7 @@ size_t SkipQuoted(std::string_view sql, size_t at, bool* escapes) {
   return behind(rest.substr(0, tag + 1), tag + 1);
 }
 
-// How deep a statement is in blocks: BEGIN ATOMIC … END of a function's body, and CASE … END there.
+// How the last word changes the depth of blocks: BEGIN ATOMIC … END, and CASE … END inside it.
 int Deeper(const std::vector<std::string>& words) {
   const std::string& word = words.back();
   if (word == "END") return -1;
@@ -108,7 +108,7 @@ std::vector<Statement> SplitStatements(std::string_view sql) {
   all.back().sql = sql.substr(first);
   if (!all.back().words.empty()) return all;
   all.pop_back();
-  // What stands behind the last statement belongs to it.
+  // Text after the last statement belongs to that statement.
   if (!all.empty()) {
     const char* const from = all.back().text.data();
     all.back().text = sql.substr(static_cast<size_t>(from - sql.data()));

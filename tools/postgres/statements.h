@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// statements.h — SQL as pg_dump writes it, statement by statement.
+// statements.h — splits the output of pg_dump into statements.
 //
-// This is no parser. Whoever runs a statement that came from outside runs it by ExecuteOne, so that
-// the server itself refuses a second one that was hidden in it.
+// This is not a full parser. Run an untrusted statement with ExecuteOne, so that the server itself
+// refuses a second statement that is hidden in it.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -14,11 +14,11 @@
 namespace kembar::postgres {
 
 struct Statement {
-  std::string_view text;  // with its ';', and what stands before it
+  std::string_view text;  // with its ';' and the comments before it
   std::string_view sql;   // without the comments before it
-  // Outside of comments, in capitals. A text or a quoted name is "'".
+  // The words outside comments, in upper case. A string or a quoted name becomes "'".
   std::vector<std::string> words;
-  std::vector<std::string> outer_words;  // those that stand in no brackets
+  std::vector<std::string> outer_words;  // the words that are not inside brackets
 };
 
 std::vector<Statement> SplitStatements(std::string_view sql);
