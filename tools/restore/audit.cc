@@ -24,7 +24,7 @@ using Json = nlohmann::json;
 constexpr int kPollMs = 200;
 constexpr int kSnapshotsMax = 10;
 
-// The slot goes with the connection.
+// The slot is dropped when the connection ends.
 Result<postgres::CreatedSlot> MakeSlot(postgres::ReplicationStream* stream,
                                        const client::Deadline& deadline) {
   RETURN_IF_ERROR(stream->BeginCreateSlot("kembar_audit_" + std::to_string(getpid()), true));
@@ -33,11 +33,11 @@ Result<postgres::CreatedSlot> MakeSlot(postgres::ReplicationStream* stream,
     if (slot) return *std::move(slot);
   }
   return Status(Code::kTimeout, "the server did not come to a consistent point",
-                "a transaction there has been open for long: see pg_stat_activity");
+                "a transaction there has been open for a long time: see pg_stat_activity");
 }
 
-// One committed change, so that the capture has something to pass on that ends after the snapshot.
-// Does not wait for a synchronous standby: that may be the capture itself.
+// Commits one change, so that the capture gets a transaction that ends after the snapshot. It does
+// not wait for a synchronous standby, which may be the capture itself.
 Status Nudge(const std::string& dsn) {
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
   RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = local"));
@@ -50,12 +50,12 @@ Status Nudge(const std::string& dsn) {
             " ON CONFLICT (source) DO UPDATE SET at = excluded.at")
         .Prepend("write the canary");
   }
-  // Not seen by every version's pgoutput; then the source's own work must move the log on.
+  // Some versions of pgoutput ignore this. Then the source's own writes must advance the log.
   return connection->Execute("SELECT pg_logical_emit_message(true, 'kembar', 'audit')");
 }
 
-// The transaction takes the snapshot of a temporary slot; gives its LSN. The slot then only keeps
-// WAL, and goes.
+// Starts the transaction with the snapshot of a temporary slot, and returns its LSN. The slot is
+// then dropped, because it would only keep WAL.
 Result<capture::Lsn> TakeSnapshot(postgres::Connection* connection, Transaction* transaction,
                                   const std::string& dsn, const client::Deadline& deadline) {
   ASSIGN_OR_RETURN(const auto stream, postgres::ReplicationStream::Open(
@@ -66,8 +66,8 @@ Result<capture::Lsn> TakeSnapshot(postgres::Connection* connection, Transaction*
   return slot.consistent_point;
 }
 
-// Whether the snapshot shows the rows of all tables. From then on they are locked against what
-// would take them from it.
+// Locks all tables, so that nobody can truncate or rewrite them. False: that has already happened
+// to one of them, so the snapshot does not show its rows.
 Result<bool> LockWhole(postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const std::vector<postgres::TableInfo> tables, postgres::ListTables(connection));
   std::string list;
@@ -95,7 +95,7 @@ Status WaitForLog(LogReader* log, const std::string& source, capture::Lsn lsn,
     if (newest.marker.lsn >= lsn) return {};
     if (!backoff.Wait(deadline)) {
       return Status(Code::kTimeout,
-                    "the log of source " + source + " stands at " +
+                    "the log of source " + source + " is at " +
                         capture::FormatLsn(newest.marker.lsn) +
                         " and did not get past the snapshot at " + capture::FormatLsn(lsn),
                     "is kembar-agent running? a busy source needs a longer --timeout");
@@ -144,7 +144,7 @@ std::vector<std::string> TroublesOf(const RecordedAudit& audit) {
   const bool has_files = payload.contains("files");
   const bool odd =
       (has_tables && !payload["tables"].is_array()) || (has_files && !payload["files"].is_object());
-  // A database's audit is of tables, a directory's of files.
+  // The audit of a database must have tables, and that of a directory must have files.
   const bool lacks = (audit.source.starts_with("postgres/") && !has_tables) ||
                      (audit.source.starts_with("documents/") && !has_files);
   if (odd || lacks || (!has_tables && !has_files)) {
@@ -182,8 +182,8 @@ Result<Audit> AuditSource(LogReader* log, const AuditOptions& options, const OnP
     ASSIGN_OR_RETURN(audit.lsn,
                      TakeSnapshot(connection.get(), &*transaction, options.dsn, deadline));
     RETURN_IF_ERROR(Nudge(options.dsn));
-    // Before anything is locked: the agent may have to lock tables itself to get there, behind a
-    // TRUNCATE that waits for us.
+    // Wait before we lock anything. To get there, the agent may need table locks, which would queue
+    // behind a TRUNCATE that waits for us.
     RETURN_IF_ERROR(WaitForLog(log, newest.source, audit.lsn, deadline));
     ASSIGN_OR_RETURN(whole, LockWhole(connection.get()));
   }

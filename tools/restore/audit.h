@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// audit.h — the capture audit: does the log hold what the living source holds?
+// audit.h — the capture audit: checks that the log holds the same rows as the running source.
 //
-// A temporary replication slot gives a snapshot and the LSN at which it was taken; once the log has
-// got past that LSN, the log as of its newest boundary before it and the snapshot must be equal.
+// A temporary replication slot gives a snapshot and its LSN. The audit waits until the log has
+// passed that LSN. Then the log, as of its newest boundary before the LSN, must equal the snapshot.
 //
 // Thread-safety: functions use the reader they are given.
 #pragma once
@@ -16,21 +16,21 @@
 
 namespace kembar::restore {
 
-// One that kembar-agent made and recorded.
+// An audit that kembar-agent ran and recorded.
 struct RecordedAudit {
   std::string source;
   uint64_t index = 0;
   int64_t time_us = 0;
   std::string payload;  // JSON, see docs/agent.md
 };
-// The latest of `source` (empty: of every source) that has one.
+// Returns the latest audit of `source` (empty: of every source that has an audit).
 Result<std::vector<RecordedAudit>> ReadAudits(LogReader* log, const std::string& source);
 
 // The databases that are captured into the log: each should have an audit.
 Result<std::set<std::string>> CapturedDatabases(LogReader* log);
 
-// Why an audit does not show that all is equal, one text for each table; empty: it does. What it
-// should say and does not is a trouble, too.
+// Returns the problems that an audit shows, one text for each table; empty: all is equal. A missing
+// field in the audit counts as a problem, too.
 std::vector<std::string> TroublesOf(const RecordedAudit& audit);
 
 struct AuditOptions {
@@ -43,7 +43,7 @@ struct Audit {
   capture::Lsn lsn = 0;  // of the snapshot
   CompareReport report;
 };
-// kTimeout: the log did not get past the snapshot; that is a failed audit, too.
+// kTimeout: the log did not reach the snapshot in time. That also counts as a failed audit.
 Result<Audit> AuditSource(LogReader* log, const AuditOptions& options, const OnProgress& progress);
 
 }  // namespace kembar::restore

@@ -12,7 +12,7 @@
 namespace kembar::restore {
 namespace {
 
-// Of what belongs to no package, with payload.
+// A query for items without a package, with payloads.
 ItemQuery Named(const std::string& prefix) {
   return {.package = kNoPackage, .item_prefix = prefix, .with_payload = true};
 }
@@ -40,9 +40,9 @@ Status Take(Version version, Captured* captured) {
   return {};
 }
 
-// Adds the versions of the rows that `query` selects, the newest first. One that moved has versions
-// in several packages. With payloads, unless it is about the items `only` (null: all). False: there
-// are none.
+// Adds the versions of the rows that `query` selects, the newest first. A row that moved has
+// versions in several packages. If `only` is set, adds only these items, and without payloads.
+// False: no row was found.
 Result<bool> AddHistories(LogReader* log, uint64_t index, ItemQuery query,
                           const std::set<std::string>* only, RowHistories* rows) {
   if (query.item_prefix.empty()) query.item_prefix = kRowPrefix;
@@ -125,7 +125,7 @@ std::vector<std::string> Captured::Schemas() const {
 Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary) {
   Captured captured;
   captured.boundary = boundary;
-  // Each form by itself: package "-" also holds all rows that belong nowhere.
+  // Query each prefix separately, because package "-" also holds all unmapped rows.
   for (const char* prefix : {kTablePrefix, kSequencePrefix, kSchemaPrefix, kMappingPrefix}) {
     ItemQuery query = Named(prefix);
     query.as_of = AtIndex(boundary.index);
@@ -185,7 +185,7 @@ Result<std::vector<Version>> FindLiving(LogReader* log, uint64_t index,
     if (version) living.push_back(*std::move(version));
     return {};
   };
-  // Most rows to which packages refer belong to none.
+  // Most rows that packages refer to belong to no package, so look there first.
   for (const std::string& item : items) RETURN_IF_ERROR(take(kNoPackage, item));
   ASSIGN_OR_RETURN(const RowHistories rows, FindHistories(log, index, elsewhere));
   for (const auto& [item, versions] : rows) {

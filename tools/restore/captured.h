@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// captured.h — what a log holds of a database: the boundaries between its transactions, where a
-// restore or a comparison may stand (docs/capture.md); as of one of them tables, SQL, sequences and
-// mapping; and rows with all their versions.
+// captured.h — reads a captured database from a log (docs/capture.md). It finds the boundaries
+// between transactions, at which a restore or a comparison may read. As of a boundary, it reads the
+// tables, SQL, sequences and mapping, and the rows with all their versions.
 //
 // Thread-safety: functions use the reader they are given; the rest are values.
 #pragma once
@@ -24,32 +24,32 @@ struct Boundary {
   int64_t time_us = 0;  // the server's commit time, or, when it is not known, the log's
 };
 
-// The newest boundary at or before `as_of`. `source` empty: of the database that was captured last,
-// because a log holds one at a time. kNotFound: the log held no captured database then.
+// Finds the newest boundary at or before `as_of`. An empty `source` means the database that was
+// captured last. kNotFound: the log held no captured database at that moment.
 Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::string& source);
 
 // The newest boundary whose LSN is at or before `lsn`. kNotFound: none.
 Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, capture::Lsn lsn);
 
-// A boundary as a record has it. kCorrupt names the record.
+// Decodes a boundary from its record. kCorrupt: the error names the record.
 Result<Boundary> DecodeBoundary(const Version& version);
 
-// Tables of Kembar itself (canary, sink): kept and restored, but no difference when they differ.
+// The schema of Kembar's own tables (canary, sink). They are restored, but never compared.
 inline constexpr char kOwnSchema[] = "kembar";
 inline bool IsOwn(const TableName& table) { return table.schema == kOwnSchema; }
 
 struct Captured {
-  Boundary boundary;  // the moment at which the database had all that follows
+  Boundary boundary;  // all fields below are as of this moment
   std::map<TableName, capture::TableShape> tables;
   std::map<TableName, capture::SequenceState> sequences;
   std::string pre_data, post_data;
   std::string mapping;             // TOML; empty: none
-  std::set<TableName> incomplete;  // the log may lack rows of these: the agent was to read them
+  std::set<TableName> incomplete;  // the log may lack rows of these: they were pending
 
   std::vector<std::string> Schemas() const;
 };
 
-// kCorrupt names the record. The SQL may be missing: Restore complains, compare need not.
+// kCorrupt: the error names the record. The SQL may be missing; only a restore needs it.
 Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary);
 // As of the boundary that FindBoundary gives.
 Result<Captured> ReadCaptured(LogReader* log, const v1::AsOf& as_of, const std::string& source);
@@ -57,13 +57,13 @@ Result<Captured> ReadCaptured(LogReader* log, const v1::AsOf& as_of, const std::
 // The versions of each item, the newest first.
 using RowHistories = std::map<std::string, std::vector<Version>>;
 
-// Of all rows that were ever in these packages, as of `index`, with payloads. kNotFound: one of the
-// packages has none.
+// Reads all rows that were ever in these packages up to `index`, with payloads. kNotFound: one of
+// the packages has no rows.
 Result<RowHistories> ReadPackages(LogReader* log, uint64_t index,
                                   const std::vector<std::string>& packages);
-// Likewise of these tables, in all packages.
+// Like ReadPackages, for the rows of these tables in all packages.
 Result<RowHistories> ReadTables(LogReader* log, uint64_t index, const std::set<TableName>& tables);
-// Of these items in all packages, without payloads. Reads the names of all rows.
+// Finds these items in all packages, without payloads. It must read the names of all rows.
 Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
                                    const std::set<std::string>& items);
 // Those of the items that are not deleted, with payloads.

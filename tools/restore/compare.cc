@@ -28,7 +28,7 @@ bool SameNumber(const std::string& type, const std::string& a, const std::string
          std::strtod(a.c_str(), nullptr) == std::strtod(b.c_str(), nullptr);
 }
 
-// Of the database, that are held in memory to be looked at one by one.
+// The most database rows that are held in memory for a comparison one by one.
 constexpr uint64_t kRowsAtOnce = 300'000;
 
 bool Contains(const std::vector<std::string>& texts, const std::string& text) {
@@ -39,7 +39,7 @@ bool Contains(const std::vector<std::string>& texts, const std::string& text) {
 struct PackageState {
   uint64_t logged = 0;
   uint64_t missing = 0;
-  PackageFinding differing;  // and missing
+  PackageFinding differing;  // includes missing rows
   PackageFinding extra;
 };
 
@@ -47,7 +47,7 @@ struct PackageState {
 struct ComparedTable {
   const capture::TableShape* shape = nullptr;  // as the log has it
   std::vector<std::string> columns;            // that both sides have
-  bool read = false;                           // the database has rows of it that can be named
+  bool read = false;  // the table exists with its key and holds rows itself
   TableFinding finding;
 };
 
@@ -73,7 +73,7 @@ class Comparer {
     const uint64_t rounds = suspects ? 1 + *suspects / kRowsAtOnce : 0;
     for (uint64_t round = 0; round < rounds; ++round) RETURN_IF_ERROR(LookAtRows(round, rounds));
     for (const std::string& package : only_) {
-      // A misspelt package must not pass for an identical one.
+      // A misspelt package must not be reported as identical.
       if (packages_.contains(package)) continue;
       return Status(Code::kNotFound,
                     "package " + package + " is neither in the log nor in " + connection_->where());
@@ -128,7 +128,7 @@ class Comparer {
 
   // ---- Reading ----
 
-  // All rows of the database. Equal rows of a table without key have the same name here.
+  // Reads all rows of the database. In a table without a key, equal rows get the same name.
   Status ReadDatabase(const std::function<Status(ComparedTable*, FoundRow)>& each) {
     for (auto& [name, table] : tables_) {
       if (!table.read) continue;
@@ -140,7 +140,7 @@ class Comparer {
     return {};
   }
 
-  // All living rows of the log, with the same names. `name` is the one in the log.
+  // Reads all current rows of the log, named as in ReadDatabase. `name` is the name in the log.
   Status ReadLog(bool with_payload,
                  const std::function<Status(const Version&, const ItemName&)>& each) const {
     const ItemQuery query{.item_prefix = kRowPrefix,
@@ -164,9 +164,9 @@ class Comparer {
                      connection_->QueryValue("SELECT sum(greatest(reltuples, 0))::bigint"
                                              " FROM pg_class WHERE relkind = 'r'"));
     const auto total = postgres::Number(estimate);
-    // Among many older versions, the index finds the newest ones more slowly than the log itself.
+    // If there are many old versions, reading in log order is faster than using the index.
     const bool many_versions = captured_.boundary.index > 2 * total;
-    // The log on a thread of its own, which alone uses packages_ and logged_ meanwhile.
+    // Read the log on its own thread. Only that thread uses packages_ and logged_ meanwhile.
     std::future<Status> log = std::async(std::launch::async, [this, many_versions] {
       return ReadLog(many_versions, [this](const Version& version, const ItemName&) {
         ++packages_[version.package].logged;
@@ -186,9 +186,9 @@ class Comparer {
     return read;
   }
 
-  // ---- Which? ----
+  // ---- Which rows differ? ----
 
-  // Looks at every `rounds`th of the rows that may differ, one by one.
+  // Compares the rows that may differ one by one. Each of the `rounds` takes a share of them.
   Status LookAtRows(uint64_t round, uint64_t rounds) {
     const auto concerns = [&](const std::string& item) {
       return database_.Differs(logged_, item) &&
@@ -217,7 +217,7 @@ class Comparer {
     PackageState& package = packages_[version.package];
     ++package.missing;
     Add({RowState::kMissing, name.table, name.key, {}}, &package.differing);
-    // A package's category stands in its own row.
+    // A package's category is in its own row.
     for (const capture::PackageTable& table : mapping_.packages()) {
       if (table.category.empty() || version.package != table.prefix + name.key) continue;
       ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
@@ -333,7 +333,7 @@ class Comparer {
 
 void RowSums::Add(std::string_view item, const Digest& sha256) {
   const uint64_t hash = PartOf(item);
-  // Two rows that changed their contents with each other are a difference, too.
+  // The sums depend on the name, so two rows that swapped their contents also differ.
   Part& part = parts_[hash % kParts];
   part.low += ReadBigEndian64(AsBytes(sha256)) * (2 * hash + 1);
   part.high += ReadBigEndian64(AsBytes(sha256).substr(8)) * (2 * hash + 1);

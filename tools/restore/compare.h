@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// compare.h — a database against a log, row by row, told package by package.
+// compare.h — compares a database with a log, row by row, and reports the result by package.
 //
-// Rows are streamed out of the database, encoded as the capture encodes them, and their SHA-256
-// sums compared with the log's. When they differ, both sides are read once more.
-// It needs some 100 MiB of memory, and room for the report. It skips Kembar's own schema.
+// The rows of the database are encoded as the capture encodes them, and their SHA-256 sums are
+// compared with those in the log. If they differ, both sides are read again. The comparison needs
+// about 100 MiB of memory, plus the report. It skips Kembar's own schema.
 //
 // Thread-safety: functions use the reader and the connection they are given.
 #pragma once
@@ -26,14 +26,13 @@
 
 namespace kembar::restore {
 
-// Each side adds its rows to a fixed number of sums. Equal rows give equal sums, in any order, so
-// memory does not grow with the rows. Only rows in parts whose sums differ are looked at one by
-// one.
+// Each side adds its rows to a fixed number of sums, so memory does not grow with the rows. Equal
+// rows give equal sums in any order. Only rows whose sums differ are compared one by one.
 class RowSums {
  public:
   RowSums() : parts_(kParts) {}
 
-  // `item` names the row; of rows without key, equal ones have equal names.
+  // `item` is the row's name. In a table without a key, equal rows have equal names.
   void Add(std::string_view item, const Digest& sha256);
   bool Differs(const RowSums& other, std::string_view item) const;
   // How many rows of this side are in parts that differ; nullopt: no part does.
@@ -50,14 +49,14 @@ class RowSums {
   std::vector<Part> parts_;
 };
 
-// Columns in which two rows differ, in the order of `a`; one that only one of them has differs.
+// Columns whose values differ, in the order of `a`. A column that only one row has differs, too.
 std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b);
-// Without those that hold the same floating-point number in another text: PostgreSQL writes them
-// with fewer digits since version 12.
+// The same, but ignores columns that hold the same floating-point number in another text.
+// PostgreSQL writes such numbers with fewer digits since version 12.
 std::vector<std::string> DifferingColumns(const capture::TableShape& table, const capture::Row& a,
                                           const capture::Row& b);
 
-// The package of a row that the log does not have, by the mapping and by its parents.
+// Finds the package of a row that the log does not have, by the mapping and the row's parents.
 class ExtraPlacer {
  public:
   // Gives the row of a table with this value as its key; nullopt: there is none.
@@ -90,7 +89,7 @@ struct RowFinding {
 struct PackageFinding {
   std::string package;
   std::string title, value;
-  std::string category;          // of missing packages, when the mapping says where it stands
+  std::string category;          // set for missing packages if the mapping has a category column
   std::vector<RowFinding> rows;  // at most kRowsListed
   uint64_t rows_total = 0;
 };
@@ -117,12 +116,12 @@ struct CompareReport {
   std::vector<PackageFinding> missing;    // no row is left
   std::vector<PackageFinding> extra;      // rows that the log does not know, by package
   std::vector<TableFinding> tables;
-  std::vector<TableName> tables_not_in_log;  // of the same schemas; no difference
+  std::vector<TableName> tables_not_in_log;  // in the same schemas; not counted as a difference
   std::vector<LowSequence> sequences_behind;
   bool Identical() const;
 };
 
-// `packages` empty: all. Inside the caller's transaction, which must be a snapshot.
+// Call it in a transaction that has a snapshot. Empty `packages` means all packages.
 Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
                                       const Captured& captured,
                                       const std::vector<std::string>& packages,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_reader.h — what restore, compare, audit and the sink ask of a log: items as of an index,
-// packages, and the records as they come.
+// log_reader.h — the interface through which restore, compare, audit and the sink read a log: items
+// as of an index, packages, and new records.
 //
-// Payloads come whole, also when the log holds them in parts (tools/capture/parts.h).
+// Payloads are always complete, also when the log holds them in parts (tools/capture/parts.h).
 //
-// An interface, so that the engine can be tested without a node. NodeLog asks one node.
+// NodeLog implements the interface by asking one node. Tests use a reader without a node.
 //
 // Thread-safety: NodeLog may be used from many threads.
 #pragma once
@@ -23,18 +23,18 @@
 
 namespace kembar::restore {
 
-// A version of an item, in our own words.
+// One version of an item.
 struct Version {
   std::string package;
   std::string item;
   uint64_t index = 0;
   int64_t time_us = 0;
   bool deleted = false;
-  Digest sha256{};      // of the payload; not in log order
+  Digest sha256{};      // of the payload; not set with in_log_order
   std::string payload;  // when asked for
 };
 
-// How much is done, in records or rows. `total` is about right; 0: it is not known yet.
+// Reports progress in records or rows. `total` is an estimate; 0: it is not known yet.
 using OnProgress = std::function<void(uint64_t done, uint64_t total)>;
 
 struct ItemQuery {
@@ -43,9 +43,9 @@ struct ItemQuery {
   v1::AsOf as_of;             // unset: now
   uint32_t versions_max = 1;  // of each item, the newest first
   bool with_payload = false;
-  bool in_log_order = false;  // mostly, and always with payload: the fast way to read many
-  bool deleted = false;       // items that are gone come, too
-  OnProgress progress = {};   // in log order only: how many records have come
+  bool in_log_order = false;  // fastest for many items; roughly in log order, always with payloads
+  bool deleted = false;       // also list deleted items
+  OnProgress progress = {};   // counts the records read; only with in_log_order
 };
 inline constexpr uint32_t kAllVersions = UINT32_MAX;
 
@@ -53,25 +53,25 @@ v1::AsOf AtIndex(uint64_t index);
 
 class LogReader {
  public:
-  // A failure ends the listing and is what List returns.
+  // An error ends the listing, and List returns it.
   using EachVersion = std::function<Status(Version)>;
   // Return false to stop.
   using EachRecord = std::function<bool(const v1::Record&)>;
 
   virtual ~LogReader() = default;
   virtual Status List(const ItemQuery& query, const EachVersion& each) = 0;
-  // With payload. nullopt: never there, or deleted, as of then.
+  // Reads one item with its payload. nullopt: it did not exist at `as_of`, or was deleted.
   virtual Result<std::optional<Version>> Get(const std::string& package, const std::string& item,
                                              const v1::AsOf& as_of) = 0;
   virtual Result<std::vector<v1::Package>> Packages(const v1::AsOf& as_of) = 0;
-  // From index `from` on as they are committed, until `each` returns false or `deadline`
-  // (kTimeout).
+  // Passes the records from index `from` on to `each` as they are committed. Ends when `each`
+  // returns false, or at `deadline` (kTimeout).
   virtual Status Watch(uint64_t from, const client::Deadline& deadline, const EachRecord& each) = 0;
 };
 
 class NodeLog : public LogReader {
  public:
-  // `stop` ends a listing at the next item: it may take hours.
+  // `stop` ends a listing at the next item. A listing may otherwise take hours.
   NodeLog(std::shared_ptr<client::NodeStubs> node, std::string log, std::stop_token stop = {})
       : node_(std::move(node)), log_(std::move(log)), stop_(std::move(stop)) {}
 
@@ -82,7 +82,7 @@ class NodeLog : public LogReader {
   Status Watch(uint64_t from, const client::Deadline& deadline, const EachRecord& each) override;
 
  private:
-  // Puts the payload into the place of a reference to its parts.
+  // If `payload` is a reference to parts, replaces it by the complete payload.
   Status MakeWhole(uint64_t index, std::string* payload);
 
   const std::shared_ptr<client::NodeStubs> node_;

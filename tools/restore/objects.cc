@@ -14,8 +14,8 @@ namespace {
 
 using postgres::Statement;
 
-// What pg_dump writes, and what a restore adds: the first word, and those that may follow it. Of
-// none, any may. "CREATE OR REPLACE" counts as "CREATE".
+// The allowed statements, as pg_dump and a restore write them: the first word, and the words that
+// may follow it. An empty list allows any word. "CREATE OR REPLACE" counts as "CREATE".
 constexpr std::pair<std::string_view, std::string_view> kKinds[] = {
     {"ALTER",
      " AGGREGATE COLLATION CONVERSION DEFAULT DOMAIN EVENT FUNCTION INDEX MATERIALIZED OPERATOR"
@@ -34,7 +34,7 @@ constexpr std::pair<std::string_view, std::string_view> kKinds[] = {
      " CHECK_FUNCTION_BODIES CLIENT_MIN_MESSAGES DEFAULT_TABLE_ACCESS_METHOD"
      " DEFAULT_TABLESPACE DEFAULT_WITH_OIDS IDLE_IN_TRANSACTION_SESSION_TIMEOUT LOCK_TIMEOUT"
      " ROW_SECURITY STANDARD_CONFORMING_STRINGS STATEMENT_TIMEOUT TRANSACTION_TIMEOUT XMLOPTION "}};
-// As DumpSchema writes it: the database that is restored has another name.
+// DumpSchema writes this name. The restored database has another one.
 constexpr std::string_view kAlterDatabase = "ALTER DATABASE current ";
 constexpr std::array<std::string_view, 3> kLanguages = {"SQL", "PLPGSQL", "INTERNAL"};
 
@@ -57,10 +57,10 @@ bool IsKnown(const std::string& kind) {
 Status Check(const Statement& statement) {
   const std::vector<std::string>& words = statement.words;
   const std::string kind = KindOf(words);
-  if (!IsKnown(kind)) return {Code::kDenied, kind + " is no part of a schema that a log may state"};
+  if (!IsKnown(kind)) return {Code::kDenied, kind + " is not allowed in a schema from a log"};
   // OFF would change how the server reads what follows.
   if (kind == "SET STANDARD_CONFORMING_STRINGS" && words.back() != "ON") {
-    return {Code::kDenied, kind + " has another value than pg_dump gives"};
+    return {Code::kDenied, kind + " has a value that pg_dump never writes"};
   }
   if (kind == "ALTER DATABASE" || kind == "ALTER ROLE") {
     const bool sets = words.size() > 4 && words[3] == "SET" &&
@@ -72,7 +72,7 @@ Status Check(const Statement& statement) {
     return {Code::kDenied, "a role of a log gets no rights but LOGIN"};
   }
   if (kind.starts_with("GRANT PG_")) {
-    return {Code::kDenied, "a log gives nobody the server's own roles"};
+    return {Code::kDenied, "a log may not grant the server's own roles"};
   }
   if (kind != "CREATE FUNCTION" && kind != "CREATE PROCEDURE") return {};
   // A parameter may be called language, too.
@@ -88,8 +88,8 @@ Status Check(const Statement& statement) {
 
 constexpr std::string_view kHeader = "-- Name: ";
 
-// Of "-- Name: paket; Type: TABLE; Schema: public; Owner: -". Names may hold anything, so it is
-// read from its end.
+// Parses "-- Name: paket; Type: TABLE; Schema: public; Owner: -". A name may contain anything, so
+// the line is read from its end.
 SchemaObject FromHeader(std::string_view line) {
   line.remove_prefix(kHeader.size());
   const auto take = [&line](std::string_view key) {
@@ -122,7 +122,7 @@ std::string AsNotValid(std::string sql) {
   return sql.substr(0, end) + " NOT VALID;";
 }
 
-// Runs such SQL as Try does. What must not run is refused like what the server refuses.
+// Runs the SQL with Try. Forbidden SQL is reported like a refusal by the server.
 Result<std::optional<Refusal>> TrySchemaSql(postgres::Connection* connection,
                                             const std::string& sql) {
   constexpr char kInsufficientPrivilege[] = "42501";
@@ -182,9 +182,9 @@ SchemaText SplitSchema(std::string_view dump) {
     }
     const std::string sql = std::string(statement.sql) + "\n";
     if (sql.starts_with("SELECT pg_catalog.set_config('search_path'")) continue;
-    // It stands around a privilege that another than the owner gave. Here the owner gives them all.
+    // pg_dump puts this around grants that a non-owner gave. Here, the owner gives all grants.
     if (words.size() > 2 && words[1] == "SESSION" && words[2] == "AUTHORIZATION") continue;
-    if (KindOf(words) == "SET CLIENT_ENCODING") continue;  // that is the connection's matter
+    if (KindOf(words) == "SET CLIENT_ENCODING") continue;  // the connection sets its own encoding
     if (objects.empty() || words[0] == "SET") objects.push_back({});
     // A column or a table may be called owner, too. TO is a reserved word.
     const bool owner = words[0] == "ALTER" && words.size() > 3 && words.end()[-3] == "OWNER" &&
@@ -218,7 +218,7 @@ Status MakeObjects(postgres::Connection* connection, const std::vector<SchemaObj
     if (!refusal || object.type.empty() || refusal->sqlstate == kSchemaExists) continue;
     if (object.type == "ROLE" && refusal->sqlstate == kRoleExists) continue;
     bool not_valid = false;
-    // The server can't look for violations of a domain that is used in an array.
+    // The server cannot check a domain for violations if the domain is used in an array.
     const bool unseen = refusal->sqlstate == kNotSupported;
     if ((unseen || ViolatesConstraint(*refusal)) && object.type.ends_with("CONSTRAINT")) {
       ASSIGN_OR_RETURN(const auto again, TrySchemaSql(connection, AsNotValid(object.sql)));
@@ -258,7 +258,7 @@ Result<std::vector<SchemaObject>> TakeChecksOff(postgres::Connection* connection
       these.push_back({"COMMENT", these.back().name,
                        "COMMENT ON CONSTRAINT " + name + " ON " + on + " IS " + *row[3] + ";\n"});
     }
-    // A child's own check only shows when that of its parent is gone, and comes back before it.
+    // A child's own check is visible only after its parent's is dropped, and is created before it.
     checks.insert(checks.begin(), these.begin(), these.end());
   }
 }
@@ -271,7 +271,7 @@ Status FindNames(postgres::Connection* connection) {
 }
 
 Status FillViews(postgres::Connection* connection, const OnRefused& on_refused) {
-  // One that reads another one was made after it.
+  // A view that reads another view was created after it, so it has a higher OID.
   ASSIGN_OR_RETURN(const postgres::Rows views,
                    connection->Query("SELECT oid::regclass FROM pg_class"
                                      " WHERE relkind = 'm' ORDER BY oid"));

@@ -65,7 +65,7 @@ class Repairer {
     for (const auto& [item, versions] : rows) {
       const bool deleted = versions.front().deleted;
       const Version* const put = NewestPut(versions);
-      // A table that is gone by now has no rows to look for.
+      // Skip the deleted rows of a table that no longer exists.
       if (put == nullptr || (deleted && !captured_.tables.contains(ParseItem(item).table)))
         continue;
       Result<PlannedRow> row = ToRow(item, *put);
@@ -78,7 +78,7 @@ class Repairer {
     return logged;
   }
 
-  // Nobody else writes to them until the end. Rows that were deleted need no table.
+  // Locks the tables against other writers. A table that has only deleted rows need not exist.
   Status LockTables(Plan* logged) {
     ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_));
     for (const postgres::TableInfo& table : tables) {
@@ -100,7 +100,7 @@ class Repairer {
     return {};
   }
 
-  // What the database has of the rows with a key, encoded as the log has them, by item.
+  // Reads the database's version of each row with a key, by item, in the log's encoding.
   Result<std::map<std::string, std::string>> Find(const Plan& rows) {
     std::map<std::pair<const capture::TableShape*, std::vector<std::string>>, std::vector<Key>>
         groups;
@@ -122,7 +122,7 @@ class Repairer {
     return found;
   }
 
-  // What has to be done with each row. One that the log never had in this state stays.
+  // Decides what to do with each row. A row that equals no version in the log is kept.
   Status Judge(const RowHistories& rows, Plan logged) {
     ASSIGN_OR_RETURN(const auto found, Find(logged));
     std::set<std::string> odd;
@@ -148,7 +148,7 @@ class Repairer {
     }
     for (auto& [table, of_table] : keyless) RETURN_IF_ERROR(JudgeKeyless(std::move(of_table)));
     if (odd.empty()) return {};
-    // Rows move between packages: another one may know the row in this state, or have it now.
+    // Rows move between packages. Another package may have this version, or may have the row now.
     ASSIGN_OR_RETURN(const RowHistories all, FindHistories(log_, report_.boundary.index, odd));
     for (const std::string& item : odd) {
       PlannedRow& row = logged.at(item);
@@ -169,7 +169,7 @@ class Repairer {
             row.deleted ? std::vector<std::string>() : row.columns};
   }
 
-  // Equal rows are one as good as the other: what counts is how many there are.
+  // Equal rows are interchangeable, so only their number counts.
   Status JudgeKeyless(Plan rows) {
     const PlannedRow& any = rows.begin()->second;
     const TableName& table = any.table->name;
@@ -209,8 +209,8 @@ class Repairer {
     return {};
   }
 
-  // The triggers and foreign keys of the tables: the SQL that holds each back until all rows are
-  // there, and the SQL that makes it as it was.
+  // Lists the triggers and foreign keys of the tables. For each, it returns the SQL that suspends
+  // it until all rows are written, and the SQL that restores it.
   Result<postgres::Rows> Rules() {
     std::set<TableName> names;
     for (const auto& [item, row] : plan_) names.insert({row.table->name, row.table->root});
@@ -237,7 +237,7 @@ class Repairer {
                                 InKeys(row.table->name, row.table->key, {&row.key, 1}));
   }
 
-  // `update`: the row may be there.
+  // `update`: the row may already exist.
   Status PutRow(const PlannedRow& row, bool update) {
     std::string set, numbers;
     for (const std::string& column : row.columns) {
@@ -276,7 +276,7 @@ class Repairer {
                        return {};
                      }));
     if (!trouble) return {};
-    // A row may want a unique value that another one only gives up later.
+    // A row may need a unique value that another row releases only later.
     while (!waiting.empty()) {
       std::vector<Entry> refused;
       for (const Entry entry : waiting) {
@@ -328,7 +328,7 @@ class Repairer {
     return {};
   }
 
-  // The large objects that the planned rows name, and which the database lacks.
+  // Adds the large objects that the planned rows refer to and that the database lacks.
   Status AddLargeObjects() {
     std::set<std::string> missing;
     for (const auto& [item, row] : plan_) {
@@ -355,7 +355,7 @@ class Repairer {
     return {};
   }
 
-  // Rows outside the packages to which the planned ones refer, and which the database lacks.
+  // Adds the rows outside the packages that the planned rows refer to and that the database lacks.
   Status AddParents() {
     ASSIGN_OR_RETURN(const auto foreign_keys, postgres::ListForeignKeys(connection_));
     for (Plan children = plan_; !children.empty();) {
@@ -432,7 +432,7 @@ class Repairer {
   const Captured& captured_;
   const bool overwrite_;
   RepairReport report_;
-  std::map<TableName, size_t> columns_;  // of the database's tables: how many a row has
+  std::map<TableName, size_t> columns_;  // the number of columns of each database table
   Plan plan_;
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// repair.h — single packages or tables back into a living database, in one transaction.
+// repair.h — restores single packages or tables into a database in use, in one transaction.
 //
-// What the database has and the log does not know is never overwritten unless told: a row that
-// equals no version in the log may be newer than the log, or not ours.
+// A row that equals no version in the log is overwritten only if `overwrite` is set. Such a row may
+// be newer than the log, or may belong to somebody else.
 //
 // Thread-safety: functions use the reader they are given.
 #pragma once
@@ -41,9 +41,9 @@ struct TableRepair {
 struct RepairReport {
   Boundary boundary;
   std::map<TableName, TableRepair> tables;
-  // Rows that the log does not know in this state. Not empty: nothing was written.
+  // Rows that equal no version in the log. If there are any, nothing was written.
   std::vector<RowNote> refused;
-  // Rows that are deleted in the log and still in the database; they stayed.
+  // Rows that are deleted in the log but still exist in the database. They were kept.
   std::vector<RowNote> deleted_in_log;
   uint64_t sequences_raised = 0;
 };

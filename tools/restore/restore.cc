@@ -15,7 +15,7 @@
 namespace kembar::restore {
 namespace {
 
-// The first column, for a message about what is in the way.
+// Lists the first column, for the message about a database that is not empty.
 std::string NamesIn(const postgres::Rows& rows) {
   std::vector<std::string> names;
   for (const auto& row : rows) names.push_back(Text(row[0]));
@@ -48,7 +48,7 @@ class Filler {
     RETURN_IF_ERROR(MakeObjects(connection_, before.objects, keep));
     ASSIGN_OR_RETURN(std::vector<SchemaObject> later, TakeChecksOff(connection_));
     RETURN_IF_ERROR(FindNames(connection_));
-    // What names others without their schema can be made now.
+    // Objects that refer to others without a schema name can be created now.
     RETURN_IF_ERROR(Make(again));
     RETURN_IF_ERROR(WriteRows(captured));
     RETURN_IF_ERROR(WriteLargeObjects());
@@ -79,7 +79,7 @@ class Filler {
 
   Status WriteRows(const Captured& captured) {
     ASSIGN_OR_RETURN(std::vector<postgres::TableInfo> tables, postgres::ListTables(connection_));
-    // The position of a sink, which stays when its database is filled anew.
+    // Skip the sink's own tables, which stay when its database is filled again.
     std::erase_if(tables, [&](const postgres::TableInfo& table) {
       return IsOwn(table.shape.name) && !captured.tables.contains(table.shape.name);
     });
@@ -88,7 +88,7 @@ class Filler {
                           .as_of = AtIndex(out_.boundary.index),
                           .in_log_order = true,
                           .progress = options_.progress};
-    // Most rows are of the same table as the one before: its name is not taken apart again.
+    // Most rows belong to the same table as the previous row, so its name is not parsed again.
     TableName current;
     std::string prefix;
     RETURN_IF_ERROR(log_->List(query, [&](const Version& version) -> Status {
@@ -175,7 +175,7 @@ Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
   const Status committed = transaction.Commit();
   if (committed.ok()) return filled;
   return Status(committed.code(), committed.message(),
-                "look whether the database holds the tables: all or none of them are there");
+                "check whether the database holds the tables: all or none of them are there");
 }
 
 }  // namespace kembar::restore

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// restore.h — a whole database out of a log, as of a transaction boundary of the source, in one
-// database transaction.
+// restore.h — restores a whole database from a log, as of a transaction boundary of the source, in
+// one database transaction.
 //
 // Rows come first, in any order; then indexes, constraints and triggers. An object or a row that
 // the server refuses does not stop the others: it is reported.
@@ -28,13 +28,13 @@ struct Restored {
   std::set<TableName> incomplete;  // see Captured
 };
 
-// kExists: names what the database holds in the schemas that a restore would fill.
+// Checks that the schemas to restore are empty. kExists: the error names what they hold.
 Status CheckEmpty(postgres::Connection* connection, const Captured& captured);
 
 struct FillOptions {
-  bool roles = false;  // makes the roles that the source's objects name
-  // A sink goes on writing: what the roles own and may use, FORCE ROW LEVEL SECURITY and a margin
-  // of the sequences wait until it is promoted.
+  bool roles = false;  // create the roles that the source's objects need
+  // A sink will continue to write. So owners, privileges, FORCE ROW LEVEL SECURITY and the margin
+  // of the sequences are applied only when the standby is promoted.
   bool standby = false;
   OnRefused on_refused;
   OnProgress progress;

@@ -14,7 +14,7 @@ namespace kembar::restore {
 namespace {
 
 constexpr size_t kTableBytes = size_t{4} << 20;
-// Over all tables: a database may have a thousand partitions.
+// The limit for all tables together, because a database may have a thousand partitions.
 constexpr size_t kAllBytes = size_t{64} << 20;
 
 }  // namespace
@@ -106,10 +106,10 @@ Status RowWriter::FlushOne(const TableName& table, Buffer* buffer) {
   return {};
 }
 
-// When the server refuses the rows, each half is tried by itself, down to the row that is wrong.
+// If the server refuses the rows, tries each half separately, until it finds the wrong row.
 Status RowWriter::Write(const TableName& table, const std::string& copy, std::string_view rows) {
   if (not_made_.contains(table))
-    return Refuse(table, copy, rows, {"", "the table could not be made"});
+    return Refuse(table, copy, rows, {"", "the table could not be created"});
   uint64_t written = 0;
   ASSIGN_OR_RETURN(const std::optional<Refusal> refusal, Try(connection_, [&]() -> Status {
                      ASSIGN_OR_RETURN(written, connection_->CopyIn(copy, rows));

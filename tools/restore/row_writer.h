@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// row_writer.h — rows from a log into empty tables, by COPY.
+// row_writer.h — writes rows from a log into empty tables, with COPY.
 //
-// A log gives rows package by package, so rows of all tables come mixed: they gather per table and
-// leave as one COPY when a table has a mebibyte of them.
+// A log returns rows package by package, so the tables are mixed. The writer collects rows for each
+// table, and sends them as one COPY when they reach 1 MiB.
 //
-// Columns go by name. A column that the table does not have (any more) is left out and counted;
-// one that a payload does not have takes the table's default. Rows that the server refuses are
-// reported one by one, with the COPY that writes them; so are those of a table that could not be
-// made.
+// Columns are matched by name. A column that the table lacks is left out and counted. A column that
+// a payload lacks gets the table's default. Rows that the server refuses are reported one by one,
+// with the COPY that would write them. So are the rows of a table that could not be created.
 //
-// While a COPY is under way, the next rows are decoded: between the first Add and the end of Flush
-// the connection belongs to the writer.
+// The next rows are decoded while a COPY runs. So only the writer may use the connection between
+// the first Add and the end of Flush.
 //
 // Thread-safety: none; used by one thread.
 #pragma once
@@ -32,16 +31,16 @@
 namespace kembar::restore {
 
 struct RowCounts {
-  std::map<TableName, uint64_t> tables;  // those that exist, with the rows that the server took
-  // Of rows whose columns or tables the schema does not have (any more). Of columns, only values
-  // other than NULL count.
+  std::map<TableName, uint64_t> tables;  // rows written, for each table that exists
+  // The number of rows that have a column or a table which the schema lacks. For a column, only
+  // values other than NULL count.
   std::map<std::pair<TableName, std::string>, uint64_t> left_out_columns;
   std::map<TableName, uint64_t> left_out_tables;
 };
 
 class RowWriter {
  public:
-  // Inside a transaction of the caller.
+  // Use the writer inside a transaction of the caller.
   RowWriter(postgres::Connection* connection, const std::vector<postgres::TableInfo>& tables,
             const Captured& captured, OnRefused on_refused);
 
@@ -74,10 +73,10 @@ class RowWriter {
   const OnRefused on_refused_;
   std::map<TableName, std::vector<std::string>> columns_;
   std::map<TableName, Buffer> buffers_;
-  std::set<TableName> not_made_;  // the schema has them, the database has not
+  std::set<TableName> not_made_;  // the schema has these tables, but the database does not
   RowCounts counts_;
   size_t buffered_ = 0;
-  std::future<Status> writing_;  // the COPY under way; it alone uses connection_ and counts_.tables
+  std::future<Status> writing_;  // the running COPY; only it uses connection_ and counts_.tables
 };
 
 }  // namespace kembar::restore

@@ -10,8 +10,8 @@
 namespace kembar::restore {
 namespace {
 
-// The columns that sequences feed: seq, rel, col. The text of a default names its sequence, also
-// where old databases have it as text, on which nothing depends.
+// Lists the columns that sequences feed: seq, rel, col. It also searches the text of defaults,
+// because old databases name the sequence as a string, without a dependency.
 constexpr char kFed[] =
     "WITH fed AS (SELECT objid AS seq, refobjid AS rel, refobjsubid AS col FROM pg_depend"
     " WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_class'::regclass"
@@ -20,9 +20,9 @@ constexpr char kFed[] =
     " regexp_matches(pg_get_expr(adbin, adrelid), 'nextval\\(+''((?:[^'']|'''')+)''', 'g') AS "
     "name)";
 
-// Each sequence, the greatest number that counts, and one column that it feeds. Partitions are read
-// through their root. Where a sequence starts over, rows of the round before may be far ahead of
-// it; only those close ahead are newer than what the log knows of it.
+// Lists each sequence, the highest number that counts, and one column that it feeds. Partitions are
+// read through their root. If a sequence cycles, rows of the previous cycle may be far ahead of it.
+// Only rows slightly ahead are newer than its value in the log.
 Result<postgres::Rows> ListFed(postgres::Connection* connection) {
   const std::string margin = std::to_string(kFreeMargin);
   return connection->Query(

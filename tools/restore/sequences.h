@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// sequences.h — sequences of a restored database give out numbers that no row has yet.
+// sequences.h — sets the sequences of a restored database, so that they give only unused numbers.
 //
-// The log knows where a sequence stands by periodic looks only, and rows at once. So a sequence is
-// never left below a column of numbers that it feeds: by ownership, as an identity, or by the
-// column's default. Of any other sequence the database does not say which numbers are taken: it is
-// free, or makes codes such as 'TDR-17', or counts down.
+// Rows are captured at once, but sequences only periodically. So a sequence is raised above every
+// numeric column that it feeds (as owned sequence, identity or default). For other sequences, the
+// database does not show which numbers are used: they feed no column, produce codes such as
+// 'TDR-17', or count down.
 //
-// Afterwards the connection finds names without a schema (objects.h), as defaults need it.
+// These functions also set the search path (FindNames in objects.h), because defaults need it.
 //
 // Thread-safety: as the connection.
 #pragma once
@@ -22,25 +22,25 @@ namespace kembar::restore {
 
 using SequenceStates = std::map<TableName, capture::SequenceState>;
 
-// More numbers than an application takes between two looks of the agent. After a restore, each
-// sequence that is not raised from a column leaves out as many.
+// More numbers than an application uses between two captures of its sequences. After a restore,
+// each sequence that cannot be raised from a column skips this many numbers.
 inline constexpr int kFreeMargin = 1000;
 
 struct LowSequence {
   TableName name;
-  std::string needed;    // where it must stand at least
-  std::string database;  // where it stands; empty: there is no such sequence
+  std::string needed;    // the lowest safe value
+  std::string database;  // the current value; empty: there is no such sequence
 };
-// Sequences that would give out a number again: one that the log has seen, or one in a column.
-// Those that count down are passed over.
+// Finds sequences that would repeat a number: one that the log has seen, or one in a column. Skips
+// sequences that count down.
 Result<std::vector<LowSequence>> FindLowSequences(postgres::Connection* connection,
                                                   const SequenceStates& states);
 
-// Raises those. How many there were.
+// Raises the sequences that FindLowSequences finds. Returns their number.
 Result<uint64_t> RaiseSequences(postgres::Connection* connection, const SequenceStates& states);
 
-// Sets the sequences to `states`, and those that RaiseSequences can't raise from a column `margin`
-// numbers further. How many were set.
+// Sets the sequences to `states`. Those that RaiseSequences cannot raise from a column are set
+// `margin` numbers further. Returns how many were set.
 Result<uint64_t> SetSequences(postgres::Connection* connection, const SequenceStates& states,
                               int margin);
 

@@ -22,7 +22,7 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
-// How long a changed table waits for the SQL that changed it, before it is filled without.
+// How long the sink waits for the SQL of a changed table before it fills the database without it.
 constexpr client::Millis kSchemaWait{120'000};
 
 bool ChangesDatabase(ItemKind kind) {
@@ -34,9 +34,9 @@ std::string Which(const v1::Record& record) {
   return "record " + std::to_string(record.index()) + ", " + record.item();
 }
 
-// What the database says when rows do not fit it: integrity, as when a reconciliation tells what is
-// there before what is gone, so that two rows want the same unique value for a moment; or data and
-// names that it does not know, since the SQL that changed the schema comes a little later.
+// Whether the error means that rows do not fit the database. A constraint can fail because a
+// reconciliation writes new rows before it deletes old ones, so two rows briefly share a unique
+// value. Data or names can be unknown because the SQL of a schema change arrives a little later.
 bool DoesNotFit(const std::string& sqlstate) {
   return sqlstate.starts_with("22") || sqlstate.starts_with("23") || sqlstate.starts_with("42");
 }
@@ -47,7 +47,7 @@ double SinkStatus::LagSeconds(int64_t now_us) const {
   return AgeSeconds(std::max(applied_time_us, level_us), now_us);
 }
 
-// One connection to the database and one to the log, until something fails.
+// A session has one connection to the database and one to the log. It runs until something fails.
 class Sink::Session {
  public:
   Session(Sink* sink, std::stop_token stop)
@@ -70,9 +70,9 @@ class Sink::Session {
   }
 
  private:
-  // The schema, or what it forbids: nothing is applied until the database is filled anew.
+  // The schema changed, or rows do not fit it. Nothing is applied until the next filling.
   struct Change {
-    uint64_t index = 0;  // of the record that told
+    uint64_t index = 0;  // of the record that revealed it
     bool sql_to_come = false;
     std::string why;
   };
@@ -99,7 +99,7 @@ class Sink::Session {
     return newest;
   }
 
-  // A database without a position: it must be empty, and is filled.
+  // Starts on a database without a position. The database must be empty, and is then filled.
   Status Begin(const Boundary& newest) {
     ASSIGN_OR_RETURN(const postgres::Value level, connection_->QueryValue("SHOW wal_level"));
     if (level != "logical") {
@@ -118,7 +118,7 @@ class Sink::Session {
     return Fill(captured, nullptr);
   }
 
-  // Whether the log has the boundary at which the database stands.
+  // Finds the database's position in the log. nullopt: the log does not have that boundary.
   Result<std::optional<Boundary>> FindPosition() {
     const Result<Boundary> here = FindBoundary(log_.get(), AtIndex(position_.index), facts_.source);
     if (!here.ok() && here.status().code() != Code::kNotFound) return here.status();
@@ -126,11 +126,11 @@ class Sink::Session {
     return std::optional<Boundary>(*here);
   }
 
-  // After a failover that lost records the log may hold others where the database stands.
+  // After a failover that lost records, the log may hold other records at the database's position.
   Status Resume(const Boundary& newest) {
     if (newest.index < position_.index) {
       return Status(Code::kUnavailable,
-                    "the database stands at index " + std::to_string(position_.index) +
+                    "the database is at index " + std::to_string(position_.index) +
                         ", but this node holds the log only up to " + std::to_string(newest.index),
                     "it may have to catch up; after a failover with accepted loss the database "
                     "holds more than the log");
@@ -141,12 +141,12 @@ class Sink::Session {
       return Stand(std::move(captured));
     }
     sink_->on_note(false, "the log does not hold index " + std::to_string(position_.index) + ", " +
-                              position_.lsn + ", any more: the database is filled anew");
+                              position_.lsn + ", any more: the database is filled again");
     ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
     return Fill(captured, &captured);
   }
 
-  // The database stands where `captured` does; what is behind it is applied from now on.
+  // Sets the position to the boundary of `captured`. Later records are applied from now on.
   Status Stand(Captured captured) {
     const Boundary boundary = captured.boundary;
     transaction_.reset();
@@ -176,7 +176,7 @@ class Sink::Session {
     return {};
   }
 
-  // All in one transaction. `before`: what is in the database and must go.
+  // Fills the database in one transaction. `before`: the old contents, which are dropped first.
   Status Fill(const Captured& captured, const Captured* before) {
     facts_.state = "filling";
     sink_->Publish();
@@ -196,7 +196,7 @@ class Sink::Session {
       sink_->on_note(false, type + " " + name + " is " +
                                 (refused.not_valid ? "NOT VALID" : "left out") + ": " +
                                 refused.reason);
-      // Roles are made when the standby is promoted.
+      // Roles are created when the standby is promoted.
       if (refused.not_valid || type == "ROLE") return Status::Ok();
       if (type != kRowsType) {
         left_out.push_back(refused);
@@ -217,14 +217,14 @@ class Sink::Session {
     return Stand(captured);
   }
 
-  // First in every transaction. Sequences are not rolled back, so nothing may be written to a
-  // database that somebody else has taken.
+  // Call this first in every transaction. Sequences are not rolled back, so nothing may be written
+  // to a database that somebody else has taken over.
   Status Hold() {
     Status held = HoldPosition(connection_.get(), facts_.source, position_);
     return held.code() == Code::kPrecondition ? Incurable(std::move(held)) : held;
   }
 
-  // What is there, and what comes within a second.
+  // Applies the available records, and those that arrive within a second.
   Status Follow() {
     const bool on_its_way = facts_.newest_index >= next_;
     const auto end = SteadyClock::now() + kWatch;
@@ -243,8 +243,8 @@ class Sink::Session {
     return position_.index >= newest.index ? RaiseNumbers() : Status::Ok();
   }
 
-  // The log knows sequences by reconciliation only; whoever is pointed at this database must not be
-  // given numbers that rows have already.
+  // The log has only periodic values of sequences. Raise them, so that an application that uses
+  // this database gets no numbers that rows already have.
   Status RaiseNumbers() {
     if (!std::exchange(numbers_came_, false) || transaction_) return {};
     return RaiseSequences(connection_.get(), {}).status();
@@ -270,7 +270,7 @@ class Sink::Session {
     return {};
   }
 
-  // A change of the schema when the database says that rows do not fit; otherwise `status`.
+  // If the database says that rows do not fit, notes a schema change. Otherwise returns `status`.
   Status Judge(const Status& status, const v1::Record& record) {
     if (status.ok()) return {};
     const std::string& refused = applier_->refused();
@@ -294,7 +294,7 @@ class Sink::Session {
     return Hold();
   }
 
-  // A boundary: what came before it is committed here, with its index.
+  // Handles a boundary: commits the changes before it, together with its index.
   Status End(const v1::Record& record) {
     ASSIGN_OR_RETURN(const Boundary boundary, DecodeBoundary({.item = record.item(),
                                                               .index = record.index(),
@@ -313,9 +313,9 @@ class Sink::Session {
     return {};
   }
 
-  // At the newest boundary, since changes of the schema come in bursts. A table's new columns are
-  // in the log at once, the SQL that made them only when the agent looked for it: filled before,
-  // they would be left out, and it would all be done again.
+  // Fills the database at the newest boundary, because schema changes come in bursts. A table's new
+  // columns reach the log at once, but their SQL only at the agent's next schema check. Wait for
+  // it; otherwise the columns would be left out, and the database would need another filling.
   Status FillAnew() {
     const auto end = SteadyClock::now() + kSchemaWait;
     sink_->on_note(true, "the schema has changed: " + change_->why);
@@ -344,9 +344,9 @@ class Sink::Session {
   std::unique_ptr<SinkApplier> applier_;
   uint64_t next_ = 0;
   uint64_t epoch_ = 0;   // of the last record; 0: none came since the position
-  bool resume_ = false;  // from the position: the log may have changed before the last record
+  bool resume_ = false;  // read again from position_: earlier records may have changed
   std::unique_ptr<Transaction> transaction_;  // begun by the first record behind a boundary
-  bool numbers_came_ = false;                 // since sequences were looked at
+  bool numbers_came_ = false;                 // changes came since sequences were raised
   std::optional<Change> change_;
 };
 

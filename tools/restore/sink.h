@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // sink.h — keeps a warm standby database up to date from a log, transaction by transaction.
 //
-// An empty database is filled first. Then every transaction of the source becomes one transaction
-// here, which also moves its index in kembar.sink_position: after any crash the sink goes on
-// exactly where the database stands. When the schema changes, the captured schemas are dropped and
-// filled anew, in one transaction; whoever reads waits meanwhile.
+// The sink first fills an empty database. Then it applies each transaction of the source as one
+// transaction, which also updates kembar.sink_position. So after any crash, the sink continues
+// exactly where it stopped. When the schema changes, the sink drops the captured schemas and fills
+// them again in one transaction. Readers wait meanwhile.
 //
-// Who deletes the row in kembar.sink_position takes the database away from the sink for good: it
-// ends, and no sink begins on a database that holds something.
+// Deleting the row in kembar.sink_position takes the database away from the sink permanently: the
+// sink ends, and no sink starts on a database that is not empty.
 //
-// Thread-safety: Run is called by one thread, once at a time; status() by any.
+// Thread-safety: only one call of Run may be active. Any thread may call status().
 #pragma once
 
 #include <functional>
@@ -26,32 +26,32 @@ struct SinkStatus {
   std::string state = "starting";  // see client::StandbyKeeper
   std::string source;              // "postgres/NAME"; empty: not known yet
   std::string error;
-  uint64_t applied_index = 0;   // of the boundary at which the database stands; 0: none
+  uint64_t applied_index = 0;   // of the last boundary that was applied; 0: none
   int64_t applied_time_us = 0;  // when that transaction was committed at the source
   uint64_t newest_index = 0;    // of the log's newest boundary, as last asked
   int64_t newest_time_us = 0;
-  int64_t level_us = 0;       // when the database was last seen to stand there; 0: never
+  int64_t level_us = 0;       // when the database was last in sync with the log; 0: never
   uint64_t refused = 0;       // parts that the server refused in the last filling
   std::string why_refused;    // the first of them, with the reason
   uint64_t transactions = 0;  // applied by this process
-  uint64_t fillings = 0;      // likewise
+  uint64_t fillings = 0;      // how often this process filled the database
 
-  // Everything that was in the log so many seconds ago is in the database; infinite: nothing is.
+  // The database has everything that the log had this many seconds ago. Infinite: it is empty.
   double LagSeconds(int64_t now_us) const;
 };
 
 class Sink : public client::StandbyKeeper<SinkStatus> {
  public:
-  // Asked at the start and after every failure, so that it may give another node. `stop` is the
-  // log's, too.
+  // Called at the start and after every failure; it may choose another node. `stop` must also end
+  // the calls of the reader.
   using OpenLog = std::function<Result<std::unique_ptr<LogReader>>(const std::stop_token& stop)>;
 
-  // `source` empty: the newest.
+  // An empty `source` means the database that was captured last.
   Sink(std::string dsn, std::string source, OpenLog open_log)
       : dsn_(std::move(dsn)), source_(std::move(source)), open_log_(std::move(open_log)) {}
 
-  // Until `stop`, or an error that waiting does not cure: the database holds something else, or was
-  // taken away from the sink; the DSN is wrong; it is not clear which log or source is meant.
+  // Runs until `stop`, or until an error that no retry can solve: the database holds other data or
+  // was taken away from the sink, the DSN is wrong, or the log or source is ambiguous.
   Status Run(const std::stop_token& stop);
 
  private:

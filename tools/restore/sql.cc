@@ -18,8 +18,8 @@ namespace {
 constexpr size_t kKeysPerQuery = 500;
 constexpr size_t kNamesMax = 20;
 
-// What has nothing to do with the statement that met it: connections, conflicts with other
-// transactions, resources, operators, the server's disk.
+// Whether the error ends the whole transaction, because the statement did not cause it: a lost
+// connection, a conflict with another transaction, resources, an operator, the server's disk.
 bool EndsAll(std::string_view sqlstate) {
   constexpr std::array<std::string_view, 5> kClasses = {"08", "40", "53", "57", "58030"};
   return sqlstate.empty() || std::any_of(kClasses.begin(), kClasses.end(),
@@ -107,9 +107,9 @@ Status ReadRows(postgres::Connection* connection, const capture::TableShape& tab
   }
   const std::string name = QuoteTable(table.name);
   const std::string list = QuoteColumns(columns);
-  // A whole table is not read by a SELECT: to plan one, the server opens the functions of the
-  // table's indexes, and those may need the application's search path. No column at all has no
-  // list.
+  // Do not read a whole table with SELECT: to plan it, the server opens the functions of the
+  // table's indexes, and these may need the application's search path. Without columns, COPY takes
+  // no list.
   const std::string what =
       condition.empty() ? name + (list.empty() ? "" : " (" + list + ")")
                         : "(SELECT " + list + " FROM ONLY " + name + " WHERE " + condition + ")";
@@ -143,7 +143,7 @@ Result<std::vector<std::string>> KeyOf(const capture::Row& row,
   for (const std::string& column : columns) {
     const capture::Value* value = row.Find(column);
     if (value == nullptr || !*value) {
-      return Status(Code::kCorrupt, "the row has no value in its key's column " + column);
+      return Status(Code::kCorrupt, "the row has no value in its key column " + column);
     }
     values.push_back(**value);
   }
@@ -175,7 +175,7 @@ Status WriteLargeObject(postgres::Connection* connection, const std::string& key
     if (bytes->size() == kPartBytes) return {};
   }
   return connection->Execute(
-      // Only ever shorter: a part that goes may stand behind one that was cut already.
+      // Only shorten the object: it may already have been cut before this part.
       "SELECT lo_close(fd) FROM (SELECT fd, CASE WHEN lo_lseek64(fd, 0, 2) > $2::bigint"
       " THEN lo_truncate64(fd, $2::bigint) END FROM (SELECT lo_open(oid, 131072) AS fd"
       " FROM pg_largeobject_metadata WHERE oid = $1::oid OFFSET 0) AS opened OFFSET 0) AS cut",

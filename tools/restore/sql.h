@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// sql.h — what capture, restore, repair, compare and sink do with a database alike: transactions
-// and parts of them that are undone alone, pieces of SQL, rows as a log has them, large objects.
+// sql.h — database helpers that capture, restore, repair, compare and the sink share: transactions,
+// savepoints, pieces of SQL, rows in the log's encoding, large objects.
 //
 // Thread-safety: as the connection.
 #pragma once
@@ -43,7 +43,7 @@ class Transaction {
   bool open_ = false;
 };
 
-// Of a restore whose transaction ended so: nothing of it stays, and what is to be done.
+// Adds to the error of a restore that nothing was written, and what to do next.
 Status RolledBack(const Status& why);
 
 struct Refusal {
@@ -64,20 +64,20 @@ using postgres::Text;
 std::string NamesText(const std::vector<std::string>& names);
 // "a", "b".
 std::string QuoteColumns(std::span<const std::string> columns);
-// ('a', 'b') for IN; of an empty list one that nothing is in.
+// Returns ('a', 'b') for IN. For an empty list, it returns a list that matches nothing.
 std::string QuoteTexts(std::span<const std::string> texts);
 // ("a", "b") IN (('1', 'x'), ('2', 'y')): selects the rows of a table with these keys. There must
 // be at least one key.
 std::string InKeys(const TableName& table, std::span<const std::string> columns,
                    std::span<const std::vector<std::string>> keys);
-// Calls `each` with such conditions, which together select the rows with any number of keys.
+// Splits any number of keys into groups, and calls `each` with the InKeys of each group.
 Status ForKeys(const TableName& table, std::span<const std::string> columns,
                std::span<const std::vector<std::string>> keys,
                const std::function<Status(const std::string& condition)>& each);
 
 // A row of a database, named and encoded as a log has it.
 struct FoundRow {
-  std::string item;  // of a table without key: number 1, also of equal rows
+  std::string item;  // without a key, every row gets the number 1
   std::string payload;
   Digest sha256{};
   std::span<const capture::ValueView> values;  // of the columns that were asked for
@@ -93,8 +93,8 @@ std::vector<std::string> PayloadColumns(const capture::TableShape& table);
 Result<std::vector<std::string>> KeyOf(const capture::Row& row,
                                        const std::vector<std::string>& columns);
 
-// Writes a part into the database, inside the caller's transaction. `key` is "OID/N", as in the
-// item's name. `bytes` null: the object ends before this part.
+// Writes one part of a large object, inside the caller's transaction. `key` is "OID/N", as in the
+// item's name. If `bytes` is null, the object ends before this part.
 Status WriteLargeObject(postgres::Connection* connection, const std::string& key,
                         const std::string* bytes);
 

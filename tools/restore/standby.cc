@@ -15,7 +15,7 @@
 namespace kembar::restore {
 namespace {
 
-// "kembar" as a number: one sink at a time works on a database.
+// The number spells "kembar". The lock lets only one sink at a time work on a database.
 constexpr char kLock[] = "SELECT pg_try_advisory_lock(118016253682034)";
 
 // The table or its schema is not there.
@@ -24,7 +24,7 @@ bool IsMissing(std::string_view sqlstate) { return sqlstate == "42P01" || sqlsta
 constexpr size_t kGatheredBytesMax = size_t{64} << 20;
 
 // Objects of `a` that `b` does not have in the same form. Roles and privileges do not count: they
-// are made when the standby is promoted.
+// are created when the standby is promoted.
 std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
   const std::vector<SchemaObject> others = SplitSchema(b).objects;
   std::vector<SchemaObject> rest;
@@ -40,12 +40,12 @@ std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
 Result<SinkPosition> StandsAt(postgres::Connection* connection, const std::string& source) {
   ASSIGN_OR_RETURN(const std::optional<SinkPosition> position, ReadPosition(connection, source));
   if (position) return *position;
-  return Status(Code::kNotFound, connection->where() + " is no standby of " + source,
+  return Status(Code::kNotFound, connection->where() + " is not a standby of " + source,
                 "a sink of kembar-agent must have filled it; was it promoted already?");
 }
 
-// The SQL that takes away what a schema holds. NULL stands for what belongs to an extension. What
-// belongs to another object goes with that.
+// Returns the SQL that drops the objects of a schema, with NULL for objects of an extension. An
+// object that belongs to another object is dropped together with it.
 constexpr char kDropObjects[] =
     "SELECT CASE WHEN classid <> 'pg_extension'::regclass AND NOT 'e' = ANY (belongs) THEN"
     " format('DROP %s IF EXISTS %s CASCADE', type, CASE type WHEN 'aggregate'"
@@ -70,7 +70,7 @@ Status DropSchema(postgres::Connection* connection, const std::string& schema) {
   return {};
 }
 
-// Tries again what was refused when the standby was filled. Rows are not tried: the log has them.
+// Retries the objects that were refused during the filling. Rows are not retried: the log has them.
 Status MakeLeftOut(postgres::Connection* connection, const std::vector<Refused>& left_out,
                    const OnRefused& on_refused) {
   std::vector<SchemaObject> objects;
@@ -94,9 +94,9 @@ Status WaitForLevel(postgres::Connection* connection, const Boundary& newest,
     if (backoff.Wait(deadline)) continue;
     if (options.accept_behind) return {};
     return Status(Code::kPrecondition,
-                  connection->where() + " stands at record " + std::to_string(position.index) +
+                  connection->where() + " is at record " + std::to_string(position.index) +
                       ", and the log has transactions up to " + std::to_string(newest.index),
-                  "is the sink running? --accept-behind gives up what it lacks");
+                  "is the sink running? --accept-behind promotes it without the missing data");
   }
 }
 
@@ -123,7 +123,7 @@ Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& 
     return Status(Code::kUnavailable, connection->where() + ": another sink works on it");
   }
   RETURN_IF_ERROR(TakeSinkRole(connection.get()));
-  // What a crash of the server takes is applied again: the position goes with it.
+  // If the server crashes, it loses changes and position together, so they are applied again.
   RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = off"));
   return connection;
 }
@@ -152,9 +152,9 @@ Status HoldPosition(postgres::Connection* connection, const std::string& source,
   return Status(Code::kPrecondition,
                 connection->where() +
                     ": kembar.sink_position no longer says that the database "
-                    "stands at index " +
+                    "is at index " +
                     index + ": it was taken away from the sink",
-                "end this sink; a new standby begins with an empty database");
+                "stop this sink; a new standby begins with an empty database");
 }
 
 Status MovePosition(postgres::Connection* connection, const Boundary& boundary) {
@@ -207,14 +207,14 @@ Status DropCaptured(postgres::Connection* connection, const Captured& before,
       if (object.type == "SCHEMA") schemas.insert(object.name);
     }
   }
-  // Most dumps take it for granted, and its privileges too.
+  // Most dumps assume that the schema public and its privileges exist.
   const bool makes_public = !schemas.insert("public").second;
   for (const std::string& schema : schemas) RETURN_IF_ERROR(DropSchema(connection, schema));
   if (!makes_public) {
     RETURN_IF_ERROR(connection->Execute(
         "CREATE SCHEMA IF NOT EXISTS public; GRANT USAGE ON SCHEMA public TO PUBLIC"));
   }
-  // They belong to no schema, and nobody else may write here.
+  // Large objects belong to no schema. Nobody else may write here, so delete them all.
   return connection->Execute("SELECT lo_unlink(oid) FROM pg_largeobject_metadata");
 }
 
@@ -281,13 +281,13 @@ bool SinkApplier::ChangesSchema(const v1::Record& record, const ItemName& name) 
         const auto known = tables.find(name.table);
         return shape.ok() && known != tables.end() && known->second.HasFormOf(*shape);
       };
-      // The agent is still to read a new table. Its SQL comes with the rows.
+      // The agent has not read this new table yet. Its SQL comes with the rows.
       if (shape.ok() && shape->storage.empty() && !captured_.tables.contains(name.table))
         return false;
       // The SQL may have come first, and the database was filled from it.
       return !has(captured_.tables) && !has(made_);
     }
-    // Made or dropped: that is the schema's business; the SQL may come a little later.
+    // A new sequence is a schema change, even if its SQL comes a little later.
     case ItemKind::kSequence: return put && !captured_.sequences.contains(name.table);
     default: return false;
   }
@@ -320,7 +320,7 @@ Result<std::string> SinkApplier::Before(const v1::Record& record) {
 
 Status SinkApplier::Gather(const v1::Record& record, const ItemName& name) {
   const auto table = captured_.tables.find(name.table);
-  // A table that the server refused is missing until the database is filled anew.
+  // A table that the server refused is missing until the database is filled again.
   if (table == captured_.tables.end() || !made_.contains(name.table)) return {};
   const bool put = record.kind() == v1::RECORD_KIND_PUT;
   std::string payload = record.payload();
@@ -366,7 +366,7 @@ Status SinkApplier::Flush() {
       RETURN_IF_ERROR(DeleteEqualRows(table, row, -equal.more));
     }
   }
-  // The connection is the writer's until it has finished, also after an error.
+  // The writer uses the connection until Flush returns, also after an error.
   const Status added = AddRows();
   const Status written = writer_->Flush();
   rows_.clear();
@@ -397,7 +397,7 @@ Status SinkApplier::DeleteEqualRows(const TableName& table, const capture::Row& 
   std::string where = "true";
   for (size_t i = 0; i < row.columns.size(); ++i) {
     const std::string column = QuoteIdent(row.columns[i]);
-    // A composite of NULLs only "IS NULL", yet has a text form.
+    // A composite value whose fields are all NULL "IS NULL", but it has a text form.
     where += row.values[i] ? " AND format('%s', " + column + ") = " + QuoteLiteral(*row.values[i])
                            : " AND " + column + " IS NULL";
   }
@@ -414,14 +414,14 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   RETURN_IF_ERROR(WaitForLevel(connection.get(), newest, options));
   Transaction transaction(connection.get());
   RETURN_IF_ERROR(transaction.Begin());
-  // Waits for the transaction that the sink has begun, and the sink begins no other.
+  // The lock waits for the sink's current transaction, and keeps it from starting another.
   RETURN_IF_ERROR(connection->Execute("LOCK TABLE kembar.sink_position"));
   ASSIGN_OR_RETURN(const SinkPosition position, StandsAt(connection.get(), newest.source));
   ASSIGN_OR_RETURN(const Captured captured,
                    ReadCaptured(log, AtIndex(position.index), newest.source));
   Promoted promoted{.boundary = captured.boundary};
   ASSIGN_OR_RETURN(const std::vector<Refused> left_out, ReadLeftOut(connection.get()));
-  // The sink ends by itself when it does not find its position, and none begins here again.
+  // The sink ends when it does not find its position, and no sink starts here again.
   RETURN_IF_ERROR(connection->Execute("DROP TABLE kembar.sink_position, kembar.sink_left_out"));
   RETURN_IF_ERROR(FindNames(connection.get()));
   ASSIGN_OR_RETURN(promoted.sequences,

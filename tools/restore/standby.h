@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// standby.h — a warm standby database: where it stands in the log (kembar.sink_position), how the
-// changes of transactions get into it, and how it becomes the one that applications write to.
+// standby.h — a warm standby database: its position in the log (kembar.sink_position), how
+// transactions are applied to it, and how it is promoted so that applications can write to it.
 //
 // Thread-safety: none; used by one thread, like its connection.
 #pragma once
@@ -19,7 +19,7 @@
 
 namespace kembar::restore {
 
-// Where the database stands: a boundary of the log.
+// The boundary of the log up to which the database is complete.
 struct SinkPosition {
   uint64_t index = 0;
   std::string lsn;
@@ -28,48 +28,48 @@ struct SinkPosition {
   bool operator==(const SinkPosition&) const = default;
 };
 
-// Triggers and foreign keys do not work on this connection, and no other sink on this database.
+// Connects with triggers and foreign keys switched off, and locks other sinks out of this database.
 // kInvalid: the DSN is wrong.
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn);
 // Switches triggers off for this connection. Fails if its role has too few rights, or too many.
 Status TakeSinkRole(postgres::Connection* connection);
 
-// nullopt: no sink of this source has filled the database, or it was taken away from it.
+// nullopt: no sink of this source has filled the database, or the database was promoted.
 Result<std::optional<SinkPosition>> ReadPosition(postgres::Connection* connection,
                                                  const std::string& source);
-// Keeps the database for the sink until the caller's transaction ends; nobody can take it away
-// meanwhile. To be called before anything is written. kPrecondition: the database does not stand at
-// `position`, which only this sink moves: it was taken away.
+// Reserves the database for the sink until the caller's transaction ends. Call it before you write
+// anything. kPrecondition: the database is not at `position`. Only this sink moves the position, so
+// the database was taken away from it.
 Status HoldPosition(postgres::Connection* connection, const std::string& source,
                     const SinkPosition& position);
-// The database stands at `boundary` when the caller's transaction is committed. MakePosition makes
-// the tables first, if they are not there, and keeps what the server refused in the filling.
+// Set the position to `boundary`, inside the caller's transaction. MakePosition first creates the
+// tables if necessary, and saves what the server refused while the database was filled.
 Status MovePosition(postgres::Connection* connection, const Boundary& boundary);
 Status MakePosition(postgres::Connection* connection, const Boundary& boundary,
                     const std::vector<Refused>& left_out);
 Result<std::vector<Refused>> ReadLeftOut(postgres::Connection* connection);
 
-// Takes away what was filled, `before` and `after` the change, inside the caller's transaction.
+// Drops the captured schemas of both `before` and `after`, inside the caller's transaction.
 // Extensions stay, because only a superuser may create some of them.
 Status DropCaptured(postgres::Connection* connection, const Captured& before,
                     const Captured& after);
 
-// Writes the changes of a transaction, inside the caller's.
+// Applies the changes of a source transaction, inside the caller's transaction.
 //
-// Changes gather, and only the last one of each row counts: first all changed rows are deleted,
-// then those that live are written by COPY. So rows may exchange unique values with each other.
+// The applier collects changes and keeps only the last one of each row. It deletes all changed
+// rows, and then writes those that still exist with COPY. So rows may exchange unique values.
 //
-// Rows are written with session_replication_role = replica: triggers and foreign keys have done
-// their work at the source, and what they did stands in the log as rows of its own.
+// Rows are written with session_replication_role = replica. Triggers and foreign keys have already
+// run at the source, and the log holds their effects as separate rows.
 class SinkApplier {
  public:
-  // What the database was filled from: a record that says something else of the schema is a change.
+  // `captured` is what the database was filled from. Records are compared with its schema.
   static Result<std::unique_ptr<SinkApplier>> Load(postgres::Connection* connection, LogReader* log,
                                                    Captured captured);
 
-  // True: the schema has changed, and the database must be filled anew at the next boundary. Added
-  // and dropped indexes are applied here. What the server says of a record may come with a later
-  // one, or with Flush.
+  // True: the schema has changed, and the database must be filled again at the next boundary. Added
+  // and dropped indexes are applied directly. The server's error for a record may be returned by a
+  // later Apply, or by Flush.
   Result<bool> Apply(const v1::Record& record);
   // To be called before the transaction is committed.
   Status Flush();
@@ -97,7 +97,7 @@ class SinkApplier {
   Status Gather(const v1::Record& record, const ItemName& name);
   Status AddRows();
   Status DeleteEqualRows(const TableName& table, const capture::Row& row, int64_t count);
-  // The payload that a DELETE ends.
+  // Returns the payload of the row that this DELETE removes.
   Result<std::string> Before(const v1::Record& record);
 
   postgres::Connection* const connection_;
@@ -115,7 +115,7 @@ struct PromoteOptions {
   std::string dsn;
   std::string source;              // empty: the newest
   client::Millis timeout{60'000};  // for the standby to catch up with the log
-  bool accept_behind = false;      // take it as it is after that time
+  bool accept_behind = false;      // promote it even if it is still behind after that time
   bool trust_schema = false;       // allows a role that CheckRole refuses
   OnRefused on_refused;
 };
@@ -125,7 +125,7 @@ struct Promoted {
 };
 // Waits until the database has everything that the log has. Then it takes the database away from
 // the sink, sets its sequences, tries again what was left out, fills its materialized views, and
-// makes roles, owners and privileges as at the source, in one transaction. kPrecondition: the
+// creates roles, owners and privileges as at the source, in one transaction. kPrecondition: the
 // database stays behind the log.
 Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options);
 

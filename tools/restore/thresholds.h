@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// thresholds.h — up to which value a package may be procured directly, by date and category: rules
-// that change are data (deploy/config/thresholds.toml).
+// thresholds.h — the highest value at which a package may be procured directly, by date and
+// category. These rules change, so they are kept as data (deploy/config/thresholds.toml).
 //
 // Thread-safety: a const Thresholds may be read from many threads.
 #pragma once
@@ -22,7 +22,7 @@ enum class Procurement : uint8_t {
 
 class Thresholds {
  public:
-  // kInvalid names `name`, line and key.
+  // kInvalid: the error has `name`, the line and the key.
   static Result<Thresholds> Parse(std::string_view toml, const std::string& name);
   // deploy/config/thresholds.toml as it was when this program was built.
   static Thresholds BuiltIn();
