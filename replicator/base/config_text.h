@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // config_text.h — reads and writes the values of a configuration: sizes, addresses, times of day
-// and quoted text. It also suggests the word that a misspelt one was probably meant to be.
+// and quoted text. It also suggests corrections for misspelt words.
 //
 // Pure functions.
 #pragma once
@@ -25,7 +25,7 @@ std::string JoinHostPort(std::string_view host, uint16_t port);
 // True for "0.0.0.0" and "::". A server listens there on all its addresses, but no client can
 // connect to such an address.
 bool IsWildcard(std::string_view host);
-// Whether only this machine reaches a server that listens there.
+// Whether a server that listens on `host` can be reached only from this machine.
 bool IsLoopback(std::string_view host);
 
 // "07:00" as minutes of the day, 00:00 to 23:59.

@@ -16,7 +16,7 @@ namespace kembar {
 // One digit or more, and nothing else.
 bool IsDigits(std::string_view text);
 
-// Reads the whole of `text` as an integer. False: it is none, or does not fit.
+// Reads the whole of `text` as an integer. False if it is not one, or does not fit.
 template <class Number>
 bool ReadNumber(std::string_view text, Number* out, int base = 10) {
   const char* const end = text.data() + text.size();

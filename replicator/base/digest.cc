@@ -28,7 +28,7 @@ Digest Hasher::Finish() {
 }
 
 Digest Sha256(std::initializer_list<std::string_view> parts) {
-  thread_local Hasher hasher;  // because making one costs more than hashing a small record
+  thread_local Hasher hasher;  // because creating one costs more than hashing a small record
   for (std::string_view part : parts) hasher.Update(part);
   return hasher.Finish();
 }

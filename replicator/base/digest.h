@@ -19,7 +19,7 @@ using Digest = std::array<uint8_t, 32>;
 // SHA-256 of the parts, one after the other.
 Digest Sha256(std::initializer_list<std::string_view> parts);
 
-// The same for parts that come one by one.
+// Computes the SHA-256 of parts that arrive one by one.
 class Hasher {
  public:
   Hasher();

@@ -36,8 +36,8 @@ enum class Code : uint8_t {
   kCancelled,      // the caller went away or the node is stopping
   kIo,             // the operating system or the store failed
   kUnimplemented,  // the other side does not know this request
-  kPrecondition,   // the state of things here forbids it; the message says what
-  kDenied,         // the caller has no right to that
+  kPrecondition,   // the current state does not allow it; the message says why
+  kDenied,         // the caller does not have the right to do this
   kInternal,       // a bug in Kembar; please report it
 };
 
@@ -58,10 +58,10 @@ class [[nodiscard]] Status {
 
   // Puts what was being done first: "fsync segment 12: no space left on device". OK stays OK.
   Status Prepend(std::string_view doing) const;
-  // The same with another hint. OK stays OK.
+  // Returns a copy with another hint. OK stays OK.
   Status WithHint(std::string hint) const;
 
-  // For a failure after which everything goes on as before.
+  // Marks a failure that the caller ignores on purpose.
   void IgnoreError() const {}
 
   // One line for people: "message (hint: …)", or "ok".

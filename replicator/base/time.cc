@@ -47,7 +47,7 @@ std::optional<std::tm> ReadMoment(const std::string& text) {
   return parts;
 }
 
-// Minutes east of UTC. Nothing: it is no zone.
+// Returns minutes east of UTC, or nothing if `zone` is not a time zone.
 std::optional<int> ZoneMinutes(std::string_view zone) {
   constexpr std::pair<std::string_view, int> kNames[] = {
       {"Z", 0}, {"z", 0}, {" UTC", 0}, {" GMT", 0}, {" WIB", 420}, {" WITA", 480}, {" WIT", 540}};
@@ -73,7 +73,7 @@ std::optional<int64_t> LocalSeconds(const std::tm& parts) {
   return seconds;
 }
 
-// See ParseTime. Nothing: it is no time.
+// See ParseTime. Returns nothing if `text` is not a time.
 std::optional<int64_t> ReadTime(std::string_view text) {
   const std::string day(text.substr(0, 10));
   text.remove_prefix(day.size());

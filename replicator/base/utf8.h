@@ -25,11 +25,10 @@ inline Utf8Character FirstCharacter(std::string_view text) {
 }
 
 bool IsUtf8(std::string_view text);
-// `text` with U+FFFD for each byte that is no part of a character: what may be shown and sent.
+// Replaces each invalid byte by U+FFFD, so that the text can be shown and sent.
 std::string ReadableText(std::string_view text);
 
-// Whether `text` is 1 to `bytes_max` letters, digits, '-', '_' and '.': such a name can stand
-// anywhere.
+// Whether `text` is 1 to `bytes_max` letters, digits, '-', '_' and '.', which need no escaping.
 bool IsPlainName(std::string_view text, size_t bytes_max);
 
 // U+0000–001F and U+007F–009F.

@@ -138,7 +138,7 @@ void Exchange::Failed(const ChunkId& id, const std::string& name) {
   if (it != wanted_.end() && !it->second.saving && it->second.assigned == name) Assign(id);
 }
 
-// Tells the news, if any, to all who have offered the chunk.
+// Sends `news`, if there is any, to all peers that have offered the chunk.
 void Exchange::Finish(const ChunkId& id, const std::optional<Message>& news) {
   const auto it = wanted_.find(id);
   if (it == wanted_.end()) return;
@@ -163,7 +163,7 @@ void Exchange::AskMore(Peer* peer) {
   }
 }
 
-// For everything that was asked for and has not come.
+// Repeats the request for every chunk that has not arrived.
 void Exchange::AskAgain(Peer* peer) {
   for (const auto& [id, data] : peer->in.asked) {
     if (!wanted_.at(id).saving) Emit(Send{peer->name, Request{id.log, {id.digest}}});

@@ -9,7 +9,7 @@
 // lacks a chunk asks for it, a few at a time and each from one node only. So a chunk that two nodes
 // offer travels once.
 //
-// Records must not wait behind documents. Therefore pieces are small, and few bytes are under way
+// Records must not wait behind documents. Therefore pieces are small, and few bytes are in flight
 // on a link: at most `window_max`, and fewer when a PieceAck takes longer than on the quiet link
 // (the idea of LEDBAT, RFC 6817). That extra time is what a record would wait in the same queue. A
 // rate limit can be set as well; then the nodes take turns, one piece each.
@@ -17,9 +17,9 @@
 // A node that is slow, hangs, or asks for too much harms only itself: each node has its own limit
 // for what is expected from it, and only what exceeds this limit is refused.
 //
-// Nothing is remembered that can be learned again. When a link breaks, the chunk under way (at most
-// 1 MiB) is lost. Chunks that are saved are not asked for again, because the offers are repeated
-// and the answers to them are new.
+// The exchange stores nothing that it can learn again. When a link breaks, the chunk in flight (at
+// most 1 MiB) is lost. Saved chunks are not requested again: the offers are repeated, and each is
+// answered from what the node holds then.
 //
 // Thread-safety: none. One thread owns and steps it (node/content/runner.h).
 #pragma once
@@ -82,7 +82,7 @@ struct Fetch {
 };
 // Ask for an answer when at least `need` of the log's mirrors hold all of these chunks.
 struct Ensure {
-  uint64_t id = 0;  // no other waiting Ensure has it
+  uint64_t id = 0;  // must differ from the id of every other waiting Ensure
   std::string log;
   std::vector<Digest> digests;
   std::vector<std::string> mirrors;
@@ -124,7 +124,7 @@ struct Save {  // Saved answers it. The content has been checked against the dig
 };
 struct Ensured {  // enough mirrors hold all chunks of this Ensure
   uint64_t id = 0;
-  uint32_t sites = 0;  // that hold them, this one included
+  uint32_t sites = 0;  // how many sites hold the chunks, this one included
 };
 struct GaveUp {  // the answer to a GiveUp
   uint64_t id = 0;
@@ -137,8 +137,8 @@ using Actions = std::vector<Action>;
 // ------------------------------------------------------------------------------------------------
 
 struct ExchangeOptions {
-  size_t window_min = size_t{1} << 10;  // least number of bytes under way on a link
-  size_t window_max = size_t{1} << 20;  // greatest number
+  size_t window_min = size_t{1} << 10;  // the smallest limit for bytes in flight on a link
+  size_t window_max = size_t{1} << 20;  // the largest limit
   // A PieceAck may take this much longer than on the quiet link, or half as long again if that is
   // more. A record's acknowledgement takes about as long as a PieceAck, so it is delayed little.
   int64_t delay_target_us = 600;
@@ -157,7 +157,7 @@ struct ExchangeCounters {
   uint64_t received_bytes = 0;
   uint64_t received_chunks = 0;  // complete, and equal to their digest
   uint64_t bad_chunks = 0;       // complete, but different from their digest
-  uint64_t wanted = 0;           // that are expected now
+  uint64_t wanted = 0;           // chunks that are expected now
 };
 
 class Exchange {
@@ -176,24 +176,24 @@ class Exchange {
   // A chunk that a peer asked for.
   struct Asked {
     ChunkId id;
-    bool loading = false;         // a Load was made
+    bool loading = false;         // a Load was requested
     SharedChunk chunk = nullptr;  // null: no answer yet
-    size_t offset = 0;            // so much of it was sent
+    size_t offset = 0;            // bytes of the chunk that were sent
   };
   struct Outgoing {
     std::deque<Asked> asked;       // the first is being sent, and the next is read
     uint64_t sent = 0, taken = 0;  // bytes of pieces: sent, and acknowledged
-    uint64_t end_said = 0;         // `sent` when the peer was last told that this was all
-    // For each piece under way: `sent` after it, and the time.
+    uint64_t end_said = 0;         // `sent` when the last empty Piece (the end mark) was sent
+    // For each piece in flight: `sent` after it, and the time.
     std::deque<std::pair<uint64_t, int64_t>> flights;
     size_t window = 0;
     std::deque<int64_t> delays;  // of the last acknowledged pieces
-    // Least delay since the last minute began, and in this one.
+    // The shortest delay of the last one to two minutes, and that of the current minute.
     int64_t quiet_us = 0, quiet_next_us = 0;
     int64_t quiet_since = 0;
-    // Delays of the pieces that were sent since the window was last made smaller, or given back.
+    // Delays of the pieces that were sent since the window was last reduced or restored.
     int64_t changed_at = 0, delay_sum = 0, delay_count = 0;
-    // The window before it was made smaller, and the mean delay then; 0: it was given back.
+    // The window before it was reduced, and the mean delay then; 0: the window was restored.
     size_t before = 0;
     int64_t before_us = 0;
   };
@@ -201,7 +201,7 @@ class Exchange {
   struct Incoming {
     std::set<ChunkId> assigned;   // all chunks that this peer should send
     std::deque<ChunkId> pending;  // not yet asked for; some may no longer be wanted
-    // Asked for and not yet saved, with what has come of each.
+    // Chunks that were requested and are not saved yet, each with the bytes received so far.
     std::map<ChunkId, std::string> asked;
     uint64_t seen = 0;  // highest Piece::sent that has arrived
     int64_t heard_us = 0;
@@ -287,7 +287,7 @@ class Exchange {
   Actions actions_;                    // of this step
   std::map<std::string, Peer> peers_;  // linked ones
   uint64_t rate_ = 0;
-  int64_t free_at_us_ = 0;  // the rate allows no piece before
+  int64_t free_at_us_ = 0;  // the rate limit allows no piece before this time
   std::string served_;      // the peer that got the last piece
   std::map<ChunkId, Wanted> wanted_;
   Promises promises_;

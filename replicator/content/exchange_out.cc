@@ -11,10 +11,10 @@ namespace {
 constexpr size_t kAskedMax = 64;  // chunks that one peer may ask for; a peer asks for fewer
 constexpr size_t kLoadedMax = 2;  // one is being sent, the next is being read
 constexpr size_t kPieceBytesMin = size_t{1} << 10;
-constexpr size_t kDelays = 3;    // the least of so many delays counts, because noise only adds
+constexpr size_t kDelays = 3;    // the shortest of this many delays counts; noise only adds delay
 constexpr int64_t kSamples = 4;  // delays after a change of the window, before it is judged
 constexpr int64_t kQuietUs = 60'000'000;
-constexpr int64_t kSavedUs = 100'000;  // the rate that was not used for so long may be used later
+constexpr int64_t kSavedUs = 100'000;  // unused rate is saved up for at most this time
 
 }  // namespace
 
@@ -150,8 +150,8 @@ void Exchange::Adjust(Outgoing* out, int64_t sent_at, size_t taken_bytes) {
   }
 }
 
-// Half as much under way must shorten the delay. If it does not, the delay is not ours: the
-// processors are busy, or the line trembles. Then more may be under way than before.
+// Halving the window must shorten the delay. If it does not, the delay has another cause: busy
+// processors, or jitter on the line. Then the window may become larger than before.
 void Exchange::Shrink(Outgoing* out, int64_t mean_us) {
   if (out->before > 0 && mean_us > out->before_us * 7 / 8) {
     out->window = std::min(options_.window_max, out->before + out->before / 4);
@@ -165,7 +165,7 @@ void Exchange::Shrink(Outgoing* out, int64_t mean_us) {
   out->delay_sum = out->delay_count = 0;
 }
 
-// Otherwise the loss of a last piece would show only when the peer gives the chunk up.
+// Sends the end mark. Without it, the peer would notice a lost last piece only by a timeout.
 void Exchange::SayEnd(Peer* peer) {
   Outgoing& out = peer->out;
   if (!out.asked.empty() || out.end_said == out.sent) return;
@@ -173,7 +173,7 @@ void Exchange::SayEnd(Peer* peer) {
   Emit(Send{peer->name, Piece{.id = {}, .data = {}, .sent = out.sent}});
 }
 
-// If no PieceAck comes, it was lost, or its piece was.
+// If no PieceAck arrives in time, the piece or its PieceAck was lost.
 void Exchange::Unstall(Outgoing* out) {
   if (out->flights.empty() || now_us_ - out->flights.front().second <= options_.stall_us) return;
   out->flights.clear();

@@ -78,11 +78,11 @@ struct LedgerStep {
   std::vector<Digest> Chunks() const;  // of all its documents
 };
 
-// The step that the records after `at` make. `root` is that of the log after them. A record that
-// this node cannot read has index 0.
+// Returns the step for the records that follow `at`. `root` is the log's Merkle root after them. A
+// record that this node cannot read has index 0.
 LedgerStep StepOf(const LedgerPosition& at, std::span<const RecordView> records,
                   const Digest& root);
-// The log was truncated, so `at` is no place in it. Goes back to the last record that is the same.
+// For a log that was truncated before `at`: returns a step back to the last unchanged record.
 Result<LedgerStep> StepBack(const Store& store, const std::string& log, const LedgerPosition& at);
 
 class Ledger {
@@ -102,8 +102,8 @@ class Ledger {
   // Up to `max` missing chunks that this method has not returned since `since_us`.
   std::vector<Digest> NextMissing(size_t max, int64_t since_us, int64_t now_us);
 
-  // What this node says to the others. It lists the first `missing_max` missing documents, and
-  // covers no records after the last of these.
+  // Returns this node's report to the other nodes. It lists the first `missing_max` missing
+  // documents. If the list is full, it covers no records after the last one listed.
   Holding Statement(size_t missing_max = kHoldingMissingMax) const;
   // Replaces what `node` said before. It stays valid while that node is away. A node that comes
   // back may have lost its disk, so call Forget then.
@@ -125,7 +125,7 @@ class Ledger {
   LedgerPosition position_;
   std::map<Digest, Chunk> chunks_;        // the missing ones
   std::map<uint64_t, size_t> documents_;  // record → how many of its chunks are missing
-  Digest next_{};                         // where NextMissing goes on
+  Digest next_{};                         // where NextMissing continues
   mutable std::shared_ptr<const std::set<uint64_t>> shown_;  // null: must be made from documents_
   Told told_;
 };

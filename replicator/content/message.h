@@ -51,8 +51,8 @@ struct Held {  // these are durable at the sender
   std::string log;
   std::vector<Digest> digests;
 };
-// A part of a chunk. Parts are sent in order; offset 0 begins the chunk (again). One without data
-// says that everything that was requested has been sent: what has not come by then is lost.
+// A part of a chunk. Parts are sent in order; offset 0 begins the chunk (again). A Piece without
+// data is the end mark: all requested chunks were sent, so any that have not arrived are lost.
 struct Piece {
   ChunkId id;
   uint64_t offset = 0;

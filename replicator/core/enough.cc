@@ -18,11 +18,11 @@ std::string Held(const Witness& node) {
          EpochText(node.history.LastEpoch());
 }
 
-// Doubts that nobody's word can end.
+// Adds the doubts that an operator's word cannot remove.
 void JudgeHistory(const Witness& node, const Witness& best, const std::vector<Witness>& promises,
                   std::vector<std::string>* doubts) {
-  // Whoever could have begun the epoch that this node has seen is here: it remembers to have asked
-  // for promises, and does not hold the epoch's first record.
+  // The epoch that this node has seen never began if its candidate is among the witnesses,
+  // remembers that it asked for promises, and does not hold the epoch's first record.
   const bool never_begun = std::any_of(promises.begin(), promises.end(), [&](const Witness& other) {
     return BegunBy(node.seen_epoch, other.directory) && other.seen_epoch >= node.seen_epoch;
   });
@@ -48,7 +48,7 @@ void JudgeHistory(const Witness& node, const Witness& best, const std::vector<Wi
   }
 }
 
-// Who of the members has promised, by the configuration of the most advanced log.
+// Which members have promised, according to the configuration of the most advanced log.
 struct Votes {
   Votes(const Config& config, const std::vector<Witness>& promises, const std::string& primary) {
     std::string heir;  // the first mirror has the casting vote
@@ -81,7 +81,7 @@ struct Votes {
 
   std::vector<std::string> names, silent;
   bool majority = false;  // any two such sets share a node
-  bool overlap = false;   // shares a node with everyone who could acknowledge
+  bool overlap = false;   // shares a node with every set that could acknowledge
 };
 
 void JudgeVotes(const Votes& votes, const Witness& best, bool own, Judgement* verdict) {
@@ -129,7 +129,7 @@ Judgement Enough(const std::vector<Witness>& promises, const std::string& candid
     verdict.doubts.push_back("node " + candidate + " has given no promise, or holds nothing");
     return verdict;
   }
-  // A guest may hold more of the last epoch than all who count. Nobody acknowledged that.
+  // A guest may hold more records of the last epoch than any member. These were never acknowledged.
   const Votes votes(best->control.config, promises, best->control.primary);
   const Witness* ahead = self;
   for (const std::string& name : votes.names) {
@@ -148,7 +148,7 @@ Judgement Enough(const std::vector<Witness>& promises, const std::string& candid
     verdict.doubts.push_back("node " + candidate + " copies the log, but does not count yet");
     if (verdict.better.empty() && !votes.names.empty()) verdict.better = votes.names.front();
   }
-  // What stands before that epoch may have been acknowledged, though.
+  // But the records before that epoch may have been acknowledged.
   const uint64_t common = EpochHistory::CommonIndex(self->history, self->durable_index,
                                                     best->history, best->durable_index);
   if (common + 1 < best->history.entries().back().first_index) {

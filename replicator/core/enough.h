@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// enough.h — the one judgement on which every new epoch rests: are these promises enough to begin
-// it with this candidate, and is nothing lost that was ever acknowledged? Nodes, kembarctl and the
-// simulator all ask this function. docs/protocol.md says why it holds.
+// enough.h — the check that every new epoch must pass: are these promises enough to begin the epoch
+// with this candidate, and is every acknowledged record kept? Nodes, kembarctl and the simulator
+// all call this function. docs/protocol.md says why it is correct.
 //
 // The judgement is cautious. It never assumes that a silent node holds nothing more.
 //
@@ -18,14 +18,14 @@
 
 namespace kembar {
 
-// What one node can testify about a log: what it holds, and of whom it has heard.
+// What one node reports about a log: the records that it holds, and the epochs that it has seen.
 struct Witness {
   std::string name;
   uint64_t directory = 0;      // the identity of its data directory
   uint64_t durable_index = 0;  // 0: it holds nothing
   uint64_t seen_epoch = 0;     // see HardState
   EpochHistory history;        // of the records that it holds
-  ControlState control;        // of the last epoch in there
+  ControlState control;        // of the last epoch in `history`
   std::string alarm;           // why its log is stopped; empty: it is not
 };
 
@@ -33,13 +33,13 @@ struct Judgement {
   std::vector<std::string> doubts;  // each is a reason why something may be missing; empty: enough
   std::string better;               // a node that holds more than the candidate; empty: none does
   bool guest = false;               // the candidate is not one of the members that count
-  // Not empty: the only doubt is whether one of these silent nodes was let go on alone. Somebody
-  // may give his word that it was not, and will not be until the nodes have met.
+  // If this is not empty, the only doubt is whether one of these silent nodes continued alone. An
+  // operator may give his word that they did not, and will not until the nodes are linked again.
   std::vector<std::string> silent;
 };
 
-// `promises` are the witnesses of the nodes that have promised, the candidate's among them. `own`:
-// the candidate reigns, and begins the next epoch of its own reign.
+// `promises` are the witnesses of the nodes that have promised, including the candidate. `own`: the
+// candidate is already primary, and begins its own next epoch.
 Judgement Enough(const std::vector<Witness>& promises, const std::string& candidate, bool own);
 
 std::string Join(const std::vector<std::string>& names, const char* between);

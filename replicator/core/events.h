@@ -21,7 +21,7 @@ struct Now {
   int64_t wall_us = 0;  // wall clock, only written into records and shown; never compared for order
 };
 
-using Ticket = uint64_t;  // names a waiting client; chosen by the owner, 0 is nobody
+using Ticket = uint64_t;  // identifies a waiting client; chosen by the owner; 0: no client
 
 // ---- Events ------------------------------------------------------------------------------------
 
@@ -29,8 +29,8 @@ struct AppendRequest {
   Ticket ticket = 0;
   std::string source;
   uint64_t position = 0;
-  // The position that the source believes to be its last here: protects against skipping. Unset:
-  // any position above the last is taken.
+  // The position that the source expects to be its last one in this log, so that no batch is
+  // skipped. If it is not set, any position above the last one is accepted.
   std::optional<uint64_t> after_position;
   std::vector<Draft> drafts;  // one atomic batch, at least one, each validated by the owner
 };
@@ -64,7 +64,7 @@ struct DiskSpace {
 
 // Orders of an operator. Each is answered by a Reply with the same ticket.
 
-// Only for an empty log.
+// Creates the log. It must be empty.
 struct CreateLog {
   Ticket ticket = 0;
   ControlState state;
@@ -72,7 +72,7 @@ struct CreateLog {
 // Asks for a promise to follow no epoch below this one, and in it only the candidate.
 struct FenceRequest {
   Ticket ticket = 0;
-  uint64_t epoch = 0;  // 0: promise nothing, only say what the answer would say
+  uint64_t epoch = 0;  // 0: promise nothing, only report what this node holds
   std::string candidate;
 };
 struct PromoteRequest {
@@ -96,7 +96,7 @@ struct ChangeConfig {
   std::string actor;
   std::string reason;
 };
-// Keeps what an operator did in the log.
+// Records an operator's action in the log.
 struct AppendNote {
   Ticket ticket = 0;
   std::string text;
@@ -109,8 +109,8 @@ struct RepairRequest {
   std::string reason;
 };
 
-// Not an Event: see Pump::Remove. Who gives this order has a copy of the log, and proves it by the
-// Merkle root of all its records.
+// This is not an Event: see Pump::Remove. The caller must have a copy of the log, and proves this
+// with the Merkle root of all its records.
 struct RemoveLog {
   Ticket ticket = 0;
   uint64_t records = 0;
@@ -150,12 +150,12 @@ struct FenceAnswer {
 struct Reply {
   Ticket ticket = 0;
   Status status;
-  // append: last index of the batch; 0 with `repeated`. create, promote, change: the first record
-  // of the epoch. repair: the first record that went, or the one behind the last if none had to go
+  // append: the last index of the batch; 0 with `repeated`. create, promote, change: the first
+  // record of the epoch. repair: the first removed record, or the last index + 1 if none was.
   uint64_t index = 0;
   uint64_t epoch = 0;
-  // append: its position was taken already. This is what was asked: the caller compares it with
-  // what the log holds there (FindBatch in items.h).
+  // append: set if the position was already used. It is the request, which the caller compares with
+  // the batch that the log holds at that position (FindBatch in items.h).
   std::shared_ptr<const AppendRequest> repeated;
   uint32_t sites = 0;        // append: how many sites hold it durably now
   uint64_t quarantined = 0;  // repair: how many records

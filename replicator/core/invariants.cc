@@ -28,7 +28,7 @@ void Invariants::CheckState(const Replica& r) {
   CHECK(r.durable_promise_ <= r.hard_.promised_epoch);
   CHECK(r.hard_.seen_epoch <= r.hard_.promised_epoch);
   CHECK(r.history_.LastEpoch() <= r.hard_.promised_epoch);
-  // What is not durable is on its way to the disk, or gathers for the batch of this turn.
+  // Records that are not durable are being written, or wait for the batch of this turn.
   const bool gathers = r.primary_ && !r.primary_->turn_frames.empty();
   CHECK(r.durable_index_ == r.last_index_ || !r.pending_.empty() || gathers || !r.stopped_.ok());
   CHECK(r.following_.verified_index <= r.last_index_);

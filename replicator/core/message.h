@@ -2,10 +2,10 @@
 // message.h — what nodes say to each other about one log. Plain structs; node/rpc turns them into
 // kembar.v1 messages and back.
 //
-// Every message may be lost, delayed, repeated or overtaken; every handler must bear that.
+// Every message may be lost, delayed, repeated or reordered; every handler must tolerate that.
 //
-// An epoch history goes only to or from a node that does not hold the first record of the epoch in
-// question. Whoever holds that record has the history of the one who began it.
+// An epoch history is sent only to or from a node that lacks the first record of the current epoch.
+// A node that holds this record has the same history as the epoch's primary.
 #pragma once
 
 #include <cstdint>
@@ -36,12 +36,12 @@ struct Heartbeat {
 
 // Mirror to primary, in answer to a Heartbeat or to Entries that do not continue its log.
 struct Position {
-  uint64_t epoch = 0;           // the reign it now follows
+  uint64_t epoch = 0;           // the epoch that the mirror now follows
   uint64_t seq = 0;             // of the Heartbeat answered; 0 if none
   uint64_t directory = 0;       // identity of the sender's data directory
   std::string log_uuid;         // empty: holds nothing yet
   EpochHistory history;         // see above
-  uint64_t received_index = 0;  // taken in, perhaps not yet durable
+  uint64_t received_index = 0;  // received, perhaps not yet durable
   uint64_t durable_index = 0;
   Digest durable_root{};
   uint64_t commit_index = 0;
@@ -57,9 +57,9 @@ struct Entries {
   SharedBatch batch;     // never null, never empty
   EpochHistory history;  // see above
   uint64_t commit_index = 0;
-  bool catch_up = false;  // read back from disk; not told to the peer: links send these last
-  // Whoever limits the memory of records puts a claim here, and counts the records until the last
-  // copy of the claim is gone. A mirror keeps it until they are durable. It may be null.
+  bool catch_up = false;  // read back from disk; links send these last. Not sent to the peer
+  // The code that limits the memory for records puts a claim here, and counts them until the last
+  // copy of the claim is destroyed. A mirror keeps the claim until they are durable. May be null.
   std::shared_ptr<void> claim;
 };
 
@@ -77,7 +77,7 @@ struct Fetch {
   uint64_t first_index = 0;
 };
 
-// "I follow a higher epoch" or "this can't be": the receiver acts on it, and shows the text.
+// A node refuses a message. The receiver acts on the reason, and shows the text.
 struct Refusal {
   enum class Why : uint8_t { kFenced = 1, kOtherLog = 2, kDiverged = 3, kStopped = 4 };
   Why why = Why::kFenced;

@@ -73,8 +73,8 @@ void Progress::Acknowledged(uint64_t index, const Moment& at) {
   }
 }
 
-// A position without a heartbeat's number is sent by a mirror that misses records. One that answers
-// the last heartbeat shows what had not arrived although it left before that heartbeat.
+// A mirror that misses records sends a position with seq 0. A position that answers the last
+// heartbeat shows which records were sent before that heartbeat and have not arrived.
 bool Progress::MustResend(const Position& position, uint64_t received, int64_t now_ms) {
   const bool asks = position.seq == 0;
   const bool missing =

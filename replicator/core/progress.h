@@ -32,8 +32,8 @@ class Progress {
     uint64_t last_index = 0;  // of the primary's log
   };
 
-  // `heartbeat_ms`: a peer that asks for missing records is served so often at most. `resend_ms`:
-  // records are sent again when nothing was acknowledged for so long.
+  // `heartbeat_ms`: the shortest interval at which a peer's requests for missing records are
+  // served. `resend_ms`: records are sent again when nothing was acknowledged for this time.
   Progress(int64_t heartbeat_ms, int64_t resend_ms, const Moment& at)
       : heartbeat_ms_(heartbeat_ms), resend_after_ms_(resend_ms), resend_ms_(resend_ms) {
     BecomeProbing(at);
@@ -59,14 +59,14 @@ class Progress {
     return state_ == State::kReplicating && !reading_ && inflight_bytes_ < window_bytes;
   }
   void Sent(uint64_t last_index, size_t bytes, int64_t now_ms);
-  // The next records are being read from disk; nothing else is sent meanwhile. The result names the
-  // read for EndRead, which is false when `next` was set anew since then.
+  // BeginRead notes that the next records are being read from disk; nothing else is sent meanwhile.
+  // Pass its result to EndRead, which returns false if `next` was reset since then.
   uint64_t BeginRead(int64_t now_ms);
   bool EndRead(uint64_t session);
   // The peer holds our first `index` records durably, proven by a root.
   void Acknowledged(uint64_t index, const Moment& at);
 
-  // ---- Heartbeats and what they tell -----------------------------------------------------------
+  // ---- Heartbeats and their answers ------------------------------------------------------------
 
   // The next heartbeat asks: do you hold the same records up to here?
   uint64_t probe_index() const { return state_ == State::kReplicating ? match_ : probe_index_; }
@@ -78,7 +78,7 @@ class Progress {
     return position.seq == beat_.seq && position.durable_index < beat_.match;
   }
   // True when records that were sent have not arrived and it is time to send them again. `received`
-  // is how much of our log the peer has taken in.
+  // is the last record of our log that the peer has received.
   bool MustResend(const Position& position, uint64_t received, int64_t now_ms);
 
   void Probe(uint64_t index, uint64_t next_seq) {
@@ -94,7 +94,7 @@ class Progress {
     differs_at_ = index;
   }
   bool searching() const { return differs_at_ != 0; }
-  // Takes in the answer to the last probe. False: `position` does not answer it.
+  // Applies the answer to the last probe. Returns false if `position` does not answer that probe.
   bool Narrow(const Position& position);
   bool found() const { return differs_at_ - equal_to_ <= 1; }
   uint64_t differs_at() const { return differs_at_; }
@@ -128,7 +128,7 @@ class Progress {
   uint64_t match_ = 0;
   // The first record that has not been sent. Invariant: next_ <= last_index + 1.
   uint64_t next_ = 1;
-  uint64_t session_ = 0;  // grows whenever next_ is set anew
+  uint64_t session_ = 0;  // grows whenever next_ is reset
   // Sent and not acknowledged, oldest first. Invariants: match_ < last_index < next_, ascending;
   // empty unless replicating.
   std::deque<Inflight> inflight_;
@@ -143,8 +143,8 @@ class Progress {
   uint64_t differs_at_ = 0;
 
   int64_t progress_ms_ = 0;        // when match_ last grew or sending began
-  int64_t resend_ms_ = 0;          // doubles each time that nothing comes of it
-  int64_t asked_ms_ = -1'000'000;  // when the peer last asked for what it missed, and got it
+  int64_t resend_ms_ = 0;          // doubles after each resend without progress
+  int64_t asked_ms_ = -1'000'000;  // when we last served a request for missing records
   int64_t level_ms_ = -1;
   // When match_ reaches level_target_, the peer holds all that the primary had at target_ms_.
   uint64_t level_target_ = 0;

@@ -9,7 +9,7 @@
 namespace kembar {
 namespace {
 
-// Ticks of different logs are gathered for so long, and longer if there are many logs.
+// Ticks of different logs are grouped for this time, and longer if there are many logs.
 constexpr int64_t kTickPauseMs = 10;
 constexpr size_t kLogsForOneMoreMs = 20;
 constexpr int64_t kTickSpread = 37;  // has no factor in common with usual intervals

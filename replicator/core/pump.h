@@ -35,11 +35,11 @@ class PumpOwner {
   virtual void OnWrites(std::vector<LogWrite> writes) = 0;
   virtual void OnRead(const std::string& log, ReadAndSend order) = 0;
   virtual void OnReply(const std::string& log, const Reply& reply) = 0;
-  // Comes before the replies to what it commits: who has been answered can read what it appended.
+  // Is called before the replies for these records, so that a client can read what it appended.
   virtual void OnCommit(const std::string& log, uint64_t commit_index) = 0;
 };
 
-// What comes of a ReadAndSend: the message with the records, unless the read failed.
+// The result of a ReadAndSend: the message with the records, unless the read failed.
 struct PeerRead {
   ReadDone done;
   Entries entries;  // batch is null after a failure
@@ -48,27 +48,27 @@ PeerRead ReadForPeer(const Store& store, const std::string& log, ReadAndSend ord
 
 class Pump {
  public:
-  // `replica` holds for each log; the log's name is filled in. `store` and `owner` outlive the
-  // pump, which only reads from the store. `check_invariants`: after every step; for tests.
+  // `replica` applies to every log; the pump fills in the log's name. `store` and `owner` outlive
+  // the pump, which only reads the store. `check_invariants`: check after every step, for tests.
   Pump(ReplicaOptions replica, const Store* store, PumpOwner* owner, bool check_invariants);
 
-  // Takes up a log: one that the store holds, or one that a primary wants to mirror here.
+  // Opens a log that the store holds, or that a primary wants to mirror here.
   Status Open(const std::string& log, Now now);
   // Creates a log that is not open. When it is refused, nothing is left of it, and no Reply comes.
   Status Create(const std::string& log, CreateLog order, Now now);
 
-  // Removes a log that is open, with everything that the store has of it. A Reply comes when that
-  // is durable, unless it is refused here. Comes directly after a Finish.
+  // Removes an open log and all its data in the store. Unless this returns an error, a Reply
+  // follows when the removal is durable. Call it directly after Finish.
   Status Remove(const std::string& log, const RemoveLog& order, Now now);
 
-  // For a log that is open; false when it is not.
+  // Passes an event to an open log. Returns false if the log is not open.
   bool Step(const std::string& log, Event event, Now now);
   void Written(std::vector<WriteResult> results, Now now);
   void SetConnected(const std::string& peer, bool connected, Now now);
-  // Why each log takes nothing more. `all` is said of those that `logs` does not name; empty: they
-  // take more.
+  // Sets the reason why each log refuses new records. `all` applies to the logs that are not in
+  // `logs`. An empty reason means that the log accepts records.
   void SetRefused(std::string all, std::map<std::string, std::string> logs, Now now);
-  // Steps a Tick in those logs for which it is time. They take turns, so that many logs do not send
+  // Passes a Tick to the logs that are due. They take turns, so that many logs do not send
   // their heartbeats at once.
   void Tick(Now now);
   // When to call Tick again, in monotonic time; INT64_MAX while no log is open.

@@ -10,7 +10,7 @@
 namespace kembar {
 namespace {
 
-// Bookkeeping that may lag is written at least this often.
+// Hard state that may lag is written at least this often.
 constexpr int64_t kHardStateLazyMs = 1'000;
 
 // Writes that became durable together need only the acknowledgement of the last one.
@@ -108,7 +108,7 @@ void Replica::OnConnection(const std::string& peer, bool connected, Now now, Act
 }
 
 void Replica::OnMessage(const std::string& from, Message message, Now now, Actions* out) {
-  if (!stopped_.ok()) return;  // silence is how the others notice
+  if (!stopped_.ok()) return;  // the other nodes notice that this one is silent
   std::visit(
       Overloaded{
           [&](const Heartbeat& m) { OnHeartbeat(from, m, now, out); },
@@ -195,14 +195,14 @@ void Replica::CompleteWrite(PendingWrite done, Now now, Actions* out) {
     }
   }
   if (done.fence_ticket != 0) {
-    // Only what is on the disk is promised: a later promise may be on its way there.
+    // Report only the promise that is durable: a later one may still be being written.
     Reply reply{.ticket = done.fence_ticket, .epoch = done.promised_epoch};
     reply.fence = {done.promised_epoch, done.promised_to, commit_index_, MakeWitness()};
     out->push_back(std::move(reply));
   }
   if (done.reply) out->push_back(*std::move(done.reply));
   if (done.again) Step(*std::move(done.again), now, out);
-  // What came while the tail was cut off was dropped: ask for it.
+  // Messages that arrived during the truncation were dropped: ask for the records again.
   if (done.reloads && following_.epoch != 0 && following_.epoch == hard_.promised_epoch) {
     out->push_back(Send{following_.primary, MakePosition(0)});
   }
@@ -265,7 +265,7 @@ void Replica::SetCommit(uint64_t limit) {
   }
 }
 
-// The Merkle root of our first `index` records, where it can be had at once.
+// The Merkle root of our first `index` records, if it is available now.
 std::optional<Digest> Replica::OwnRoot(uint64_t index) const {
   if (index == 0) return merkle::EmptyRoot();
   if (index == durable_index_) return durable_root_;

@@ -47,10 +47,10 @@ struct PeerStatus {
   bool connected = false;
   uint64_t durable_index = 0;  // as last acknowledged, root verified
   uint64_t commit_index = 0;
-  int64_t level_ms_ago = -1;  // since it last held everything; -1: never in this reign
+  int64_t level_ms_ago = -1;  // since it was last in sync; -1: never with this primary
   int64_t contact_ms_ago = -1;
-  // What it does not hold yet. Exact where that is still in memory here; for what is older, an
-  // estimate from the average record that this node has written or read since it started.
+  // Bytes that the peer does not hold yet. This is exact for records that are still in memory here.
+  // For older ones it is estimated from the average record written or read since this node started.
   uint64_t lag_bytes = 0;
   std::string trouble;  // divergence and the like; empty: none
 };
@@ -68,7 +68,7 @@ struct ReplicaStatus {
   Digest durable_root{};
   uint64_t primary_last_index = 0;  // mirror: as the primary last said
   int64_t primary_contact_ms_ago = -1;
-  int64_t level_ms_ago = -1;  // mirror: since it last held all that the primary had
+  int64_t level_ms_ago = -1;  // mirror: since it was last in sync with the primary
   ControlState control;
   uint64_t control_index = 0;
   EpochHistory history;
@@ -81,17 +81,17 @@ struct ReplicaStatus {
 struct ReplicaOptions {
   std::string log;
   std::string self;     // this node's name
-  std::string address;  // where clients reach this node; told to mirrors
+  std::string address;  // where clients reach this node; sent to mirrors
   int64_t heartbeat_ms = 200;
-  int64_t silence_ms = 2'000;  // without contact this long: the peer or primary counts as gone
+  int64_t silence_ms = 2'000;  // after this time without contact, a peer counts as gone
   size_t batch_bytes_max = size_t{1} << 20;
   size_t window_bytes = size_t{8} << 20;        // per peer, sent and not yet acknowledged
   size_t tail_bytes = size_t{16} << 20;         // kept in memory for live shipping
   size_t pending_bytes_max = size_t{64} << 20;  // appends not yet committed; beyond: refused
   size_t read_bytes = size_t{512} << 10;        // one catch-up message
-  int64_t resend_ms = 5'000;  // send again when nothing was acknowledged for so long
+  int64_t resend_ms = 5'000;  // send again when nothing was acknowledged for this time
 
-  // The pause between the ticks, and so the heartbeats, of a log that stands still.
+  // The interval between the ticks, and so between the heartbeats, of an idle log.
   int64_t rest_ms() const { return std::max(heartbeat_ms, silence_ms / 3); }
 };
 
@@ -107,22 +107,22 @@ class Replica {
   // truncation.
   void Reload(Recovered recovered);
 
-  // Why the log may not be removed from this node; OK: it may.
+  // Returns OK if the log may be removed from this node, and otherwise the reason.
   Status CheckRemove(const RemoveLog& order, Now now) const;
 
   ReplicaStatus status(Now now) const;
   uint64_t commit_index() const { return commit_index_; }
   bool is_primary() const { return primary_.has_value(); }
-  // The log stands still, as every mirror knows. Until the next event, a tick for every
-  // ReplicaOptions::rest_ms is enough.
+  // Whether the log is idle and every mirror knows that. Until the next event, one tick in every
+  // ReplicaOptions::rest_ms is then enough.
   bool Rests(Now now) const;
-  // Whether `node` does not belong to this log. A node that an operator has named in a fence does.
+  // Whether `node` is unknown to this log. A node that an operator has named in a fence is known.
   bool IsStranger(const std::string& node) const;
 
  private:
   friend class Invariants;
 
-  // What waits for a write to become durable.
+  // The work that is done when a write becomes durable.
   struct PendingWrite {
     uint64_t last_index = 0;  // of its batch; 0: it holds none
     Digest root{};
@@ -140,7 +140,7 @@ class Replica {
   struct Peer {
     bool connected = false;
     uint64_t directory = 0;    // of its data, as it last said
-    bool contradicts = false;  // it knows records as committed that differ from ours
+    bool contradicts = false;  // it has committed records that differ from ours
     uint64_t commit = 0;       // as the peer last said
     int64_t contact_ms = -1;
     int64_t fenced_ms = -1;  // since when it refuses us for a promise to a later epoch
@@ -150,7 +150,7 @@ class Replica {
 
   struct Waiter {
     Ticket ticket = 0;
-    std::shared_ptr<const AppendRequest> repeated;  // it asks for a position that is taken
+    std::shared_ptr<const AppendRequest> repeated;  // set if the request's position is already used
     uint64_t answer_index = 0;
     size_t bytes = 0;
   };
@@ -174,7 +174,7 @@ class Replica {
     int64_t last_heartbeat_ms = 0;
     uint64_t told_commit = 0;  // the commit index in that heartbeat
     int64_t paused_until_ms = 0;
-    int64_t enough_mirrors_ms = 0;  // last time that the required mirrors were level
+    int64_t enough_mirrors_ms = 0;  // last time that the required mirrors were in sync
   };
 
   // The primary that a mirror follows, and what it has said.
@@ -188,12 +188,12 @@ class Replica {
     uint64_t verified_index = 0;  // up to here the log is known to equal the primary's
   };
 
-  // This node's next epoch, for which it asks the mirrors first: after a restart, and when who
-  // counts is to change. Until the epoch begins, this node takes nothing new.
+  // This node's next epoch, for which it first needs the mirrors' promises: after a restart, or
+  // when the configuration changes. Until the epoch begins, this node accepts no appends.
   struct Asking {
     PromoteRequest order;
     int64_t since_ms = 0;
-    int64_t until_ms = INT64_MAX;  // then it goes on with the configuration that it has
+    int64_t until_ms = INT64_MAX;  // at this time it gives up and keeps its configuration
     std::set<std::string> promised;
   };
 
@@ -336,7 +336,7 @@ class Replica {
   // The node's situation.
   bool resume_ = false;                // has just started; see Resume
   Status stopped_;                     // not OK: fail-stop
-  std::string no_room_;                // why nothing more is taken; empty: there is room
+  std::string no_room_;                // why new records are refused; empty: there is room
   std::map<std::string, bool> links_;  // connected nodes, by name
   std::string trouble_;
   uint64_t met_records_ = 0;  // written or read since the start; for their average size

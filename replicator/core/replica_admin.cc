@@ -37,7 +37,7 @@ void Replica::OnFence(const FenceRequest& order, Actions* out) {
       IsFarAbove(order.epoch, hard_.promised_epoch)) {
     return Answer(order.ticket,
                   Status(Code::kInvalid, "epoch " + EpochText(order.epoch) + " of " +
-                                             order.candidate + " is none that may begin now"),
+                                             order.candidate + " cannot begin now"),
                   out);
   }
   const bool same = order.epoch == hard_.promised_epoch && order.candidate == hard_.promised_to;
@@ -71,8 +71,8 @@ Status Replica::CheckPromote(const PromoteRequest& order) const {
   if (order.epoch <= history_.LastEpoch()) {
     return {
         Code::kFenced,
-        who + " has reigned in epoch " + EpochText(order.epoch) + " already, before it restarted",
-        "fail over again: a reign begins once"};
+        who + " was primary in epoch " + EpochText(order.epoch) + " already, before it restarted",
+        "fail over again: an epoch begins only once"};
   }
   if (log_uuid_.empty()) {
     return {Code::kPrecondition, who + " holds nothing of log " + options_.log,
@@ -81,7 +81,7 @@ Status Replica::CheckPromote(const PromoteRequest& order) const {
   // Two logs contradict each other. Only an operator can say which one is the truth.
   if (!hard_.alarm.empty() && !order.state.lossy) {
     return {Code::kPrecondition, who + " is stopped: " + hard_.alarm,
-            "fail over to another node, or take this node's log for the truth with --accept-loss"};
+            "fail over to another node, or keep this node's log with --accept-loss"};
   }
   if (!order.state.config.HasMember(options_.self)) {
     return {Code::kInvalid, "the members must include " + options_.self};
@@ -104,7 +104,7 @@ void Replica::OnPromote(PromoteRequest order, Now now, Actions* out) {
     return;
   }
   if (last_batch_end_ < last_index_) {
-    // Half of an atomic batch was never acknowledged to anyone; it must not become half a truth.
+    // An incomplete batch was never acknowledged, and must not be committed in the new epoch.
     if (durable_index_ < last_index_) {
       PersistHard({.again = std::move(order)}, out);
     } else {
@@ -123,7 +123,7 @@ void Replica::OnPause(const PauseAppends& order, Now now, Actions* out) {
   out->push_back(Reply{.ticket = order.ticket, .index = last_index_, .epoch = primary_->epoch});
 }
 
-// Who counts already goes on counting if the order names it. Other nodes copy the log first.
+// A member that the order names stays a member. Other nodes must copy the log first.
 void Replica::OnChangeConfig(ChangeConfig order, Now now, Actions* out) {
   if (Status status = CheckPrimary(); !status.ok()) return Answer(order.ticket, status, out);
   PromoteRequest next = NextOwnEpoch(order.actor, order.reason);
@@ -160,8 +160,8 @@ bool Replica::HearsPrimary(Now now) const {
          now.mono_ms - following_.contact_ms <= options_.silence_ms;
 }
 
-// Nobody may count on this node for the log any more. What it holds must be known to be committed:
-// otherwise the copy, which has committed records only, lacks some of it.
+// No other node may depend on this one for the log any more. All its records must be known to be
+// committed: otherwise the copy, which has committed records only, lacks some of them.
 Status Replica::CheckRemove(const RemoveLog& order, Now now) const {
   RETURN_IF_ERROR(stopped_);
   const std::string& self = options_.self;
@@ -197,10 +197,9 @@ Status Replica::CheckRepair(Now now) const {
   RETURN_IF_ERROR(stopped_);
   const std::string who = "node " + options_.self;
   if (is_primary()) {
-    return {
-        Code::kPrecondition,
-        who + " is the primary of log " + options_.log + ": its log is what the others repair to",
-        "to take another node's log for the truth: kembarctl failover --to NAME --accept-loss"};
+    return {Code::kPrecondition,
+            who + " is the primary of log " + options_.log + ": only a mirror can be repaired",
+            "to keep another node's log instead: kembarctl failover --to NAME --accept-loss"};
   }
   if (hard_.alarm.empty()) {
     return {Code::kPrecondition,
@@ -217,9 +216,9 @@ Status Replica::CheckRepair(Now now) const {
   return {};
 }
 
-// Where the first differing record is known, what stands before it stays; the ordinary way of
-// rejoining then proves by roots that it is equal, or raises the alarm again. Committed records may
-// go too: that the primary's log is the truth is the operator's decision.
+// If the first differing record is known, the records before it stay. The normal rejoin then proves
+// by roots that they are equal, or raises the alarm again. Committed records may be removed too,
+// because the operator has decided that the primary's log is the right one.
 void Replica::OnRepair(const RepairRequest& order, Now now, Actions* out) {
   if (Status status = CheckRepair(now); !status.ok()) {
     return Answer(order.ticket, std::move(status), out);

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_asking.cc — a node asks its mirrors before it begins the next epoch of its own reign:
-// after a restart, and when who counts is to change. It asks by a heartbeat that carries the epoch,
-// and the position that comes back is the promise.
+// replica_asking.cc — a primary asks its mirrors for promises before it begins its own next epoch:
+// after a restart, and when the configuration changes. It asks with a heartbeat that carries the
+// epoch, and the position that comes back is the promise.
 #include <algorithm>
 #include <utility>
 
 #include "replicator/core/replica.h"
 
 namespace kembar {
-// A primary that restarts goes on, in a new epoch of its own: its mirrors may hold records that it
-// had sent and then lost with its unsynced writes, so the old epoch's indices must not be given out
-// twice. Its own promise is enough, because nobody acknowledged anything without it. If another
-// node was promised a later epoch meanwhile, the mirrors refuse this one. Where it can do nothing
-// without a mirror, it asks first, and fetches what the mirror holds beyond its own log: a disk may
-// have lied about a sync, or be an old one.
+// A restarted primary continues in a new epoch. Its mirrors may hold records that it sent and then
+// lost with its unsynced writes, so it must not use the old epoch's indices again. Its own promise
+// is enough, because nothing was acknowledged without it. If another node was promised a later
+// epoch meanwhile, the mirrors refuse this one. If the primary needs a mirror to acknowledge, it
+// asks first, and fetches the records that only the mirror holds: its own disk may have lied about
+// a sync, or be an old copy.
 void Replica::Resume(Now now, Actions* out) {
   resume_ = false;
   const uint64_t last = history_.LastEpoch();
@@ -33,7 +33,7 @@ void Replica::AskFor(PromoteRequest order, int64_t for_ms, Now now, Actions* out
   hard_.promised_epoch = hard_.seen_epoch = order.epoch;
   asking_ =
       Asking{.order = std::move(order), .since_ms = now.mono_ms, .until_ms = now.mono_ms + for_ms};
-  BeginIfPromised(now, out);  // it may need nobody
+  BeginIfPromised(now, out);  // it may need no promise
   if (asking_) PersistHard({.again = Tick{}}, out);
 }
 
@@ -74,7 +74,7 @@ void Replica::OnPromise(const std::string& from, const Position& position, Now n
       out->push_back(Send{from, Fetch{position.epoch, last_index_ + 1}});
       return;
     }
-    // Two histories have met. The mirror will say so to the primary.
+    // The two logs differ. The mirror will report that to the primary.
   }
   asking_->promised.insert(from);
   BeginIfPromised(now, out);
@@ -85,7 +85,7 @@ void Replica::OnRefusedPromise(const std::string& from, const Refusal& refusal, 
   const uint64_t promised = refusal.promised_epoch;
   if (is_primary() || !control_.config.HasMember(from)) return;
   if (refusal.why == Refusal::Why::kDiverged) {
-    // It has promised, and has an alarm. People can choose only while a primary reigns.
+    // It has promised, and has an alarm. Operators can repair that only while there is a primary.
     asking_->promised.insert(from);
     BeginIfPromised(now, out);
   } else if (HasForgotten(promised, asking_->order.epoch - 1)) {
@@ -104,8 +104,8 @@ void Replica::RaiseAsked(uint64_t epoch, Actions* out) {
 void Replica::BeginIfPromised(Now now, Actions* out) {
   if (history_.LastEpoch() >= asking_->order.epoch) return RaiseAsked(history_.LastEpoch(), out);
   if (!is_primary()) asking_->order.state.config = control_.config;  // it may have been fetched
-  // After a restart it is enough that nobody can have been promoted without one of those who have
-  // promised: that takes half of the members, and all but k of them.
+  // After a restart, the promises are enough if no other node can have been promoted without one of
+  // these mirrors. A promotion needs half of the members, and all but k of them.
   const size_t needed =
       std::min<size_t>(control_.config.RequiredMirrors(), control_.config.members.size() / 2);
   const bool enough = is_primary() ? JudgeOwn(asking_->promised).doubts.empty()

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_mirror.cc — the mirror's half: whom to follow, what to take in, when to cut a tail off.
+// replica_mirror.cc — the mirror's side: whom to follow, which records to accept, when to truncate.
 //
-// A mirror never repairs, skips or trims by guess. What does not continue its log is answered with
-// its position; what contradicts a committed record stops the log with an alarm.
+// A mirror never repairs, skips or truncates by guess. It answers records that do not continue its
+// log with its position. A record that contradicts a committed one stops the log with an alarm.
 #include <algorithm>
 #include <utility>
 
@@ -43,8 +43,8 @@ bool Replica::IsStranger(const std::string& node) const {
   return last_index_ != 0 && control_.config.Find(node) == nullptr && hard_.promised_to != node;
 }
 
-// Only a node of this log is believed, only about its own reign, and only in an epoch that the log
-// can have come to.
+// A sender is trusted only if it belongs to this log, names itself as the primary, and states an
+// epoch that the log can have reached.
 bool Replica::Believes(const std::string& from, const Sender& sender, Actions* out) const {
   if (from != sender.primary) return false;
   std::string why;
@@ -93,7 +93,7 @@ bool Replica::Follow(const std::string& from, const Sender& sender, const Messag
     PersistHard({.again = Received{from, message}}, out);
     return false;
   }
-  if (durable_promise_ != sender.epoch) return false;  // said again by the next heartbeat
+  if (durable_promise_ != sender.epoch) return false;  // the next heartbeat repeats it
   if (following_.epoch != sender.epoch) {
     following_ = {.epoch = sender.epoch, .primary = sender.primary};
     trouble_.clear();
@@ -120,7 +120,7 @@ void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat, N
     uint64_t& verified = following_.verified_index;
     if (match) verified = std::max(verified, heartbeat.probe_index);
     SetCommit(std::min({heartbeat.commit_index, verified, durable_index_}));
-    // Who asks for a promise may have an old disk, and lack what others hold.
+    // A node that asks for a promise may have an old disk, and lack records that others hold.
     const bool asks = heartbeat.seq == 0;
     if (!asks && verified >= heartbeat.last_index && durable_index_ >= heartbeat.last_index) {
       following_.level_ms = now.mono_ms;
@@ -193,7 +193,7 @@ void Replica::OnEntries(const std::string& from, const Entries& entries, Now now
   }
 }
 
-// Everything in it is here already: a repetition, if the roots agree.
+// All these records are here already. They are a repetition if the roots agree.
 void Replica::OnOverlap(const std::string& from, const Entries& entries, Actions* out) {
   const uint64_t last = entries.batch->last_index();
   if (last > durable_index_) return;  // acknowledged when it becomes durable
@@ -264,10 +264,10 @@ void Replica::Truncate(uint64_t after, const std::string& origin, std::optional<
                out);
 }
 
-// A primary that needs no mirror has acknowledged everything that it holds. Any other one may have
-// done so too, and has forgotten it with a restart: its commit index is a lower bound. That matters
-// where the log that replaces it stands on a `word` and not on a proof. Only an order that is given
-// at this node (OnRepair) cuts such records off.
+// A primary that needs no mirror has acknowledged everything that it holds. Any other primary may
+// have done so too, and forgotten it in a restart: its commit index is a lower bound. That matters
+// if the log that replaces ours relies on an operator's `word` and not on a proof. Only an order
+// that is given at this node (OnRepair) removes such records.
 uint64_t Replica::MayBeAcknowledged(bool word) const {
   const bool reigned = BegunBy(history_.LastEpoch(), directory_);
   const bool alone = control_.config.RequiredMirrors() == 0;

@@ -26,7 +26,7 @@ void Replica::BeginReplicating(Peer* peer, uint64_t match, Now now) {
   peer->fenced_ms = -1;
 }
 
-// Up to where the peer's log, which ends at `its_last`, can equal ours up to `last`.
+// The last index up to which the peer's log (to `its_last`) can equal ours (to `last`).
 uint64_t Replica::CommonWith(const Position& position, uint64_t last, uint64_t its_last) const {
   const bool begun = position.history.entries().empty();  // see message.h
   return EpochHistory::CommonIndex(history_, last, begun ? history_ : position.history, its_last);
@@ -48,8 +48,8 @@ Heartbeat Replica::MakeHeartbeat(uint64_t epoch, uint64_t probe_index, Now now) 
 }
 
 void Replica::SendHeartbeat(const std::string& name, Peer* peer, Now now, Actions* out) {
-  // No mirror hears of an epoch before its first record is on this disk: a mirror that has seen an
-  // epoch of which nothing is left would cast doubt on every later failover.
+  // No mirror learns of an epoch before its first record is on this disk. If a mirror had seen an
+  // epoch without any surviving record, no later failover could be proven complete.
   if (!peer->connected || durable_index_ < primary_->start || asking_) return;
   Heartbeat beat = MakeHeartbeat(primary_->epoch, peer->progress.probe_index(), now);
   beat.seq = primary_->next_seq++;
@@ -75,15 +75,15 @@ void Replica::OnPosition(const std::string& from, const Position& position, Now 
     progress.ForgetMatch();
   }
   if (!replaced && progress.HasLostRecords(position)) {
-    // It has forgotten what it acknowledged: an old disk, a failing one, or a repair. By the next
-    // epoch every node knows that it is no witness, until it holds that epoch's first record.
+    // The mirror has lost acknowledged records: an old disk, a failing one, or a repair. Begin the
+    // next epoch, so that the mirror is not a witness until it holds that epoch's first record.
     if (!Counts(from, *peer)) return;
     return Change(NextOwnEpoch("automatic", from + " holds less than it acknowledged"), now, out)
         .IgnoreError();
   }
   if (progress.state() == Progress::State::kDiverged) {
-    // A mirror with an alarm refuses; this one answers. Either it was repaired, or it never heard
-    // that it differs. Compare the logs again. (What it sent before that moment does not count.)
+    // A mirror with an alarm refuses, but this one answers. Either it was repaired, or it never
+    // learned that it differs. Compare the logs again. (Its older answers do not count.)
     if (!progress.IsFresh(position)) return;
     progress.BecomeProbing(At(now));
     progress.ForgetMatch();
@@ -167,7 +167,7 @@ void Replica::OnAck(const std::string& from, uint64_t durable_index, const Diges
     SendHeartbeat(from, peer, now, out);
     return;
   }
-  // It follows, whatever it refused before. (Where this node cannot read what it lacks, it stays.)
+  // The peer follows again, so its trouble ends, unless we cannot read the records that it lacks.
   if (durable_index > peer->progress.match() || durable_index == last_index_) {
     peer->trouble.clear();
   }
@@ -187,7 +187,7 @@ void Replica::OnRefusal(const std::string& from, const Refusal& refusal, Now now
     if (refusal.why == Refusal::Why::kFenced) return Outbid(from, peer, refusal, now, out);
     if (refusal.why != Refusal::Why::kDiverged) return;
     peer->progress.BecomeDiverged(At(now));
-    // Two histories have met. Where a loss was accepted since they parted, people have chosen.
+    // The two logs differ. If a loss was accepted since they parted, an operator has chosen ours.
     peer->contradicts = refusal.index != 0 && !history_.LossyAfter(refusal.index - 1);
     return;
   }
@@ -217,7 +217,7 @@ void Replica::Ship(const std::string& name, Peer* peer, Now now, Actions* out) {
       out->push_back(Send{name, std::move(entries)});
       continue;
     }
-    // Older than what is in memory. Stop short of the tail, so that the tail then fits on.
+    // These records are no longer in memory. Read only up to the tail, so that the tail can follow.
     uint64_t to = durable_index_;
     if (!primary_->tail.empty() && progress.next() < primary_->tail.front()->first_index) {
       to = std::min(to, primary_->tail.front()->first_index - 1);

@@ -36,12 +36,12 @@ Status Replica::CheckAppend(const AppendRequest& request, Now now) const {
   if (Contradicted()) {
     return {Code::kPrecondition,
             "two histories of log " + options_.log + " have met, and each holds records that the " +
-                "other lacks: nothing is taken until people have chosen",
+                "other lacks: appends are refused until an operator chooses one",
             "see kembarctl status; then kembarctl repair, or kembarctl failover --accept-loss"};
   }
   if (!no_room_.empty()) {
     return {Code::kFull, "node " + options_.self + " takes nothing more: " + no_room_,
-            "make room there; appends are taken again by themselves"};
+            "free some space there; appends are then accepted again"};
   }
   if (primary_->waiting_bytes >= options_.pending_bytes_max) {
     return {Code::kUnavailable,
@@ -63,7 +63,7 @@ void Replica::OnAppend(AppendRequest request, Now now, Actions* out) {
   const auto [last_position, last] =
       known == positions_.end() ? std::pair<uint64_t, uint64_t>() : known->second;
   if (request.position <= last_position) {
-    // It has appended there, or at a later position. Answered once all that is committed.
+    // The source has used this position or a later one. Answer when all that is committed.
     const Ticket ticket = request.ticket;
     auto repeated = std::make_shared<const AppendRequest>(std::move(request));
     return WaitForCommit(last, {.ticket = ticket, .repeated = std::move(repeated)}, out);
@@ -174,7 +174,7 @@ bool Replica::Counts(const std::string& name, const Peer& peer) const {
   });
 }
 
-// Whether another node knows records as committed that differ from ours.
+// Whether another node has committed records that differ from ours.
 bool Replica::Contradicted() const {
   return std::any_of(primary_->peers.begin(), primary_->peers.end(),
                      [](const auto& entry) { return entry.second.contradicts; });

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_reign.cc — the beginning and end of an epoch. Whatever changes who counts begins a new
-// one, whose first record holds the whole configuration; so a configuration that is in the log is
-// in force.
+// replica_reign.cc — the beginning and end of an epoch. Every change of the configuration begins a
+// new epoch, whose first record holds all of it. So a configuration in the log is in force.
 #include <algorithm>
 #include <utility>
 
@@ -49,9 +48,8 @@ void Replica::BeginEpoch(PromoteRequest order, Now now, Actions* out) {
   SyncPeers(now);
 }
 
-// Ends this node's reign, or its wish for one. The caller says to whom it yields by setting
-// promises or following. Records that were not committed stay: the next primary's log decides about
-// them.
+// This node stops being primary, or stops asking to be. The caller names the successor by setting
+// the promise or following_. Uncommitted records stay: the next primary's log decides about them.
 void Replica::Yield(const Status& why, Actions* out) {
   if (asking_) Answer(asking_->order.ticket, why, out);
   asking_.reset();
@@ -61,7 +59,7 @@ void Replica::Yield(const Status& why, Actions* out) {
   primary_.reset();
 }
 
-// Peers are the members and those left out who may come back.
+// The peers are the members, and the left-out nodes, which may come back.
 void Replica::SyncPeers(Now now) {
   const Config& config = control_.config;
   std::erase_if(primary_->peers,
@@ -105,12 +103,12 @@ Judgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
   return Enough(witnesses, options_.self, /*own=*/true);
 }
 
-// Begins the next epoch of this reign with another configuration, at once or after the mirrors have
+// Begins this primary's next epoch with another configuration, at once or after the mirrors have
 // promised it. When this fails, nothing has changed.
 Status Replica::Change(PromoteRequest order, Now now, Actions* out) {
   if (!BegunBy(order.epoch, directory_)) {  // the count is used up
-    return {Code::kPrecondition, "nothing has changed: this reign has begun anew too often",
-            "begin a new one: kembarctl failover --to " + options_.self};
+    return {Code::kPrecondition, "nothing has changed: this primary has begun too many epochs",
+            "take a new epoch number: kembarctl failover --to " + options_.self};
   }
   const bool as_before =
       order.state.config == control_.config && SameReign(order.epoch, primary_->epoch);
@@ -132,16 +130,16 @@ Status Replica::Change(PromoteRequest order, Now now, Actions* out) {
   return {};
 }
 
-// A node that does not count was promised to a failover that never ended. This reign takes a higher
-// number, if those who count agree. (Where the node counts, the failover may have ended after all:
-// that is for people.)
+// A guest has given its promise to a failover that never ended. This primary takes a higher epoch
+// number, if the members agree. (If a member gave such a promise, the failover may have succeeded.
+// Then an operator must decide.)
 void Replica::Outbid(const std::string& guest, Peer* peer, const Refusal& refusal, Now now,
                      Actions* out) {
   const uint64_t promised = refusal.promised_epoch;
   if (asking_) return;
   if (HasForgotten(promised, primary_->epoch)) {  // the same epoch must not begin twice
     PromoteRequest order =
-        NextOwnEpoch("automatic", guest + " knows of a later epoch of this reign");
+        NextOwnEpoch("automatic", guest + " knows of a later epoch of this primary");
     order.epoch = std::max(order.epoch, promised + 1);
     return Change(std::move(order), now, out).IgnoreError();
   }
@@ -162,7 +160,7 @@ void Replica::Outbid(const std::string& guest, Peer* peer, const Refusal& refusa
 // A node that copies the log counts as soon as it holds everything. In max-availability the primary
 // goes on alone when its mirrors stay away.
 void Replica::ReviewMembership(Now now, Actions* out) {
-  // A switchover waits for the log to stand still.
+  // A switchover is waiting for the log to become idle.
   if (now.mono_ms < primary_->paused_until_ms || durable_index_ < primary_->start) return;
   for (auto& [name, peer] : primary_->peers) {
     if (Counts(name, peer) || !IsLevel(peer, now)) continue;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// send_queue.h — what waits to be sent over one link: the order in which it goes, and what is
-// dropped when the peer does not keep up.
+// send_queue.h — the queue of messages for one link. It decides in which order they are sent, and
+// which are dropped when the peer does not keep up.
 //
 // Order: small messages first, then live Entries, then Entries of logs that catch up, one log after
 // the other in turn, and contents of documents last. While a log catches up, its live Entries wait
 // behind that, so that they arrive in order.
 //
-// Dropped: Entries that find the queue full, and messages that are repeated anyway. The protocol
-// makes both good. A log's waiting catch-up gives way to a newer reading of it.
+// The queue drops Entries when it is full, and messages that are repeated anyway. The protocol
+// recovers from both. Waiting catch-up Entries are replaced when the same records are read again.
 //
 // T is what is sent; the queue does not look into it. The owner sends one item at a time. The
 // simulator uses this class too.
@@ -53,7 +53,7 @@ class SendQueue {
     T what;
   };
 
-  // Of a message of the replication core.
+  // Wraps a message of the replication core.
   static Item MakeItem(const std::string& log, const Message& message, T what) {
     Item item{.log = log, .what = std::move(what)};
     if (std::holds_alternative<Heartbeat>(message)) item.kind = SendKind::kHeartbeat;
@@ -89,13 +89,13 @@ class SendQueue {
     return true;
   }
 
-  // The item whose turn it is; null when none may go. `catch_up_may_go` is false while a rate limit
-  // holds back what was read from disk. It holds back nothing else.
+  // Returns the next item to send; null if there is none. `catch_up_may_go` is false while a rate
+  // limit holds back Entries that were read from disk. It holds back nothing else.
   const Item* Next(bool catch_up_may_go) {
     const Lane* lane = NextLane(catch_up_may_go);
     return lane == nullptr ? nullptr : &lane->front();
   }
-  // The same item; there must be one.
+  // Removes and returns the item that Next returns; there must be one.
   Item Take(bool catch_up_may_go) {
     Lane* lane = NextLane(catch_up_may_go);
     Item item = std::move(lane->front());

@@ -2,7 +2,7 @@
 // write_queue.h — the writes of all logs that wait for the disk, and how they are put into groups.
 //
 // One Store::Write makes a whole group durable, so that many logs share one fsync. The next group
-// gathers meanwhile: whoever writes takes it at the moment when the disk is free.
+// grows meanwhile, and the writer takes it when the disk is free.
 //
 // Thread-safety: none.
 #pragma once
@@ -24,9 +24,9 @@ class WriteQueue {
 
   void Add(std::vector<LogWrite> writes);
   bool empty() const { return waiting_.empty(); }
-  // The oldest writes, in order. A write that truncates is the only one of its log in the group: it
-  // could not cut off what the same group appends, and the log is recovered after it (FinishGroup),
-  // when nothing later may be there yet.
+  // Returns the oldest writes, in order. A write that truncates is the only write of its log in the
+  // group. It could not remove records that the same group appends, and FinishGroup must recover
+  // the log before any later write.
   std::vector<LogWrite> TakeGroup();
 
  private:
@@ -34,7 +34,7 @@ class WriteQueue {
   std::deque<LogWrite> waiting_;
 };
 
-// What became of one LogWrite.
+// The result of one LogWrite.
 struct WriteResult {
   std::string log;
   Status status;

@@ -9,7 +9,7 @@
 namespace kembar::failover {
 namespace {
 
-// Records beyond the commit index need no look: a record that names a document is appended only
+// Records beyond the commit index need no check: a record that names a document is appended only
 // after the mirrors hold the document.
 void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& promises,
                     Completeness* result) {

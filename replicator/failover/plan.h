@@ -18,18 +18,18 @@ namespace kembar::failover {
 
 // The contents of documents, as far as a node knows whether it holds them.
 struct DocumentsHeld {
-  uint64_t checked_to = 0;            // the documents of all records up to this one were looked for
+  uint64_t checked_to = 0;            // the node has checked the documents up to this record
   uint64_t missing = 0;               // documents that are not whole at the node
   std::vector<std::string> packages;  // some of the packages that these documents belong to
 };
 
-// What one node says of the log, in its status or in its promise. When the node does not answer,
-// only `name` and `address` mean anything. When it refuses the operator, also `is_primary`.
+// What one node reports about the log, in its status or in its promise. If it does not answer, only
+// `name` and `address` are valid. If it refuses the operator, `is_primary` is valid too.
 struct NodeFact {
   std::string name;
   std::string address;
   bool reachable = false;
-  std::string refusal = {};  // it answers, but says nothing of its log to this operator: why
+  std::string refusal = {};  // why it answers but refuses to show its log to this operator
   bool is_primary = false;
   uint64_t epoch = 0;  // that it leads or follows
   uint64_t last_index = 0;
@@ -45,8 +45,8 @@ struct NodeFact {
 // Whether the candidate provably holds every acknowledged record, and its documents. The claim
 // "lost: none" rests on this.
 //
-// One thing the nodes cannot know of each other: whether an operator has let a silent node go on
-// without the others (`failover --without`). The account says so.
+// The nodes cannot know whether an operator has let a silent node continue without the others
+// (`failover --without`). The account says so.
 struct Completeness : Judgement {
   bool records_proven = false;  // the doubts, if there are any, concern documents only
   bool checking = false;  // the candidate still checks its documents: ask again a little later
@@ -69,7 +69,7 @@ struct Request {
   bool accept_loss = false;  // go on although acknowledged records may be missing
   bool emergency = false;    // accept a loss although no second person agrees
   bool switchover = false;   // only if the present primary answers, so that nothing is lost
-  std::string reason = {};   // this and the next are kept in the log
+  std::string reason = {};   // `reason` and `actor` are recorded in the log
   std::string actor = {};
 };
 
@@ -97,8 +97,8 @@ Config NextConfig(const Config& latest, const Request& request);
 // answers has promised, seen or holds records of.
 uint64_t FirstFreeEpoch(const std::vector<NodeFact>& nodes, const std::string& candidate);
 
-// What the operator answers for with `--without` where the nodes cannot prove it; empty: nothing,
-// or there are doubts that no word can end.
+// The statement for which the operator gives his word with `--without`, because the nodes cannot
+// prove it. Empty if no word is needed, or if there are doubts that a word cannot remove.
 std::string WordOf(const Request& request, const Completeness& proof);
 
 // The account: a line for each node, then what is proven and what is in doubt.

@@ -12,7 +12,7 @@ namespace kembar::failover {
 namespace {
 
 constexpr int kAttemptsMax = 12;
-constexpr int64_t kPauseMs = 15'000;        // the old primary takes records again after so long
+constexpr int64_t kPauseMs = 15'000;        // the old primary resumes appends after this time
 constexpr int64_t kDrainMs = kPauseMs / 2;  // the candidate must have caught up by then
 constexpr int64_t kDocumentsMs = 2'000;     // for a candidate that still checks its documents
 constexpr int64_t kFirstCommitMs = 3'000;
@@ -83,7 +83,7 @@ std::optional<Action> Proposer::Step(const Answer& answer, int64_t now_ms) {
   return (this->*next_)(answer);
 }
 
-// The end without success. A primary that was paused takes records again, unless it was fenced.
+// Ends the failover with an error. A paused primary resumes appends, unless it was fenced.
 Proposer::Next Proposer::Fail(Status status) {
   result_.status = std::move(status);
   if (!std::exchange(paused_, false)) return std::nullopt;
@@ -244,8 +244,8 @@ Proposer::Next Proposer::OnCandidateFenced(const Answer& answer) {
   }
   promises_ = {*answers.front()};
   fenced_ = true;
-  // Another operator had the same candidate, and has begun this very epoch. What was lost with it
-  // is for him to say.
+  // Another operator had the same candidate, and has already begun this epoch. Only his failover
+  // can report what was lost.
   if (const uint64_t last = answers.front()->held.history.LastEpoch(); last >= epoch_) {
     return FailOvertaken(candidate_, last);
   }
@@ -321,8 +321,8 @@ Proposer::Next Proposer::OnPromises() {
   return Do(Promote{candidate_, epoch_, state_}, &Proposer::OnPromoted);
 }
 
-// Another operator's failover ended between our look at the nodes and our fence, which then put its
-// primary down or took its mirrors away. That primary goes on, in an epoch above our fence.
+// Another operator's failover ended between our status request and our fence. The fence then
+// deposed its primary or took its mirrors away. That primary continues in an epoch above our fence.
 Proposer::Next Proposer::HandBack(const NodeFact& latest) {
   handing_back_ = true;
   const uint64_t reign = latest.held.history.LastEpoch();
@@ -389,7 +389,7 @@ Proposer::Next Proposer::OnPromoted(const Answer& answer) {
 Proposer::Next Proposer::OnFirstCommit(const Answer& answer) {
   const NodeFact* node = FindNode(As<Seen>(answer).nodes, candidate_);
   const bool answers = node != nullptr && node->reachable;
-  // Our epoch may have ended at once, and the node may have come to reign again without it.
+  // Our epoch may have ended at once, and the node may be primary again with a log that lacks it.
   const bool stands = answers && node->held.history.EpochOf(result_.from_index) == epoch_;
   if (stands && node->is_primary && node->commit_index >= result_.from_index) {
     result_.acknowledging = true;

@@ -13,8 +13,8 @@
 //
 // Two operators may do this at the same time, for different candidates. Each node gives its promise
 // to one of them. The other one tries again with a higher epoch after a random wait, unless there
-// is a new primary by then. Where the promises show that the other failover had already ended when
-// this one put its primary down, this one hands the log back to that primary.
+// is a new primary by then. If the promises show that the other failover had already ended, and
+// that this one has fenced its new primary, this one hands the log back to that primary.
 //
 // Thread-safety: none.
 #pragma once
@@ -49,7 +49,7 @@ struct Confirmed {
   std::vector<std::string> account;  // as it was shown; it is kept in the log
 };
 
-// Let the primary take no records for so long; 0: it takes records again. Answer: Paused.
+// Pause the primary's appends for `for_ms`; 0: resume them. Answer: Paused.
 struct Pause {
   std::string node;
   int64_t for_ms = 0;
@@ -81,8 +81,8 @@ struct Promoted {
 };
 
 struct Action {
-  // Wait about so long first. The owner adds chance, so that two operators who have disturbed each
-  // other do not do so again.
+  // Wait about this long first. The owner adds a random time, so that two operators who have
+  // disturbed each other do not do so again.
   int64_t after_ms = 0;
   std::variant<AskStatus, Confirm, Pause, Fence, Promote> what;
 };
@@ -91,11 +91,11 @@ using Answer = std::variant<Seen, Confirmed, Paused, Fenced, Promoted>;
 // ---- The machine -------------------------------------------------------------------------------
 
 struct ProposerResult {
-  Status status;  // kFenced: another operator's failover stands instead
+  Status status;  // kFenced: another operator's failover has won
   uint64_t epoch = 0;
   uint64_t from_index = 0;
   bool lossless = false;           // proven; nothing had to be accepted
-  std::string word;                // what the operator answers for, because it is not proven
+  std::string word;                // what the operator gave his word for, because it is not proven
   bool acknowledging = false;      // false: the new primary has not yet acknowledged anything
   std::string better;              // refused, because this node holds more than the candidate
   std::vector<std::string> notes;  // what else the operator should know
@@ -107,7 +107,7 @@ class Proposer {
   Proposer(Request request, int64_t timeout_ms)
       : request_(std::move(request)), timeout_ms_(timeout_ms) {}
 
-  // Times are monotonic milliseconds. Nothing comes back when the failover has ended.
+  // Times are monotonic milliseconds. Both methods return nothing when the failover has ended.
   std::optional<Action> Begin(int64_t now_ms);
   // The answer must be the one that belongs to the last action.
   std::optional<Action> Step(const Answer& answer, int64_t now_ms);
@@ -156,17 +156,17 @@ class Proposer {
   Handler next_ = nullptr;
   int64_t wait_ms_ = 0;         // see Backoff
   int64_t deadline_ms_ = 0;     // of everything after the confirmation
-  int64_t phase_until_ms_ = 0;  // of what is being waited for
+  int64_t phase_until_ms_ = 0;  // of the current wait
 
-  uint64_t first_commit_ = 0;  // of the candidate, at our first look
+  uint64_t first_commit_ = 0;  // the candidate's commit index when we first asked
   Plan plan_;
   std::vector<std::string> account_;
   bool paused_ = false;  // the old primary takes no records because of us
 
   std::string candidate_;  // request_.to, or the other operator's primary while handing back
   bool handing_back_ = false;
-  uint64_t old_epoch_ = 0;  // a primary of a later one belongs to another operator
-  uint64_t epoch_ = 0;      // that promises are asked for
+  uint64_t old_epoch_ = 0;  // a primary of a later epoch was promoted by another operator
+  uint64_t epoch_ = 0;      // the epoch for which we ask for promises
   bool fenced_ = false;     // a node has given us its promise
   int attempts_ = 0;
   std::vector<NodeFact> promises_;

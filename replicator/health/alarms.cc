@@ -39,13 +39,13 @@ class Judge {
   void Raise(Condition condition, std::vector<std::string> values = {}) {
     alarms_.push_back({condition, std::move(values), log_});
   }
-  // One that began so long ago; negative: nobody knows when.
+  // Raises an alarm that began `ms_ago`; negative: the beginning is not known.
   void RaiseSince(int64_t ms_ago, Condition condition, std::vector<std::string> values = {}) {
     Raise(condition, std::move(values));
     if (ms_ago >= 0) alarms_.back().since_us = facts_.wall_us - ms_ago * 1'000;
   }
 
-  // One that a person of this site ends by saying that he has seen it.
+  // Raises an alarm that lasts until a person at this site acknowledges it.
   void RaiseUntilAcknowledged(const LogFacts& log, Condition condition, const std::string& value,
                               const std::string& occasion) {
     const std::string key = AcknowledgementKey(condition, occasion);
@@ -124,7 +124,7 @@ class Judge {
 
   void JudgeContents(const LogFacts& log) {
     if (log.quarantines > 0) {
-      // The sets are counted anew in each data directory.
+      // Each data directory counts its quarantine sets from the beginning.
       const std::string sets = std::to_string(log.quarantines);
       RaiseUntilAcknowledged(log, Condition::kQuarantine, sets, facts_.node_uuid + "/" + sets);
     }
@@ -150,7 +150,7 @@ class Judge {
     Raise(Condition::kQuotaNear, {std::to_string(percent), Mebibytes(space.quota_bytes)});
   }
 
-  // A mapping that is missing or wrong gives a log that is whole and protects no tender.
+  // With a missing or wrong mapping, the log looks complete but protects no tender.
   void JudgeCoverage(const LogFacts& log, const PackageCounts& counts) {
     const auto percent = [](uint64_t part, uint64_t all) {
       return all == 0 ? 0 : part * 100 / all;

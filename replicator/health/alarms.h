@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // alarms.h — what a node knows about itself, and the alarms that follow from it.
 //
-// This is the only judge of a node. Its page, /healthz, /metrics and its answer to kembarctl show
-// the list that NodeAlarms returns.
+// Only NodeAlarms decides whether a node is healthy. The status page, /healthz, /metrics and the
+// answer to kembarctl all show the list that it returns.
 //
 // Pure: value types and a function over them.
 #pragma once
@@ -74,24 +74,24 @@ struct NodeFacts {
   std::map<std::string, int64_t> clocks_apart_ms;
   std::map<std::string, std::string> failed_hooks;  // why, by program
   std::string undelivered;  // what kembar-notify could not deliver at this site; empty: nothing
-  int64_t certificate_s = INT64_MAX;  // until this node's certificate ends
-  std::string access_unreadable;      // why the file of rights does not count; empty: it does
+  int64_t certificate_s = INT64_MAX;  // seconds until this node's certificate expires
+  std::string access_unreadable;      // why access.toml cannot be used; empty: it can
   uint64_t disk_free_bytes = 0;
   uint64_t disk_reserve_bytes = 0;  // below it, records are refused
   bool disk_full = false;           // records are refused
-  int64_t disk_full_us = 0;         // when that will be so; 0: not known
+  int64_t disk_full_us = 0;         // when the disk will be full; 0: not known
   // Contents of documents are refused; they need more free space than records.
   bool documents_refused = false;
   bool stopping = false;
 };
 
-// Alarm::key of such an alarm: "loss-accepted/7".
+// The Alarm::key of an alarm that lasts until it is acknowledged: "loss-accepted/7".
 std::string AcknowledgementKey(Condition condition, const std::string& occasion);
 
-// None while a certificate is valid for another month.
+// Returns no alarm while the certificate is valid for another month.
 std::vector<Alarm> CertificateAlarms(int64_t seconds_left);
 
-// The worst first.
+// Returns the worst alarm first.
 std::vector<Alarm> NodeAlarms(const NodeFacts& facts);
 
 }  // namespace kembar

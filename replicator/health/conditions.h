@@ -25,7 +25,7 @@ std::string_view SeverityName(Severity severity);  // "ok", "warning", "critical
 std::string SeverityWord(Severity severity, Language language);
 
 enum class Condition : uint8_t {
-  // A node sees these of itself.
+  // A node raises these about itself.
   kStoreClosed,
   kStatusUnreadable,
   kDiskFull,
@@ -40,7 +40,7 @@ enum class Condition : uint8_t {
   kAccessUnreadable,
   kHookFailed,
   kUndelivered,
-  // A node sees these of a log.
+  // A node raises these about a log.
   kLogStopped,
   kNoPrimary,
   kStalled,
@@ -64,7 +64,7 @@ enum class Condition : uint8_t {
   kDrillFailed,
   kDrillImpossible,
   kDrillLate,
-  // Only kembarctl sees these, because it asks several nodes.
+  // Only kembarctl raises these, because it asks several nodes.
   kFailoverUnfinished,
   kSecondPrimary,
   kCertificateRefused,
@@ -76,7 +76,7 @@ enum class Condition : uint8_t {
   kStateUnknown,
   kModeUnknown,
   kOwnCertificateEnds,
-  // kembar-agent sees these of what it captures.
+  // kembar-agent raises these about its captures.
   kCaptureBlocked,
   kCaptureFails,
   kCaptureFarBehind,
@@ -96,7 +96,7 @@ enum class Condition : uint8_t {
   kHistoryGap,
   kAuditDifferences,
   kAuditLate,
-  // kembar-agent sees these of a warm standby, a database or a directory.
+  // kembar-agent raises these about a warm standby (a database or a directory).
   kSinkStopped,
   kSinkFails,
   kStandbyFarBehind,
@@ -121,7 +121,7 @@ struct ConditionInfo {
 // All of them, in the order of the enumeration.
 std::span<const ConditionInfo> Conditions();
 const ConditionInfo& InfoOf(Condition condition);
-// The condition with this id, if its sentence has as many places. Null: this version has none.
+// The condition with this id, if its sentence has `places` placeholders; otherwise null.
 const ConditionInfo* FindCondition(std::string_view id, size_t places);
 
 struct Alarm {
@@ -136,15 +136,15 @@ struct Alarm {
 };
 
 Severity SeverityOf(const Alarm& alarm);
-// The sentence, with the alarm's values in it. Of a capture: also its name, and the beginning.
+// The sentence with the alarm's values. For a capture it also gives the source and the start time.
 std::string AlarmText(const Alarm& alarm, Language language = Language::kEnglish);
 // For /healthz: one line with the severity and the sentence, and one with the advice.
 std::string AlarmLines(const Alarm& alarm);
 
-// The alarms of a capture as they stand in the log (item "trouble/SOURCE"), in JSON: a list of
-// {"id","values","since"}. The agent writes them there, and the nodes of all sites raise the same.
+// Encodes a capture's alarms for the log (item "trouble/SOURCE") as a JSON list of
+// {"id","values","since"}. The agent appends it, and the nodes of all sites raise these alarms.
 std::string EncodeTrouble(const std::vector<Alarm>& alarms);
-// Any bytes give alarms: what this version does not know is shown as a capture that fails.
+// Never fails: an alarm that this version does not know is shown as a failing capture.
 std::vector<Alarm> DecodeTrouble(std::string_view payload, const std::string& source);
 
 // Whether `a` must be shown before `b`. Critical comes before unknown, because it is certain.
@@ -154,7 +154,7 @@ std::vector<Alarm> WorstFirst(std::vector<Alarm> alarms);
 // kOk when there is none.
 Severity WorstOf(const std::vector<Alarm>& alarms);
 // Whether the process that raises these alarms is in trouble itself: its /healthz answers 503. A
-// log without a primary is no such alarm, because restarting this process would not help.
+// log without a primary does not count, because restarting this process would not help.
 bool IsUnhealthy(const std::vector<Alarm>& alarms);
 
 }  // namespace kembar

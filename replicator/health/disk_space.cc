@@ -10,11 +10,11 @@
 namespace kembar {
 namespace {
 
-// This part of the node's reserve must be free beyond it before a refused log is taken again.
+// A refused log is accepted again when this fraction of the node's reserve is free in addition.
 constexpr uint64_t kSlackDivisor = 8;
 constexpr double kDaysMax = 3'650;
 
-// What is promised to a log and not used yet.
+// The part of a log's reserve that it has not used yet.
 uint64_t Owed(const LogShare& share, uint64_t bytes) {
   return share.reserve_bytes > bytes ? share.reserve_bytes - bytes : 0;
 }

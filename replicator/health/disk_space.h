@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_space.h — who may still write to a node's disk, and when it will be full.
+// disk_space.h — decides which logs may still write to a node's disk, and when it will be full.
 //
-// Each log may have a quota, beyond which it alone is refused, and a reserve: free space that other
-// logs must leave to it. When less is free than the node's own reserve, every log is refused.
+// A log may have a quota: above it, only this log is refused. It may also have a reserve: free
+// space that other logs must not use. When less than the node's reserve is free, all are refused.
 //
 // Pure.
 #pragma once
@@ -14,7 +14,7 @@
 
 namespace kembar {
 
-// Why every log is refused.
+// The reason that is given when every log is refused.
 inline constexpr char kDiskNearlyFull[] = "disk nearly full";
 
 struct LogShare {
@@ -32,7 +32,7 @@ struct DiskLimits {
 struct LogSpace {
   uint64_t bytes = 0;        // of its records and documents
   uint64_t quota_bytes = 0;  // 0: no quota
-  std::string refused = {};  // why it takes nothing more; empty: it does
+  std::string refused = {};  // why new data is refused; empty: it is accepted
 };
 
 struct DiskUse {
@@ -42,13 +42,13 @@ struct DiskUse {
   std::map<std::string, LogSpace> logs;
 };
 
-// Judges `now`, of which only the bytes are set. A log that was refused `before` needs some more
-// room to be taken again, so that it does not change to and fro.
+// Fills in `now`, in which the caller has set only the bytes. A log that was refused in `before`
+// needs some extra room to be accepted again, so that its state does not flap.
 void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now);
 
-// When less than `reserve_bytes` will be free, if the disk fills as on the days in `free_by_day`
-// (days since 1970, and what was free then). The days on which most was written do not count: a
-// first copy comes only once. 0: that is not known, or not within ten years.
+// Estimates when less than `reserve_bytes` will be free. `free_by_day` maps days since 1970 to the
+// free bytes on that day. The days with the most writes are ignored, because a first copy happens
+// only once. Returns 0 if the time is not known, or is more than ten years away.
 int64_t DiskFullUs(const std::map<int64_t, uint64_t>& free_by_day, uint64_t free_bytes,
                    uint64_t reserve_bytes, int64_t now_us);
 

@@ -14,7 +14,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::array<std::string_view, 3> kWords = {"passed", "failed", "could-not-run"};
-// One is made each month. A fresh log has as long until its first.
+// A drill runs each month. A new log has the same time for its first drill.
 constexpr int64_t kLateDays = 40;
 
 }  // namespace
@@ -58,7 +58,7 @@ Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
 }
 
 bool IsDrillDue(const DrillsSeen& seen, int64_t every_days, int64_t now_us) {
-  // A timer is not kept to the second.
+  // The timer that starts drills is not exact.
   constexpr int64_t kHourUs = kDayUs / 24;
   const bool again = seen.last.time_us != 0 && seen.last.result != DrillResult::kPassed;
   const int64_t since_us = std::max(seen.last.time_us, seen.log_begun_us);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill.h — a restore drill, as its result stands in the log (item "drill/SITE"). `kembarctl drill
-// run` writes it there, and the nodes of all sites show it and raise its alarms.
+// drill.h — a restore drill, as its result is stored in the log (item "drill/SITE"). `kembarctl
+// drill run` writes it there, and the nodes of all sites show it and raise its alarms.
 //
 // Pure.
 #pragma once
@@ -27,12 +27,12 @@ struct Drill {
   uint64_t as_of = 0;                      // the record up to which it restored
   uint64_t rows = 0;                       // that were restored and compared with the log
   uint64_t files = 0;                      // that were restored and compared
-  std::vector<std::string> troubles = {};  // the first of what was wrong
+  std::vector<std::string> troubles = {};  // the first few problems that were found
 };
 
-// JSON, as `kembarctl drill` prints it, too.
+// Returns JSON; `kembarctl drill` prints the same.
 std::string EncodeDrill(const Drill& drill);
-// Any bytes give a drill: one that cannot be read has failed. `recorded_us`: when the log took it.
+// Never fails: an unreadable payload gives a failed drill. `recorded_us`: the time of its record.
 Drill DecodeDrill(std::string_view payload, int64_t recorded_us);
 
 // What a node knows about the drills of a log.
@@ -40,8 +40,8 @@ struct DrillsSeen {
   int64_t log_begun_us = 0;  // when the log's first record was appended; 0: not known
   Drill last;
 };
-// Whether the mirror is to make one now: `every_days` after the last, or after the log began, and
-// on the day after one that did not pass.
+// Whether the mirror should run a drill now. One is due `every_days` after the last drill or after
+// the log began, and one day after a drill that did not pass.
 bool IsDrillDue(const DrillsSeen& seen, int64_t every_days, int64_t now_us);
 // `holds_packages`: there is something to restore.
 std::vector<Alarm> DrillAlarms(const DrillsSeen& seen, bool holds_packages, int64_t now_us);

@@ -240,7 +240,7 @@ constexpr Words kMessages[] = {
 
 std::string DecimalPoint(Language language) { return language == Language::kEnglish ? "." : ","; }
 
-// The values that stand in the places of `pattern`. Nothing: it is another text.
+// Returns the values at the placeholders of `pattern`, or nothing if `text` does not match.
 std::optional<std::vector<std::string>> Match(std::string_view pattern, std::string_view text) {
   std::vector<std::string> values;
   size_t place = pattern.find("{}");

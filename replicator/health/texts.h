@@ -6,7 +6,7 @@
 // in one place in both languages, and one that nobody has translated yet is still shown. The
 // sentences of alarms have a table of their own, in conditions.cc.
 //
-// Pure functions, but for the machine's time zone (replicator/base/time.h).
+// Pure functions, except for the machine's time zone (replicator/base/time.h).
 #pragma once
 
 #include <cstdint>

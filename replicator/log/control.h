@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // control.h — what the first record of an epoch says about a log: which node is its primary, which
 // nodes are its members, and how many mirrors an acknowledgement needs. This holds for the whole
-// epoch. Whoever changes it begins a new epoch.
+// epoch. Every change begins a new epoch.
 //
 // The payload is text of `key=value` lines, so that an auditor can read it in `log read`. A node
 // ignores keys that it does not know.
@@ -28,7 +28,7 @@ struct Member {
   std::string name;
   std::string address;  // HOST:PORT where tools and clients reach it; may be empty
   // The data directory (DirectoryOf) that counts. A node with another one, such as a new disk,
-  // copies the log and counts for nothing until an epoch names it. 0: none has been named yet.
+  // copies the log but does not count until an epoch names it. 0: none has been named yet.
   uint64_t directory = 0;
   bool operator==(const Member&) const = default;
 };
@@ -53,7 +53,7 @@ inline constexpr size_t kControlTextBytesMax = size_t{64} << 10;
 inline constexpr size_t kMembersMax = 64;
 // These check input from outside. A name of a node has no spaces and no control characters.
 Status ValidateNodeName(std::string_view name);
-// There is a member, and no name occurs twice.
+// Checks that there is a member, and that no name occurs twice.
 Status ValidateConfig(const Config& config);
 
 struct ControlState {
@@ -61,8 +61,8 @@ struct ControlState {
   std::string primary;
   Config config;
   bool lossy = false;  // the operator accepted that acknowledged records might be missing here
-  // What could not be proven and was taken on the word of `actor`: that silent nodes were not let
-  // go on alone. Empty: nothing was.
+  // The statement that could not be proven, and for which `actor` gave his word: that silent nodes
+  // did not continue alone. Empty: no word was needed.
   std::string word;
   std::string reason;       // why this was decided, in the operator's or the program's words
   std::string actor;        // who decided it: operator and host, or "automatic"
@@ -71,7 +71,7 @@ struct ControlState {
   bool operator==(const ControlState&) const = default;
 };
 
-// Its Config, and the lengths of its texts.
+// Checks the Config and the lengths of the texts.
 Status ValidateControl(const ControlState& state);
 // The entry in the log's history for the epoch that begins with this state.
 EpochEntry EntryOf(uint64_t epoch, uint64_t first_index, const ControlState& state);

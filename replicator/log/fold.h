@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// fold.h — a view of a log that is made of its committed records, one after the other. The log is
-// the truth: a fold can be forgotten at any time, and made again from the log.
+// fold.h — a view of a log that is computed from its committed records, in order. The log is the
+// truth: a fold can be deleted at any time, and rebuilt from the log.
 //
 // The node's follower (node/view/follower.h) drives all folds. It asks each fold how far it has
 // come, and gives it the records that follow.
@@ -30,14 +30,13 @@ class Fold {
  public:
   virtual ~Fold() = default;
 
-  // How far this fold has come in `log`. A fold that has not begun returns Applied{}, which is no
-  // place in any log: Rewind is called before the first record.
+  // How far this fold has come in `log`. A fold that has not begun returns Applied{}, which matches
+  // no place in any log, so Rewind is called before the first record.
   virtual Applied applied(const std::string& log) const = 0;
 
-  // Takes in committed records, which follow applied(). `end` is the place of the last one. A
-  // record that this node can't read, because its disk has damaged it, has index 0. After a failure
-  // the same records come again. kUnavailable: the fold has to wait for something else, and that is
-  // no trouble.
+  // Applies committed records, which follow applied(). `end` is the place of the last one. A record
+  // that is damaged on this node's disk has index 0. After a failure the same records are passed
+  // again. kUnavailable: the fold has to wait for something else; this is not an error.
   virtual Status Apply(const std::string& log, std::span<const RecordView> records,
                        const Applied& end) = 0;
 

@@ -33,13 +33,13 @@ struct ItemVersion {
   std::string value;
   std::string unit;
   std::vector<std::string> documents = {};  // the items of documents that it refers to
-  bool refers = false;                      // `documents` is not empty, also where it is left out
+  bool refers = false;  // it refers to documents; also set if `documents` is left out
 };
 
 // Records of these kinds are versions of an item. Control records, notes and kinds that this
 // program does not know are not.
 bool IsItem(RecordKind kind);
-// The version that a record makes. `record.kind` satisfies IsItem (CHECKed).
+// The version that a record creates. `record.kind` satisfies IsItem (CHECKed).
 ItemVersion MakeItemVersion(const RecordView& record);
 
 // What a record says about its package is indexed too, as versions of items with these names. So
@@ -70,7 +70,7 @@ struct ItemRange {
   bool brief = false;
   bool statements = false;  // also kTitleItem, kValueItem and kUnitItem
 };
-// What a visitor wants to see next. kWhole: the same version again, with everything.
+// What a visitor wants to see next. kWhole: the same version again, with all fields.
 enum class Visit : uint8_t { kNext, kNextItem, kNextPackage, kStop, kWhole };
 
 // A batch of one source: the position that the source gave it, and its last record.
@@ -101,7 +101,7 @@ class ItemIndex {
   using PositionVisitor = std::function<void(const std::string& source, const SourcePosition&)>;
   virtual Status VisitPositions(const std::string& log, const PositionVisitor& each) const = 0;
 
-  // Says that the index may be wrong: the store rebuilds it from the log when it is opened next.
+  // Marks the index as possibly wrong: the store rebuilds it from the log when it is opened next.
   virtual Status MarkStale() = 0;
 };
 

@@ -158,8 +158,8 @@ Result<uint64_t> IndexAtTime(const LogStore& store, const std::string& log, uint
   if (by_time == last) return by_time;
   ASSIGN_OR_RETURN(const Record newest, ReadRecord(store, log, last));
   if (newest.clock_us == 0) return by_time;
-  // The primary's clock stood ahead, and was put right. Until it comes there again, all records
-  // have one time, and only the clock tells them apart.
+  // The primary's clock was ahead, and was set back. Until it reaches that time again, all records
+  // have the same time_us, and only clock_us distinguishes them.
   ASSIGN_OR_RETURN(const uint64_t ahead, find(by_time, [&](const Record& record) {
                      return record.time_us < newest.time_us || record.clock_us == 0;
                    }));

@@ -17,7 +17,7 @@ namespace kembar {
 
 // Selects items and their versions. An empty field sets no condition.
 struct ItemQuery {
-  std::string package;         // exactly this one ("-" too); the others cost nothing
+  std::string package;         // exactly this package (also "-"); others are not read
   std::string package_prefix;  // packages whose name begins with this
   std::string item_prefix;
   uint64_t as_of = UINT64_MAX;  // versions up to this index; at most the commit index
@@ -62,8 +62,8 @@ Result<uint64_t> FindBatch(const Store& store, const std::string& log, const std
                            uint64_t position, const std::vector<Draft>& drafts);
 
 // The index of the last record up to `last` that was appended at or before `time_us`; 0 if none.
-// Reads some twenty records for a million. While the primary's clock is behind the newest record's
-// time, because it was put right, the clock decides.
+// It reads about twenty records of a million. If the primary's clock was set back, so that it is
+// behind the newest record's time, the clock's time decides.
 Result<uint64_t> IndexAtTime(const LogStore& store, const std::string& log, uint64_t last,
                              int64_t time_us);
 

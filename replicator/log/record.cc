@@ -38,7 +38,7 @@ bool ReadText(ByteReader* in, std::string_view* text, size_t bytes_max = kNameBy
   return in->ok() && text->size() <= bytes_max;
 }
 
-// What stands before the texts.
+// Reads the fields that come before the texts.
 Status ReadNumbers(ByteReader* in, RecordView* record, bool* has_documents) {
   const uint8_t version = in->U8();
   if (!in->ok()) return BadFrame("empty");
@@ -74,7 +74,7 @@ Status ReadDocuments(ByteReader* in, std::vector<std::string_view>* documents) {
   return Status::Ok();
 }
 
-// Each record is read several times on its way, so all that this calls is inlined.
+// Each record is decoded several times, so everything that this function calls is inlined.
 [[gnu::flatten]] Status ReadFrame(std::string_view frame, RecordView* record) {
   ByteReader in(frame);
   bool has_documents = false;
@@ -108,7 +108,7 @@ Status ValidateName(std::string_view field, std::string_view name) {
   return Status::Ok();
 }
 
-// Of a draft or a record.
+// T is a draft or a record.
 template <class T>
 Status ValidateFields(const T& fields) {
   RETURN_IF_ERROR(ValidateName("package", fields.package));

@@ -5,7 +5,7 @@
 // exactly the bytes that they hold. It has no checksum of its own: the Merkle tree checks the
 // frames, and the store and the transport add their own checksums.
 //
-// Frame (integers are little-endian; str is a varint length and so many bytes):
+// Frame (integers are little-endian; str is a varint length and that many bytes):
 //   u8 version = 1 | u64 index | u64 epoch | i64 time_us | u8 kind | u8 flags |
 //   i64 clock_us, if flags say so | varint position | str source | str package | str item | str
 //   title | str value | str unit | str key | documents, if flags say so: varint count, so many str
@@ -34,7 +34,7 @@ enum class RecordKind : uint8_t {
   kNote = 18,        // an operator's act that is worth recording, as text; changes nothing
 };
 
-// The records that every replica interprets.
+// Whether records of this kind are control records, which every replica interprets.
 bool IsControl(RecordKind kind);
 
 // The package of records that belong to no package.
@@ -46,11 +46,11 @@ struct BasicRecord {
   uint64_t epoch = 0;  // the epoch in which it was appended
   // When it was appended, in microseconds since 1970 UTC. Never below that of the record before.
   int64_t time_us = 0;
-  int64_t clock_us = 0;  // what the primary's clock showed, if that was earlier; 0: time_us
+  int64_t clock_us = 0;  // the primary's clock, if it was behind time_us; otherwise 0
   RecordKind kind = RecordKind::kPut;
   bool batch_end = true;  // last record of an atomic append; commit never stops inside a batch
   Text source;            // who appended it; empty for control records
-  uint64_t position = 0;  // the source's own count; the same for a whole batch, and growing
+  uint64_t position = 0;  // the source's number for the whole batch; it grows
   Text package = kNoPackage;
   Text item;
   Text title;  // the title of its package, if this record states it; otherwise empty
@@ -60,8 +60,8 @@ struct BasicRecord {
   // key is destroyed, its payloads can't be read any more, while all hashes stay valid.
   // No source sets it yet.
   Text key;
-  // The items of documents that this row refers to. Its package needs them. They are a part of the
-  // record, so that they live and die with the row.
+  // The items of the documents that this row refers to, which its package needs. They are a part of
+  // the record, so that they change and are deleted together with the row.
   std::vector<Text> documents = {};
   Text payload;  // opaque bytes
 };
@@ -72,7 +72,7 @@ std::string EncodeRecord(const Record& record);
 using RecordView = BasicRecord<std::string_view>;
 // kCorrupt when `frame` is not exactly one well-formed record.
 Result<RecordView> ViewRecord(std::string_view frame);
-// The same record, with texts of its own.
+// Returns a copy of the record that owns its texts.
 Record ToRecord(const RecordView& view);
 Result<Record> DecodeRecord(std::string_view frame);
 
@@ -105,8 +105,8 @@ struct FrameBatch {
   uint64_t last_index() const { return first_index + frames.size() - 1; }
 };
 using SharedBatch = std::shared_ptr<const FrameBatch>;
-// Its records, which point into it. An empty frame gives a record with index 0. kCorrupt when
-// another frame is no record.
+// Returns the batch's records, which point into it. An empty frame gives a record with index 0.
+// kCorrupt: another frame is not a valid record.
 Result<std::vector<RecordView>> ViewRecords(const FrameBatch& batch);
 
 }  // namespace kembar

@@ -58,8 +58,8 @@ struct Truncation {
   uint64_t acknowledged_to = 0;  // records up to here had been committed (a lossy failover)
 };
 
-// One log's part of an atomic Write. Order of effect: truncate, append, hard state. Or the log is
-// removed, and the Write brings nothing else of it.
+// One log's part of an atomic Write. It takes effect in this order: truncate, append, hard state.
+// If `remove` is set, the log is removed, and the Write must contain nothing else for it.
 struct LogWrite {
   std::string log;
   std::optional<Truncation> truncate;
@@ -69,7 +69,7 @@ struct LogWrite {
   bool remove = false;
 };
 
-// Everything a replica needs to go on after a restart.
+// Everything that a replica needs to continue after a restart.
 struct Recovered {
   HardState hard;
   uint64_t last_index = 0;
@@ -116,10 +116,9 @@ class LogStore {
                       const FrameVisitor& each) const = 0;
   virtual Result<Digest> RootAt(const std::string& log, uint64_t size) const = 0;
   virtual Result<Digest> TreeNode(const std::string& log, uint8_t level, uint64_t offset) const = 0;
-  // Gives what is stored for records `from` to `to`, for a caller who checks it himself: the frame,
-  // and the hashes of the tree nodes that the record completes, in the order of
-  // merkle::Frontier::Append. `each` returns false to stop. After an error, the record behind the
-  // last one that was given can't be read.
+  // Visits what is stored for records `from` to `to`, unchecked: the frame, and the hashes of the
+  // tree nodes that the record completes, in the order of merkle::Frontier::Append. `each` returns
+  // false to stop. After an error, the unreadable record is the one after the last visited.
   using StoredVisitor = std::function<bool(std::string_view frame, std::string_view hashes)>;
   virtual Status VisitStored(const std::string& log, uint64_t from, uint64_t to,
                              const StoredVisitor& each) const = 0;
@@ -129,12 +128,12 @@ class LogStore {
                                                              uint64_t from,
                                                              size_t bytes_max) const = 0;
 
-  // Logs that a Write has removed, while the folds may still hold something of them. Such a log
-  // must not begin again before FinishRemoval.
+  // Logs that a Write has removed, but of which the folds may still hold data. Such a log must not
+  // be created again before FinishRemoval.
   virtual Result<std::vector<std::string>> Removed() const = 0;
   virtual Status FinishRemoval(const std::string& log) = 0;
 
-  // This data directory's identity: made at creation, never changed.
+  // This data directory's identity. It is chosen when the directory is created, and never changes.
   virtual const std::string& node_uuid() const = 0;
 };
 

@@ -34,7 +34,7 @@ uint64_t ChunkCount(uint64_t size);
 // chunks as its size needs, and it keeps the limits. Equal documents have equal bytes.
 std::string EncodeDocument(const Document& document);
 
-// Any bytes may be given: the result is a document, or kCorrupt with the reason. Unknown fields are
+// Accepts any bytes, and returns a document, or kCorrupt with the reason. Unknown fields are
 // skipped, so that records of a newer agent can be read. The memory needed is a small multiple of
 // the list of chunks, whatever the payload contains.
 Result<Document> DecodeDocument(std::string_view payload);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// items.h — the names of all items that Kembar itself writes into a log. One function makes each
+// items.h — the names of all items that Kembar itself writes into a log. One function builds each
 // form, and ParseItem reads them all (docs/capture.md, docs/documents.md).
 //
 // Every name has exactly one spelling. A part that would make the name too long for a log is
@@ -34,8 +34,8 @@ struct TableName {
 // Reads "schema.table" of a configuration; the first dot separates the parts. kInvalid: no dot.
 Result<TableName> ParseTableName(std::string_view text);
 
-// --- What the names of each kind begin with ---
-// Of a captured database:
+// --- The prefixes of item names ---
+// Items of a captured database:
 inline constexpr char kRowPrefix[] = "row/";
 inline constexpr char kTablePrefix[] = "table/";
 inline constexpr char kSequencePrefix[] = "sequence/";
@@ -44,7 +44,7 @@ inline constexpr char kPayloadPartPrefix[] = "payload-part/";  // tools/capture/
 inline constexpr char kSchemaPrefix[] = "schema/";
 inline constexpr char kPreDataItem[] = "schema/pre-data";
 inline constexpr char kPostDataItem[] = "schema/post-data";
-// Of a source, whose name follows:
+// Items about a source. The source's name follows the prefix.
 inline constexpr char kMappingPrefix[] = "mapping/";
 inline constexpr char kTransactionPrefix[] = "transaction/";
 inline constexpr char kTransactionPartPrefix[] = "transaction-part/";
@@ -53,16 +53,15 @@ inline constexpr char kRetiredPrefix[] = "retired/";
 inline constexpr char kIdentityPrefix[] = "source/";
 inline constexpr char kMountsPrefix[] = "mounts/";
 inline constexpr char kProgressPrefix[] =
-    "progress/";  // written now and then while it makes progress
-inline constexpr char kTroublePrefix[] = "trouble/";  // lives while something is wrong with it
-// Of a node, whose name follows: the result of a restore drill (replicator/health/drill.h).
+    "progress/";  // written periodically while the source makes progress
+inline constexpr char kTroublePrefix[] = "trouble/";  // exists while the source has alarms
+// The result of a restore drill (replicator/health/drill.h). A node's name follows the prefix.
 inline constexpr char kDrillPrefix[] = "drill/";
-// Of a node, whose name follows, and then the key of an alarm (Alarm::key):
-// What a person appends with kembarctl comes from this source, followed by his name. A node that
-// knows people by their certificates lets nobody append as somebody else.
+// The source of a person's appends with kembarctl: this prefix and the person's name. A node that
+// knows people by their certificates lets nobody append under another name.
 inline constexpr char kPersonSource[] = "kembarctl/";
-inline constexpr char kAcknowledgedPrefix[] = "acknowledged/";
-// Of files, whose encoded path follows (percent.h), and of manual procurement:
+inline constexpr char kAcknowledgedPrefix[] = "acknowledged/";  // then NODE/Alarm::key
+// Files (the encoded path follows, see percent.h), and manual procurement:
 inline constexpr char kDocumentPrefix[] = "document/";
 inline constexpr char kManualPrefix[] = "manual/";
 
@@ -86,7 +85,7 @@ enum class ItemKind : uint8_t {
   kAcknowledged,
   kDocument,
   kManual,
-  kOther,  // of another origin: an import, an operator's append
+  kOther,  // any other item, such as an import or an operator's append
 };
 
 struct ItemName {
@@ -99,8 +98,8 @@ ItemName ParseItem(std::string_view item);
 
 // "row/S.T/K", where K is made of the values of the key's columns. No value may be NULL.
 std::string RowItem(const TableName& table, std::span<const std::string_view> key);
-// The values of the key's columns. Nothing if the name contains only their SHA-256, or if RowItem
-// can't have made it.
+// Returns the values of the key's columns. Returns nothing if the name contains only their SHA-256,
+// or is not a result of RowItem.
 std::optional<std::vector<std::string>> RowKeyValues(std::string_view key);
 
 // "row/S.T/~SHA256/N" in a table without key. N counts equal rows from 1.
@@ -109,7 +108,7 @@ struct KeylessKey {
   uint64_t n = 0;
 };
 std::string KeylessRowItem(const TableName& table, const Digest& payload_sha256, uint64_t n);
-// Nothing for a row with a key.
+// Returns nothing for a row with a key.
 std::optional<KeylessKey> ParseKeylessKey(std::string_view key);
 
 // "row/S.T/": the items of all rows of a table begin with this.
@@ -128,7 +127,7 @@ std::string MountsItem(std::string_view source);
 std::string ProgressItem(std::string_view source);
 std::string TroubleItem(std::string_view source);
 std::string DrillItem(std::string_view node);
-// A person of the node's site has seen this alarm.
+// The item that says that a person at the node's site has seen this alarm.
 std::string AcknowledgedItem(std::string_view node, std::string_view alarm_key);
 
 std::string DocumentItem(std::string_view encoded_path);
@@ -136,12 +135,11 @@ std::string ManualItem(std::string_view contract_number);
 
 bool IsDocument(std::string_view item);
 
-// The agent writes this file into the directory of documents every few minutes, and sees whether it
-// comes into the log.
+// The agent writes this file into the directory of documents every few minutes, and checks that it
+// arrives in the log.
 inline constexpr char kCanaryFile[] = ".kembar-canary";
 
-// `prefix` and `rest`. If that is longer than a name may be: `prefix`, "~" and the SHA-256 of
-// `rest`.
+// Returns `prefix` + `rest`, or, if that is too long for a name, `prefix` + "~" + SHA-256(`rest`).
 std::string FittingName(std::string_view prefix, std::string_view rest);
 
 }  // namespace kembar

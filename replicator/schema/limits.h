@@ -42,8 +42,8 @@ static_assert((7 + kRecordDocumentsMax) * (kNameBytesMax + 2) + kPayloadBytesMax
               "the largest record fits into one append");
 static_assert(kPartBytes <= kPayloadBytesMax);
 static_assert(kDocumentPayloadMax <= kPayloadBytesMax);
-// A chunk takes 64 hexadecimal digits, two quotes and a comma. Encoding makes three characters of
-// one byte of a path, and six of one of the source's name. The rest is names and numbers.
+// A chunk takes 64 hexadecimal digits, two quotes and a comma. Encoding turns one byte of a path
+// into three characters, and one byte of the source's name into six. The rest is keys and numbers.
 static_assert(67 * kDocumentChunksMax + 3 * kPathBytesMax + 6 * kNameBytesMax + 1'024 <=
                   kDocumentPayloadMax,
               "the record of the largest document can be read");
