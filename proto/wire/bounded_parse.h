@@ -18,10 +18,10 @@
 
 namespace kembar {
 
-// Counts the elements of all lists in a message, and its unknown fields.
+// The limit for the elements of all lists in a message, plus its unknown fields.
 inline constexpr int64_t kMessageElementsMax = 600'000;
 
-// Takes the elements of one message from `*left`. False: there are too many, or it is malformed.
+// Subtracts the message's elements from `*left`. False: there are too many, or it is malformed.
 inline bool CountElements(google::protobuf::io::CodedInputStream* in,
                           const google::protobuf::Descriptor& type, int64_t* left) {
   using Wire = google::protobuf::internal::WireFormatLite;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// completions.h — runs what follows an asynchronous operation of gRPC, on the thread that polls.
+// completions.h — runs the handlers of gRPC's asynchronous operations on the thread that polls.
 //
 //   stream->Read(&message, Completions::Then([](bool ok) { … }));
 //
@@ -32,7 +32,7 @@ class Completions {
   // Returns the tag for one operation. Poll calls the handler and frees it.
   static Handler* Then(Handler handler) { return new Handler(std::move(handler)); }
 
-  // Waits for the next completion or for Wake, and handles it. False: `until` has come first.
+  // Waits for the next completion or for Wake, and handles it. False: `until` was reached first.
   bool Poll(std::chrono::steady_clock::time_point until);
   void Wake();
 

@@ -25,9 +25,9 @@ static_assert((kAppendBytesMax + (size_t{4} << 20)) / kFrameOverheadMax <= kMess
 
 constexpr int kMessageBytes = static_cast<int>(kMessageBytesMax);
 constexpr int kWindowBytes = 8 << 20;
-constexpr int kKeepaliveMs = 3'000;  // a ping is sent after so long without data
-// The connection ends after so long without its answer. A client that is busy with what it has
-// read, such as a restore that waits for its database, reads nothing and answers no ping meanwhile.
+constexpr int kKeepaliveMs = 3'000;  // a ping is sent after this time without data
+// The connection ends if a ping is not answered within this time. A busy client, such as a restore
+// that waits for its database, reads nothing and answers no ping meanwhile.
 constexpr int kPatienceMs = 30'000;
 constexpr int kLinkPatienceMs = 3'000;  // a node always reads its links
 constexpr int kPingIntervalMinMs = 500;
@@ -35,18 +35,18 @@ constexpr int kReconnectMinMs = 50;
 constexpr int kReconnectMaxMs = 500;  // so that a restarted node is found again quickly
 constexpr int kConnectTimeoutMs = 5'000;
 constexpr int kStreamsMax = 256;    // calls at a time on one connection; more wait at the client
-constexpr int kThreadsMax = 2'048;  // of all calls that hold one; more are refused
+constexpr int kThreadsMax = 2'048;  // for calls that need a thread; more are refused
 constexpr int kHandshakeTimeoutMs = 10'000;  // then a silent connection is closed
 
-// The host name in the certificate of every node (deploy/certificates.sh). Who a node is stands in
-// the certificate's URI; without a name that fits, gRPC would complain at each connection.
+// The host name in the certificate of every node (deploy/certificates.sh). A node's identity is the
+// certificate's URI; but without a matching host name, gRPC would complain at each connection.
 constexpr char kServerName[] = "node.kembar";
 
 // The settings of both ends. `set` is called with the name and the value of each.
 template <class Set>
 void SetCommon(const Set& set) {
-  // Debian builds abseil so that each lock of gRPC's looks for deadlocks, which takes 5 % of a
-  // node's time.
+  // With Debian's abseil, every lock in gRPC checks for deadlocks, which takes 5 % of a node's
+  // time.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   set(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
   set(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kPatienceMs);
@@ -167,7 +167,7 @@ std::function<void(int fd)> TakeConnections(
           grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
           MakeServerCredentials(access));
   return [acceptor](int fd) {
-    // No ping can be sent to a client that reads nothing, so TCP must give it up. gRPC sets this
+    // No ping can be sent to a client that reads nothing, so TCP must time out. gRPC sets this
     // for the connections that it accepts itself.
     ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kPatienceMs, sizeof kPatienceMs);
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;

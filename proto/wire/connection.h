@@ -3,7 +3,7 @@
 // tools to nodes. The two ends must agree on message sizes, HTTP/2 windows and keepalive.
 //
 // A node that has dialled another one notices within six seconds that it is gone. All others notice
-// it within 33 seconds, because they may be busy. Whoever cannot wait sets a deadline for its call.
+// it within 33 seconds, because they may be busy. A caller that cannot wait sets a deadline.
 //
 // Each streamed answer ends with a trailer that says how many messages it had. A client that has
 // read fewer gets kCorrupt in place of OK: gRPC itself says nothing when a message could not be
@@ -30,9 +30,8 @@ namespace kembar {
 void Listen(const std::string& address, grpc::ServerBuilder* builder, int* port,
             const std::shared_ptr<grpc::AuthMetadataProcessor>& access = nullptr);
 
-// The same for a program that accepts the connections itself. It gives each one to the function
-// that this returns, from when the server runs. Messages that are being received may take
-// `buffer_bytes` together.
+// Like Listen, for a program that accepts the connections itself. Once the server runs, it passes
+// each one to the returned function. Incoming messages may use `buffer_bytes` in total.
 std::function<void(int fd)> TakeConnections(
     grpc::ServerBuilder* builder, const std::shared_ptr<grpc::AuthMetadataProcessor>& access,
     size_t buffer_bytes);

@@ -41,14 +41,14 @@ constexpr Ours FromProtoEnum(Wire value) {
 // appends the drafts checks their limits.
 Status FromProto(v1::AppendRequest* request, AppendRequest* out);
 void ToProto(const Record& in, v1::Record* out);
-// Decodes a frame, and adds its exact bytes if `with_frame`. kCorrupt: it is no record.
+// Decodes a frame, and adds its exact bytes if `with_frame`. kCorrupt: it is not a record.
 Status FrameToProto(const std::string& frame, bool with_frame, v1::Record* out);
 
 // ---- State and membership of a log -------------------------------------------------------------
 
 Status FromProto(const v1::Config& in, Config* out);  // only what ValidateConfig accepts
 void ToProto(const Config& in, v1::Config* out);
-Status FromProto(const v1::ControlState& in, ControlState* out);  // the same: ValidateControl
+Status FromProto(const v1::ControlState& in, ControlState* out);  // checked by ValidateControl
 void ToProto(const ControlState& in, v1::ControlState* out);
 void ToProto(const std::string& log, const ReplicaStatus& in, v1::LogStatus* out);
 void ToProto(const FenceAnswer& in, v1::FenceResponse* out);
@@ -58,7 +58,7 @@ Status FromProto(const HistoryField& in, EpochHistory* out);
 void ToProto(const QuarantineInfo& in, v1::QuarantineEntry* out);
 // `node` is the node that raises the alarm.
 void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out);
-// Nothing: this version does not know the condition, and only the alarm's text can be shown.
+// Returns nothing if this version does not know the condition; then only its text can be shown.
 std::optional<Alarm> FromProto(const v1::Alarm& in);
 Severity FromProto(v1::Severity in);  // kUnknown when unset or of a later version
 

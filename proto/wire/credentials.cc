@@ -43,8 +43,8 @@ Result<std::string> ReadFile(const std::string& path) {
 
 std::string_view View(grpc::string_ref text) { return {text.data(), text.size()}; }
 
-// Looks at the other end's certificate after gRPC has found it valid and signed by one of the
-// authorities: the authority must be that of the institution which the certificate names.
+// Checks the other end's certificate after gRPC has found it valid and signed by one of the
+// authorities. That authority must belong to the institution that the certificate names.
 class Verifier final : public tls::ExternalCertificateVerifier {
  public:
   // With `only_nodes`, agents and people are refused.
@@ -54,7 +54,7 @@ class Verifier final : public tls::ExternalCertificateVerifier {
   bool Verify(tls::TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)>,
               grpc::Status* result) override {
     *result = Check(View(request->peer_cert()));
-    return true;  // the result is there already
+    return true;  // the check is synchronous
   }
   void Cancel(tls::TlsCustomVerificationCheckRequest*) override {}
 
@@ -101,7 +101,7 @@ class MemoryFile {
   int fd_ = -1;  // gRPC reads it as long as the program runs
 };
 
-// What stands in the files of an operator, once it fits together.
+// The contents of the operator's files, after they have been checked.
 struct Checked {
   std::string pair;  // key and certificate
   std::string authorities;
@@ -125,8 +125,8 @@ Result<Checked> ReadChecked(const TlsFiles& files) {
   return Checked{key + "\n" + certificate, std::move(authorities), *std::move(self)};
 }
 
-// gRPC reads these files again and again. Between them and the operator's files stands a check: as
-// long as only one of two files was replaced, or a wrong one, what was good before stays in use.
+// gRPC rereads these copies periodically. The operator's files are copied only after a check: while
+// only one of two files was replaced, or a file is wrong, the last good set stays in use.
 class Tls {
  public:
   explicit Tls(TlsFiles files) : files_(std::move(files)) {}

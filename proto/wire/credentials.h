@@ -3,12 +3,12 @@
 // chooses credentials, for nodes and for tools.
 //
 // A program has one identity: UseTls is called once, before the first connection. From then on each
-// connection is TLS 1.3, both ends show a certificate, and whoever answers a client must be a node.
-// A program that never calls it speaks without encryption; a node then listens on loopback only.
+// connection uses TLS 1.3, both ends show a certificate, and every server must be a node. A program
+// that never calls it uses no encryption; a node then listens on loopback only.
 //
 // Files are read again when they change: a certificate can be renewed without a restart, and no
-// connection is dropped. What does not fit together changes nothing, so key and certificate may be
-// replaced one after the other.
+// connection is dropped. Files that do not match each other are ignored, so key and certificate may
+// be replaced one after the other.
 //
 // Thread-safety: any thread, after UseTls has returned.
 #pragma once
@@ -30,7 +30,7 @@ namespace kembar {
 
 struct TlsFiles {
   std::string certificate;  // PEM; empty: no TLS
-  std::string key;          // PEM; empty: it stands in `certificate` too
+  std::string key;          // PEM; empty: the key is in the `certificate` file
   std::string authorities;  // PEM; the authorities of all institutions that are trusted
 };
 
@@ -40,13 +40,12 @@ Status UseTls(const TlsFiles& files);
 
 // Who this program is; null without TLS.
 const Identity* OwnIdentity();
-// Seconds until the certificate expires that this program uses now; 0: it has. Without TLS there is
-// none that could.
+// Seconds until this program's certificate expires; 0: it has expired. INT64_MAX without TLS.
 int64_t OwnSecondsValid();
 // Who is at the other end of a connection; kInvalid without TLS.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);
 
-// `access` decides about each call by TLS before its handler runs; null: every call is allowed.
+// `access` checks each TLS call before its handler runs; null: every call is allowed.
 std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(
     const std::shared_ptr<grpc::AuthMetadataProcessor>& access);
 std::shared_ptr<grpc::ChannelCredentials> MakeChannelCredentials();

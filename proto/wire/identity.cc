@@ -100,7 +100,7 @@ std::string Identity::ToString() const {
 }
 
 Result<Identity> ParseIdentity(std::string_view uri) {
-  const Status wrong(Code::kInvalid, "it names nobody as spiffe://INSTITUTION/KIND/NAME does",
+  const Status wrong(Code::kInvalid, "it is not of the form spiffe://INSTITUTION/KIND/NAME",
                      "kinds are node, agent and person");
   if (!uri.starts_with(kScheme)) return wrong;
   uri.remove_prefix(kScheme.size());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// identity.h — who stands behind a certificate.
+// identity.h — the identity that a certificate proves.
 //
 // Each institution has an authority of its own. The certificate of the authority names the
 // institution as a URI, "spiffe://tebo.go.id". Each certificate that it signs names one machine or
@@ -31,15 +31,15 @@ struct Identity {
 // "spiffe://INSTITUTION/node|agent|person/NAME".
 Result<Identity> ParseIdentity(std::string_view uri);
 
-// The identity in `certificate`, once an authority of that institution among `authorities` is found
-// to have signed it. Both are PEM. Whether the certificate is valid today is not checked here: TLS
-// does that. kInvalid says what is wrong.
+// Returns the identity in `certificate`, if an authority of its institution among `authorities` has
+// signed it. Both are PEM. TLS, not this function, checks whether the certificate is valid today.
+// kInvalid says what is wrong.
 Result<Identity> Identify(std::string_view certificate, std::string_view authorities);
 
-// The institution of an authority (PEM), such as "tebo.go.id". kInvalid: it is no authority.
+// The institution of an authority (PEM), such as "tebo.go.id". kInvalid: it is not an authority.
 Result<std::string> InstitutionOf(std::string_view authority);
 
-// Seconds until the certificate expires. kInvalid: it is no certificate, or is not valid now.
+// Seconds until the certificate expires. kInvalid: it is not a certificate, or is not valid now.
 Result<int64_t> SecondsValid(std::string_view certificate);
 // Whether `key` (PEM, without a passphrase) is the private key of `certificate`.
 bool IsKeyOf(std::string_view key, std::string_view certificate);

@@ -36,7 +36,7 @@ std::string EscapeMetadata(std::string_view text) {
   return out;
 }
 
-// gRPC has fewer codes. Where several of ours share one, it alone means the first of them.
+// gRPC has fewer codes. If several of ours share one, it is translated back to the first of them.
 constexpr std::pair<Code, grpc::StatusCode> kCodes[] = {
     {Code::kOk, grpc::StatusCode::OK},
     {Code::kInvalid, grpc::StatusCode::INVALID_ARGUMENT},
@@ -67,7 +67,7 @@ grpc::StatusCode ToGrpcCode(Code code) {
 }
 
 Code FromGrpcCode(grpc::StatusCode code) {
-  // The node refuses us, however often we ask.
+  // The node refuses us, so a retry would not help.
   if (code == grpc::StatusCode::UNAUTHENTICATED) return Code::kDenied;
   for (const auto& [ours, grpcs] : kCodes) {
     if (grpcs == code) return ours;
@@ -96,9 +96,9 @@ constexpr Reason kReasons[] = {
     {"Network is unreachable", "there is no way to that network", "is the network or VPN up?"},
     {"No route to host", "there is no way to that host", "is the network or VPN up?"},
     {"handshake failed", kMisfit, "see --tls-cert and --tls-ca"},
-    {"verification check failed", kMisfit, "see --tls-cert and --tls-ca"},  // ours, of its identity
+    {"verification check failed", kMisfit, "see --tls-cert and --tls-ca"},  // our Verifier
     {"handshaker shutdown", "no answer", "is the network or VPN up? Does the site use TLS?"},
-    // So does a node that refuses our certificate. After a connection there is no colon before it.
+    // A node that refuses our certificate causes this. A lost connection has no colon here.
     {": Socket closed", "the connection is closed at once",
      "does the site accept your certificate? See --tls-cert and --tls-ca"},
     {"failed to connect to all addresses", "no answer", "is the network or VPN up?"},
@@ -145,7 +145,7 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) 
     return {Code::kUnavailable, std::move(text), "the node is too busy; try again"};
   }
   for (const Reason& reason : kReasons) {
-    if (exact || text.find(reason.grpc) == text.npos) continue;  // else a node's own words
+    if (exact || text.find(reason.grpc) == text.npos) continue;  // keep a node's own text
     return {code, std::string(reason.message), std::string(reason.hint)};
   }
   if (text.empty()) text = CodeName(code);

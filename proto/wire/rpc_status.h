@@ -38,7 +38,7 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context);
 PrimaryHint PrimaryFrom(const grpc::ClientContext& context);
 // Whether the same request may succeed later, perhaps at another node.
 bool IsRetryable(Code code);
-// Whether there was no call because this end does not accept the other's certificate, for example
+// Whether the call failed because this end does not accept the other end's certificate, for example
 // because it has expired.
 bool IsMisfit(const Status& status);
 // Whether a failure says only that the time was up, and has no message from the node.
