@@ -25,7 +25,7 @@ namespace {
 constexpr auto kAnswerWait = std::chrono::seconds(3);
 constexpr uint64_t kReservesFree = 2;  // with less, contents of documents are refused
 
-// Asks the node at `address` who it is, and what time it has.
+// Asks the node at `address` for its name and its time.
 Result<v1::StatusResponse> Ask(const std::string& address) {
   const auto admin = v1::Admin::NewStub(Connect(address));
   grpc::ClientContext context;
@@ -63,7 +63,7 @@ Status CheckData(const NodeConfig& config) {
   RETURN_IF_ERROR(CheckDirectoryOwner(config.data));
   std::error_code error;
   fs::path folder = fs::absolute(config.data, error);
-  // A directory that is missing will be made.
+  // A directory that is missing will be created.
   while (!fs::exists(folder, error) && folder.has_relative_path()) folder = folder.parent_path();
   if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
     return {Code::kPrecondition, UserName() + " cannot write to " + folder.string(),
@@ -71,7 +71,7 @@ Status CheckData(const NodeConfig& config) {
   }
   const Result<uint64_t> free = FreeBytesAt(folder.string());
   if (!free.ok()) {
-    return {Code::kIo, "it is not known how much is free on the disk with " + folder.string()};
+    return {Code::kIo, "cannot read the free space of the disk with " + folder.string()};
   }
   if (*free >= kReservesFree * config.disk_reserve_bytes) return {};
   return {Code::kPrecondition,
@@ -115,7 +115,7 @@ Status CheckExposure(const NodeConfig& config) {
   if (IsLoopback(at.host)) return {};
   return {Code::kPrecondition,
           "node.listen is " + config.listen + ", which other machines reach, and there is no [tls]",
-          "make certificates with kembar-certificates, or listen on 127.0.0.1"};
+          "create certificates with kembar-certificates, or listen on 127.0.0.1"};
 }
 
 std::vector<Check> CheckNode(const NodeConfig& config) {

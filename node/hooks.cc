@@ -24,8 +24,7 @@ namespace {
 constexpr std::chrono::seconds kLookEvery{1};
 constexpr int64_t kTryAgainNs = 60 * kSecondNs;
 
-// timeout(1) ends a program with everything that it has started: after its time, or when it gets a
-// signal itself.
+// timeout(1) ends a program and all its children when the time is up, or when it gets a signal.
 std::vector<std::string> CommandOf(const HookConfig& hook, const std::vector<std::string>& change) {
   std::vector<std::string> words = {"timeout", "--kill-after=1", std::to_string(hook.timeout_s),
                                     hook.program};
@@ -140,7 +139,7 @@ void Hooks::Run(const std::stop_token& stop) {
   }
 }
 
-// Only this thread changes what a hook was told.
+// Only this thread changes the state that a hook was notified of.
 void Hooks::Tell(const HookConfig& hook, const HookState& now, const std::stop_token& stop) {
   MutexLock lock(&mutex_);
   Told& told = told_[hook.program];

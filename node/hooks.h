@@ -24,17 +24,17 @@ namespace kembar {
 
 // {"role", LOG} or {"alarm", LOG, ID} -> the role or the severity.
 using HookState = std::map<std::vector<std::string>, std::string>;
-// Pure. "-" stands for alarms of the whole node. The alarm about hooks themselves is left out.
+// Pure. The log "-" means the whole node. The alarm about failed hooks is left out.
 HookState HookStateOf(const NodeFacts& facts);
 // The arguments for the first change from `told` to `now`; empty: nothing has changed. Pure.
 std::vector<std::string> FirstChange(const HookState& told, const HookState& now);
 
-// Runs a program without a shell, and waits. An error: it did not end with exit status 0 within
-// `hook.timeout_s`, or before `stop`.
+// Runs a program without a shell, and waits. Returns an error unless it exits with status 0 within
+// `hook.timeout_s` and before `stop`.
 Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
                const std::stop_token& stop);
 
-// What kembar-notify could not deliver at its last run. It leaves a note beside the data directory.
+// Reads what kembar-notify could not deliver last time, from its note beside the data directory.
 std::string ReadUndelivered(const std::string& data);
 
 class Hooks {
@@ -42,7 +42,7 @@ class Hooks {
   Hooks(std::function<std::vector<HookConfig>()> configured, std::function<NodeFacts()> look)
       : configured_(std::move(configured)), look_(std::move(look)) {}
   void Start();
-  void Stop() { thread_ = {}; }  // ends what still runs
+  void Stop() { thread_ = {}; }  // also ends a program that is still running
 
   // Why the last run of a program failed, by program.
   std::map<std::string, std::string> Failures() const;

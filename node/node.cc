@@ -96,7 +96,7 @@ struct Parts final : Node {
   bool stopping GUARDED_BY(mutex) = false;
   std::string broken GUARDED_BY(mutex);  // why the node must stop
 
-  // In the order in which they are made. They end in the reverse order.
+  // In the order of their creation. They are destroyed in reverse order.
   std::optional<ListeningSocket> grpc_socket, http_socket;
   std::shared_ptr<Access> access;  // null without TLS
   std::unique_ptr<RocksStore> store;
@@ -121,8 +121,8 @@ struct Parts final : Node {
   EventLoop watch{"kembar-watch"};
 };
 
-// This comes first. So a port in use is noticed before anything is opened, and the engine can say
-// to mirrors where clients reach this node. Who connects already waits until the servers run.
+// This runs first, so that a port in use is noticed before anything is opened, and the engine knows
+// the address that it sends to mirrors. Clients that connect early wait until the servers run.
 Status Parts::OpenPorts() {
   ASSIGN_OR_RETURN(grpc_socket, ListeningSocket::Open(config.listen));
   address = config.address == config.listen ? grpc_socket->address() : config.address;
@@ -159,7 +159,7 @@ Status Parts::OpenStore() {
   return {};
 }
 
-// The chunks are in a directory inside the node's, so that a copy of the node's is complete.
+// The chunks are inside the data directory, so that a copy of that directory is complete.
 Status Parts::OpenBlobs() {
   BlobStoreOptions options;
   options.dir = config.data + "/blobs";
@@ -316,7 +316,7 @@ Status Parts::StartServer() {
   return {};
 }
 
-// A log that has no room is refused alone.
+// If one log has no room, only that log is refused.
 void Parts::CheckDisk() {
   const std::shared_ptr<const NodeConfig> at = Current();
   const bool changed = disk->Look({.reserve_bytes = at->disk_reserve_bytes, .shares = at->shares},
@@ -394,7 +394,7 @@ Status Parts::Stop() {
   return broken.empty() ? Status() : Status(Code::kIo, broken);
 }
 
-// Of records and documents.
+// The size of each log's records and documents.
 Result<std::map<std::string, uint64_t>> Parts::LogBytes() const {
   ASSIGN_OR_RETURN(auto bytes, store->LogBytes());
   for (const auto& [log, chunks] : blobs->Stats().logs) bytes[log] += chunks.bytes;

@@ -24,7 +24,7 @@
 
 namespace kembar {
 
-// The certificate must be that of this node. Without one, nobody else may reach the node.
+// Checks that the certificate belongs to this node. Without one, the node must listen on loopback.
 Status CheckExposure(const NodeConfig& config);
 
 // What a node tests before it starts, for `kembard --check`: certificates, port, data directory,
@@ -38,11 +38,11 @@ class Node {
   static Result<std::unique_ptr<Node>> Start(NodeConfig config, std::function<void()> on_failure);
   virtual ~Node() = default;  // stops, and closes the store
 
-  // Refuses new work, finishes writes under way, and ends calls after a short wait. The first
-  // call says why the node had to stop, if it had.
+  // Refuses new work, finishes running writes, and ends calls after a short wait. If a failure
+  // forced the node to stop, the first call returns that failure.
   virtual Status Stop() = 0;
 
-  // Takes over what has changed in the configuration. Keys that cannot change while the node runs
+  // Applies the changes in the configuration. Keys that cannot change while the node runs
   // (KeepFixed) are ignored.
   virtual void Reload(const NodeConfig& next) = 0;
 
@@ -50,7 +50,7 @@ class Node {
   virtual void WaitForParts() const = 0;
 
   virtual const std::string& grpc_address() const = 0;  // with the port that was chosen
-  virtual const std::string& http_address() const = 0;  // the same; empty: off
+  virtual const std::string& http_address() const = 0;  // likewise; empty: HTTP is off
 };
 
 // For `kembard --rebuild`: renames a damaged data directory, and returns its new name,

@@ -60,10 +60,10 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const BlobStoreOptions& options,
   return family;
 }
 
-// RocksDB never rewrites a blob file, so deleted contents would stay in it as long as any other.
-// They are cut out of the file, which becomes sparse. A blob file of RocksDB begins with a header
-// of 30 bytes. Each blob has 32 bytes, which begin with the sizes of key and content, then the key
-// and the content. Behind a damaged header, nothing more of the file can be found.
+// RocksDB never rewrites a blob file, so deleted contents would stay in it until all its contents
+// are deleted. This function cuts them out of the file, which becomes sparse. A blob file begins
+// with a header of 30 bytes. Each blob has a header of 32 bytes, which begins with the sizes of key
+// and content; the key and the content follow. Blobs after a damaged header cannot be found.
 Status EraseBlobs(const std::string& file, const std::string& prefix) {
   constexpr off_t kFileHeader = 30;
   constexpr size_t kBlobHeader = 32;

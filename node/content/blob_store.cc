@@ -116,7 +116,7 @@ Status BlobStore::CountAll() {
   RETURN_IF_ERROR(blob_rocks::Map(index->status(), "scan the index of chunks"));
   std::unique_ptr<rocksdb::Iterator> aside(rocks_->Scan(BlobFamily::kAside));
   for (aside->SeekToFirst(); aside->Valid(); aside->Next()) ++stats_.aside;
-  if (blob_rocks::IsDamage(aside->status())) return {};  // nobody needs these chunks to go on
+  if (blob_rocks::IsDamage(aside->status())) return {};  // the node works without these chunks
   return blob_rocks::Map(aside->status(), "scan the damaged chunks");
 }
 
@@ -479,7 +479,7 @@ Result<std::vector<uint64_t>> BlobStore::DocumentsWith(const std::string& log,
   return documents;
 }
 
-// ---- What it shows -----------------------------------------------------------------------------
+// ---- Statistics --------------------------------------------------------------------------------
 
 BlobStats BlobStore::Stats() const {
   BlobStats stats;

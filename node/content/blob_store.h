@@ -94,26 +94,26 @@ class BlobStore {
   // kNotFound: not held. kCorrupt: it is damaged, and counts as missing now. Both name the chunk.
   Result<std::string> Get(const std::string& log, const Digest& digest);
 
-  // Leaves this much free from now on. `refused`: logs that take no new chunks, and why.
+  // Sets the free space that Put must leave. `refused`: logs that accept no new chunks, and why.
   void SetLimits(uint64_t reserve_bytes, std::map<std::string, std::string> refused);
-  // Why a log takes no new chunks; empty: it does.
+  // Why a log accepts no new chunks; empty: it accepts them.
   std::string WhyRefused(const std::string& log) const;
 
-  // Those of `digests` that are not held, in order, each once.
+  // Returns the digests that are not held, in order, each once.
   Result<std::vector<Digest>> Missing(const std::string& log,
                                       std::span<const Digest> digests) const;
 
-  // Whoever asks for a chunk in order to name it in a record has another week for that.
+  // Keeps these chunks for another week, so that a record can still name them (see CollectUnnamed).
   Status Renew(const std::string& log, std::span<const Digest> digests);
   // Deletes the log's chunks that no record has named within a week. The saved ledger must cover
   // all records.
   Status CollectUnnamed(const std::string& log, int64_t now_us);
 
-  // Deletes everything of a log that was removed from this node. To be repeated after a failure.
+  // Deletes all data of a log that was removed from this node. Call it again after a failure.
   Status Remove(const std::string& log);
 
-  // The damage that Get or CheckAll has found in a chunk since the start, even if the chunk was
-  // repaired since. Empty: there was none, or it was returned before.
+  // Returns the damage that Get or CheckAll has found in a chunk since the start, even if the chunk
+  // was repaired since. Empty: there was none, or an earlier call has returned it.
   std::string TakeDamage(const std::string& log, const Digest& digest);
   // True when Open found damaged files, so that chunks may be missing that count as held. It stays
   // true until CheckAll has read them all.
@@ -122,8 +122,8 @@ class BlobStore {
   // does not concern a single chunk; all other chunks are read nevertheless.
   Status CheckAll(const std::function<bool()>& go_on);
 
-  // The ledger of a log's documents. SaveLedger makes one step durable. LoadLedger gives all steps
-  // so far as one, but only the documents and chunks that are missing here.
+  // SaveLedger makes one step of a log's ledger durable. LoadLedger returns all saved steps as one
+  // step, which lists only the documents and chunks that are missing here.
   Status SaveLedger(const std::string& log, const LedgerStep& step);
   Result<LedgerStep> LoadLedger(const std::string& log) const;
   // A chunk that a document refers to: the first one whose name is not before `from`, or else the

@@ -13,7 +13,7 @@
 namespace kembar {
 namespace {
 
-// Steps without documents are saved after so many records, which are soon read again.
+// Steps without documents are saved only after this many records, which are quick to read again.
 constexpr uint64_t kRecordsBetweenSaves = 50'000;
 // Peers may speak about logs that this node does not hold yet. This bounds the memory for that.
 constexpr size_t kLogsMax = 10'000;
@@ -48,7 +48,7 @@ void Ledgers::Run() {
     MutexLock lock(&mutex_);
     for (const auto& [log, own] : logs_) {
       if (own.ledger.missing_chunks() > 0) ++logs_lacking;
-      // When the last missing document has arrived, this is said at once: somebody waits for it.
+      // When the last missing document has arrived, report that at once: somebody waits for it.
       const bool whole_now =
           own.said != nullptr && !own.said->missing.empty() && own.ledger.missing_documents() == 0;
       if (now_ms >= own.say_ms || whole_now) due.push_back(log);
@@ -58,8 +58,8 @@ void Ledgers::Run() {
   thread_.After(std::chrono::milliseconds(options_.turn_ms), [this] { Run(); });
 }
 
-// A ledger that is behind does not know all chunks that records name. No record names those that
-// another node has sent for a log just when it was removed.
+// A ledger that is behind does not know all chunks that records name, so its log is skipped. This
+// also deletes chunks that another node sent for a log just while the log was removed.
 void Ledgers::CollectUnnamed() {
   for (const auto& [log, held] : blobs_->Stats().logs) {
     if (blobs_->doubtful() || applied(log).index != engine_->CommitIndex(log)) continue;
@@ -122,7 +122,7 @@ Status Ledgers::Take(const std::string& log, const LedgerStep& step) {
     MutexLock lock(&mutex_);
     saved_to = logs_[log].saved_to;
   }
-  // The step is saved first, so that a start never finds less than what this node has said.
+  // The step is saved first, so that after a restart the node knows at least what it has reported.
   if (step.cut || !step.documents.empty() ||
       step.position.index >= saved_to + kRecordsBetweenSaves) {
     RETURN_IF_ERROR(blobs_->SaveLedger(log, step));
@@ -173,8 +173,8 @@ std::vector<Digest> Ledgers::NextMissing(const std::string& log, size_t max) {
 
 // ---- What the nodes say to each other ----------------------------------------------------------
 
-// A new statement goes to all nodes of the log, and the last one to a node whose link is new. If
-// the members change, that is a record, so there is a new statement then too.
+// A new statement goes to all nodes of the log; a newly linked node gets the last one. A change of
+// members is a record, so it causes a new statement too.
 void Ledgers::Say(const std::string& log, size_t logs_lacking) {
   SharedHolding said;
   std::set<std::string> peers;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// ledgers.h — keeps the ledger of each log's documents up to date (replicator/content/ledger.h) and
-// exchanges what the ledgers say between the nodes of the log. So a node knows whether a package is
-// whole here and at the other sites.
+// ledgers.h — keeps the ledger of each log's documents up to date (replicator/content/ledger.h),
+// and exchanges the ledgers' statements between the nodes of the log. So a node knows whether a
+// package is whole here and at the other sites.
 //
 // The ledgers are a fold: the node's follower gives them the committed records. They are saved in
 // the store of chunks, so that after a start only new records are read. While the store of chunks
 // is doubtful, the ledgers say nothing about documents.
 //
-// What other nodes said is not saved. Each node says everything again when a link comes up.
+// Statements of other nodes are not saved. Each node repeats its statements when a link comes up.
 //
 // Thread-safety: every method from any thread; Start and Stop by one.
 #pragma once
@@ -37,17 +37,17 @@ struct LedgerStats {
 struct LedgersOptions {
   // Hands a statement to the link layer; must not block. It is dropped if the peer is not linked.
   std::function<void(const std::string& peer, const std::string& log, const Holding&)> send;
-  int64_t turn_ms = 200;          // how often it looks whether there is something new to say
-  int64_t pause_ms = 250;         // least time between two statements about a log
+  int64_t turn_ms = 200;          // how often to check whether a new statement is due
+  int64_t pause_ms = 250;         // shortest time between two statements about a log
   int64_t listed_per_s = 4'000;   // documents that all statements together may list in a second
   int64_t ask_again_ms = 10'000;  // NextMissing returns a chunk again after this time
-  // While a log lacks so many chunks, Apply takes no more of its records: kUnavailable.
+  // While a log lacks this many chunks, Apply refuses its records with kUnavailable.
   size_t chunks_max = 200'000;
 };
 
 class Ledgers final : public Fold {
  public:
-  // Both outlive it.
+  // `engine` and `blobs` must outlive this object.
   Ledgers(LedgersOptions options, Engine* engine, BlobStore* blobs);
   ~Ledgers() override;  // stops
 

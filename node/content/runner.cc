@@ -299,7 +299,7 @@ void BlobRunner::Refresh() {
   }
 }
 
-// ---- What records here lack --------------------------------------------------------------------
+// ---- Missing chunks ----------------------------------------------------------------------------
 
 // Logs that share a source take turns, also from one pass to the next. So a log that lacks much
 // does not delay another one, and what one log does not use goes to the others.

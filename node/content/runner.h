@@ -41,7 +41,7 @@ struct BlobRunnerOptions {
 
 class BlobRunner {
  public:
-  // All outlive it.
+  // `engine`, `blobs` and `ledgers` must outlive this object.
   BlobRunner(BlobRunnerOptions options, Engine* engine, BlobStore* blobs, Ledgers* ledgers);
   ~BlobRunner();  // stops
 
@@ -107,7 +107,7 @@ class BlobRunner {
   Ledgers* const ledgers_;
 
   int64_t ticked_us_ = 0;  // the runner's thread
-  // When each job is due that workers repeat. INT64_MAX: it is being done.
+  // When each of the workers' periodic jobs is due. INT64_MAX: the job is running.
   std::atomic<int64_t> refresh_at_us_ = 0, fetch_at_us_ = 0;
   std::string served_;  // the log whose chunks were asked for last; used by FetchMissing
 

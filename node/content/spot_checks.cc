@@ -16,7 +16,7 @@ namespace {
 
 constexpr char kUnreadable[] = "-";
 constexpr std::chrono::minutes kEvery{1};
-constexpr int kPause = 9;  // so many turns pass after a right answer
+constexpr int kPause = 9;  // turns that are skipped after a correct answer
 constexpr size_t kNonceBytes = 32;
 constexpr int kUnansweredMax = 2;  // a question can be lost with its link
 
@@ -58,7 +58,7 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
     if (last.unanswered >= kUnansweredMax) {
       last.trouble = "it does not show what it holds";
     }
-    // Silence must not earn the mirror another question.
+    // A mirror that is silent or wrong gets the same question again, not an easier one.
     if (last.unanswered > 0 || !last.trouble.empty()) question = last.question;
   }
   if (question.index == 0 || question.index > held) question = Choose(log, mirror, held);

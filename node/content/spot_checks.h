@@ -37,7 +37,7 @@ class SpotChecks {
   // Hands a message to the link layer; must not block. It is dropped if the peer is not linked.
   using SendFn =
       std::function<void(const std::string& peer, const std::string& log, const SpotCheck&)>;
-  // All outlive it.
+  // `engine`, `blobs` and `ledgers` must outlive this object.
   SpotChecks(SendFn send, Engine* engine, BlobStore* blobs, Ledgers* ledgers)
       : send_(std::move(send)), engine_(engine), blobs_(blobs), ledgers_(ledgers) {}
   ~SpotChecks() { Stop(); }
@@ -45,13 +45,13 @@ class SpotChecks {
   void Start();
   void Stop();
 
-  // Asks the mirrors that are due: new ones, and those that have not answered rightly. Every tenth
-  // call asks the others, too.
+  // Asks the mirrors that are due: new ones, and those that have not answered correctly. Every
+  // tenth call asks the others, too.
   void Ask();
   // From the links: a question or an answer.
   void Receive(const std::string& peer, const std::string& log, SpotCheck message);
 
-  // Writes what is wrong with a mirror into PeerStatus::trouble, if nothing stands there.
+  // Writes what is wrong with a mirror into PeerStatus::trouble, if that is empty.
   void AddTroubles(std::map<std::string, ReplicaStatus>* logs) const;
 
  private:
@@ -60,7 +60,7 @@ class SpotChecks {
     SpotCheck question;
     std::string proof;    // the right answer
     int unanswered = 0;   // questions since the last answer
-    int pause = 0;        // calls of Ask that leave this mirror out
+    int pause = 0;        // how many more calls of Ask skip this mirror
     std::string trouble;  // of the last answer; empty: it was right
   };
 

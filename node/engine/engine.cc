@@ -19,7 +19,7 @@ constexpr bool kCheckInvariants = true;
 constexpr bool kCheckInvariants = false;
 #endif
 
-// The names of kembar-agent's captures of databases begin so.
+// The prefix of the source names of kembar-agent's database captures.
 constexpr std::string_view kDatabaseSources = "postgres/";
 
 Status Stopping() { return {Code::kCancelled, "the node is stopping", "retry in a moment"}; }
@@ -173,7 +173,7 @@ void Engine::PostOrder(const std::string& log, Event order, Ticket ticket, Reply
   impl_->Post(std::move(run), std::move(done));
 }
 
-// The answer may have been decided in this turn, so the client gives up only at its end.
+// This turn may still decide the answer, so the timeout is handled at the end of the turn.
 void Engine::GiveUp(const std::string& log, Ticket ticket) {
   impl_->Post([impl = impl_.get(), log, ticket](Now) { impl->given_up.emplace_back(log, ticket); });
 }

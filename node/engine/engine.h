@@ -6,7 +6,7 @@
 // gathers. One thread (reader) reads for mirrors that catch up, so that they do not delay live
 // appends. Others only post events here, and are called back.
 //
-// Thread-safety: any thread may call any method but IsStranger. Callbacks run on the loop's
+// Thread-safety: any thread may call any method except IsStranger. Callbacks run on the loop's
 // thread (or on the caller's when the engine is stopping) and must not block.
 #pragma once
 
@@ -34,9 +34,8 @@ struct EngineOptions {
   size_t logs_per_peer_max = 1'000;  // how many logs this node mirrors of one primary
   int64_t heartbeat_ms = 200;
   int64_t silence_ms = 2'000;
-  size_t queue_max = 65'536;  // events that may wait; beyond, appends are refused as kUnavailable
-  // It must stop after the engine, and before the engine is destroyed. Null: the engine has its
-  // own.
+  size_t queue_max = 65'536;  // limit of waiting events; then appends get kUnavailable
+  // Stop the loop after the engine, and before the engine is destroyed. Null: the engine has one.
   EventLoop* loop = nullptr;
 };
 

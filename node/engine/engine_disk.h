@@ -5,7 +5,7 @@
 // Owned by Engine. Results are reported on these threads. Stop finishes what has begun, drops the
 // rest, and joins the threads.
 //
-// Thread-safety: every method from any thread, but Stop not from these two.
+// Thread-safety: any thread may call any method, except that these two threads must not call Stop.
 #pragma once
 
 #include <atomic>

@@ -105,7 +105,7 @@ void Engine::Impl::OnOrder(const std::string& log, Event order, Ticket ticket, R
   if (known) pump.Step(log, std::move(order), now);
 }
 
-// A log that comes back by itself was not removed.
+// Refuses the removal if another node could bring the log back automatically.
 Status Engine::Impl::CheckGone(const std::string& log, Now now) const {
   const Replica* replica = pump.Find(log);
   if (replica == nullptr) return UnknownLog(log, options.node);
@@ -195,7 +195,7 @@ Result<std::map<std::string, ReplicaStatus>> Engine::Impl::StatusOf(const std::s
   return all;
 }
 
-// Says what an append or order is waiting for whose client has given up.
+// Explains what an append or order was waiting for when its client gave up.
 Status Engine::Impl::WhyWaiting(const std::string& log, const WaitingReply& waiter, Now now) const {
   const ReplicaStatus status = pump.Find(log)->status(now);
   uint64_t index = 0;

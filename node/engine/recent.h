@@ -23,8 +23,8 @@ class RecentBatches {
   void Add(const std::string& log, SharedBatch batch);
   // Before records of a log are removed.
   void Forget(const std::string& log);
-  // Whole batches from `from` on, which end by `to` and have at most `bytes_max` bytes together.
-  // Empty: there is none here, so ask the store.
+  // Returns whole batches from index `from` on that end at or before `to`, and have at most
+  // `bytes_max` bytes together. Empty: they are not here, so ask the store.
   std::vector<SharedBatch> Read(const std::string& log, uint64_t from, uint64_t to,
                                 size_t bytes_max) const;
   // The first index after `index` at which a batch begins here; UINT64_MAX if there is none.

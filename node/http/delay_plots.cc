@@ -11,9 +11,9 @@ namespace {
 
 constexpr int64_t kMinuteMs = 60'000;
 constexpr int64_t kHourMs = 60 * kMinuteMs;
-constexpr int64_t kTopMs = 24 * kHourMs;  // what is longer ends at the top
+constexpr int64_t kTopMs = 24 * kHourMs;  // longer delays are clipped
 
-// A value of each slot in milliseconds, -1 where it is not known, and from when on it is an alarm.
+// One value for each slot in milliseconds (-1: not known), and the limit for an alarm.
 struct Plot {
   std::string title;
   std::vector<int64_t> values = {};
@@ -21,7 +21,7 @@ struct Plot {
   int64_t alarm_ms = 0;  // 0: there is no such limit
 };
 
-// Seconds and days must both be seen, so the scale is logarithmic. In percent, from above.
+// In percent, from the top. The scale is logarithmic, so that both seconds and days are visible.
 int64_t HeightOf(int64_t ms) {
   const double part = std::log1p(static_cast<double>(ms) / 1'000) / std::log1p(kTopMs / 1'000);
   return 100 - std::lround(100 * std::clamp(part, 0.02, 1.0));

@@ -9,7 +9,7 @@
 namespace kembar {
 namespace {
 
-// Each state sets the colour --c, and everything inside it follows. Trouble is louder: pale green,
+// Each state sets the colour --c for everything inside it. Worse states stand out more: pale green,
 // pale amber, solid red. After five minutes the page turns grey and says that it is old.
 constexpr std::string_view kStyle = R"(
 :root{color-scheme:light dark;--bg:#fff;--ink:#17202a;--dim:#545f6b;--rule:#d5dbe1;--link:#174f8c;

@@ -2,7 +2,7 @@
 // html.h — writes the pages that people read in a browser, in Bahasa Indonesia or English.
 //
 // A page needs no script and no other file. Everything that is added as text is escaped. A state is
-// always told by a word and by a shape; colours only repeat it.
+// always shown by a word and by a shape; colours only repeat it.
 //
 // Pure.
 #pragma once
@@ -37,20 +37,20 @@ class HtmlPage {
     return *this;
   }
   HtmlPage& Text(std::string_view text) { return Html(EscapeHtml(text)); }
-  // The text in the reader's language, with these values in its places.
+  // Translates the text into the reader's language, and fills in the values.
   std::string Say(std::string_view english, const std::vector<std::string>& values = {}) const {
     return Fill(Translate(english, language), values);
   }
 
   void Heading(std::string_view english);  // of a section
   void Paragraph(const std::string& text);
-  // The loudest part of the page: a word, a sentence, and what to do.
+  // The most prominent part of the page: a word, a sentence, and what to do.
   void Verdict(Severity severity, const std::string& word, const std::string& sentence,
                const std::vector<std::string>& more);
   void State(Severity severity, const std::string& text);
   void Link(std::string_view path, Query query, const std::string& text);
 
-  // A table: its headings, in English, then each row. Headings that begin with '#' are of numbers.
+  // Begins a table. The headings are in English; a leading '#' marks a column of numbers.
   void BeginTable(const std::vector<std::string_view>& headings);
   void BeginRow() { Html("<tr>"); }
   void Cell(const std::string& text) { Html("<td>").Text(text); }

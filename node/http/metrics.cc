@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// metrics.cc — see pages.h. docs/configuration.md lists those to alert on.
+// metrics.cc — see pages.h. docs/configuration.md lists the metrics to alert on.
 #include "node/http/pages.h"
 
 #include <algorithm>
@@ -164,8 +164,7 @@ void AddPositions(const std::string& log, const ReplicaStatus& s, MetricsPage* p
   if (s.role != Role::kMirror) return;
   gauge("lag_records", "Mirror: records that the primary has and this node lacks.",
         RecordsBetween(s.durable_index, s.primary_last_index));
-  gauge("lag_seconds",
-        "Mirror: time since this node held all that the primary had; +Inf: never did.",
+  gauge("lag_seconds", "Mirror: time since this node was last in sync; +Inf: never.",
         Seconds(MirrorLagMs(s)));
   gauge("primary_contact_age_seconds", "Mirror: time since the primary was heard; +Inf: never.",
         Seconds(s.primary_contact_ms_ago));
@@ -185,7 +184,7 @@ void AddPeers(const std::string& log, const ReplicaStatus& s, MetricsPage* page)
     gauge("lag_bytes",
           "Primary: bytes that the peer does not hold; estimated if not in memory any more.",
           peer.lag_bytes);
-    gauge("lag_seconds", "Primary: time since the peer held everything; +Inf: not in this epoch.",
+    gauge("lag_seconds", "Primary: time since the peer was last in sync; +Inf: not in this epoch.",
           Seconds(LagMs(peer.durable_index, s.last_index, peer.level_ms_ago)));
     gauge("contact_age_seconds", "Primary: time since the peer was heard; +Inf: never.",
           Seconds(peer.contact_ms_ago));

@@ -41,7 +41,7 @@ Result<InventoryScope> ScopeOf(const PackageReader& packages, const std::string&
 
 struct Listing {
   std::vector<PackageInfo> packages;  // the worst first
-  bool whole = true;                  // there was time for all
+  bool whole = true;                  // false: the time ran out before the end
 };
 
 Result<Listing> Find(const PackageReader& packages, const std::string& log,
@@ -104,7 +104,7 @@ Status Documents(const Store& store, const InventoryScope& scope, const PackageI
     return {};
   }
   page->BeginTable({"Document", "Received", "#Size", "SHA-256", "State"});
-  std::vector<std::string> lacking;  // that a row refers to, and that never arrived
+  std::vector<std::string> lacking;  // documents that a row refers to, and that never arrived
   size_t shown = 0;
   Status unreadable;
   RETURN_IF_ERROR(ForEachItem(store, scope, package.package, [&](const ItemInfo& item) {

@@ -25,8 +25,8 @@ HttpAnswer Health(const NodeSnapshot& snapshot) {
   return {.body = std::move(text), .status = unhealthy ? 503 : 200};
 }
 
-// For load balancers: 200 if `good` says so of the log `?log=`, which may be left out where the
-// node has one log only.
+// For load balancers: answers 200 if `good` is true for the log in `?log=`. That parameter may be
+// left out if the node has only one log.
 HttpAnswer AskLog(const NodeSnapshot& snapshot, const HttpQuery& query,
                   const std::function<bool(const ReplicaStatus&)>& good) {
   const std::string name = Parameter(query, "log");
@@ -59,7 +59,7 @@ bool TakesRecords(const ReplicaStatus& status) {
 // A mirror that hears its primary and is at most `?max_lag=` seconds behind.
 HttpAnswer MirrorPage(const NodeSnapshot& snapshot, const HttpQuery& query) {
   const std::string text = Parameter(query, "max_lag");
-  int64_t max_lag_s = text.empty() ? INT32_MAX : -1;  // what is no number is never reached
+  int64_t max_lag_s = text.empty() ? INT32_MAX : -1;  // a value that is not a number gives 503
   std::from_chars(text.data(), text.data() + text.size(), max_lag_s);
   return AskLog(snapshot, query, [max_lag_s](const ReplicaStatus& status) {
     const int64_t lag_ms = MirrorLagMs(status);
@@ -68,7 +68,7 @@ HttpAnswer MirrorPage(const NodeSnapshot& snapshot, const HttpQuery& query) {
   });
 }
 
-// To the mirror that is least behind, and of the sources in use.
+// The delay to the mirror that is least behind, and the delays of the sources in use.
 Delays DelaysOf(const ReplicaStatus& status, const std::vector<SourceSeen>& sources) {
   Delays delays;
   if (status.role != Role::kPrimary) delays.other_site_ms = MirrorLagMs(status);
@@ -95,8 +95,7 @@ int64_t MirrorLagMs(const ReplicaStatus& status) {
   return LagMs(status.durable_index, status.primary_last_index, status.level_ms_ago);
 }
 
-// A mirror out of contact may hold everything. But that it still exists is known only up to the
-// last contact.
+// A disconnected mirror may hold everything, but it is known to exist only up to the last contact.
 int64_t PeerDelayMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
   const int64_t behind = LagMs(mirror.durable_index, primary.last_index, mirror.level_ms_ago);
   return behind == 0 && !mirror.connected ? mirror.contact_ms_ago : behind;

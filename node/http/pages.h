@@ -2,10 +2,10 @@
 // pages.h — what a node shows over HTTP: pages for people, /metrics, /healthz, and where the
 // primary is. Each request takes one fresh snapshot and renders it.
 //
-// Names of documents can tell who has made a bid. So a node shows packages only where its address
+// Names of documents can reveal who has made a bid. So a node shows packages only where its address
 // for HTTP is a loopback address, behind a web server that asks for a password.
 //
-// Pure, but for packages and delays, which are read when a page shows them.
+// Pure, except for packages and delays, which are read when a page shows them.
 #pragma once
 
 #include <cstdint>
@@ -55,7 +55,7 @@ int64_t MirrorLagMs(const ReplicaStatus& status);
 
 // The age of the newest data that this mirror is known to hold, as the primary sees it.
 int64_t PeerDelayMs(const ReplicaStatus& primary, const PeerStatus& mirror);
-// Notes the delays of this moment for all logs.
+// Records the current delays of all logs.
 void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history);
 
 struct PackageReader {

@@ -58,7 +58,7 @@ const Site* BestMirror(const std::vector<Site>& sites) {
 
 std::string Sentence(const std::string& text) { return SiteName(text) + "."; }
 
-// All data up to which moment is at which sites.
+// Says up to which moment all data is stored, and at which sites.
 std::string WhatIsSafe(const std::vector<Site>& sites, int64_t now_us, const HtmlPage& page) {
   std::vector<std::string> names;
   int64_t behind_ms = 0;
@@ -71,7 +71,7 @@ std::string WhatIsSafe(const std::vector<Site>& sites, int64_t now_us, const Htm
                   {page.Moment(now_us - behind_ms * 1'000), InSites(names, page.language)});
 }
 
-// As AlarmText, but the day is left out where it is today.
+// Like AlarmText, but the date is left out if it is today.
 std::string AlarmSentence(Alarm alarm, const HtmlPage& page) {
   const int64_t since_us = std::exchange(alarm.since_us, 0);
   const std::string text = AlarmText(alarm, page.language);

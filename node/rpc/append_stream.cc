@@ -73,7 +73,7 @@ class AppendStream final : public Call {
   }
 
   Status Append(v1::AppendRequest* request, bool first, Pending* pending) {
-    // The caller's right is judged once for each message, unless log or source change in it.
+    // The caller's right is checked once for each message, and again when log or source change.
     pending->log = request->log();
     if (first || request->log() != last_log_ || request->source() != last_source_) {
       ASSIGN_OR_RETURN(pending->log,

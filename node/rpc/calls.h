@@ -18,8 +18,8 @@
 
 namespace kembar {
 
-// When to stop waiting for what a call asks: a little before its client does, so that the client
-// still gets the reason; after `wait_ms`, if the client would wait for ever.
+// When to stop waiting for a call's result: a little before the client's deadline, so that the
+// client still gets the reason. If the client has no deadline, after `wait_ms`.
 std::chrono::steady_clock::time_point GiveUpTime(const grpc::ServerContextBase& call,
                                                  int64_t wait_ms);
 
@@ -63,7 +63,7 @@ struct LogCalls {
   Engine* engine = nullptr;
   LogServiceOptions options;
   Workers* workers = nullptr;
-  // Of Read and Watch, which hold no thread.
+  // Limits the calls of Read and Watch, which hold no thread.
   StreamLimit readers{1'024};
 
   // Appends, and returns the ticket. `then` receives the reply on any thread. If the position was

@@ -34,7 +34,7 @@ Status ReadDigest(const std::string& in, const char* field, Digest* out) {
   return {};
 }
 
-// Names are kept and shown, so they must be shorter than a message may be.
+// Names are stored and shown, so their length is limited.
 Status CheckNames(std::initializer_list<const std::string*> names) {
   for (const std::string* name : names) {
     if (name->size() > kNameBytesMax) return {Code::kInvalid, "a name is too long"};
@@ -123,7 +123,7 @@ Status Read(v1::Entries* in, Entries* out) {
   return {};
 }
 
-// ---- The small ones ----------------------------------------------------------------------------
+// ---- Small messages ----------------------------------------------------------------------------
 
 void Write(const Heartbeat& in, v1::Heartbeat* out) {
   out->set_epoch(in.epoch);

@@ -24,18 +24,18 @@ class LinkMessage;
 
 namespace kembar {
 
-// Keeps a silent link known to be alive, and lets both nodes compare their clocks.
+// Shows that an idle link is alive, and lets both nodes compare their clocks.
 struct Ping {
   int64_t wall_us = 0;   // the sender's clock
-  int64_t ahead_us = 0;  // how far the receiver's clock is ahead of it at least, by the last Ping
+  int64_t ahead_us = 0;  // the receiver's clock is at least this far ahead, by its last Ping
 };
 
-// Everything that two linked nodes tell each other: about the records of a log, about chunks of
-// documents, which documents are whole at the sender, and a question that proves what it holds.
+// Everything that two linked nodes send to each other: messages about a log's records, messages
+// about chunks, the documents that are whole at the sender, spot checks and pings.
 using LinkPayload = std::variant<Message, blob::Message, Holding, SpotCheck, Ping>;
 
-// Entries of `compress_from` bytes and more are compressed if that helps; 0: never. What concerns
-// chunks names its log itself.
+// Entries of at least `compress_from` bytes are compressed if that helps; 0: never. A message that
+// names chunks carries its own log, which replaces `log`.
 void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
              v1::LinkMessage* out);
 // For every body except hello. Frames are moved out of `in`.

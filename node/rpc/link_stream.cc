@@ -18,7 +18,7 @@ namespace kembar {
 namespace {
 
 constexpr uint32_t kProtocol = 1;
-// What a hello says is kept, logged and shown.
+// The texts of a hello are stored, logged and shown, so their size is limited.
 constexpr size_t kHelloBytesMax = 4'096;
 constexpr size_t kUuidBytesMax = 64;
 // Entries up to this size are converted at once, larger ones on a worker.
@@ -27,7 +27,7 @@ constexpr size_t kCompressFromBytes = size_t{64} << 10;
 constexpr size_t kWriteMessagesMax = 1'000;
 constexpr auto kLastWordWait = std::chrono::milliseconds(1'000);
 
-// About so much memory an answer takes while it waits.
+// Estimates the memory that an answer takes while it waits.
 size_t AnswerBytes(const blob::Message& answer) {
   const auto digests = [](const auto& m) -> size_t {
     if constexpr (requires { m.digests; }) return m.digests.size();
@@ -231,7 +231,7 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
   const std::string& log = message.log();
   if (read.ok()) {
     if (const auto* ping = std::get_if<Ping>(&*read)) {
-      // It was under way for a while, so the peer's clock is ahead by this much or more.
+      // The ping took some time to arrive, so the peer's clock is ahead by at least this much.
       peer_ahead_us_ = std::max<int64_t>(ping->wall_us, 0) - WallUs();
       own_ahead_us_ = ping->ahead_us;
       return;
@@ -273,7 +273,7 @@ void LinkStream::TakeHello(const v1::LinkHello& hello) {
 
 // ---- The end -----------------------------------------------------------------------------------
 
-// The node that accepted the stream sends its reason, and the other one reads it. That gets a
+// The node that accepted the stream sends its reason, and the other node reads it. This may take a
 // moment, unless the peer is gone. Then the call is cancelled, which ends all its operations.
 void LinkStream::Close(const grpc::Status& why) {
   if (std::exchange(closed_, true)) return;

@@ -68,10 +68,10 @@ class LinkStream : public Call {
   const std::string& peer() const { return peer_; }
   // The owner calls this within OnHello. From then on messages can be sent.
   void Admit(const std::string& peer);
-  // Who the peer is by its certificate; kInvalid without TLS.
+  // The peer's identity according to its certificate; kInvalid without TLS.
   virtual Result<Identity> Certified() const = 0;
   std::chrono::milliseconds Silence() const;
-  // By how much the clocks of both nodes differ at least. How long a ping takes never adds to it.
+  // A lower bound for the difference of the two clocks. The travel time of a ping never adds to it.
   int64_t ClocksApartMs() const;
   bool was_link() const { return was_link_; }
   Clock::time_point started() const { return started_; }
@@ -92,7 +92,7 @@ class LinkStream : public Call {
   void WriteDone(bool ok);
 
   const LinkContext* const context_;
-  bool writing_ = false;  // a message is being made or written
+  bool writing_ = false;  // a message is being encoded or written
   bool closed_ = false;
 
  private:
@@ -100,17 +100,17 @@ class LinkStream : public Call {
 
   void ReadMore();
   void OnRead(bool ok);
-  // Takes in_ and the messages that came with it. `first` is the body of in_.
+  // Handles in_ and the messages in its `more`. `first` is the body of in_.
   void TakeAll(Result<LinkPayload> first);
   void Take(const v1::LinkMessage& message, Result<LinkPayload> read);
   bool MaySpeak(const std::string& log);
-  // Counts the records until they are durable or refused.
+  // Counts the records against the inbox's limit until they are durable or refused.
   void Count(Entries* entries);
   void TakeHello(const v1::LinkHello& hello);
 
   // Begins the next write if there is one and none is under way.
   void WriteMore();
-  // What goes in one write: one large message, or many small ones. There must be one.
+  // Takes the items for one write: one large message, or many small ones. One item must be ready.
   std::vector<Queue::Item> TakeWrite(bool catch_up_may_go);
   void Write(const v1::LinkMessage& message);
 
@@ -121,7 +121,7 @@ class LinkStream : public Call {
   Clock::time_point started_, heard_;
   std::string peer_;
   bool was_link_ = false;
-  // By the last ping: how far each clock is ahead of the other at least.
+  // How far each clock is at least ahead of the other, according to the last ping.
   int64_t peer_ahead_us_ = 0, own_ahead_us_ = 0;
 
   v1::LinkMessage in_;

@@ -11,8 +11,8 @@
 namespace kembar {
 namespace {
 
-// The first answer is small, and each one that was read doubles the next. So a client that reads
-// nothing costs little.
+// The first answer is small, and each answer that the client reads doubles the size of the next. So
+// a client that reads nothing costs little.
 constexpr size_t kFirstBatchBytes = size_t{16} << 10;
 constexpr size_t kBatchBytesMax = size_t{256} << 10;
 

@@ -5,7 +5,7 @@
 namespace kembar {
 namespace {
 
-// Input that never pauses delays the loop's jobs and timers by this time.
+// Continuous input delays the loop's jobs and timers by at most this time.
 constexpr std::chrono::milliseconds kInputTimeMax{2};
 
 }  // namespace
@@ -15,7 +15,7 @@ RpcServer::RpcServer()
       loop_("kembar-loop", {.poll = std::bind_front(&RpcServer::Poll, this),
                             .wake = [this] { completions_.Wake(); }}) {}
 
-// Handles everything that has arrived, so that the engine makes one group of it.
+// Handles everything that has arrived, so that the engine can write it as one group.
 void RpcServer::Poll(EventLoop::Clock::time_point until) {
   if (!completions_.Poll(until)) return;
   const auto began = EventLoop::Clock::now();

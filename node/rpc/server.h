@@ -3,8 +3,8 @@
 // sockets, runs the calls that wait without a thread, and steps the engine. So it must never wait
 // for another thread. Synchronous handlers run on threads of gRPC.
 //
-// Make the server first, then the engine, the links and the services, and then call Start. To shut
-// down, stop the engine and the links, then the server. Destroy the server last.
+// Create the server first, then the engine, the links and the services, and then call Start. To
+// shut down, stop the engine and the links, then the server. Destroy the server last.
 //
 // Thread-safety: one thread sets the server up, starts it and stops it.
 #pragma once
@@ -83,13 +83,13 @@ class Call : public std::enable_shared_from_this<Call> {
   virtual ~Call();
 
  protected:
-  // Returns `function` as one that keeps this call alive.
+  // Wraps `function` so that it keeps this call alive.
   template <class Function>
   auto Kept(Function function) {
     return [self = shared_from_this(),
             function = std::move(function)](const auto&... with) mutable { function(with...); };
   }
-  // Returns `job` as one that does nothing when this call has ended.
+  // Wraps `job` so that it does nothing if this call has ended.
   EventLoop::Job IfAlive(EventLoop::Job job) {
     return [weak = weak_from_this(), job = std::move(job)] {
       if (const auto alive = weak.lock()) job();

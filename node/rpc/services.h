@@ -67,7 +67,7 @@ struct AdminServiceOptions {
 };
 std::unique_ptr<grpc::Service> NewAdminService(const Gate& gate, AdminServiceOptions options);
 
-// grpc.health.v1. The one that comes with gRPC starts threads that take the sockets from the loop.
+// grpc.health.v1. gRPC's own version starts threads that take the sockets away from the loop.
 std::unique_ptr<grpc::Service> NewHealthService(const Gate& gate, std::function<bool()> serving);
 
 }  // namespace kembar

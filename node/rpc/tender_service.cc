@@ -104,7 +104,7 @@ class Answers {
   size_t bytes_ = 0;
   bool gone_ = false;
   Response full_;
-  std::future<bool> writing_;  // of full_; it alone uses writer_
+  std::future<bool> writing_;  // writes full_; nothing else uses writer_ meanwhile
 };
 
 class TenderService final : public v1::Tender::Service {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// checks.h — what a daemon tests before it starts, for `--check`. Each daemon knows its own checks;
-// here is what they share.
+// checks.h — what a daemon tests before it starts, for `--check`. Each daemon has its own checks;
+// this file has the parts that they share.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -13,16 +13,16 @@
 
 namespace kembar {
 
-// One thing that was tested. A fault says what is wrong, and its hint what to type.
+// The result of one check. An error says what is wrong, and its hint says what to type.
 struct Check {
   std::string what;  // "clock"
   Status result;
 };
 
-// Gives up the rights of root for those of the service, if this system has its user. Otherwise a
-// check would say that a file can be read which the service cannot read.
+// Changes from root to the service's user, if that user exists on this system. Otherwise a check
+// could find a file readable that the service cannot read.
 Status BecomeServiceUser();
-// Who this process is: "kembar".
+// The name of this process's user, such as "kembar".
 std::string UserName();
 
 // Compares this clock with that of another node, which was asked and answered at these times.

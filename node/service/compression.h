@@ -16,8 +16,8 @@ namespace kembar {
 // save less than a tenth.
 bool Compress(std::string_view plain, std::string* packed);
 
-// Sets `plain` to what was compressed. kCorrupt unless that has exactly `size` bytes, which the
-// caller has compared with a limit.
+// Decompresses `packed` into `plain`. kCorrupt unless the result has exactly `size` bytes. The
+// caller must have checked `size` against a limit.
 Status Decompress(std::string_view packed, size_t size, std::string* plain);
 
 }  // namespace kembar

@@ -6,9 +6,9 @@
 //   }
 //   RETURN_IF_ERROR(file.One("limits").Read(LimitKeys(&config)));
 //
-// The same table reads a section of the file, prints it with all defaults, and makes the rows of
-// the documentation. An unknown key is an error. Every error is kInvalid and one line, which names
-// the file, the line, the key and what is wrong. Its hint says what to write instead.
+// The same table is used to read a section of the file, to print it with all defaults, and to
+// generate the documentation's rows. An unknown key is an error. Every error is kInvalid and one
+// line, which names the file, line, key and fault. Its hint says what to write instead.
 //
 // Only ReadConfigFile does I/O. Thread-safety: value types.
 #pragma once
@@ -69,18 +69,18 @@ struct ConfigTable {
   std::string_view name;
   std::vector<ConfigKey> keys;
 };
-// Whether all keys have the same values. Both are of the same kind of section.
+// Whether all keys have the same values. Both tables must describe the same kind of section.
 bool SameValues(const ConfigTable& one, const ConfigTable& other);
-// For a program that reads its configuration again: gives each key in `next` that cannot change now
-// the value that it has in `running`. Returns those that the file changes: "node.listen". `live`
-// names what can change: "limits.append_wait_ms", or a whole section, "mirror". Sections that may
-// occur several times can always change.
+// For a reload: resets each key in `next` that cannot change now to its value in `running`. Returns
+// the names of the keys that were reset: "node.listen". `live` names what can change: a key,
+// "limits.append_wait_ms", or a whole section, "mirror". Sections that may occur several times can
+// always change.
 std::vector<std::string> KeepFixed(const std::vector<ConfigTable>& running,
                                    const std::vector<ConfigTable>& next,
                                    const std::vector<std::string_view>& live);
 // The configuration as TOML, with the help of each key.
 std::string ConfigText(const std::vector<ConfigTable>& tables);
-// The same on one line, without help, for the log.
+// The configuration on one line, without help, for the log.
 std::string ConfigLine(const std::vector<ConfigTable>& tables);
 // The key's row in a table "| key | default | range | meaning |" of the documentation.
 std::string ConfigRow(const ConfigKey& key);
@@ -99,7 +99,7 @@ class ConfigSection {
   ConfigSection(std::string file, std::string name, uint32_t line, Values values = {})
       : file_(std::move(file)), name_(std::move(name)), line_(line), values_(std::move(values)) {}
 
-  // Stores every value where its key says.
+  // Checks every value, and stores it in the variable that its key points to.
   Status Read(const std::vector<ConfigKey>& keys) const;
   // An error at the line of `key`, or at the section's line if the section does not have the key.
   Status Error(std::string_view key, const std::string& what, std::string hint = {}) const;

@@ -35,7 +35,7 @@ constexpr unsigned kStopSeconds = 35;
 
 constexpr char kFooter[] =
     "The program runs in the foreground and logs to standard error. SIGTERM and SIGINT stop it,\n"
-    "SIGHUP lets it read the configuration again.\n"
+    "SIGHUP makes it read the configuration again.\n"
     "Exit status: 0 it was stopped, 1 it could not start or had to end, 2 wrong usage.";
 
 struct CommandLine {
@@ -175,7 +175,7 @@ void Reload(const std::string& file, Daemon* daemon) {
   sd_notify(0, ("READY=1\nSTATUS=" + told).c_str());
 }
 
-// While it waits, it tells systemd's watchdog that the program works, if there is one.
+// Waits for a signal to stop. Meanwhile it notifies systemd's watchdog, if there is one.
 void WaitForEnd(const sigset_t& signals, const std::string& file, Daemon* daemon) {
   uint64_t patience_us = 0;
   const bool watched = sd_watchdog_enabled(0, &patience_us) > 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// daemon.h — what all programs share that run until they are stopped: command line, configuration,
-// logging, signals, and messages to the service manager (sd_notify).
+// daemon.h — the parts that all daemons share: command line, configuration, logging, signals, and
+// messages to the service manager (sd_notify).
 //
 // Exit status: 0, the program was stopped; 1, it could not start, or had to end; 2, wrong usage.
 // With status 1 and 2 the last line on standard error says why.
@@ -17,7 +17,7 @@
 
 namespace kembar {
 
-// What differs between the programs. RunDaemon makes all calls, from its own thread.
+// The part that each daemon implements. RunDaemon calls all methods from its own thread.
 class Daemon {
  public:
   virtual ~Daemon() = default;
@@ -33,7 +33,7 @@ class Daemon {
   // Begins all work. `options` are those of DaemonInfo that were given. The result is printed when
   // the program is ready. It says who and where the program is: "node=tebo grpc=127.0.0.1:7401".
   virtual Result<std::string> Start(const std::set<std::string>& options) = 0;
-  // SIGHUP was received. Reads the configuration again and takes over what has changed. After an
+  // SIGHUP was received. Reads the configuration again and applies the changes. After an
   // error everything is as before. Returns the changed keys that need a restart: "node.listen".
   virtual Result<std::vector<std::string>> Reload(const std::string& file) = 0;
   // SIGUSR1 was received.

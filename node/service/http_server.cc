@@ -23,7 +23,7 @@ constexpr int64_t kRequestMs = 5'000;
 constexpr int64_t kAnswerMs = 30'000;
 constexpr int64_t kLastAnswersMs = 1'000;
 
-// Of "?lang=id&log=tebo".
+// Decodes one name or value of a query such as "?lang=id&log=tebo".
 std::string Decode(std::string_view text) {
   std::string plain(text);
   std::replace(plain.begin(), plain.end(), '+', ' ');

@@ -58,7 +58,7 @@ class HttpServer {
       : socket_(std::move(socket)), pages_(std::move(pages)), thread_([this] { Run(); }) {}
   void Run();
   void Accept();
-  // False: the client is done with, or has gone.
+  // Returns false when the client is finished or has gone.
   bool Serve(Client* client) const;
 
   ListeningSocket socket_;

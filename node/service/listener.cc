@@ -27,7 +27,7 @@ constexpr int64_t kSecondUs = 1'000'000;
 constexpr size_t kFewConnections = 16;
 constexpr int64_t kLookEveryMs = 50;
 constexpr int kBacklog = 4'096;  // the kernel allows less where net.core.somaxconn is lower
-// The kernel keeps a connection to itself until the client has said something, for so long.
+// The kernel holds a new connection back until the client sends data, for at most this time.
 constexpr int kSilentSeconds = 5;
 
 Status CannotListen(const std::string& listen, std::string why) {
@@ -63,7 +63,7 @@ Result<ListeningSocket> ListeningSocket::Open(const std::string& listen) {
     return CannotListen(listen, ::gai_strerror(error));
   }
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, ::freeaddrinfo);
-  // "localhost" has an address of each kind, and everybody tries this one.
+  // "localhost" has an IPv4 and an IPv6 address. Every client tries the IPv4 one.
   while (found->ai_family != AF_INET && found->ai_next != nullptr) found = found->ai_next;
   Fd fd(::socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   Set(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
@@ -98,7 +98,7 @@ int ListeningSocket::AcceptOne(std::string* peer) const {
 int ListeningSocket::Accept(std::string* peer) {
   const int fd = AcceptOne(peer);
   if (fd >= 0 || (errno != EMFILE && errno != ENFILE)) return fd;
-  // Otherwise it would wait, and poll would return at once, for ever.
+  // Accept and close it. Otherwise it would stay in the queue, and poll would never block again.
   spare_ = Fd();
   Fd refused(AcceptOne(peer));
   refused = Fd();

@@ -4,8 +4,8 @@
 // (CVE-2023-4785).
 //
 // A connection beyond a limit is closed at once. The last quarter of all connections is kept for
-// addresses that have few. A TLS handshake costs the server as much as many calls. So new
-// connections can be paced: then the addresses take turns, each with its newest connection.
+// addresses that have few. A TLS handshake costs the server as much as many calls, so new
+// connections can be rate-limited. Then the addresses take turns, each with its newest connection.
 //
 // Thread-safety: one thread calls the methods.
 #pragma once
@@ -57,14 +57,14 @@ class Listener {
   Listener(ListeningSocket socket, Limits limits) : socket_(std::move(socket)), limits_(limits) {}
   ~Listener() { Stop(); }
 
-  // From now on `take` gets each connection, and closes it some time.
+  // From now on each connection is passed to `take`, which owns it and must close it.
   void Start(std::function<void(int fd)> take);
   void Stop();
   const std::string& address() const { return socket_.address(); }
 
  private:
-  // Whoever took a connection does not say when he closes it. But a closed one's descriptor is free
-  // or belongs to another socket, which has another cookie.
+  // The owner of a connection does not report when it closes it. But after that, the descriptor is
+  // free or belongs to another socket, which has another cookie.
   struct Connection {
     int fd = -1;
     uint64_t cookie = 0;
@@ -87,7 +87,7 @@ class Listener {
   std::map<std::string, std::vector<Fd>> waiting_;  // by address; no list is empty
   std::string served_;                              // the address whose turn was last
   int64_t due_us_ = 0;                              // when the pace allows the next connection
-  int64_t looked_ms_ = 0;                           // for connections that are closed
+  int64_t looked_ms_ = 0;                           // when closed connections were last looked for
   std::thread thread_;
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// mutex.h — a mutex with marks from which clang checks that its members are used under the lock.
+// mutex.h — a mutex with annotations, so that clang checks that data is used under its lock.
 //
 //   Mutex mutex_;
 //   int count_ GUARDED_BY(mutex_) = 0;   // clang refuses a use without the lock
@@ -9,7 +9,7 @@
 //   while (queue_.empty()) wake_.Wait(&lock);   // no lambda: clang cannot see what it has locked
 //
 // The preset "asan" compiles with -Wthread-safety and treats every warning as an error. Other
-// compilers ignore the marks.
+// compilers ignore the annotations.
 #pragma once
 
 #include <chrono>

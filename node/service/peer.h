@@ -12,7 +12,7 @@ namespace kembar {
 struct PeerConfig {
   std::string name;
   std::string address;      // empty: that node dials this one
-  std::string institution;  // whose authority vouches for it; empty: the first that did
+  std::string institution;  // its authority must vouch for it; empty: the first that did
   bool operator==(const PeerConfig&) const = default;
 };
 

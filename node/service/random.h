@@ -10,7 +10,7 @@
 namespace kembar {
 
 std::string RandomBytes(size_t size);
-// Of version 4 (RFC 9562), such as "0b9d1a4e-6f0c-4d6b-9a57-3c1d2e4f5a6b".
+// A UUID of version 4 (RFC 9562), such as "0b9d1a4e-6f0c-4d6b-9a57-3c1d2e4f5a6b".
 std::string RandomUuid();
 
 }  // namespace kembar

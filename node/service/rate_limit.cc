@@ -11,7 +11,7 @@ namespace {
 // A caller waits at least 10 ms. It asks again after a second, because the limit may have changed.
 constexpr int64_t kWaitMsMin = 10;
 constexpr int64_t kWaitMsMax = 1'000;
-constexpr int64_t kBurstMs = 1'000;  // so much may be sent at once
+constexpr int64_t kBurstMs = 1'000;  // the bytes of this much time may be sent at once
 
 }  // namespace
 

@@ -40,7 +40,7 @@ class RateLimit {
   // `limits` must not overlap.
   explicit RateLimit(std::vector<LinkLimit> limits) : limits_(std::move(limits)) {}
 
-  // They apply from the next message on.
+  // The new limits apply from the next message on.
   void SetLimits(std::vector<LinkLimit> limits);
 
   // How long to wait before more may be sent; 0: send now.
@@ -49,7 +49,7 @@ class RateLimit {
   void Take(uint64_t bytes, Time now);
 
  private:
-  // The rate that applies now; 0: no limit. What was sent under another one no longer counts.
+  // The rate that applies now; 0: no limit. Bytes sent under another rate no longer count.
   uint64_t RateAt(Time now) REQUIRES(mutex_);
 
   Mutex mutex_;

@@ -11,7 +11,7 @@ namespace kembar {
 namespace {
 
 constexpr auto kAwake = EventLoop::Clock::time_point::min();
-// Jobs that were made by jobs run before the next poll, but only for so many rounds.
+// Jobs that other jobs have posted run before the next poll, for at most this many rounds.
 constexpr int kJobRounds = 4;
 thread_local const EventLoop* current_loop = nullptr;
 

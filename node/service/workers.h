@@ -5,7 +5,7 @@
 // EventLoop runs jobs and timers on one thread, so that what they share needs no lock. Stop joins
 // the threads and drops what has not begun. After Stop, Run and At drop what they are given.
 //
-// Thread-safety: every method from any thread, but Stop not from one of their own threads.
+// Thread-safety: any thread may call any method, but their own threads must not call Stop.
 #pragma once
 
 #include <chrono>

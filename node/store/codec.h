@@ -25,13 +25,12 @@ struct LogEnd {
 std::string EncodeLogEnd(const LogEnd& end);
 Result<LogEnd> DecodeLogEnd(std::string_view bytes);
 
-// Sets `out` to the item version that a record makes. It begins with what ItemRange::brief asks
-// for.
+// Sets `out` to the encoded item version of a record. The fields of ItemRange::brief come first.
 void EncodeItemVersion(const RecordView& record, std::string* out);
 inline constexpr size_t kBriefVersionBytes = 11;
 // `package`, `item` and `index` of the answer stay empty: they come from the key.
 Result<ItemVersion> DecodeItemVersion(std::string_view bytes);
-// The same from its first kBriefVersionBytes.
+// Decodes only the fields in the first kBriefVersionBytes.
 Result<ItemVersion> DecodeBriefVersion(std::string_view bytes);
 
 // `id` is in the key and is not repeated.

@@ -16,7 +16,7 @@ namespace kembar {
 namespace {
 
 constexpr size_t kWaitingBytesMax = size_t{8} << 20;
-// From this number on, a file costs less than single writes.
+// With at least this many entries, a file costs less than single writes.
 constexpr size_t kFileEntriesMin = 10'000;
 constexpr size_t kNewestBytes = 8 + kBriefVersionBytes;
 
@@ -210,7 +210,7 @@ Status IndexWriter::StoreEntries(Family some, Family many, std::span<const Index
   }
   rocksdb::DB* const db = engine_.db(many);
   rocksdb::ColumnFamilyHandle* const family = engine_.family(many);
-  const std::string path = engine_.index_dir() + "/new";  // of a crash: it is overwritten
+  const std::string path = engine_.index_dir() + "/new";  // overwrites one left by a crash
   rocksdb::SstFileWriter file(rocksdb::EnvOptions(), db->GetOptions(family), family);
   rocksdb::Status status = file.Open(path);
   for (auto it = entries.begin(); status.ok() && it != entries.end(); ++it) {

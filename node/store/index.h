@@ -2,12 +2,12 @@
 // index.h — how RocksStore writes its index: what records add, and what a truncation removes.
 //
 // The index is a database without a write-ahead log. After a crash, the store reads what is missing
-// from the log again. New entries wait in memory until somebody reads the index or until they are
-// many. Many sorted entries become a file of the database at once, which costs a third of what
+// from the log again. New entries wait in memory until somebody reads the index, or until there are
+// many. Many sorted entries are added to the database as one file, which costs a third of what
 // single writes cost.
 //
-// An item has one entry for each version, and one that names the newest. So whoever needs only the
-// newest versions does not pass the older ones.
+// An item has one entry for each version, and one that names the newest. So a reader that needs
+// only the newest versions does not have to scan the older ones.
 #pragma once
 
 #include <rocksdb/write_batch.h>
@@ -30,7 +30,7 @@ namespace kembar {
 // Walks the entries of items in order, whichever family holds them.
 class ItemScan {
  public:
-  // Of those whose keys begin with `prefix`, from the first on.
+  // Scans the entries whose keys begin with `prefix`, starting at the first.
   ItemScan(const View& view, Family some, Family many, const std::string& prefix);
   void Seek(const std::string& target);
   void SkipTo(const std::string& target);  // as PrefixScan::SkipTo
@@ -52,12 +52,12 @@ using IndexEntry = std::pair<std::string_view, std::string_view>;  // key, value
 
 // What records add to the index. Not thread-safe.
 struct IndexEntries {
-  // These records follow one another, and the log ends with them.
+  // `records` must be consecutive, and the last ones of the log.
   void Add(const std::string& log, std::span<const RecordView> records, const LogEnd& end);
-  // Entries that were made after these.
+  // Adds entries that are newer than the present ones.
   void Add(const IndexEntries& later);
 
-  // Entries lie one after the other in a string: key and value, each behind its length.
+  // Entries are concatenated in a string: key and value, each preceded by its length.
   std::map<size_t, std::string> versions;  // by length of the key; each key only once
   std::string positions;                   // of two with the same key, the later one counts
   std::map<std::string, LogEnd> ends;      // how far the index has come in each log
@@ -70,15 +70,15 @@ class IndexWriter {
  public:
   explicit IndexWriter(const RocksEngine& engine) : engine_(engine) {}
 
-  // Of records that are durable in the log. If many entries are waiting, another thread stores
-  // them. The caller waits only if that thread does not keep up.
+  // Adds the entries of records that are durable in the log. If many entries are waiting, another
+  // thread stores them. The caller waits only if that thread does not keep up.
   Status Add(const IndexEntries& entries) EXCLUDES(mutex_);
-  // Stores the entries that wait. Whoever reads the index must call this first.
+  // Stores the waiting entries. Every reader of the index must call this first.
   Status Store() EXCLUDES(mutex_);
   // Makes these changes durable. To be called before the log is truncated, so that the index is
   // never ahead of it.
   Status Rewind(rocksdb::WriteBatch* changes) EXCLUDES(mutex_);
-  // Drops what waits, and the error, because the index is made again.
+  // Drops the waiting entries and the error, before the index is rebuilt.
   void Forget() EXCLUDES(mutex_);
 
  private:
@@ -101,11 +101,11 @@ class IndexWriter {
 // Removes the entries of a whole log.
 void RemoveFromIndex(const RocksEngine& engine, const std::string& log,
                      rocksdb::WriteBatch* changes);
-// Removes those of `record`, because the log is truncated after record `after`. `versions` is a
-// scan of all versions in the log. The index must have stored everything (IndexWriter::Store).
+// Removes the entries of `record`, for a truncation after record `after`. `versions` is a scan of
+// all versions in the log. The index must have stored everything (IndexWriter::Store).
 Status RemoveFromIndex(const RocksEngine& engine, const std::string& log, const RecordView& record,
                        uint64_t after, ItemScan* versions, rocksdb::WriteBatch* changes);
-// Says that the source's last batch ends with `record`, because the log is truncated after it.
+// Makes `record` the end of its source's last batch, because the log is truncated after it.
 void EndPositionAt(const RocksEngine& engine, const std::string& log, const RecordView& record,
                    rocksdb::WriteBatch* changes);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// index_read.cc — RocksStore's methods that read its index, and bring it up to the log.
+// index_read.cc — RocksStore's methods that read its index, and bring it up to date with the log.
 #include <optional>
 
 #include "node/store/index.h"
@@ -24,7 +24,7 @@ Result<uint64_t> LastIndexIn(const std::string& log, std::string_view value) {
   return ReadBigEndian64(value);
 }
 
-// Sets `version` to what was stored of it. It keeps its names.
+// Decodes the stored value into `version`, and keeps the names in it.
 Status Decode(const std::string& log, uint64_t index, std::string_view value,
               ItemVersion* version) {
   const bool brief = value.size() == kBriefVersionBytes;
@@ -53,7 +53,7 @@ Result<Visit> VisitVersions(const std::string& log, const std::string& item, uin
 
 }  // namespace
 
-// Two seeks for each source: to its last position, then behind it.
+// Two seeks for each source: to its last position, then past it.
 Result<std::map<std::string, std::pair<uint64_t, uint64_t>>> LastPositions(const View& view,
                                                                            const std::string& log,
                                                                            uint64_t last_index) {

@@ -4,15 +4,15 @@
 // Numbers are big-endian, so that key order is number order. Every key of a log begins with LOG:
 // one byte with the length of the log's id, then the id. So the keys of two logs never mix. In STR,
 // 0x00 is written as 0x00 0xff, and 0x00 0x01 ends the string. That keeps the order of strings, and
-// "a" is no prefix of "ab". Keys of the whole node begin with a zero byte, which is not the length
-// of any log id.
+// "a" is not a prefix of "ab". Keys of the whole node begin with a zero byte, which is not the
+// length of any log id.
 //
 //   family      key                                     value
 //   log         LOG last index                          block of records (log_scan.h)
 //   meta        0x00 name                               "format": decimal text,
 //                                                       "node_uuid", "node_name": text,
 //                                                       "born_us": decimal text, "peer:NAME":
-//                                                       born_us in decimal, a blank, uuid;
+//                                                       born_us, uuid, institution (with blanks);
 //                                                       "removed:LOG": empty
 //               LOG 'e'                                 last index and root (codec.h)
 //               LOG 'h'                                 HardState
@@ -28,7 +28,7 @@
 //                                                       bytes of its value (codec.h). If both
 //                                                       families have one: the lower
 //   positions   0x00 "format"                           decimal text; not there: rebuild the index
-//               LOG 'a'                                 up to where it has come, as LOG 'e'
+//               LOG 'a'                                 last indexed record, encoded as LOG 'e'
 //               LOG 'p' STR(source) position            last index of that source's batch
 //
 // Pure.
@@ -65,12 +65,12 @@ std::string ItemsPrefix(std::string_view log, std::string_view package);
 std::string ItemsPrefix(std::string_view log, std::string_view package,
                         std::string_view item_prefix);
 std::string ItemKey(std::string_view log, std::string_view package, std::string_view item);
-// Makes the same key from ItemsPrefix(log), and uses the memory of that string again.
+// Builds the same key from ItemsPrefix(log), and reuses the memory of that string.
 std::string WithItem(std::string items_prefix, std::string_view package, std::string_view item);
 // The keys of an item's versions begin with its own key. The newest version comes first.
 std::string VersionKey(std::string item_key, uint64_t index);
 std::string_view ItemKeyOf(std::string_view version_key);
-// Of the version that has this key.
+// The record index of the version that has this key.
 uint64_t IndexOf(std::string_view version_key);
 
 std::string NodeKey(std::string_view name);

@@ -51,7 +51,7 @@ LogScan::LogScan(const View& view, const std::string& log, bool with_frames)
 void LogScan::Seek(uint64_t index) {
   const bool ahead = Valid() && index >= first_;
   if (!ahead || index >= first_ + records_.size()) {
-    // Whoever reads many records usually needs the next block.
+    // A caller that reads many records usually needs the next block.
     if (ahead) scan_.Next();
     if (!ahead || (scan_.Valid() && scan_.Number() < index)) scan_.Seek(keys::LogKey(log_, index));
     Load();

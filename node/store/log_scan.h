@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_scan.h — how records lie in family `log`, and how they are read.
+// log_scan.h — how records are stored in family `log`, and how they are read.
 //
 // Records that are written together share blocks, which makes large writes cheap. A block is stored
 // under the index of its last record. It holds:
@@ -7,7 +7,7 @@
 //   - for each record, the hashes of the tree nodes that it completes: its own leaf first, then one
 //     for each level
 //   - the size that the frames have before they are compressed, or 0 if they are not, as a varint
-//   - the frames, each behind its length as a varint
+//   - the frames, each preceded by its length as a varint
 #pragma once
 
 #include <string>
@@ -23,13 +23,13 @@ namespace kembar {
 // A block is complete when it has this many bytes. Reading one record costs one block.
 inline constexpr size_t kLogBlockBytes = size_t{16} << 10;
 
-// Makes a block of records that follow one another.
+// Builds a block of consecutive records.
 class BlockWriter {
  public:
   // `hashes` are those that the record completes.
   void Add(std::string_view hashes, std::string_view frame);
   bool full() const { return frames_.size() >= kLogBlockBytes; }
-  // The block. After this, the next one begins.
+  // Returns the block, and begins the next one.
   std::string Take();
 
  private:
@@ -50,14 +50,14 @@ class LogScan {
   // tree are read again and again.
   LogScan(const View& view, const std::string& log, bool with_frames = true);
 
-  // To this record or, if it is missing, to the next one.
+  // Moves to this record or, if it is missing, to the next one.
   void Seek(uint64_t index);
   void SeekToLast();
   void Next();
   void Prev();
   bool Valid() const { return at_ < records_.size(); }
   uint64_t index() const { return first_ + at_; }
-  // They are valid until the scan moves.
+  // Both views are valid until the scan moves.
   std::string_view hashes() const { return records_[at_].hashes; }
   std::string_view frame() const { return records_[at_].frame; }
   // The block of this record, without the records after it.
@@ -75,7 +75,7 @@ class LogScan {
   const std::string log_;
   PrefixScan scan_;
   const bool with_frames_;
-  std::vector<Stored> records_;  // of the block at which scan_ stands
+  std::vector<Stored> records_;  // of the current block
   std::string plain_;            // their frames, if these are compressed
   uint64_t first_ = 0;           // the index of the first of them
   size_t at_ = 0;

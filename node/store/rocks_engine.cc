@@ -38,10 +38,10 @@ constexpr char kIndexFormat[] = "5";
 constexpr std::array<const char*, kFamilyCount> kFamilyNames = {
     "meta", "log", "quarantine", "items", "many_items", "newest", "many_newest", "positions"};
 constexpr size_t kFirstOfIndex = static_cast<size_t>(Family::kItems);
-// The index gets this part of the memory for writes.
+// The index gets 1/kIndexPart of the memory for writes.
 constexpr size_t kIndexPart = 4;
 
-// So many steps are tried before a seek, which costs about as much.
+// This many steps are tried before a seek, which costs about as much.
 constexpr int kStepsBeforeSeek = 8;
 
 std::string_view NameOf(Family family) { return kFamilyNames[static_cast<size_t>(family)]; }
@@ -61,19 +61,19 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options,
   family.level_compaction_dynamic_level_bytes = true;
   if (name == NameOf(Family::kManyItems) || name == NameOf(Family::kManyNewest)) {
     // These families hold only sorted files of many items. With all levels in use, a file usually
-    // finds one where no other key lies between its own, and is never merged. The rows of a large
-    // table need one for each length of their numbers (index.cc).
+    // finds a level where it overlaps no other file, and is never merged. The rows of a large table
+    // need one level for each length of their numbers (index.cc).
     family.level_compaction_dynamic_level_bytes = false;
     family.num_levels = 6;
-    // Few read all versions of an item, so these may lie in more files before they are merged.
+    // All versions of an item are rarely read, so more files may accumulate before a merge.
     if (name == NameOf(Family::kManyItems)) {
       family.level0_file_num_compaction_trigger = 10;
       family.compaction_style = rocksdb::kCompactionStyleUniversal;
       family.compaction_options_universal.allow_trivial_move = true;
     }
   }
-  // The same on all levels: then RocksDB moves a file to the next level without rewriting it, if
-  // the keys of the two do not overlap. Those of a log never do.
+  // All levels use the same compression. Then RocksDB moves a file to the next level without
+  // rewriting it, if no keys overlap. The keys of a log never do.
   family.compression = rocksdb::kLZ4Compression;
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
@@ -142,8 +142,8 @@ rocksdb::WriteOptions Unlogged() {
   return options;
 }
 
-// Whole files go first, so that the compaction has little to read. Older versions of the keys may
-// reappear with them, therefore the keys are deleted after that.
+// Whole files are deleted first, so that the compaction has little to read. That may uncover older
+// versions of the keys, so the keys are deleted afterwards.
 rocksdb::Status DropKeys(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
                          const std::string& prefix, const rocksdb::WriteOptions& how) {
   const std::string after = keys::PrefixEnd(prefix);
@@ -291,7 +291,7 @@ Status RocksEngine::OpenIndex(const RocksOptions& options) {
   part.write_buffer_bytes /= kIndexPart;
   rocksdb::DBOptions db_options = DatabaseOptions(part, /*create=*/true);
   db_options.listeners.push_back(background_);
-  db_options.atomic_flush = true;  // so that it never says that it has come further than it has
+  db_options.atomic_flush = true;  // so that the saved progress is never ahead of the entries
   db_options.verify_sst_unique_id_in_manifest = false;  // files of many items have none
   std::vector<rocksdb::ColumnFamilyDescriptor> families = {{rocksdb::kDefaultColumnFamilyName, {}}};
   for (size_t i = kFirstOfIndex; i < kFamilyCount; ++i) {

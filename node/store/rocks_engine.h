@@ -23,7 +23,7 @@
 
 namespace kembar {
 
-// From kItems on, these are the index (index.h). They have a database of their own.
+// The families from kItems on belong to the index (index.h), which has a database of its own.
 enum class Family : uint8_t {
   kMeta,
   kLog,
@@ -38,7 +38,7 @@ inline constexpr std::array kFamilies = {
     Family::kMeta,      Family::kLog,    Family::kQuarantine, Family::kItems,
     Family::kManyItems, Family::kNewest, Family::kManyNewest, Family::kPositions};
 inline constexpr size_t kFamilyCount = kFamilies.size();
-// Those of the index.
+// The families of the index.
 inline constexpr std::span kIndexFamilies =
     std::span(kFamilies).subspan(static_cast<size_t>(Family::kItems));
 
@@ -69,8 +69,8 @@ class RocksEngine {
   int64_t born_us() const { return born_us_; }
   std::string BackgroundError() const;
 
-  // Must be called before anybody uses the index. Creates one if there is none. kCorrupt when it
-  // must be made again.
+  // Must be called before anybody uses the index. Creates one if there is none. kCorrupt: the index
+  // must be rebuilt.
   Status OpenIndex(const RocksOptions& options);
   // The index has no write-ahead log. This makes it durable.
   Status FlushIndex() const;
@@ -126,7 +126,7 @@ class View {
 //   RETURN_IF_ERROR(scan.status());
 class PrefixScan {
  public:
-  // `cache`: what is read once will be read again, so it goes into the cache.
+  // `cache`: put the blocks into the cache, because they will be read again.
   PrefixScan(const View& view, Family family, std::string prefix, bool cache = false);
 
   void SeekToFirst() { Seek(prefix_); }

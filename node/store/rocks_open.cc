@@ -137,7 +137,7 @@ rocksdb::DBOptions CommonDatabaseOptions(size_t write_buffer_bytes,
   db.create_missing_column_families = true;  // a creation may have been interrupted
   db.paranoid_checks = true;
   db.track_and_verify_wals_in_manifest = true;
-  // Recycled files do not allow a strict recovery: behind the new writes they contain old ones.
+  // Recycled files do not allow a strict recovery: after the new writes they contain old ones.
   db.recycle_log_file_num = 0;
   // After a failure the store stays closed. RocksDB must not resume by itself.
   db.max_bgerror_resume_count = 0;
@@ -160,7 +160,7 @@ rocksdb::WalFilter::WalProcessingOption WalContinuity::LogRecordFound(
   const uint64_t sequence = ByteReader(batch.Data()).U64();
   if (next_sequence_ != 0 && sequence != next_sequence_) {
     if (hole_.empty()) {
-      hole_ = "write-ahead log " + file + " goes on at operation " + std::to_string(sequence) +
+      hole_ = "write-ahead log " + file + " continues at operation " + std::to_string(sequence) +
               ", but " + std::to_string(next_sequence_) + " was expected";
     }
     return WalProcessingOption::kCorruptedRecord;

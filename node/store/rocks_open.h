@@ -27,11 +27,11 @@ Status FileError(const std::string& doing, const std::error_code& error);
 // Makes the entry of `dir` in its parent directory durable.
 Status SyncParentDirectory(const std::string& dir);
 
-// kIo, with the command that helps, when this user may not write to the directory or to what is in
-// it, because root has started a repair, for example. A directory that is missing is fine.
+// Returns kIo, with a helpful command, if this user may not write to the directory or its contents,
+// for example because root has started a repair. A directory that is missing is fine.
 Status CheckDirectoryOwner(const std::string& dir);
 
-// The same, and kUnavailable when another process, or another opener in this one, uses the
+// Like CheckDirectoryOwner; also kUnavailable when this or another process already uses the
 // directory. RocksDB takes the same lock when it opens. This check comes first, so that no files
 // are read while somebody writes them.
 Status CheckDirectoryFree(const std::string& dir);

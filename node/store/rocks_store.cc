@@ -19,7 +19,7 @@ namespace {
 
 const std::string kPeerPrefix = "peer:";
 
-// Those in which a log takes up space: all but kMeta, which is the first.
+// The families in which a log takes up space: all except kMeta, which is the first.
 constexpr std::span kLargeFamilies = std::span(kFamilies).subspan(1);
 
 // Checks the frame at `index`, to which the scan must point. It must be the record of that index,
@@ -55,7 +55,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
     RETURN_IF_ERROR(store->engine_->DeleteIndex());
     indexed = store->OpenIndex(options);
   }
-  RETURN_IF_ERROR(indexed.Prepend("make the index of " + options.dir));
+  RETURN_IF_ERROR(indexed.Prepend("create the index of " + options.dir));
   return store;
 }
 
@@ -111,7 +111,7 @@ Result<std::vector<std::string>> RocksStore::Logs() const {
   std::vector<std::string> logs;
   const View view(*engine_);
   PrefixScan scan(view, Family::kMeta, "");
-  // One seek per log: from any of its keys to behind all of them.
+  // One seek per log: from any of its keys to the first key after them.
   for (scan.Seek("\x01"); scan.Valid(); scan.Seek(keys::PrefixEnd(keys::LogPrefix(logs.back())))) {
     keys::Parser parser(scan.key());
     logs.push_back(parser.Log());

@@ -6,7 +6,7 @@
 // Write.
 //
 // Open refuses a damaged write-ahead log, a missing file and a directory in a newer format. A torn
-// last write is no damage, because it was never reported as successful. Open rebuilds the index
+// last write is not damage, because it was never reported as successful. Open rebuilds the index
 // from the log if necessary, which takes some seconds for a million records.
 //
 // Within one Write a log may have many parts, but only the first may truncate (CHECKed). A Write
@@ -105,7 +105,7 @@ class RocksStore final : public Store {
   // The free disk space for this directory, without the part that is reserved for root.
   Result<uint64_t> FreeBytes() const;
   uint64_t DiskBytes() const;  // the size of all its files
-  // About how much of that each log has.
+  // Approximately how many of these bytes each log uses.
   Result<std::map<std::string, uint64_t>> LogBytes() const;
 
  private:

@@ -99,7 +99,7 @@ class Scanner {
     return at + piece.size;
   }
 
-  // Whether a part of the fragment at `at` has not reached the disk. Zeros behind the fragment say
+  // Whether a part of the fragment at `at` has not reached the disk. Zeros after the fragment prove
   // nothing, because they are written in advance (wal_file.h).
   static bool LacksSector(std::string_view block, size_t at) {
     ByteReader header(block.substr(at));
@@ -114,7 +114,7 @@ class Scanner {
     return false;
   }
 
-  // Searches behind damage: does another write begin there?
+  // Searches the data after the damage for the beginning of another write.
   void LookBehind(std::string_view block, size_t from) {
     zeros_ = zeros_ && AllZero(block.substr(from));
     for (size_t at = from; at < block.size() && !follows_ && !zeros_; ++at) {

@@ -8,7 +8,7 @@
 // acknowledged writes.
 //
 // RocksDB's own modes do not make this distinction. kTolerateCorruptedTailRecords refuses a torn
-// write whose pages came out of order, which is what a power failure makes. It also takes a wrong
+// write whose pages came out of order, which a power failure can cause. It also mistakes a wrong
 // length in the last 32 KiB for the end of the file. kPointInTimeRecovery drops whatever follows
 // damage.
 //
@@ -27,10 +27,10 @@ namespace kembar {
 
 enum class WalState : uint8_t { kClean, kTorn };
 
-// All write-ahead logs in `dir`; nobody may be writing. kCorrupt, with file and offset, for damage.
+// Checks all write-ahead logs in `dir`; nobody may be writing. kCorrupt names file and offset.
 Result<WalState> CheckWals(const std::string& dir);
 
-// One file. `is_last`: only the last may be torn.
+// Checks one file. `is_last`: only the last file may be torn.
 Result<WalState> CheckWal(const std::string& path, bool is_last);
 
 }  // namespace kembar

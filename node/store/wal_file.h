@@ -3,7 +3,7 @@
 //
 // When a file grows, each sync must also write its new size, through the journal of the file
 // system. So zeros are written ahead of the log's end, and small writes replace them. PostgreSQL
-// does the same. RocksDB and wal_check.h both take zeros for the end of the log.
+// does the same. RocksDB and wal_check.h both treat zeros as the end of the log.
 #pragma once
 
 #include <rocksdb/env.h>

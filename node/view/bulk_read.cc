@@ -29,7 +29,7 @@ class Found {
     ended_ = true;
     changed_.NotifyOne();
   }
-  // Waits until there are many, or all. Nothing: there are no more.
+  // Waits until many records, or all, were found. Returns nothing when there are no more.
   std::optional<IndexSet> Take() {
     MutexLock lock(&mutex_);
     while (count_ < kWorthReading && !ended_) changed_.Wait(&lock);

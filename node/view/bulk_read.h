@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // bulk_read.h — reads the newest versions of very many items, as a restore does.
 //
-// Finding ten million items takes ten seconds. So their records are read while more are found. They
-// come in parts, and within a part in the order of the log. There are few parts, because each has
-// all that was found during the one before it.
+// Finding ten million items takes ten seconds, so their records are read while the search
+// continues. They come in parts, and within a part in the order of the log. There are few parts,
+// because each one has all items that were found while the previous part was read.
 //
 // Thread-safety: a function over a store, which may be read from any thread. The visitor is called
 // on the caller's thread.

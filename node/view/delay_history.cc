@@ -18,7 +18,7 @@ int64_t NumberAt(const DelaySpan& span, int64_t wall_us) {
 
 }  // namespace
 
-// What cannot be read begins anew.
+// If the file cannot be read, the history starts empty.
 DelayHistory::DelayHistory(const std::string& dir) : file_(dir + "/delays") {
   std::ifstream in(file_);
   std::string log;

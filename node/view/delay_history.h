@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// delay_history.h — how long data took to the other site, and how long sources were silent, over a
+// delay_history.h — how far the other site was behind, and how long sources were silent, over a
 // day and over 30 days. A file of the data directory keeps it across restarts.
 //
 // Thread-safety: any thread may call every method.
@@ -18,7 +18,7 @@ namespace kembar {
 // In milliseconds; -1: not known.
 struct Delays {
   int64_t other_site_ms = -1;  // the age of the newest data that is proven there
-  int64_t source_ms = -1;      // since the source that is silent the longest was heard
+  int64_t source_ms = -1;      // the longest time since any source was last heard
 };
 
 struct DelaySpan {
@@ -35,7 +35,7 @@ class DelayHistory {
   DelayHistory(const DelayHistory&) = delete;
   DelayHistory& operator=(const DelayHistory&) = delete;
 
-  // What is so at this moment, by log. Other logs are forgotten.
+  // Records the current delays of each log. Logs that are not in `now` are forgotten.
   void Note(int64_t wall_us, const std::map<std::string, Delays>& now);
   // The longest delays in each slot, the oldest slot first. The last one is not over yet.
   std::vector<Delays> Of(const std::string& log, const DelaySpan& span, int64_t wall_us) const;

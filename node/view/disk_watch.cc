@@ -15,8 +15,8 @@ namespace kembar {
 namespace {
 
 constexpr int64_t kMeasureEveryMs = 10'000;
-// The logs are measured at once when so much of the reserve was written since the last time. So a
-// greedy log is found before it has filled the disk for all.
+// The logs are measured at once when this fraction of the reserve was written since the last time.
+// So a fast-growing log is found before it has filled the disk for all.
 constexpr uint64_t kMeasureDivisor = 16;
 constexpr size_t kDaysKept = 31;
 
@@ -66,7 +66,7 @@ bool DiskWatch::Look(const DiskLimits& limits, const Result<uint64_t>& free,
   return changed;
 }
 
-// What was free when a day began is kept. The file is a help for planning, so it is not synced.
+// Keeps the free space at the beginning of each day. The file only helps planning: no sync.
 void DiskWatch::Remember(uint64_t free_bytes) {
   if (!by_day_.emplace(WallUs() / kDayUs, free_bytes).second) return;
   while (by_day_.size() > kDaysKept) by_day_.erase(by_day_.begin());

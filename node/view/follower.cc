@@ -56,8 +56,8 @@ void Follower::Run() {
   thread_.After(std::chrono::milliseconds(more ? 0 : options_.turn_ms), [this] { Run(); });
 }
 
-// This thread gives no more records of these logs to the folds: the engine does not list them, and
-// they cannot begin again yet.
+// This thread gives no more records of removed logs to the folds: the engine does not list these
+// logs, and they cannot be created again yet.
 Status Follower::FinishRemovals() {
   ASSIGN_OR_RETURN(const std::vector<std::string> removed, engine_->store()->Removed());
   if (removed.empty()) return {};

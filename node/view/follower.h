@@ -34,7 +34,7 @@ struct FollowerOptions {
 
 class Follower {
  public:
-  // All of them outlive it.
+  // The engine and the folds must outlive this object.
   Follower(Engine* engine, std::vector<Fold*> folds, FollowerOptions options = {})
       : engine_(engine), folds_(std::move(folds)), options_(options) {}
 

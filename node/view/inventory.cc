@@ -89,7 +89,7 @@ bool HoldsWhole(const SiteHolds& site, uint64_t last_index, const NeededDocument
          });
 }
 
-// Makes a package from the newest version of each of its items, and of what is said about it.
+// Builds a package from the newest versions of its items, and of its title, value and unit.
 class PackageMaker {
  public:
   PackageMaker(const std::string& package, AllDocuments* all) : documents_(all) {

@@ -50,8 +50,8 @@ struct PackageInfo {
   std::string value;
   std::string unit;
   uint64_t items = 0;              // without documents
-  uint64_t documents = 0;          // that it needs, and that the log has
-  uint64_t missing_documents = 0;  // that it needs, and that are missing or not whole here
+  uint64_t documents = 0;          // needed documents that the log has
+  uint64_t missing_documents = 0;  // needed documents that are missing or not whole here
   uint64_t last_index = 0;
   int64_t last_time_us = 0;
   PackageState state = PackageState::kAtRisk;

@@ -18,8 +18,8 @@ constexpr int64_t kTurnUs = 1'000'000;
 // Where a node has a thousand logs, most of its idle time would go into reading their states.
 constexpr int64_t kStatusesUs = 1'000'000;
 constexpr int64_t kLoosePauseFactor = 200;
-// There are alarms about rows and documents that belong to no package. When there are this many
-// times more of them than others, it does not matter how many.
+// Alarms report rows and documents that belong to no package. Counting them stops at this multiple
+// of the others, because the exact number no longer matters.
 constexpr uint64_t kLooseTimes = 20;
 constexpr std::string_view kOwnRows = "row/kembar.";  // the canary of the agent
 

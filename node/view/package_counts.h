@@ -40,7 +40,7 @@ struct PackageCounterOptions {
 
 class PackageCounter final : public Fold {
  public:
-  // The engine outlives it.
+  // The engine must outlive this object.
   PackageCounter(Engine* engine, PackageCounterOptions options)
       : engine_(engine), options_(std::move(options)) {}
   ~PackageCounter() override { Stop(); }
@@ -48,7 +48,7 @@ class PackageCounter final : public Fold {
   void Start();
   void Stop();
 
-  // Without logs that have not been counted yet.
+  // Logs that have not been counted yet are left out.
   std::map<std::string, PackageCounts> Counts() const;
 
   Applied applied(const std::string& log) const override;
@@ -85,17 +85,17 @@ class PackageCounter final : public Fold {
   // Counts one log if it is due. True: it was counted.
   Result<bool> Turn(const std::string& name, Log* log);
   Result<bool> Count(const std::string& name, const Changes& changes, Log* log);
-  // Counts the rows and documents that belong to no package. They may be many, so it is done less
-  // often. `others` has those of the packages.
+  // Counts the rows and documents that belong to no package. There may be many, so this is done
+  // less often. `others` has the counts for the packages.
   Status CountLoose(const std::string& name, const PackageCounts& others, Log* log) const;
   Status ReadAgain(const Changes& changes, const InventoryScope& scope, Log* log);
 
   Engine* const engine_;
   const PackageCounterOptions options_;
   std::map<std::string, Log> logs_;  // used by the counter's thread only
-  std::string last_;                 // the log that was counted last; also the thread's
-  // The thread's too: the states of all logs, read at once, because each question disturbs the
-  // engine.
+  std::string last_;                 // the log that was counted last; counter's thread only
+  // The states of all logs; counter's thread only. They are read together, because each request
+  // interrupts the engine.
   std::map<std::string, ReplicaStatus> statuses_;
   int64_t statuses_us_ = 0;  // monotonic; when they were read
   std::atomic<bool> stopping_{false};

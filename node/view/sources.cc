@@ -43,7 +43,7 @@ void Sources::Take(const Record& record, Log* log) {
   source.read_ms = MonoMs();
   seen.index = record.index;
   seen.time_us = record.clock_us != 0 ? record.clock_us : record.time_us;
-  // A capture that never made progress is as old as its first trouble.
+  // For a capture that never made progress, the silence counts from its first alarm.
   for (const Alarm& alarm : seen.alarms) {
     if (!is_progress && alarm.since_us != 0) seen.time_us = std::min(seen.time_us, alarm.since_us);
   }
@@ -107,7 +107,7 @@ Status Sources::Rewind(const std::string& log, const Applied& committed) {
     }));
   }
   Log state{.applied = committed};
-  // If it is damaged, a drill that was never made is not missed; `verify` tells of the damage.
+  // If the first record is damaged, no alarm reports a missing first drill. `verify` finds it.
   const Result<Record> first = ReadRecord(*store_, log, 1);
   if (committed.index > 0 && first.ok()) state.drills.log_begun_us = first->time_us;
   for (const auto& [index, record] : newest) Take(record, &state);

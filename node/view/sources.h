@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // sources.h — the captures that feed a log, when each last made progress, and what is wrong with
-// it. So every site sees when a capture has stopped, or fails again and again. Likewise the last
-// restore drill.
+// it. So every site sees when a capture has stopped, or fails repeatedly. This fold also keeps the
+// last restore drill.
 //
-// The agent writes this into the log (tools/agent/reporter.h). Other records of a capture are no
-// proof of progress, because a session that fails at once also appends some. Imports come only when
-// somebody makes them, so they are not listed.
+// The agent writes this into the log (tools/agent/reporter.h). Other records of a capture do not
+// prove progress, because a session that fails at once also appends some. Imports run only when
+// somebody starts them, so they are not listed.
 //
 // Thread-safety: Of may be called from any thread. The follower calls the rest.
 #pragma once
@@ -24,7 +24,7 @@ namespace kembar {
 
 class Sources final : public Fold {
  public:
-  // The store outlives it.
+  // The store must outlive this object.
   explicit Sources(const Store* store) : store_(store) {}
 
   // Ordered by name.

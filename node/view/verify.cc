@@ -143,7 +143,7 @@ class Verifier {
         items_[version.package].Add(version);
       });
     }
-    // What is not committed may go, and its last batch may not be whole yet.
+    // Uncommitted records may be truncated, and their last batch may be incomplete.
     if (record.index > range_.commit_index) return;
     if (record.batch_end && !record.source.empty()) {
       positions_[std::string(record.source)].Add(SourcePosition{record.position, record.index});
@@ -278,7 +278,7 @@ class Verifier {
     Tell((index == 0 ? "" : " index " + std::to_string(index)) + ": " + text);
   }
 
-  // `what` is wrong with the log.
+  // Reports the error `what` for the log.
   void Tell(const std::string& what) {
     if (++error_count_ <= kErrorsMax) errors_.push_back("log " + range_.log + what);
   }

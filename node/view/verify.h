@@ -6,7 +6,7 @@
 // reported too.
 //
 // It blocks its thread. The log may grow meanwhile: only the records that were there at the
-// beginning are checked. It is no error if a divergent tail is truncated meanwhile. If only the
+// beginning are checked. It is not an error if a divergent tail is truncated meanwhile. If only the
 // index is wrong, it is marked as stale, and the next start rebuilds it.
 #pragma once
 
