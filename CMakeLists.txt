@@ -85,6 +85,13 @@ if(NOT KEMBAR_SANITIZE)
   target_link_libraries(kembar_allocator INTERFACE ${TCMALLOC_LINK_LIBRARIES})
 endif()
 
+# Code that handles no records compiles a third faster with less optimisation.
+function(kembar_optimise_less)
+  foreach(target ${ARGN})
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+  endforeach()
+endfunction()
+
 enable_testing()
 add_subdirectory(replicator)
 if(KEMBAR_GRPC)
@@ -101,3 +108,12 @@ else()
   add_subdirectory(tools EXCLUDE_FROM_ALL)
 endif()
 add_subdirectory(tests)
+
+# `cmake --install build` installs the programs and the samples. The Debian packages also have the services.
+if(KEMBAR_GRPC)
+  include(GNUInstallDirs)
+  install(TARGETS kembard kembarctl kembar-agent RUNTIME)
+  install(PROGRAMS deploy/notify/kembar_notify.py TYPE BIN RENAME kembar-notify)
+  install(DIRECTORY deploy/config/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+  install(FILES deploy/completion/kembarctl DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
+endif()

@@ -83,8 +83,8 @@ class Trust {
   std::map<std::string, Known, std::less<>> known_;  // by certificate
 };
 
-// Looks at the other end's certificate after gRPC has found it valid and signed by one of the
-// authorities: the authority must be that of the institution which the certificate names.
+// Checks the other end's certificate after gRPC has found it valid and signed by one of the
+// authorities. That authority must belong to the institution that the certificate names.
 class Verifier final : public tls::ExternalCertificateVerifier {
  public:
   // A client refuses agents and people. A server logs whom it refuses.
@@ -99,7 +99,7 @@ class Verifier final : public tls::ExternalCertificateVerifier {
       const std::string claimed(uris.empty() ? "unknown" : View(uris.front()));
       gpr_log(GPR_ERROR, "certificate_of %s %s", claimed.c_str(), result->error_message().c_str());
     }
-    return true;  // the result is there already
+    return true;  // the check is synchronous
   }
   void Cancel(tls::TlsCustomVerificationCheckRequest*) override {}
 
@@ -141,7 +141,7 @@ class MemoryFile {
   int fd_ = -1;  // gRPC reads it as long as the program runs
 };
 
-// What stands in the files of an operator, once it fits together.
+// The contents of the operator's files, after they have been checked.
 struct Checked {
   std::string pair;  // key and certificate
   std::string authorities;
@@ -165,8 +165,8 @@ Result<Checked> ReadChecked(const TlsFiles& files) {
   return Checked{key + "\n" + certificate, std::move(authorities), *std::move(self)};
 }
 
-// gRPC reads these files again and again. Between them and the operator's files stands a check: as
-// long as only one of two files was replaced, or a wrong one, what was good before stays in use.
+// gRPC rereads these copies periodically. The operator's files are copied only after a check: while
+// only one of two files was replaced, or a file is wrong, the last good set stays in use.
 class Tls {
  public:
   explicit Tls(TlsFiles files) : files_(std::move(files)) {}

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_mirror.cc — the mirror's half: whom to follow, what to take in, when to cut a tail off.
+// replica_mirror.cc — the mirror's side: whom to follow, which records to accept, when to truncate.
 //
-// A mirror never repairs, skips or trims by guess. What does not continue its log is answered with
-// its position; what contradicts a committed record stops the log with an alarm.
+// A mirror never repairs, skips or truncates by guess. It answers records that do not continue its
+// log with its position. A record that contradicts a committed one stops the log with an alarm.
 #include <algorithm>
 #include <utility>
 
@@ -11,13 +11,40 @@
 #include "replicator/core/replica.h"
 
 namespace kembar {
+namespace {
+
+// Whether a record may follow one with this epoch and time. A mirror refuses each record that a
+// primary would refuse as a draft.
+bool MayFollow(const RecordView& record, uint64_t epoch, int64_t time_us) {
+  if (record.epoch < epoch || record.time_us < time_us || !ValidateRecord(record).ok())
+    return false;
+  // Only the first record of an epoch begins it.
+  if (IsControl(record.kind) != (record.epoch > epoch)) return false;
+  if (!IsControl(record.kind)) return true;
+  const Result<ControlState> state = DecodeControl(record.payload);
+  return state.ok() && ValidateControl(*state).ok() && IsUtf8(record.payload);
+}
+
+// Returns the frames of `batch` behind the end of `held`. They are copied only if some are left
+// out.
+SharedBatch Behind(const merkle::Frontier& held, const SharedBatch& batch) {
+  const Digest root = held.Root();
+  if (batch->first_index == held.size() + 1 && batch->prev_root == root) return batch;
+  FrameBatch rest{.first_index = held.size() + 1, .prev_root = root, .root = batch->root};
+  const auto skip = static_cast<ptrdiff_t>(rest.first_index - batch->first_index);
+  rest.frames.assign(batch->frames.begin() + skip, batch->frames.end());
+  for (const std::string& frame : rest.frames) rest.bytes += frame.size();
+  return std::make_shared<const FrameBatch>(std::move(rest));
+}
+
+}  // namespace
 
 bool Replica::IsStranger(const std::string& node) const {
   return last_index_ != 0 && control_.config.Find(node) == nullptr && hard_.promised_to != node;
 }
 
-// Only a node of this log is believed, only about its own reign, and only in an epoch that the log
-// can have come to.
+// A sender is trusted only if it belongs to this log, names itself as the primary, and states an
+// epoch that the log can have reached.
 bool Replica::Believes(const std::string& from, const Sender& sender, Actions* out) const {
   if (from != sender.primary) return false;
   std::string why;
@@ -66,7 +93,7 @@ bool Replica::Follow(const std::string& from, const Sender& sender, const Messag
     PersistHard({.again = Received{from, message}}, out);
     return false;
   }
-  if (durable_promise_ != sender.epoch) return false;  // said again by the next heartbeat
+  if (durable_promise_ != sender.epoch) return false;  // the next heartbeat repeats it
   if (following_.epoch != sender.epoch) {
     following_ = {.epoch = sender.epoch, .primary = sender.primary};
     trouble_.clear();
@@ -93,7 +120,7 @@ void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat, N
     uint64_t& verified = following_.verified_index;
     if (match) verified = std::max(verified, heartbeat.probe_index);
     SetCommit(std::min({heartbeat.commit_index, verified, durable_index_}));
-    // Who asks for a promise may have an old disk, and lack what others hold.
+    // A node that asks for a promise may have an old disk, and lack records that others hold.
     const bool asks = heartbeat.seq == 0;
     if (!asks && verified >= heartbeat.last_index && durable_index_ >= heartbeat.last_index) {
       following_.level_ms = now.mono_ms;
@@ -166,7 +193,7 @@ void Replica::OnEntries(const std::string& from, const Entries& entries, Now now
   }
 }
 
-// Everything in it is here already: a repetition, if the roots agree.
+// All these records are here already. They are a repetition if the roots agree.
 void Replica::OnOverlap(const std::string& from, const Entries& entries, Actions* out) {
   const uint64_t last = entries.batch->last_index();
   if (last > durable_index_) return;  // acknowledged when it becomes durable
@@ -183,41 +210,26 @@ void Replica::OnOverlap(const std::string& from, const Entries& entries, Actions
 // comparison proves that everything before is equal too.
 void Replica::AppendEntries(const std::string& from, const Entries& entries, Actions* out) {
   const FrameBatch& batch = *entries.batch;
-  const size_t skip = last_index_ + 1 - batch.first_index;
-  auto fresh = std::make_shared<FrameBatch>();
-  fresh->first_index = last_index_ + 1;
-  fresh->prev_root = frontier_.Root();
-  fresh->frames.assign(batch.frames.begin() + static_cast<ptrdiff_t>(skip), batch.frames.end());
-
+  SharedBatch fresh = Behind(frontier_, entries.batch);
   std::vector<RecordView> records;
   records.reserve(fresh->frames.size());
   merkle::Frontier after = frontier_;
   std::vector<merkle::Node> nodes;
+  nodes.reserve(2 * fresh->frames.size());
   uint64_t epoch = history_.LastEpoch();
   int64_t time_us = last_time_us_;
-  for (size_t i = 0; i < fresh->frames.size(); ++i) {
-    const std::string& frame = fresh->frames[i];
+  for (const std::string& frame : fresh->frames) {
+    after.Append(merkle::HashLeaf(frame), &nodes);
     Result<RecordView> record = ViewRecord(frame);
-    // What a primary does not take as a draft is not taken as a record either.
-    bool good = record.ok() && record->index == fresh->first_index + i &&
-                record->epoch <= entries.epoch && record->epoch >= epoch &&
-                record->time_us >= time_us && ValidateRecord(*record).ok();
-    if (good && IsControl(record->kind)) {
-      const Result<ControlState> state = DecodeControl(record->payload);
-      good = state.ok() && ValidateControl(*state).ok() && IsUtf8(record->payload);
-    }
-    // Only its first record begins an epoch.
-    if (good) good = (record->kind == RecordKind::kEpochStart) == (record->epoch > epoch);
-    if (!good) {
-      trouble_ = "node " + from + " sent a malformed record " +
-                 std::to_string(fresh->first_index + i) + "; not taken";
+    if (!record.ok() || record->index != after.size() || record->epoch > entries.epoch ||
+        !MayFollow(*record, epoch, time_us)) {
+      trouble_ = "node " + from + " sent a malformed record " + std::to_string(after.size()) +
+                 "; not taken";
       return;
     }
     epoch = record->epoch;
     time_us = record->time_us;
     records.push_back(*std::move(record));
-    fresh->bytes += frame.size();
-    after.Append(merkle::HashLeaf(frame), &nodes);
   }
   if (after.Root() != batch.root) {
     // Either the frames are damaged or what we hold differs: the primary finds out which by our
@@ -228,10 +240,12 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries, Act
   trouble_.clear();
   frontier_ = std::move(after);
   for (size_t i = 0; i < records.size(); ++i) ApplyRecord(fresh->frames[i], records[i]);
-  fresh->root = batch.root;
   following_.verified_index = last_index_;
   SetCommit(std::min(entries.commit_index, durable_index_));
-  PendingWrite then{.last_index = last_index_, .root = fresh->root, .ack_epoch = following_.epoch};
+  PendingWrite then{.last_index = last_index_,
+                    .root = fresh->root,
+                    .ack_epoch = following_.epoch,
+                    .claim = entries.claim};
   PersistWrite(LogWrite{.batch = std::move(fresh), .nodes = std::move(nodes)}, std::move(then),
                out);
 }
@@ -250,10 +264,10 @@ void Replica::Truncate(uint64_t after, const std::string& origin, std::optional<
                out);
 }
 
-// A primary that needs no mirror has acknowledged everything that it holds. Any other one may have
-// done so too, and has forgotten it with a restart: its commit index is a lower bound. That matters
-// where the log that replaces it stands on a `word` and not on a proof. Only an order that is given
-// at this node (OnRepair) cuts such records off.
+// A primary that needs no mirror has acknowledged everything that it holds. Any other primary may
+// have done so too, and forgotten it in a restart: its commit index is a lower bound. That matters
+// if the log that replaces ours relies on an operator's `word` and not on a proof. Only an order
+// that is given at this node (OnRepair) removes such records.
 uint64_t Replica::MayBeAcknowledged(bool word) const {
   const bool reigned = BegunBy(history_.LastEpoch(), directory_);
   const bool alone = control_.config.RequiredMirrors() == 0;
