@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -50,6 +51,11 @@ Status GroupWriter::WriteGroup(const std::vector<LogWrite>& group) {
   seconds_.Observe(std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count());
   group_logs_ += logs.size();
   for (const LogWrite& write : group) {
+    // A lying primary cannot take this line back, whatever it writes into the log.
+    if (status.ok() && write.truncate) {
+      spdlog::warn("records_quarantined log={} from={} why=\"{}\"", write.log,
+                   write.truncate->after + 1, write.truncate->origin);
+    }
     if (status.ok() && write.batch != nullptr) recent_.Add(write.log, write.batch);
   }
   return status;
@@ -71,20 +77,27 @@ void GroupWriter::Fail(const Status& status) {
 
 struct CatchUpReader::Room {
   struct Peer {
-    size_t held = 0;                    // bytes that were read and are still in memory
-    std::vector<Workers::Job> waiting;  // for room
+    size_t held = 0;                            // bytes that were read and are still in memory
+    std::vector<Workers::Job> waiting;          // for room
+    std::map<std::string, ReadAndSend> orders;  // by log; one job runs or waits for each
   };
   Workers worker{"kembar-reader", 1};
   Mutex mutex;
   std::map<std::string, Peer> peers GUARDED_BY(mutex);
 
-  // False: there is no room now, and `again` runs later, when there may be some.
-  bool Enter(const std::string& name, Workers::Job again) {
+  // False: the order has taken the place of one that waits already.
+  bool Add(const std::string& log, const ReadAndSend& order) {
+    MutexLock lock(&mutex);
+    return peers[order.peer].orders.insert_or_assign(log, order).second;
+  }
+  // Nothing: there is no room now, and `again` runs later, when there may be some.
+  std::optional<ReadAndSend> Take(const std::string& name, const std::string& log,
+                                  Workers::Job again) {
     MutexLock lock(&mutex);
     Peer& peer = peers[name];
-    if (peer.held < kPeerBytesMax) return true;
+    if (peer.held < kPeerBytesMax) return std::move(peer.orders.extract(log).mapped());
     peer.waiting.push_back(std::move(again));
-    return false;
+    return std::nullopt;
   }
   void Hold(const std::string& name, size_t bytes) {
     MutexLock lock(&mutex);
@@ -107,13 +120,14 @@ CatchUpReader::CatchUpReader(Store* store, Engine::SendFn send, DoneFn done)
 void CatchUpReader::Stop() { room_->worker.Stop(); }
 
 void CatchUpReader::Submit(const std::string& log, const ReadAndSend& order) {
-  room_->worker.Run([this, log, order] { Serve(log, order); });
+  if (!room_->Add(log, order)) return;
+  room_->worker.Run([this, peer = order.peer, log] { Serve(peer, log); });
 }
 
-void CatchUpReader::Serve(const std::string& log, const ReadAndSend& order) {
-  const std::string& peer = order.peer;
-  if (!room_->Enter(peer, [this, log, order] { Serve(log, order); })) return;
-  PeerRead read = ReadForPeer(*store_, log, order);
+void CatchUpReader::Serve(const std::string& peer, const std::string& log) {
+  auto order = room_->Take(peer, log, [this, peer, log] { Serve(peer, log); });
+  if (!order) return;
+  PeerRead read = ReadForPeer(*store_, log, *std::move(order));
   if (read.entries.batch != nullptr) {
     const size_t bytes = read.entries.batch->bytes;
     room_->Hold(peer, bytes);

@@ -60,7 +60,8 @@ class GroupWriter {
 
 // Reads for a mirror, passes the records to SendFn, and reports the read as ReadDone. Memory is
 // bounded: for each peer, at most kPeerBytesMax of what was read waits in the link's queue. Further
-// reads for this peer wait until the link has sent some of it.
+// reads for this peer wait until the link has sent some of it. Only one read waits for each
+// peer and log. A newer one takes its place, because the replica has given the older one up.
 class CatchUpReader {
  public:
   using DoneFn = std::function<void(const std::string& log, ReadDone)>;
@@ -76,7 +77,7 @@ class CatchUpReader {
  private:
   struct Room;  // lives until the last batch is dropped
 
-  void Serve(const std::string& log, const ReadAndSend& order);
+  void Serve(const std::string& peer, const std::string& log);
 
   Store* const store_;
   const Engine::SendFn send_;

@@ -7,6 +7,7 @@
 
 #include <thread>
 
+#include "node/engine/engine_disk.h"
 #include "tests/unit/node/engine_fixture.h"
 
 namespace kembar {
@@ -161,6 +162,46 @@ TEST_F(EngineTest, ALogThatMayNotBeMirroredHereIsNot) {
   auto waiting = tebo_.Append("tebo", MakeAppend(1), &ticket);
   EXPECT_EQ(waiting.wait_for(std::chrono::milliseconds(100)), std::future_status::timeout);
   EXPECT_THAT(jambi_.engine->Logs(), IsEmpty());
+}
+
+TEST(EngineLimits, OnePeerCannotBringMoreLogsThanItsShare) {
+  MemoryStore store("uuid-hub");
+  Engine hub(
+      {.node = "hub", .accept_log = [](auto&, auto&) { return true; }, .logs_per_peer_max = 2},
+      &store, [](const std::string&, const std::string&, const Message&) {});
+  ASSERT_TRUE(hub.Start().ok());
+  const auto offer = [&](const std::string& peer, const std::string& log) {
+    hub.PeerMessage(peer, log, Heartbeat{.epoch = kFirstEpoch, .primary = peer, .log_uuid = log});
+  };
+  for (const char* log : {"a", "b", "c"}) offer("bungo", log);
+  offer("tebo", "tebo");
+  ASSERT_TRUE(WaitUntil([&] { return hub.Holds("tebo"); }));
+  EXPECT_THAT(hub.Logs(), ElementsAre("a", "b", "tebo"));
+}
+
+TEST_F(EngineTest, OfManyReadsThatAPeerAsksForOnlyTheNewestWaits) {
+  Create();
+  std::promise<void> busy, asked, finished;
+  const auto all_asked = asked.get_future();
+  std::vector<uint64_t> sessions;
+  CatchUpReader reader(
+      &tebo_.store, [](const std::string&, const std::string&, const Message&) {},
+      [&](const std::string& /*log*/, const ReadDone& done) {
+        sessions.push_back(done.session);
+        if (done.session == 100) finished.set_value();
+        if (done.session != 1) return;
+        busy.set_value();
+        all_asked.wait();
+      });
+  const auto finish = finished.get_future();
+  const auto first = busy.get_future();
+  for (uint64_t session = 1; session <= 100; ++session) {
+    reader.Submit("tebo", {.peer = "jambi", .session = session, .first_index = 1, .last_index = 1});
+    first.wait();
+  }
+  asked.set_value();
+  finish.wait();
+  EXPECT_THAT(sessions, ElementsAre(1, 100));
 }
 
 TEST_F(EngineTest, AMirrorCatchesUpFromDiskWhatIsNoLongerInMemory) {
