@@ -68,6 +68,16 @@ Status CheckName(const grpc::ClientContext& answered, const std::string& name) {
                              (node.ok() ? node->ToString() : "nobody")};
 }
 
+// An empty `log` asks for all logs.
+Status AskStatus(NodeStubs* node, const std::string& log, v1::StatusResponse* answer) {
+  grpc::ClientContext context;
+  Deadline::After(kStatusTimeout).ApplyTo(&context);
+  v1::StatusRequest request;
+  request.set_log(log);
+  RETURN_IF_ERROR(FromGrpc(node->admin->Status(&context, request, answer), context));
+  return CheckName(context, answer->node());
+}
+
 }  // namespace
 
 bool IsSame(const std::string& a, const std::string& b) {
@@ -130,12 +140,14 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
 
 void Cluster::AskAll(std::vector<NodeView>* views) const {
   const auto ask = [this](NodeView* view) {
-    grpc::ClientContext context;
-    Deadline::After(kStatusTimeout).ApplyTo(&context);
     const auto stubs = channels_->Get(view->address);
-    const grpc::Status status = stubs->admin->Status(&context, {}, &view->status);
-    view->error = FromGrpc(status, context);
-    if (status.ok()) view->error = CheckName(context, view->status.node());
+    const std::string log = only_.value_or("");
+    view->error = AskStatus(stubs.get(), log, &view->status);
+    // The node may spell the name in another way. If it lacks the log, it still says who it is.
+    const Code code = view->error.code();
+    if (!log.empty() && (code == Code::kNotFound || code == Code::kDenied)) {
+      view->error = AskStatus(stubs.get(), "", &view->status);
+    }
     view->reachable = view->error.ok();
     if (!view->reachable) view->status.Clear();
     if (view->reachable) view->name = view->status.node();

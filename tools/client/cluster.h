@@ -44,8 +44,9 @@ class Cluster {
                    std::shared_ptr<ChannelPool> channels = std::make_shared<ChannelPool>())
       : seeds_(std::move(seeds)), channels_(std::move(channels)) {}
 
-  // From now on, Refresh looks only for the nodes of this log. Empty: of the only log; if there are
-  // several, it asks only the addresses that were given. The other sites of a hub are hundreds.
+  // From now on, Refresh asks only about this log, and looks only for its nodes. Empty: the only
+  // log; if there are several, it asks only the addresses that were given. The other sites of a hub
+  // are hundreds.
   void LookOnlyFor(std::string log) { only_ = std::move(log); }
 
   // Asks all nodes again. kUnavailable when none answers.

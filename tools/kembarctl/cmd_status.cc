@@ -99,8 +99,14 @@ std::string HubText(const std::vector<HubLog>& logs) {
          Say("Next: {}", {"kembarctl --log " + logs.front().name() + " status"}) + "\n";
 }
 
+// It does not matter which log is chosen, for example by KEMBAR_LOG.
+Result<client::Cluster*> ConnectForAllLogs(Context* context) {
+  context->globals.log.clear();
+  return context->Connect();
+}
+
 Result<Answer> RunLogList(Context* context) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
+  ASSIGN_OR_RETURN(const client::Cluster* cluster, ConnectForAllLogs(context));
   return Answer{
       HubJson(LogsOf(*cluster)),
       Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages}"),
@@ -109,13 +115,13 @@ Result<Answer> RunLogList(Context* context) {
 
 // What `status` answers, too, when there are several logs and none is named.
 Result<Answer> RunHubStatus(Context* context) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
+  ASSIGN_OR_RETURN(const client::Cluster* cluster, ConnectForAllLogs(context));
   const std::vector<HubLog> logs = LogsOf(*cluster);
   return Answer{HubJson(logs), [text = HubText(logs)](const Json&) { return text; }};
 }
 
 Result<int> CheckHub(Context* context) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
+  ASSIGN_OR_RETURN(const client::Cluster* cluster, ConnectForAllLogs(context));
   const std::vector<HubLog> logs = LogsOf(*cluster);
   const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
   const size_t troubled = Count(logs, worst);

@@ -57,6 +57,36 @@ TEST(Reader, AnAnswerWithAHoleIsAnErrorAndNotItsEnd) {
   server->Shutdown();
 }
 
+// It holds the logs "tebo" and "bungo".
+class Hub final : public v1::Admin::Service {
+  grpc::Status Status(grpc::ServerContext*, const v1::StatusRequest* request,
+                      v1::StatusResponse* response) override {
+    response->set_node("hub");
+    for (const char* log : {"bungo", "tebo"}) {
+      if (request->log().empty() || request->log() == log) response->add_logs()->set_log(log);
+    }
+    if (response->logs().empty()) return {grpc::StatusCode::NOT_FOUND, "no such log"};
+    return grpc::Status::OK;
+  }
+};
+
+TEST(Discovery, AHubIsAskedOnlyAboutTheWantedLog) {
+  Hub service;
+  grpc::ServerBuilder builder;
+  int port = 0;
+  Listen("127.0.0.1:0", &builder, &port);
+  builder.RegisterService(&service);
+  const auto server = builder.BuildAndStart();
+  Cluster cluster({"127.0.0.1:" + std::to_string(port)});
+  cluster.LookOnlyFor("tebo");
+  ASSERT_TRUE(cluster.Refresh().ok());
+  EXPECT_THAT(cluster.Logs(), ElementsAre("tebo"));
+  cluster.LookOnlyFor("Tebo");
+  ASSERT_TRUE(cluster.Refresh().ok());
+  EXPECT_EQ(*cluster.ResolveLog("Tebo"), "tebo");
+  server->Shutdown();
+}
+
 TEST(Discovery, AsksEveryAddressOnce) {
   const std::vector<NodeView> views{
       Answering("tebo", "a:1", {{"tebo", "10.0.0.1:1"}, {"jambi", "b:1"}, {"padang", "c:1"}}),
