@@ -13,6 +13,12 @@
 namespace kembar {
 namespace {
 
+// Each capture and each of its alarms stands in every status of the node, so whoever may append
+// must not be able to make many. An office has two or three captures.
+constexpr size_t kCapturesMax = 64;
+constexpr size_t kTroubleBytesMax = size_t{64} << 10;
+constexpr size_t kTroubleAlarmsMax = 32;
+
 // The items that say something about a source, or a drill.
 constexpr const char* kPrefixes[] = {kProgressPrefix, kTroublePrefix, kRetiredPrefix,
                                      kIdentityPrefix, kDrillPrefix};
@@ -29,13 +35,20 @@ void Sources::Take(const Record& record, Log* log) {
     log->drills.last = DecodeDrill(record.payload, record.time_us);
     return;
   }
+  if (log->sources.size() >= kCapturesMax && !log->sources.contains(name.key)) {
+    const auto last_heard = [](const auto& one) { return one.second.seen.index; };
+    log->sources.erase(std::ranges::min_element(log->sources, {}, last_heard));
+  }
   Source& source = log->sources[name.key];
   SourceSeen& seen = source.seen;
   seen.source = name.key;
   seen.retired = name.kind == ItemKind::kRetired;
   if (name.kind == ItemKind::kTrouble) {
     seen.alarms.clear();
-    if (record.kind == RecordKind::kPut) seen.alarms = DecodeTrouble(record.payload, name.key);
+    if (record.kind == RecordKind::kPut) {
+      seen.alarms = WorstFirst(DecodeTrouble(record.payload.substr(0, kTroubleBytesMax), name.key));
+      if (seen.alarms.size() > kTroubleAlarmsMax) seen.alarms.resize(kTroubleAlarmsMax);
+    }
   }
   const bool is_progress = name.kind == ItemKind::kProgress;
   if (source.progressed && !is_progress) return;

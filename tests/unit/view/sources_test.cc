@@ -82,6 +82,19 @@ TEST_F(SourcesTest, OnlyProgressCounts) {
   EXPECT_EQ(Text(0), "");
 }
 
+TEST_F(SourcesTest, NobodyCanMakeTheStatusLargeWithCapturesOrTheirAlarms) {
+  for (int i = 0; i < 100; ++i) Put("agent/x", "progress/postgres/" + std::to_string(i));
+  Put("agent/spse", "progress/postgres/epns");
+  const std::vector<Alarm> many(100, {Condition::kCanaryOff, {"no right"}});
+  Put("agent/spse", "trouble/postgres/epns", "-", EncodeTrouble(many));
+  Sources sources(&store_);
+  ASSERT_TRUE(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}).ok());
+  const std::vector<SourceSeen> seen = sources.Of(kLog);
+  ASSERT_EQ(seen.size(), 64u);
+  EXPECT_EQ(seen.back().source, "postgres/epns");
+  EXPECT_EQ(seen.back().alarms.size(), 32u);
+}
+
 // An agent that dies in its first seconds must be missed, too.
 TEST_F(SourcesTest, OneIsKnownFromItsFirstSession) {
   Put("postgres/epns", "source/postgres/epns");
