@@ -48,8 +48,9 @@ kembar_fuzz_library(pgoutput_fuzz kembar_postgres)
 kembar_fuzz_library(capture_fuzz kembar_capture)
 kembar_fuzz_library(capture_fuzz kembar_postgres)
 target_link_libraries(replica_fuzz PRIVATE kembar_memory_store)
-target_link_libraries(text_fuzz PRIVATE kembar_restore kembar_service)
+target_link_libraries(hard_state_fuzz PRIVATE kembar_store)
+target_link_libraries(text_fuzz PRIVATE kembar_ctl kembar_node)
 # Only what wire_fuzz aims at: the library's precompiled header was compiled without these options.
-target_link_libraries(wire_fuzz PRIVATE kembar_rpc)
+target_link_libraries(wire_fuzz PRIVATE kembar_rpc kembar_client)
 set_source_files_properties(${PROJECT_SOURCE_DIR}/node/rpc/convert_link.cc TARGET_DIRECTORY kembar_rpc
   PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // hard_state_fuzz.cc — any bytes: DecodeHardState refuses them or they encode to the same again.
+// The other values and the keys of the store are read from them too, and nothing may crash.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
+#include "node/store/codec.h"
+#include "node/store/keys.h"
 #include "replicator/base/check.h"
 #include "replicator/log/store.h"
 
@@ -16,5 +19,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   } else {
     CHECK(state.status().code() == Code::kCorrupt);
   }
+  if (const Result<LogEnd> end = DecodeLogEnd(bytes); end.ok()) CHECK(EncodeLogEnd(*end) == bytes);
+  DecodeItemVersion(bytes).status().IgnoreError();
+  DecodeBriefVersion(bytes).status().IgnoreError();
+  DecodeQuarantineInfo(bytes).status().IgnoreError();
+  keys::Parser key(bytes);
+  const std::string log = key.Log(), text = key.Str();
+  key.Number();
+  CHECK(log.size() + text.size() <= size);
   return 0;
 }

@@ -7,6 +7,7 @@
 
 #include "replicator/base/check.h"
 #include "tools/postgres/pgoutput.h"
+#include "tools/postgres/replication.h"
 
 namespace {
 
@@ -45,6 +46,8 @@ struct SizeOf {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
+  const auto event = postgres::DecodeStreamEvent(bytes);  // what carries such a message
+  CHECK(event.ok() || event.status().code() == kembar::Code::kCorrupt);
   const auto message = postgres::DecodePgMessage(bytes);
   if (!message.ok()) {
     CHECK(message.status().code() == kembar::Code::kCorrupt);

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// text_fuzz.cc — any bytes as an HTTP request, the SQL of a schema, an identity, an address or a
-// time. Nothing may crash.
+// text_fuzz.cc — any bytes as an HTTP request, the SQL of a schema, an identity, an address, a
+// time, a file of a node, or a text for a terminal. Nothing may crash.
+#include "node/config.h"
+#include "node/rpc/access.h"
 #include "node/service/http_server.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/check.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
+#include "tools/kembarctl/format.h"
 #include "tools/restore/objects.h"
 
 namespace kembar {
@@ -21,6 +25,10 @@ void Run(std::string_view text) {
   CHECK(!identity.ok() || identity->ToString() == text);
   ParseHostPort(text).status().IgnoreError();
   ParseTime(text).status().IgnoreError();
+  ParseConfig(text, "fuzz").status().IgnoreError();
+  AccessRules::Parse(text, "fuzz").status().IgnoreError();
+  const std::string shown = Printable(text);
+  CHECK(IsUtf8(shown) && shown.find_first_of("\x1b\a\r\n") == std::string::npos);
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // wire_fuzz.cc — any message of a peer's link or of a client: it is refused, or it gives values
 // that a node can store and send on. The first byte says which kind of message the rest is.
+// One kind is a node's status, as a tool reads it.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -13,6 +15,7 @@
 #include "replicator/base/check.h"
 #include "replicator/core/replica.h"
 #include "replicator/log/control.h"
+#include "tools/client/cluster.h"
 
 namespace kembar {
 namespace {
@@ -61,15 +64,28 @@ void AppendFromClient(std::string_view bytes) {
   }
 }
 
+void StatusFromNode(std::string_view bytes) {
+  client::NodeView node{.address = "a:1", .reachable = true};
+  if (!Parse(bytes, &node.status)) return;
+  node.name = node.status.node();
+  std::vector<client::NodeView> views = client::Unasked({node});
+  views.push_back(node);
+  views = client::Merge(std::move(views));
+  // Whatever a node says of others, it cannot make them answer.
+  CHECK(std::ranges::count(views, true, &client::NodeView::reachable) == 1);
+  CHECK(client::OfLog(views, "log").size() <= views.size());
+}
+
 }  // namespace
 }  // namespace kembar
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
-  switch (data[0] % 3) {
+  switch (data[0] % 4) {
     case 0: kembar::FromPeer(bytes); break;
     case 1: kembar::StateFromClient(bytes); break;
+    case 3: kembar::StatusFromNode(bytes); break;
     default: kembar::AppendFromClient(bytes); break;
   }
   return 0;
