@@ -116,6 +116,8 @@ std::vector<ConfigKey> LimitKeys(NodeConfig* c) {
        "how long calls may go on after the node begins to stop"},
       {"queue_max", &c->queue_max, Between(64, 10'000'000),
        "requests that may wait for the engine; beyond, appends are refused"},
+      {"sources_per_log", &c->sources_per_log, Between(100, 10'000'000),
+       "names of sources in one log; beyond, its primary refuses a new one"},
       {"connections", &c->connections, Between(16, 1'000'000),
        "connections of nodes and clients at a time; beyond, new ones are closed"},
       {"connections_per_address", &c->connections_per_address, Between(16, 1'000'000),

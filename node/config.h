@@ -50,6 +50,7 @@ struct NodeConfig {
   int64_t source_silence_s = 1'800;
   int64_t stop_ms = 3'000;
   uint64_t queue_max = 65'536;
+  uint64_t sources_per_log = 10'000;
   uint64_t connections = 4'096;
   uint64_t connections_per_address = 1'024;
   int64_t handshakes_per_s = 100;

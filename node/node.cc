@@ -33,6 +33,7 @@
 #include "node/view/package_counts.h"
 #include "node/view/sources.h"
 #include "proto/wire/connection.h"
+#include "proto/wire/limits.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
 #include "replicator/health/disk_space.h"
@@ -70,6 +71,7 @@ struct Parts final : Node {
 
   Status OpenPorts();
   Status OpenAccess();
+  void MakeListener();
   Status OpenStore();
   Status OpenBlobs();
   LinkOptions MakeLinkOptions();
@@ -136,6 +138,16 @@ Status Parts::OpenAccess() {
   if (OwnIdentity() == nullptr) return {};
   ASSIGN_OR_RETURN(access, Access::Open(OwnIdentity()->institution, config.access));
   return {};
+}
+
+// It is made before any thread can ask for Facts, and it starts with the server.
+void Parts::MakeListener() {
+  // Half of the descriptors are for files.
+  const size_t most = RaiseDescriptorLimit() / 2;
+  listener = std::make_unique<Listener>(
+      *std::move(grpc_socket), Listener::Limits{std::min(config.connections, most),
+                                                std::min(config.connections_per_address, most),
+                                                access ? config.handshakes_per_s : 0});
 }
 
 Status Parts::OpenStore() {
@@ -216,6 +228,7 @@ Status Parts::StartEngine() {
   EngineOptions engine_options{.node = config.name,
                                .address = address,
                                .logs_per_peer_max = config.logs_per_peer,
+                               .sources_max = config.sources_per_log,
                                .heartbeat_ms = config.heartbeat_ms,
                                .silence_ms = config.silence_ms,
                                .queue_max = config.queue_max,
@@ -229,6 +242,7 @@ Status Parts::StartEngine() {
         links->Send(peer, log, std::move(message));
       });
   LedgersOptions ledgers_options;
+  ledgers_options.early_logs_max = std::max(ledgers_options.early_logs_max, config.logs_per_peer);
   ledgers_options.send = [this](const std::string& peer, const std::string& log,
                                 const Holding& holding) { links->Send(peer, log, holding); };
   ledgers = std::make_unique<Ledgers>(std::move(ledgers_options), engine.get(), blobs.get());
@@ -300,12 +314,6 @@ Status Parts::StartServer() {
   std::function<void(int)> take =
       TakeConnections(server.builder(), access, config.network_buffer_bytes);
   RETURN_IF_ERROR(server.Start());
-  // Half of the descriptors are for files.
-  const size_t most = RaiseDescriptorLimit() / 2;
-  listener = std::make_unique<Listener>(
-      *std::move(grpc_socket), Listener::Limits{std::min(config.connections, most),
-                                                std::min(config.connections_per_address, most),
-                                                access ? config.handshakes_per_s : 0});
   listener->Start(std::move(take));
   if (http_socket) {
     const bool local = IsLoopback(ParseHostPort(config.http)->host);
@@ -458,6 +466,10 @@ NodeFacts Parts::Facts(std::map<std::string, ReplicaStatus> logs) const {
   facts.documents_refused = blobs->Stats().disk_full;
   facts.disk_full = space.full;
   facts.disk_full_us = space.full_us;
+  const ProcessUse use = ReadProcessUse();
+  facts.no_connections = listener->full() || use.no_descriptors;
+  // The node's own threads count too, so the alarm comes a little before the first refusal.
+  facts.no_threads = use.threads >= uint64_t{kCallThreadsMax};
   facts.store_error = engine->stats().store_error;
   const MutexLock lock(&mutex);
   if (facts.store_error.empty()) facts.store_error = broken;
@@ -475,6 +487,7 @@ NodeSnapshot Parts::Snapshot() const {
   for (const PeerConfig& peer : Current()->peers) snapshot.peers.push_back(peer.name);
   for (const auto& [peer, at] : links->Linked()) snapshot.linked.push_back(peer);
   snapshot.stats = engine->stats();
+  snapshot.process = ReadProcessUse();
   snapshot.store_bytes = store->DiskBytes();
   snapshot.blobs = {blobs->Stats(), blobs->DiskBytes(), runner->counters(), ledgers->Stats()};
   snapshot.delays = delays.get();
@@ -491,6 +504,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, std::function<void(
   RETURN_IF_ERROR(CheckExposure(node->config));
   RETURN_IF_ERROR(node->OpenPorts());
   RETURN_IF_ERROR(node->OpenAccess());
+  node->MakeListener();
   RETURN_IF_ERROR(node->OpenStore());
   RETURN_IF_ERROR(node->OpenBlobs());
   RETURN_IF_ERROR(node->StartEngine());

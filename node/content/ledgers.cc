@@ -9,14 +9,14 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/refusals.h"
+#include "replicator/schema/limits.h"
 
 namespace kembar {
 namespace {
 
 // Steps without documents are saved after so many records, which are soon read again.
 constexpr uint64_t kRecordsBetweenSaves = 50'000;
-// Peers may speak about logs that this node does not hold yet. This bounds the memory for that.
-constexpr size_t kLogsMax = 10'000;
 constexpr std::chrono::hours kCollectEvery{1};
 
 }  // namespace
@@ -132,7 +132,13 @@ Status Ledgers::Take(const std::string& log, const LedgerStep& step) {
   // Both calls need the lock: a chunk that is stored or found damaged after the first one is then
   // reported after the step.
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, step.Chunks()));
-  logs_[log].ledger.Apply(step, missing);
+  Ledger& ledger = logs_[log].ledger;
+  if (ledger.position().index == 0) {
+    for (auto& [peer, said] : early_) {
+      if (auto early = said.extract(log)) ledger.Hear(peer, std::move(early.mapped()));
+    }
+  }
+  ledger.Apply(step, missing);
   logs_[log].saved_to = saved_to;
   return {};
 }
@@ -215,6 +221,7 @@ std::set<std::string> Ledgers::MembersOf(const std::string& log) const {
 void Ledgers::PeerConnected(const std::string& peer) {
   MutexLock lock(&mutex_);
   linked_.insert(peer);
+  early_.erase(peer);
   for (auto& [log, own] : logs_) {
     own.said_to.erase(peer);
     own.ledger.Forget(peer);
@@ -227,9 +234,15 @@ void Ledgers::PeerDisconnected(const std::string& peer) {
 }
 
 void Ledgers::Receive(const std::string& peer, const std::string& log, Holding holding) {
+  const bool held = engine_->Holds(log);
   MutexLock lock(&mutex_);
-  if (logs_.size() >= kLogsMax && !logs_.contains(log)) return;
-  logs_[log].ledger.Hear(peer, std::move(holding));
+  std::map<std::string, Holding>& early = early_[peer];
+  early.erase(log);
+  if (held || logs_.contains(log)) return logs_[log].ledger.Hear(peer, std::move(holding));
+  if (early.size() >= options_.early_logs_max || log.size() > kLogIdBytesMax) {
+    return ReportRefusal(Refused::kMessage, peer, "it speaks of too many logs that are not here");
+  }
+  early.emplace(log, std::move(holding));
 }
 
 // ---- Answers -----------------------------------------------------------------------------------

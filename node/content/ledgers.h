@@ -43,6 +43,8 @@ struct LedgersOptions {
   int64_t ask_again_ms = 10'000;  // NextMissing returns a chunk again after this time
   // While a log lacks so many chunks, Apply takes no more of its records: kUnavailable.
   size_t chunks_max = 200'000;
+  // A peer may speak about a log before this node holds it, but only about so many of them.
+  size_t early_logs_max = 1'000;
 };
 
 class Ledgers final : public Fold {
@@ -100,6 +102,8 @@ class Ledgers final : public Fold {
 
   mutable Mutex mutex_;
   std::map<std::string, Log> logs_ GUARDED_BY(mutex_);
+  // What was said about logs that this node does not hold yet, by peer and by log.
+  std::map<std::string, std::map<std::string, Holding>> early_ GUARDED_BY(mutex_);
   std::set<std::string> linked_ GUARDED_BY(mutex_);
   EventLoop thread_{"kembar-ledgers"};
 };

@@ -73,7 +73,8 @@ Engine::Impl::Impl(EngineOptions options_in, Store* store_in, SendFn send_in)
       pump({.self = options.node,
             .address = options.address,
             .heartbeat_ms = options.heartbeat_ms,
-            .silence_ms = options.silence_ms},
+            .silence_ms = options.silence_ms,
+            .sources_max = options.sources_max},
            store, this, kCheckInvariants),
       writer(store,
              [this](std::vector<WriteResult> results) {

@@ -32,6 +32,7 @@ struct EngineOptions {
   // Whether this node may begin to mirror a log that it does not hold, when a peer announces it.
   std::function<bool(const std::string& log, const std::string& peer)> accept_log;
   size_t logs_per_peer_max = 1'000;  // how many logs this node mirrors of one primary
+  size_t sources_max = 10'000;       // of one log
   int64_t heartbeat_ms = 200;
   int64_t silence_ms = 2'000;
   size_t queue_max = 65'536;  // events that may wait; beyond, appends are refused as kUnavailable

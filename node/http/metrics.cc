@@ -34,6 +34,11 @@ void AddNode(const NodeSnapshot& s, MetricsPage* page) {
               s.disk_reserve_bytes);
   page->Gauge("kembar_disk_full", "Whether appends are refused because the disk is nearly full.",
               s.disk_full);
+  page->Gauge("kembar_threads", "Threads of the process, with those that calls hold.",
+              s.process.threads);
+  page->Gauge("kembar_resident_bytes",
+              "Memory of the process, with what fills limits.network_buffer.",
+              s.process.resident_bytes);
   for (const auto& [what, count] : CountRefusals()) {
     page->Counter("kembar_refused_total", "What was refused because of a right or a limit.", count,
                   {{"what", what}});
@@ -155,6 +160,8 @@ void AddPositions(const std::string& log, const ReplicaStatus& s, MetricsPage* p
         EpochNumber(s.hard.promised_epoch));
   gauge("seen_epoch", "Highest epoch that is known to have had a primary.",
         EpochNumber(s.hard.seen_epoch));
+  gauge("source_names", "Sources that have ever appended; see limits.sources_per_log.",
+        s.source_names);
   gauge("last_index", "Last record appended or received here.", s.last_index);
   gauge("durable_index", "Last record synced to disk here.", s.durable_index);
   gauge("commit_index", "Last record known to be committed.", s.commit_index);

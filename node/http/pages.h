@@ -20,6 +20,7 @@
 #include "node/engine/engine.h"
 #include "node/http/html.h"
 #include "node/service/http_server.h"
+#include "node/service/process_use.h"
 #include "node/view/delay_history.h"
 #include "node/view/sources.h"
 #include "replicator/content/exchange.h"
@@ -42,6 +43,7 @@ struct NodeSnapshot : NodeFacts {
   std::vector<std::string> peers;   // as configured
   std::vector<std::string> linked;  // with a live link
   Engine::Stats stats;
+  ProcessUse process;
   uint64_t store_bytes = 0;
   BlobSnapshot blobs;
   const DelayHistory* delays = nullptr;  // null: there is none

@@ -130,7 +130,12 @@ void Listener::Run() {
   std::array<pollfd, 2> events = {{{.fd = socket_.fd().get(), .events = POLLIN, .revents = 0},
                                    {.fd = stop_.get(), .events = POLLIN, .revents = 0}}};
   while (true) {
-    ::poll(events.data(), events.size(), HandOver());
+    int wait_ms = HandOver();
+    if (open_.size() >= limits_.connections) ForgetClosed();
+    full_ = open_.size() >= limits_.connections;
+    // Nobody says when a connection is closed, so a full listener must look again.
+    if (full_ && wait_ms < 0) wait_ms = kLookEveryMs;
+    ::poll(events.data(), events.size(), wait_ms);
     if (events[1].revents != 0) return;
     Accept();
   }
@@ -173,13 +178,13 @@ bool Listener::HasRoom(const std::string& address) {
     return open_.size() + reserve < limits_.connections && own < limits_.per_address;
   };
   if (fits()) return true;
-  if (MonoMs() - looked_ms_ < kLookEveryMs) return false;
-  looked_ms_ = MonoMs();
   ForgetClosed();
   return fits();
 }
 
 void Listener::ForgetClosed() {
+  if (MonoMs() - looked_ms_ < kLookEveryMs) return;
+  looked_ms_ = MonoMs();
   std::erase_if(open_, [](const Connection& one) { return CookieOf(one.fd) != one.cookie; });
   by_address_.clear();
   for (const Connection& one : open_) ++by_address_[one.address];

@@ -7,9 +7,10 @@
 // addresses that have few. A TLS handshake costs the server as much as many calls. So new
 // connections can be paced: then the addresses take turns, each with its newest connection.
 //
-// Thread-safety: one thread calls the methods.
+// Thread-safety: one thread calls the methods, but any thread may call full().
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -61,6 +62,8 @@ class Listener {
   void Start(std::function<void(int fd)> take);
   void Stop();
   const std::string& address() const { return socket_.address(); }
+  // Whether all connections are in use, so that even a new address is refused.
+  bool full() const { return full_; }
 
  private:
   // Whoever took a connection does not say when he closes it. But a closed one's descriptor is free
@@ -76,7 +79,7 @@ class Listener {
   // Returns the milliseconds until the next waiting connection is due, or -1 if none waits.
   int HandOver();
   bool HasRoom(const std::string& address);
-  void ForgetClosed();
+  void ForgetClosed();  // does nothing if it has looked a moment ago
 
   ListeningSocket socket_;
   const Limits limits_;
@@ -88,6 +91,7 @@ class Listener {
   std::string served_;                              // the address whose turn was last
   int64_t due_us_ = 0;                              // when the pace allows the next connection
   int64_t looked_ms_ = 0;                           // for connections that are closed
+  std::atomic<bool> full_{false};
   std::thread thread_;
 };
 

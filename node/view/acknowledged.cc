@@ -18,11 +18,14 @@ using People = std::map<std::string, std::map<std::string, std::set<std::string>
 Result<People> ReadPeople(const Store& store, const std::string& log, uint64_t as_of) {
   People people;
   Status read;
+  // Each costs every status a read of the disk. Beyond these, an alarm stays.
+  size_t left = 1'000;
   const ItemQuery query{.package = kNoPackage,
                         .item_prefix = kAcknowledgedPrefix,
                         .as_of = as_of,
                         .versions_max = UINT64_MAX};
   RETURN_IF_ERROR(ForEachVersion(store, log, query, [&](const ItemVersion& version) {
+    if (left-- == 0) return false;
     const Result<Record> record = ReadRecord(store, log, version.index);
     read = record.status();
     if (!read.ok()) return false;
@@ -60,8 +63,7 @@ Result<Acknowledged> ReadAcknowledged(const Store& store, const std::string& log
     if (sites.contains(site)) out.keys.insert(key);
   }
   if (!known_people) return out;
-  for (const EpochEntry& entry : history.entries()) {
-    if (!entry.lossy) continue;
+  for (const EpochEntry& entry : history.LatestLosses()) {
     const std::string key =
         AcknowledgementKey(Condition::kLossAccepted, std::to_string(entry.epoch));
     ASSIGN_OR_RETURN(const bool second, HasSecondPerson(store, log, entry, people[key]));

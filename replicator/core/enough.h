@@ -39,7 +39,7 @@ struct Judgement {
 };
 
 // `promises` are the witnesses of the nodes that have promised, the candidate's among them. `own`:
-// the candidate reigns, and begins the next epoch of its own reign.
+// the candidate is the primary, and begins its own next epoch.
 Judgement Enough(const std::vector<Witness>& promises, const std::string& candidate, bool own);
 
 std::string Join(const std::vector<std::string>& names, const char* between);

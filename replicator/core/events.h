@@ -18,7 +18,7 @@ namespace kembar {
 
 struct Now {
   int64_t mono_ms = 0;  // monotonic, for intervals
-  int64_t wall_us = 0;  // wall clock, only written into records and shown; never compared for order
+  int64_t wall_us = 0;  // wall clock, for records, people and HighestEpochNumber; it orders nothing
 };
 
 using Ticket = uint64_t;  // names a waiting client; chosen by the owner, 0 is nobody

@@ -36,7 +36,7 @@ struct Heartbeat {
 
 // Mirror to primary, in answer to a Heartbeat or to Entries that do not continue its log.
 struct Position {
-  uint64_t epoch = 0;           // the reign it now follows
+  uint64_t epoch = 0;           // the epoch that it now follows
   uint64_t seq = 0;             // of the Heartbeat answered; 0 if none
   uint64_t directory = 0;       // identity of the sender's data directory
   std::string log_uuid;         // empty: holds nothing yet

@@ -74,7 +74,7 @@ void Replica::Step(Event event, Now now, Actions* out) {
                  [&](Tick&) { OnTick(now, out); },
                  [&](DiskSpace& e) { no_room_ = std::move(e.refused); },
                  [&](CreateLog& e) { OnCreate(std::move(e), now, out); },
-                 [&](FenceRequest& e) { OnFence(e, out); },
+                 [&](FenceRequest& e) { OnFence(e, now, out); },
                  [&](PromoteRequest& e) { OnPromote(std::move(e), now, out); },
                  [&](PauseAppends& e) { OnPause(e, now, out); },
                  [&](ResumeAppends& e) {
@@ -310,6 +310,7 @@ ReplicaStatus Replica::status(Now now) const {
   s.control_index = control_index_;
   s.history = history_;
   s.hard = hard_;
+  s.source_names = positions_.size();
   s.paused = is_primary() && now.mono_ms < primary_->paused_until_ms;
   s.trouble = !stopped_.ok() ? stopped_.ToString() : trouble_;
   if (s.trouble.empty()) s.trouble = hard_.alarm;

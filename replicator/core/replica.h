@@ -47,7 +47,7 @@ struct PeerStatus {
   bool connected = false;
   uint64_t durable_index = 0;  // as last acknowledged, root verified
   uint64_t commit_index = 0;
-  int64_t level_ms_ago = -1;  // since it last held everything; -1: never in this reign
+  int64_t level_ms_ago = -1;  // since it last held everything; -1: never under this primary
   int64_t contact_ms_ago = -1;
   // What it does not hold yet. Exact where that is still in memory here; for what is older, an
   // estimate from the average record that this node has written or read since it started.
@@ -74,6 +74,7 @@ struct ReplicaStatus {
   EpochHistory history;
   HardState hard;
   bool paused = false;
+  size_t source_names = 0;  // how many sources have appended to the log
   std::string trouble;
   std::vector<PeerStatus> peers;  // primary only
 };
@@ -89,7 +90,8 @@ struct ReplicaOptions {
   size_t tail_bytes = size_t{16} << 20;         // kept in memory for live shipping
   size_t pending_bytes_max = size_t{64} << 20;  // appends not yet committed; beyond: refused
   size_t read_bytes = size_t{512} << 10;        // one catch-up message
-  int64_t resend_ms = 5'000;  // send again when nothing was acknowledged for so long
+  int64_t resend_ms = 5'000;    // send again when nothing was acknowledged for so long
+  size_t sources_max = 10'000;  // a primary takes no new source beyond these
 
   // The pause between the ticks, and so the heartbeats, of a log that stands still.
   int64_t rest_ms() const { return std::max(heartbeat_ms, silence_ms / 3); }
@@ -252,7 +254,7 @@ class Replica {
   void TrimTail();
   uint64_t LagBytes(uint64_t match) const;
 
-  // replica_reign.cc
+  // replica_epoch.cc
   void BeginEpoch(PromoteRequest order, Now now, Actions* out);
   void Yield(const Status& why, Actions* out);
   void SyncPeers(Now now);
@@ -279,7 +281,7 @@ class Replica {
     const std::string& primary;
     const std::string& log_uuid;
   };
-  bool Believes(const std::string& from, const Sender& sender, Actions* out) const;
+  bool Believes(const std::string& from, const Sender& sender, Now now, Actions* out) const;
   bool Follow(const std::string& from, const Sender& sender, const Message& message, Now now,
               Actions* out);
   void OnHeartbeat(const std::string& from, const Heartbeat& heartbeat, Now now, Actions* out);
@@ -295,7 +297,7 @@ class Replica {
 
   // replica_admin.cc
   void OnCreate(CreateLog order, Now now, Actions* out);
-  void OnFence(const FenceRequest& order, Actions* out);
+  void OnFence(const FenceRequest& order, Now now, Actions* out);
   void OnPromote(PromoteRequest order, Now now, Actions* out);
   Status CheckPromote(const PromoteRequest& order) const;
   void OnPause(const PauseAppends& order, Now now, Actions* out);

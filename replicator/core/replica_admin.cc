@@ -25,7 +25,7 @@ void Replica::OnCreate(CreateLog order, Now now, Actions* out) {
 
 // Phase 1 of flexible Paxos: the promise. It is answered when it is durable, and so is everything
 // that was taken in before it.
-void Replica::OnFence(const FenceRequest& order, Actions* out) {
+void Replica::OnFence(const FenceRequest& order, Now now, Actions* out) {
   if (!stopped_.ok()) return Answer(order.ticket, stopped_, out);
   const FenceAnswer held{hard_.promised_epoch, hard_.promised_to, commit_index_, MakeWitness()};
   if (order.epoch == 0) {
@@ -33,11 +33,18 @@ void Replica::OnFence(const FenceRequest& order, Actions* out) {
     return;
   }
   const bool foreign = order.candidate == options_.self && !BegunBy(order.epoch, directory_);
-  if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign ||
-      IsFarAbove(order.epoch, hard_.promised_epoch)) {
+  if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign) {
     return Answer(order.ticket,
                   Status(Code::kInvalid, "epoch " + EpochText(order.epoch) + " of " +
                                              order.candidate + " is none that may begin now"),
+                  out);
+  }
+  if (!FenceMayRaise(order.epoch, now.wall_us)) {
+    return Answer(order.ticket,
+                  Status(Code::kInvalid, "epoch " + EpochText(order.epoch) + " is too high for now",
+                         "somebody has used up the numbers: take his rights away, check the clock "
+                         "of " +
+                             options_.self + ", and try again in five minutes"),
                   out);
   }
   const bool same = order.epoch == hard_.promised_epoch && order.candidate == hard_.promised_to;
@@ -69,10 +76,9 @@ Status Replica::CheckPromote(const PromoteRequest& order) const {
                                hard_.promised_to};
   }
   if (order.epoch <= history_.LastEpoch()) {
-    return {
-        Code::kFenced,
-        who + " has reigned in epoch " + EpochText(order.epoch) + " already, before it restarted",
-        "fail over again: a reign begins once"};
+    return {Code::kFenced,
+            who + " has begun epoch " + EpochText(order.epoch) + " already, before it restarted",
+            "fail over again: an epoch begins only once"};
   }
   if (log_uuid_.empty()) {
     return {Code::kPrecondition, who + " holds nothing of log " + options_.log,

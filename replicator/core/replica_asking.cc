@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_asking.cc — a node asks its mirrors before it begins the next epoch of its own reign:
+// replica_asking.cc — a node asks its mirrors before it begins its own next epoch:
 // after a restart, and when who counts is to change. It asks by a heartbeat that carries the epoch,
 // and the position that comes back is the promise.
 #include <algorithm>
@@ -19,7 +19,7 @@ void Replica::Resume(Now now, Actions* out) {
   const uint64_t last = history_.LastEpoch();
   PromoteRequest order =
       NextOwnEpoch("automatic", "node " + options_.self + " restarted and goes on as primary");
-  if (last_index_ == 0 || !BegunBy(last, directory_) || !SameReign(last, order.epoch) ||
+  if (last_index_ == 0 || !BegunBy(last, directory_) || !SamePrimary(last, order.epoch) ||
       !hard_.alarm.empty()) {
     return;
   }
@@ -85,7 +85,7 @@ void Replica::OnRefusedPromise(const std::string& from, const Refusal& refusal, 
   const uint64_t promised = refusal.promised_epoch;
   if (is_primary() || !control_.config.HasMember(from)) return;
   if (refusal.why == Refusal::Why::kDiverged) {
-    // It has promised, and has an alarm. People can choose only while a primary reigns.
+    // It has promised, and has an alarm. People can choose only while there is a primary.
     asking_->promised.insert(from);
     BeginIfPromised(now, out);
   } else if (HasForgotten(promised, asking_->order.epoch - 1)) {

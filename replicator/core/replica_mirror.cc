@@ -43,15 +43,15 @@ bool Replica::IsStranger(const std::string& node) const {
   return last_index_ != 0 && control_.config.Find(node) == nullptr && hard_.promised_to != node;
 }
 
-// Only a node of this log is believed, only about its own reign, and only in an epoch that the log
-// can have come to.
-bool Replica::Believes(const std::string& from, const Sender& sender, Actions* out) const {
+// Only a node of this log is believed, only about its own epoch, and only if that is not too high.
+bool Replica::Believes(const std::string& from, const Sender& sender, Now now, Actions* out) const {
   if (from != sender.primary) return false;
   std::string why;
   if (IsStranger(from)) {
     why = "node " + options_.self + " does not know " + from + " as a node of this log";
-  } else if (!PeerMayRaise(sender.epoch, hard_.promised_epoch)) {
-    why = "epoch " + EpochText(sender.epoch) + " is far above " + EpochText(hard_.promised_epoch);
+  } else if (!PeerMayRaise(sender.epoch, hard_.promised_epoch, now.wall_us)) {
+    why = "epoch " + EpochText(sender.epoch) + " is too high for now, by the clock of " +
+          options_.self;
   } else {
     return true;
   }
@@ -63,7 +63,7 @@ bool Replica::Believes(const std::string& from, const Sender& sender, Actions* o
 // nothing more (it was refused, or waits until a promise is durable).
 bool Replica::Follow(const std::string& from, const Sender& sender, const Message& message, Now now,
                      Actions* out) {
-  if (!Believes(from, sender, out)) return false;
+  if (!Believes(from, sender, now, out)) return false;
   auto refuse = [&](Refusal::Why why, const std::string& text) {
     out->push_back(Send{from, Refusal{why, hard_.promised_epoch, hard_.promised_to, 0, text}});
     return false;
@@ -269,9 +269,9 @@ void Replica::Truncate(uint64_t after, const std::string& origin, std::optional<
 // where the log that replaces it stands on a `word` and not on a proof. Only an order that is given
 // at this node (OnRepair) cuts such records off.
 uint64_t Replica::MayBeAcknowledged(bool word) const {
-  const bool reigned = BegunBy(history_.LastEpoch(), directory_);
+  const bool was_primary = BegunBy(history_.LastEpoch(), directory_);
   const bool alone = control_.config.RequiredMirrors() == 0;
-  return reigned && (alone || word) ? last_batch_end_ : commit_index_;
+  return was_primary && (alone || word) ? last_batch_end_ : commit_index_;
 }
 
 void Replica::RaiseAlarm(const std::string& text, uint64_t first_differing, Actions* out) {

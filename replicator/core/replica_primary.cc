@@ -51,6 +51,13 @@ Status Replica::CheckAppend(const AppendRequest& request, Now now) const {
   if (request.drafts.empty() || request.source.empty() || request.position == 0) {
     return {Code::kInvalid, "an append needs a source, a position above 0 and a draft"};
   }
+  if (positions_.size() >= options_.sources_max && !positions_.contains(request.source)) {
+    return {Code::kFull,
+            "log " + options_.log + " has " + std::to_string(positions_.size()) +
+                " sources already, and takes no new one",
+            "append as a source that the log knows, or raise limits.sources_per_log at " +
+                options_.self};
+  }
   return {};
 }
 

@@ -325,9 +325,9 @@ Proposer::Next Proposer::OnPromises() {
 // primary down or took its mirrors away. That primary goes on, in an epoch above our fence.
 Proposer::Next Proposer::HandBack(const NodeFact& latest) {
   handing_back_ = true;
-  const uint64_t reign = latest.held.history.LastEpoch();
+  const uint64_t last = latest.held.history.LastEpoch();
   return BeginFence(latest.held.control.primary,
-                    MakeEpoch(EpochNumber(epoch_) + 1, EpochDirectory(reign)), reign);
+                    MakeEpoch(EpochNumber(epoch_) + 1, EpochDirectory(last)), last);
 }
 
 Proposer::Next Proposer::FailHandBack(const std::string& why) {
@@ -389,7 +389,7 @@ Proposer::Next Proposer::OnPromoted(const Answer& answer) {
 Proposer::Next Proposer::OnFirstCommit(const Answer& answer) {
   const NodeFact* node = FindNode(As<Seen>(answer).nodes, candidate_);
   const bool answers = node != nullptr && node->reachable;
-  // Our epoch may have ended at once, and the node may have come to reign again without it.
+  // Our epoch may have ended at once, and the node may have become primary again without it.
   const bool stands = answers && node->held.history.EpochOf(result_.from_index) == epoch_;
   if (stands && node->is_primary && node->commit_index >= result_.from_index) {
     result_.acknowledging = true;

@@ -72,6 +72,8 @@ class Judge {
       Raise(Condition::kDiskFillsSoon, {std::to_string(std::max<int64_t>(days, 0))});
     }
     if (facts_.stopping) Raise(Condition::kStopping);
+    if (facts_.no_connections) Raise(Condition::kNoConnections);
+    if (facts_.no_threads) Raise(Condition::kNoThreads);
     for (const auto& [peer, why] : facts_.refused_links)
       Raise(Condition::kLinkRefused, {peer, why});
     for (const auto& [hook, why] : facts_.failed_hooks) Raise(Condition::kHookFailed, {hook, why});
@@ -108,8 +110,7 @@ class Judge {
     const Config& config = log.control.config;
     if (config.members.size() == 1) Raise(Condition::kOneCopy);
     for (const Member& member : config.left_out) Raise(Condition::kLeftOut, {member.name});
-    for (const EpochEntry& entry : log.history.entries()) {
-      if (!entry.lossy) continue;
+    for (const EpochEntry& entry : log.history.LatestLosses()) {
       const std::string number = std::to_string(entry.epoch);
       if (log.losses_by_one_person.contains(entry.epoch)) {
         alarms_.push_back({.condition = Condition::kLossByOnePerson,

@@ -83,6 +83,8 @@ struct NodeFacts {
   // Contents of documents are refused; they need more free space than records.
   bool documents_refused = false;
   bool stopping = false;
+  bool no_connections = false;  // nobody can connect, whatever his address is
+  bool no_threads = false;      // calls that need a thread are refused
 };
 
 // Alarm::key of such an alarm: "loss-accepted/7".

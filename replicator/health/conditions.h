@@ -32,6 +32,8 @@ enum class Condition : uint8_t {
   kDocumentsRefused,
   kDiskFillsSoon,
   kStopping,
+  kNoConnections,
+  kNoThreads,
   kLinkRefused,
   kClocksFarApart,
   kClocksApart,

@@ -61,6 +61,15 @@ bool EpochHistory::LossyAfter(uint64_t index) const {
                      [](const EpochEntry& entry) { return entry.lossy; });
 }
 
+std::vector<EpochEntry> EpochHistory::LatestLosses() const {
+  constexpr size_t kLossesMax = 10;
+  std::vector<EpochEntry> losses;
+  for (auto at = entries_.rbegin(); at != entries_.rend() && losses.size() < kLossesMax; ++at) {
+    if (at->lossy) losses.insert(losses.begin(), *at);
+  }
+  return losses;
+}
+
 bool EpochHistory::WordAfter(uint64_t index) const {
   return std::any_of(FirstAfter(entries_, index), entries_.end(),
                      [](const EpochEntry& entry) { return entry.word; });

@@ -29,7 +29,7 @@ constexpr uint64_t EpochDirectory(uint64_t epoch) {
   return epoch >> kEpochCountBits & ((uint64_t{1} << kEpochDirectoryBits) - 1);
 }
 // Whether the same primary began both, without another one in between.
-constexpr bool SameReign(uint64_t a, uint64_t b) {
+constexpr bool SamePrimary(uint64_t a, uint64_t b) {
   return a >> kEpochCountBits == b >> kEpochCountBits;
 }
 // The first epoch of a new primary, which has this data directory.
@@ -42,25 +42,31 @@ constexpr uint64_t NextEpoch(uint64_t epoch) {
 }
 // Whether the epoch belongs to the node with this data directory.
 constexpr bool BegunBy(uint64_t epoch, uint64_t directory) {
-  return SameReign(epoch, MakeEpoch(EpochNumber(epoch), directory));
+  return SamePrimary(epoch, MakeEpoch(EpochNumber(epoch), directory));
 }
-// Whether the epoch is so far above one that a log has come to that only an error or a lie explains
-// it.
-constexpr bool IsFarAbove(uint64_t epoch, uint64_t known) {
-  return EpochNumber(epoch) > EpochNumber(known) + 1'000;
+// The highest number that a peer may ask for at this time. A liar must not use up all numbers, or
+// no failover would be possible any more. A limit on each step does not stop him, and it makes
+// honest nodes refuse each other. So the limit is the same at all nodes, and only time raises it:
+// by one in five minutes, which is enough for 150 years. An honest log never comes near it, so a
+// wrong clock does no harm.
+inline constexpr int64_t kEpochNumberEveryUs = 300'000'000;
+constexpr uint64_t HighestEpochNumber(int64_t wall_us) {
+  constexpr int64_t kYear2026Us = 1'767'225'600'000'000;
+  const int64_t since_us = std::max(wall_us, kYear2026Us) - kYear2026Us;
+  return 100'000 + static_cast<uint64_t>(since_us / kEpochNumberEveryUs);
 }
-// Whether a peer alone may raise a node's promise from `known` to `epoch`. In many steps, a liar
-// could use up all numbers, and no failover would be possible any more. So the high numbers need an
-// operator's fence. A node that has promised nothing can join the log even then.
-constexpr bool PeerMayRaise(uint64_t epoch, uint64_t known) {
-  constexpr uint64_t kHigh = 100'000;
-  if (known == 0) return EpochNumber(epoch) <= 2 * kHigh;
-  return !IsFarAbove(epoch, known) && EpochNumber(epoch) <= std::max(kHigh, EpochNumber(known));
+// Whether a peer alone may raise a node's promise from `known` to `epoch`.
+constexpr bool PeerMayRaise(uint64_t epoch, uint64_t known, int64_t wall_us) {
+  return EpochNumber(epoch) <= std::max(HighestEpochNumber(wall_us), EpochNumber(known));
 }
-// Whether an old disk, on which a reign has come to `known` only, has forgotten that it came to
+// A fence may take one number more, so that an operator can answer a lying peer at once.
+constexpr bool FenceMayRaise(uint64_t epoch, int64_t wall_us) {
+  return EpochNumber(epoch) <= HighestEpochNumber(wall_us) + 1;
+}
+// Whether an old disk, on which a primary has come to `known` only, has forgotten that it came to
 // `epoch`. More than 1,000 counts are an error or a lie.
 constexpr bool HasForgotten(uint64_t epoch, uint64_t known) {
-  return SameReign(epoch, known) && epoch > known && epoch <= known + 1'000;
+  return SamePrimary(epoch, known) && epoch > known && epoch <= known + 1'000;
 }
 // The identity of a data directory, from its uuid. Never 0.
 uint64_t DirectoryOf(std::string_view node_uuid);
@@ -89,6 +95,9 @@ class EpochHistory {
   // Whether an epoch that begins after `index` was entered with accepted loss, or on a word.
   bool LossyAfter(uint64_t index) const;
   bool WordAfter(uint64_t index) const;
+  // The last few epochs that were entered with accepted loss, the oldest first. Only these raise
+  // alarms: a lying primary could write millions, and each costs every status a read of the disk.
+  std::vector<EpochEntry> LatestLosses() const;
 
   // The highest index up to which two logs can agree, by their histories and their last indices.
   static uint64_t CommonIndex(const EpochHistory& a, uint64_t a_last, const EpochHistory& b,

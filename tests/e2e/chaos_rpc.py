@@ -173,6 +173,16 @@ class Connection:
     def call(self, path, message, seconds):
         return self.receive(self.send(path, message, seconds), seconds)
 
+    def call_long(self, path, message, seconds):
+        """As call, for a message of up to some MiB. The node gives room for it when it has seen its beginning."""
+        stream, opening = self._begin(path, seconds)
+        first, *rest = self._body(stream, b"\x00" + struct.pack(">I", len(message)) + message)
+        self._socket.sendall(opening + first)
+        while rest and self._read_frame()[:3] != (WINDOW_UPDATE, 0, stream):
+            pass
+        self._socket.sendall(b"".join(rest))
+        return self.receive(stream, seconds)
+
     def _read_frame(self):
         header = _read_exactly(self._socket, 9)
         size = struct.unpack(">I", b"\x00" + header[:3])[0]

@@ -151,8 +151,8 @@ void Model::CheckAllTogether(const State& s) {
 bool Model::CanGoOnAlone(const State& s, int site) {
   const Site& node = s.sites[site];
   const Record& start = s.records[StartOf(s, node.last)];
-  const bool reigned =
-      DirectoryOf(start.epoch) == EpochDirectory(s, site) && SameReign(node.promised, start.epoch);
+  const bool reigned = DirectoryOf(start.epoch) == EpochDirectory(s, site) &&
+                       SamePrimary(node.promised, start.epoch);
   if (!reigned || CountOf(node.promised) > 4 || s.count + 4 > kRecordsMax) return true;
   State alone = s;
   alone.left = {.records = 1};

@@ -14,7 +14,7 @@ namespace kembar::model {
 constexpr int NumberOf(Epoch epoch) { return epoch >> 6; }
 constexpr int DirectoryOf(Epoch epoch) { return epoch >> 3 & 7; }
 constexpr int CountOf(Epoch epoch) { return epoch & 7; }
-constexpr bool SameReign(Epoch a, Epoch b) { return a >> 3 == b >> 3; }
+constexpr bool SamePrimary(Epoch a, Epoch b) { return a >> 3 == b >> 3; }
 
 // A configuration: a bit for each directory that counts, two for each site; and the mode.
 constexpr uint8_t MakeConfig(int voters, Mode mode) {

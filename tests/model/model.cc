@@ -200,9 +200,9 @@ void Model::Resume(const State& s, int site, std::vector<Step>* steps) {
   const bool own = DirectoryOf(start.epoch) == EpochDirectory(s, site);
   Epoch promised = node.promised;
   for (const Site& other : s.sites) {  // a refusal tells an old disk how far its reign had come
-    if (SameReign(other.promised, promised)) promised = std::max(promised, other.promised);
+    if (SamePrimary(other.promised, promised)) promised = std::max(promised, other.promised);
   }
-  if (!own || !SameReign(promised, start.epoch) || CountOf(promised) >= kCountMax ||
+  if (!own || !SamePrimary(promised, start.epoch) || CountOf(promised) >= kCountMax ||
       IsAsking(s, site)) {
     return;
   }

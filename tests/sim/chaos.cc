@@ -131,7 +131,8 @@ Message Chaos::MakeLie(const std::string& log, const std::string& from, const st
   ReplicaStatus known;
   if (!reigning.empty()) known = world_.node(reigning).status(log);
   const uint64_t far = uint64_t{1} << random_.Below(64);
-  const uint64_t epoch = random_.Percent(50) ? known.epoch : known.epoch + far;
+  const uint64_t step = random_.Percent(30) ? uint64_t{1} << 62 : far;  // beyond every limit
+  const uint64_t epoch = random_.Percent(50) ? known.epoch : known.epoch + step;
   const uint64_t index = random_.Percent(50) ? known.last_index : far;
   Digest root{};
   root[0] = static_cast<uint8_t>(random_.Below(256));

@@ -207,7 +207,7 @@ void JudgeEpochs(const std::vector<Voice>& voices, LogView* view) {
     }
     const v1::HardState& hard = voice.log->hard();
     // A primary that restarts asks for promises, too. That is no failover.
-    if (hard.promised_epoch() > view->epoch && !SameReign(hard.promised_epoch(), view->epoch)) {
+    if (hard.promised_epoch() > view->epoch && !SamePrimary(hard.promised_epoch(), view->epoch)) {
       Raise(Condition::kFailoverUnfinished,
             {node, EpochText(hard.promised_epoch()), hard.promised_to()}, view);
     }

@@ -224,6 +224,19 @@ TEST_F(LedgersTest, ThatTheLastDocumentHasComeIsToldAtOnce) {
   EXPECT_TRUE(Says("jambi/log", {}));
 }
 
+TEST_F(LedgersTest, APeerThatInventsLogsHarmsOnlyItself) {
+  Start({.early_logs_max = 2});
+  for (const char* log : {"x", "y", "z", "new"}) ledgers_->Receive("bungo", log, {});
+  EXPECT_FALSE(ledgers_->Stats().contains("x"));
+  // Both speak before the log is here.
+  const Holding holding{1, MakeEpoch(1, DirectoryOf("uuid-tebo")), {}};
+  for (const char* peer : {"bungo", "jambi"}) ledgers_->Receive(peer, "new", holding);
+  ASSERT_TRUE(node_.Order("new", CreateLog{.state = MakeControl({"tebo"})}).status.ok());
+  ASSERT_TRUE(Checked(1, "new"));
+  EXPECT_TRUE(ledgers_->Others("new").contains("jambi"));
+  EXPECT_FALSE(ledgers_->Others("new").contains("bungo"));
+}
+
 TEST_F(LedgersTest, WhatAPeerSaidCountsWhileItIsAwayButNotWhenItIsBack) {
   Start();
   const uint64_t last = Record("a", "one");

@@ -67,6 +67,14 @@ void Count(NodeFacts* node, const std::string& source, const PackageCounts& coun
   node->logs[kLog].packages = counts;
 }
 
+void LeaveOut(NodeFacts* /*node*/, ReplicaStatus* log) {
+  log->control.config.left_out = {{"bungo", "bungo:1"}};
+}
+
+void AcceptLoss(NodeFacts* /*node*/, ReplicaStatus* log) {
+  log->history.Append({2 * kFirstEpoch, 1, true});
+}
+
 using NodeCause = std::function<void(NodeFacts* node, ReplicaStatus* log)>;
 
 const std::map<Condition, NodeCause>& NodeCauses() {
@@ -78,6 +86,8 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kDiskFillsSoon,
        [](auto* node, auto*) { node->disk_full_us = node->wall_us + int64_t{86'400'000'000} * 7; }},
       {Condition::kStopping, [](auto* node, auto*) { node->stopping = true; }},
+      {Condition::kNoConnections, [](auto* node, auto*) { node->no_connections = true; }},
+      {Condition::kNoThreads, [](auto* node, auto*) { node->no_threads = true; }},
       {Condition::kLinkRefused,
        [](auto* node, auto*) { node->refused_links["jambi"] = "an old directory came back"; }},
       {Condition::kClocksFarApart,
@@ -99,10 +109,7 @@ const std::map<Condition, NodeCause>& NodeCauses() {
        [](auto*, auto* log) { log->peers = {{.name = "jambi", .trouble = "it <diverged>"}}; }},
       {Condition::kSourceSilent, [](auto* node, auto*) { SetSilence(node, 1'800); }},
       {Condition::kSourceLate, [](auto* node, auto*) { SetSilence(node, 600); }},
-      {Condition::kLeftOut,
-       [](auto*, auto* log) {
-         log->control.config.left_out = {{"bungo", "bungo:1"}};
-       }},
+      {Condition::kLeftOut, LeaveOut},
       {Condition::kPackagesIncomplete,
        [](auto* node, auto*) { node->logs[kLog].packages = {.incomplete = 2}; }},
       {Condition::kQuotaNear,
@@ -122,10 +129,7 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kNoDocuments,
        [](auto* node, auto*) { Count(node, "postgres/epns", {.complete = 1, .rows = 1}); }},
       {Condition::kQuarantine, [](auto* node, auto*) { node->logs[kLog].quarantines = 1; }},
-      {Condition::kLossAccepted,
-       [](auto*, auto* log) {
-         log->history.Append({2 * kFirstEpoch, 1, true});
-       }},
+      {Condition::kLossAccepted, AcceptLoss},
       {Condition::kLossByOnePerson,
        [](auto* node, auto* log) {
          log->history.Append({2 * kFirstEpoch, 1, true});
@@ -444,6 +448,14 @@ TEST(Alarms, EndWhenAPersonOfTheSiteHasAcknowledgedThemButNotWhatFollows) {
   node.logs[kLog].quarantines = 1;
   node.node_uuid = "a new disk";  // where the sets are counted from 1 again
   EXPECT_THAT(NodeAlarms(node), SizeIs(2));
+}
+
+TEST(Alarms, NameOnlyTheLatestOfManyLosses) {
+  NodeSnapshot node = WellNode();
+  for (uint64_t i = 1; i <= 1'000; ++i) node.logs[kLog].history.Append({i * kFirstEpoch, i, true});
+  const std::vector<Alarm> alarms = NodeAlarms(node);
+  ASSERT_THAT(alarms, SizeIs(10));
+  EXPECT_EQ(alarms.back().values.at(0), "1000");
 }
 
 TEST(Alarms, ComeWithTheWorstFirst) {

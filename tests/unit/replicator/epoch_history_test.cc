@@ -29,8 +29,8 @@ TEST(Epoch, TwoNodesNeverBeginTheSame) {
   EXPECT_EQ(EpochCount(MakeEpoch(2, tebo) + 7), 7U);
   EXPECT_TRUE(BegunBy(MakeEpoch(2, tebo) + 7, tebo));
   EXPECT_FALSE(BegunBy(MakeEpoch(2, tebo), jambi));
-  EXPECT_TRUE(SameReign(MakeEpoch(2, tebo), MakeEpoch(2, tebo) + 7));
-  EXPECT_FALSE(SameReign(MakeEpoch(2, tebo), MakeEpoch(3, tebo)));
+  EXPECT_TRUE(SamePrimary(MakeEpoch(2, tebo), MakeEpoch(2, tebo) + 7));
+  EXPECT_FALSE(SamePrimary(MakeEpoch(2, tebo), MakeEpoch(3, tebo)));
   EXPECT_EQ(NextEpoch(MakeEpoch(2, tebo) + 7), MakeEpoch(3, tebo));
 }
 

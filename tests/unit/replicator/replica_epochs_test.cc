@@ -106,20 +106,80 @@ TEST_F(ChangeTest, TheRefusalOfALateMessageIsNoTrouble) {
 // ---- Whom a node believes ----------------------------------------------------------------------
 
 TEST_F(ChangeTest, AMemberCannotUseUpTheEpochsInManySteps) {
+  now_.wall_us = 1'800'000'000'000'000;  // 2027
+  const uint64_t highest = HighestEpochNumber(now_.wall_us);
   Kill("jambi");
-  for (uint64_t number = 1'000; number < 200'000; number += 1'000) {
+  for (uint64_t number = highest % 1'000; number < 2 * highest; number += 1'000) {
     Event("tebo", Received{"jambi", Heartbeat{.epoch = EpochFor("jambi", number),
                                               .primary = "jambi",
                                               .log_uuid = "log-1"}});
   }
-  ASSERT_EQ(EpochNumber(Status_("tebo").hard.promised_epoch), 100'000u);
-  // The operator goes on with a new mirror.
-  const uint64_t epoch = EpochFor("tebo", 100'001);
+  ASSERT_EQ(EpochNumber(Status_("tebo").hard.promised_epoch), highest);
+  // The operator goes on at once, and a new mirror follows within five minutes.
+  const uint64_t epoch = EpochFor("tebo", highest + 1);
   Start("padang");
   ASSERT_TRUE(Fence("tebo", epoch, "tebo").status.ok());
   ASSERT_TRUE(Promote("tebo", epoch, MakeConfig({"tebo", "padang"})).status.ok());
+  now_.wall_us += kEpochNumberEveryUs;
   Pass(1'000);
   EXPECT_TRUE(Acknowledged(Append("tebo", 1)));
+  // A clock that is set back does not end what has begun.
+  now_.wall_us = 1;
+  EXPECT_TRUE(Acknowledged(Append("tebo", 2)));
+}
+
+TEST_F(ChangeTest, FencesAtOneNodeNeitherUseUpTheEpochsNorLockTheOtherNodeOut) {
+  now_.wall_us = 1'800'000'000'000'000;
+  uint64_t number = 1;
+  for (const uint64_t step : {1'000U, 1U}) {
+    while (Fence("jambi", EpochFor("tebo", number + step), "nobody").status.ok()) number += step;
+  }
+  ASSERT_LT(number, 300'000u);
+  const uint64_t epoch = EpochFor("tebo", number + 1);
+  EXPECT_NE(Fence("tebo", epoch, "tebo").status.hint().find("five minutes"), std::string::npos);
+  now_.wall_us += kEpochNumberEveryUs;
+  ASSERT_TRUE(Fence("tebo", epoch, "tebo").status.ok());
+  ASSERT_TRUE(Fence("jambi", epoch, "tebo").status.ok());
+  ASSERT_TRUE(Promote("tebo", epoch, MakeConfig({"tebo", "jambi"})).status.ok());
+  Pass(1'000);
+  EXPECT_TRUE(Acknowledged(Append("tebo", 1)));
+}
+
+TEST_F(ChangeTest, AMirrorComparesWhatStaysBeforeItCuts) {
+  ASSERT_TRUE(Acknowledged(Append("tebo", 1)));  // jambi has not heard yet that this is committed
+  Kill("tebo");
+  const ReplicaStatus held = Status_("jambi");
+  ASSERT_EQ(held.commit_index, 1u);
+  const uint64_t epoch = EpochFor("tebo", 2);
+  const auto replace_record_2 = [&](const Digest& before) {
+    const FrameBatch batch{.first_index = 2, .frames = {"x"}, .prev_root = before};
+    Event("jambi",
+          Received{"tebo", Entries{.epoch = epoch,
+                                   .primary = "tebo",
+                                   .log_uuid = "log-1",
+                                   .batch = std::make_shared<FrameBatch>(batch),
+                                   .history = EpochHistory({{held.epoch, 1}, {epoch, 2}})}});
+    return nodes_["jambi"].store_->Quarantines(kLog)->size();
+  };
+  EXPECT_EQ(replace_record_2(Digest{}), 0u);
+  // What the mirror has acknowledged is kept, even if the primary never called it committed.
+  EXPECT_EQ(replace_record_2(*nodes_["jambi"].store_->RootAt(kLog, 1)), 1u);
+}
+
+TEST_F(ChangeTest, ALogTakesNoNewSourceBeyondItsLimit) {
+  Kill("tebo");
+  Start("tebo", {.sources_max = 2});
+  Pass(1'000);
+  const auto append = [&](const std::string& source) {
+    ++ticket_;
+    Event("tebo", AppendRequest{ticket_, source, ticket_, {}, {{.package = "p", .item = "row"}}});
+    return replies_.at(ticket_).status;
+  };
+  EXPECT_TRUE(append("a").ok());
+  EXPECT_TRUE(append("b").ok());
+  EXPECT_EQ(append("c").code(), Code::kFull);
+  EXPECT_TRUE(append("a").ok());
+  EXPECT_EQ(Status_("jambi").source_names, 2u);
 }
 
 TEST_F(ChangeTest, NobodyCanPromoteANodeToTheEpochForWhichItAsks) {

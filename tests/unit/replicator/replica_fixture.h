@@ -28,12 +28,14 @@ struct Node {
 
 class ReplicaTest : public ::testing::Test {
  protected:
-  void Start(const std::string& name) {
+  void Start(const std::string& name, ReplicaOptions options = {}) {
     Node& node = nodes_[name];
     if (!node.store_) node.store_ = std::make_unique<MemoryStore>("uuid-" + name);
     node.owner_ = std::make_unique<Owner>(this, name);
-    node.pump_ = std::make_unique<Pump>(ReplicaOptions{.self = name, .address = name + ":7401"},
-                                        node.store_.get(), node.owner_.get(), true);
+    options.self = name;
+    options.address = name + ":7401";
+    node.pump_ =
+        std::make_unique<Pump>(std::move(options), node.store_.get(), node.owner_.get(), true);
     ASSERT_TRUE(node.pump_->Open(kLog, now_).ok());
     for (auto& [other, peer] : nodes_) {
       if (other == name || !peer.pump_) continue;

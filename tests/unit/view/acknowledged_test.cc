@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/log/control.h"
+#include "replicator/log/items.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/node/memory_log.h"
 
@@ -56,6 +57,23 @@ TEST_F(AcknowledgedTest, TheOtherSiteAcknowledgesForItself) {
   EXPECT_TRUE(Read().losses_by_one_person.empty());
   Acknowledge(dewi_, "tebo");
   EXPECT_TRUE(Read().keys.empty());
+}
+
+TEST_F(AcknowledgedTest, AFloodOfAcknowledgementsIsNotReadToItsEnd) {
+  AcceptLoss();
+  Acknowledge(budi_);
+  for (int i = 0; i < 1'000; ++i) Acknowledge(budi_, "bungo");
+  EXPECT_TRUE(Read().keys.empty());
+}
+
+TEST_F(AcknowledgedTest, OnlyTheLatestLossesAreRead) {
+  AcceptLoss();
+  const ControlState state = *DecodeControl(ReadRecord(store_, kLog, last_)->payload);
+  for (uint64_t epoch = 8; epoch < 30; ++epoch) {
+    AppendRecord({.kind = RecordKind::kEpochStart, .payload = EncodeControl(state)});
+    history_.Append(EntryOf(epoch, last_, state));
+  }
+  EXPECT_EQ(Read().losses_by_one_person.size(), 10u);
 }
 
 TEST_F(AcknowledgedTest, WithoutCertificatesNobodyIsASecondPerson) {

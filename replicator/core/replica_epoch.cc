@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_reign.cc — the beginning and end of an epoch. Whatever changes who counts begins a new
+// replica_epoch.cc — the beginning and end of an epoch. Whatever changes who counts begins a new
 // one, whose first record holds the whole configuration; so a configuration that is in the log is
 // in force.
 #include <algorithm>
@@ -49,7 +49,7 @@ void Replica::BeginEpoch(PromoteRequest order, Now now, Actions* out) {
   SyncPeers(now);
 }
 
-// Ends this node's reign, or its wish for one. The caller says to whom it yields by setting
+// Ends this node's epoch, or its wish for one. The caller says to whom it yields by setting
 // promises or following. Records that were not committed stay: the next primary's log decides about
 // them.
 void Replica::Yield(const Status& why, Actions* out) {
@@ -105,15 +105,16 @@ Judgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
   return Enough(witnesses, options_.self, /*own=*/true);
 }
 
-// Begins the next epoch of this reign with another configuration, at once or after the mirrors have
+// Begins this primary's next epoch with another configuration, at once or after the mirrors have
 // promised it. When this fails, nothing has changed.
 Status Replica::Change(PromoteRequest order, Now now, Actions* out) {
   if (!BegunBy(order.epoch, directory_)) {  // the count is used up
-    return {Code::kPrecondition, "nothing has changed: this reign has begun anew too often",
-            "begin a new one: kembarctl failover --to " + options_.self};
+    return {Code::kPrecondition,
+            "nothing has changed: this primary has begun too many epochs by itself",
+            "take the next number: kembarctl failover --to " + options_.self};
   }
   const bool as_before =
-      order.state.config == control_.config && SameReign(order.epoch, primary_->epoch);
+      order.state.config == control_.config && SamePrimary(order.epoch, primary_->epoch);
   if (as_before || JudgeOwn({}).doubts.empty()) {
     BeginEpoch(std::move(order), now, out);
     return {};
@@ -132,21 +133,21 @@ Status Replica::Change(PromoteRequest order, Now now, Actions* out) {
   return {};
 }
 
-// A node that does not count was promised to a failover that never ended. This reign takes a higher
-// number, if those who count agree. (Where the node counts, the failover may have ended after all:
-// that is for people.)
+// A node that does not count was promised to a failover that never ended. This primary takes a
+// higher number, if those who count agree. (Where the node counts, the failover may have ended
+// after all: that is for people.)
 void Replica::Outbid(const std::string& guest, Peer* peer, const Refusal& refusal, Now now,
                      Actions* out) {
   const uint64_t promised = refusal.promised_epoch;
   if (asking_) return;
   if (HasForgotten(promised, primary_->epoch)) {  // the same epoch must not begin twice
     PromoteRequest order =
-        NextOwnEpoch("automatic", guest + " knows of a later epoch of this reign");
+        NextOwnEpoch("automatic", guest + " knows of a later epoch of this primary");
     order.epoch = std::max(order.epoch, promised + 1);
     return Change(std::move(order), now, out).IgnoreError();
   }
   if (Counts(guest, *peer) || promised < primary_->epoch ||
-      !PeerMayRaise(promised, primary_->epoch)) {
+      EpochNumber(promised) >= HighestEpochNumber(now.wall_us)) {
     return;
   }
   if (peer->fenced_ms < 0) peer->fenced_ms = now.mono_ms;
