@@ -30,18 +30,20 @@ std::string_view InstitutionOfPerson(std::string_view source) {
 Result<People> ReadPeople(const Store& store, const std::string& log, uint64_t as_of,
                           const EpochHistory& history) {
   std::map<std::string, uint64_t> begun;  // by the key of the alarm: the first record of the epoch
-  for (const EpochEntry& entry : history.entries()) {
-    if (!entry.lossy) continue;
+  for (const EpochEntry& entry : history.LatestLosses()) {
     begun[AcknowledgementKey(Condition::kLossAccepted, std::to_string(entry.epoch))] =
         entry.first_index;
   }
   People people;
   Status read;
+  // Each costs every status a read of the disk. Beyond these, an alarm stays.
+  size_t left = 1'000;
   const ItemQuery query{.package = kNoPackage,
                         .item_prefix = kAcknowledgedPrefix,
                         .as_of = as_of,
                         .versions_max = UINT64_MAX};
   RETURN_IF_ERROR(ForEachVersion(store, log, query, [&](const ItemVersion& version) {
+    if (left-- == 0) return false;
     const Result<Record> record = ReadRecord(store, log, version.index);
     read = record.status();
     if (!read.ok()) return false;
@@ -84,8 +86,7 @@ Result<Acknowledged> ReadAcknowledged(const Store& store, const std::string& log
     if (sites.contains(site) && std::ranges::any_of(sites.at(site), is_ours)) out.keys.insert(key);
   }
   if (institution.empty()) return out;
-  for (const EpochEntry& entry : history.entries()) {
-    if (!entry.lossy) continue;
+  for (const EpochEntry& entry : history.LatestLosses()) {
     const std::string key =
         AcknowledgementKey(Condition::kLossAccepted, std::to_string(entry.epoch));
     ASSIGN_OR_RETURN(const bool second, HasSecondPerson(store, log, entry, people[key]));

@@ -25,7 +25,7 @@ void Replica::OnCreate(CreateLog order, Now now, Actions* out) {
 
 // Phase 1 of flexible Paxos: the promise. It is answered when it is durable, and so is everything
 // that was taken in before it.
-void Replica::OnFence(const FenceRequest& order, Actions* out) {
+void Replica::OnFence(const FenceRequest& order, Now now, Actions* out) {
   if (!stopped_.ok()) return Answer(order.ticket, stopped_, out);
   const FenceAnswer held{hard_.promised_epoch, hard_.promised_to, commit_index_, MakeWitness()};
   if (order.epoch == 0) {
@@ -33,11 +33,18 @@ void Replica::OnFence(const FenceRequest& order, Actions* out) {
     return;
   }
   const bool foreign = order.candidate == options_.self && !BegunBy(order.epoch, directory_);
-  if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign ||
-      IsFarAbove(order.epoch, hard_.promised_epoch)) {
+  if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign) {
     return Answer(order.ticket,
                   Status(Code::kInvalid, "epoch " + EpochText(order.epoch) + " of " +
                                              order.candidate + " cannot begin now"),
+                  out);
+  }
+  if (!FenceMayRaise(order.epoch, now.wall_us)) {
+    return Answer(order.ticket,
+                  Status(Code::kInvalid, "epoch " + EpochText(order.epoch) + " is too high for now",
+                         "somebody has used up the numbers: take his rights away, check the clock "
+                         "of " +
+                             options_.self + ", and try again in five minutes"),
                   out);
   }
   const bool same = order.epoch == hard_.promised_epoch && order.candidate == hard_.promised_to;

@@ -19,7 +19,7 @@ void Replica::Resume(Now now, Actions* out) {
   const uint64_t last = history_.LastEpoch();
   PromoteRequest order =
       NextOwnEpoch("automatic", "node " + options_.self + " restarted and goes on as primary");
-  if (last_index_ == 0 || !BegunBy(last, directory_) || !SameReign(last, order.epoch) ||
+  if (last_index_ == 0 || !BegunBy(last, directory_) || !SamePrimary(last, order.epoch) ||
       !hard_.alarm.empty()) {
     return;
   }

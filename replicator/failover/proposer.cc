@@ -325,9 +325,9 @@ Proposer::Next Proposer::OnPromises() {
 // deposed its primary or took its mirrors away. That primary continues in an epoch above our fence.
 Proposer::Next Proposer::HandBack(const NodeFact& latest) {
   handing_back_ = true;
-  const uint64_t reign = latest.held.history.LastEpoch();
+  const uint64_t last = latest.held.history.LastEpoch();
   return BeginFence(latest.held.control.primary,
-                    MakeEpoch(EpochNumber(epoch_) + 1, EpochDirectory(reign)), reign);
+                    MakeEpoch(EpochNumber(epoch_) + 1, EpochDirectory(last)), last);
 }
 
 Proposer::Next Proposer::FailHandBack(const std::string& why) {

@@ -58,13 +58,15 @@ bool IsMentioned(const NodeView& view, const std::vector<Mention>& mentions) {
   });
 }
 
-// Asks a node for its status, and checks that it has the name which its certificate gives it.
-// Without certificates, every name is believed. False: a certificate of this connection, ours or
-// the node's, counts no more.
-bool AskStatus(NodeStubs* stubs, NodeView* view) {
+// Asks a node for the status of a log, or of all logs if `log` is empty. Checks that the node has
+// the name which its certificate gives it. Without certificates, every name is believed. Returns
+// false if a certificate of this connection, ours or the node's, is not valid any more.
+bool AskStatus(NodeStubs* stubs, const std::string& log, NodeView* view) {
   grpc::ClientContext context;
   Deadline::After(kStatusTimeout).ApplyTo(&context);
-  const grpc::Status status = stubs->admin->Status(&context, {}, &view->status);
+  v1::StatusRequest request;
+  request.set_log(log);
+  const grpc::Status status = stubs->admin->Status(&context, request, &view->status);
   view->error = FromGrpc(status, context);
   if (!status.ok()) return status.error_code() != grpc::StatusCode::UNAUTHENTICATED;
   if (OwnIdentity() == nullptr) return true;
@@ -141,9 +143,18 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
 
 void Cluster::AskAll(std::vector<NodeView>* views) const {
   const auto ask = [this](NodeView* view) {
-    // Only a new connection shows certificates that were renewed.
-    for (int i = 0; i < 2 && !AskStatus(channels_->Get(view->address).get(), view); ++i) {
-      channels_->Forget(view->address);
+    const auto ask_about = [&](const std::string& log) {
+      // Only a new connection shows certificates that were renewed.
+      for (int i = 0; i < 2 && !AskStatus(channels_->Get(view->address).get(), log, view); ++i) {
+        channels_->Forget(view->address);
+      }
+    };
+    const std::string log = only_.value_or("");
+    ask_about(log);
+    // The node may spell the name in another way. If it lacks the log, it still says who it is.
+    const Code code = view->error.code();
+    if (!log.empty() && (code == Code::kNotFound || code == Code::kDenied)) {
+      ask_about("");
     }
     view->reachable = view->error.ok();
     if (!view->reachable) view->status.Clear();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_reign.cc — the beginning and end of an epoch. Every change of the configuration begins a
+// replica_epoch.cc — the beginning and end of an epoch. Every change of the configuration begins a
 // new epoch, whose first record holds all of it. So a configuration in the log is in force.
 #include <algorithm>
 #include <utility>
@@ -111,7 +111,7 @@ Status Replica::Change(PromoteRequest order, Now now, Actions* out) {
             "take a new epoch number: kembarctl failover --to " + options_.self};
   }
   const bool as_before =
-      order.state.config == control_.config && SameReign(order.epoch, primary_->epoch);
+      order.state.config == control_.config && SamePrimary(order.epoch, primary_->epoch);
   if (as_before || JudgeOwn({}).doubts.empty()) {
     BeginEpoch(std::move(order), now, out);
     return {};
@@ -144,7 +144,7 @@ void Replica::Outbid(const std::string& guest, Peer* peer, const Refusal& refusa
     return Change(std::move(order), now, out).IgnoreError();
   }
   if (Counts(guest, *peer) || promised < primary_->epoch ||
-      !PeerMayRaise(promised, primary_->epoch)) {
+      EpochNumber(promised) >= HighestEpochNumber(now.wall_us)) {
     return;
   }
   if (peer->fenced_ms < 0) peer->fenced_ms = now.mono_ms;
