@@ -389,9 +389,8 @@ class AdminService final : public v1::Admin::Service {
     const std::string institution = ForeignInstitution(call);
     auto logs = engine_->ReadStatus(asked);
     // Another institution cannot tell a log that is missing from one that is hidden.
-    if (logs.status().code() == Code::kNotFound && !institution.empty()) {
-      return std::map<std::string, ReplicaStatus>();
-    }
+    const kembar::Status unknown(Code::kNotFound, "this node shows you no log " + asked);
+    if (logs.status().code() == Code::kNotFound && !institution.empty()) return unknown;
     RETURN_IF_ERROR(logs.status());
     std::set<std::string> his;
     if (!institution.empty()) his = options_.peers_of(institution);
@@ -400,6 +399,7 @@ class AdminService final : public v1::Admin::Service {
       const auto shares = [&log](const std::string& node) { return Belongs(node, log.second); };
       return !verdict.allowed || (verdict.if_shared && std::ranges::none_of(his, shares));
     });
+    if (!asked.empty() && logs->empty()) return unknown;
     return logs;
   }
 

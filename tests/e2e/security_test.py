@@ -280,10 +280,9 @@ class SecurityTest(ClusterTest):
         self.trusted = self.read(self.path("authorities.pem"))
         self.rina = self.third_institution(tebo)
         self.assertIn("jambi", self.refusal(tebo, STATUS, b"", self.budi))
-        for log in ("", LOG, "tiada"):
-            answer = self.refusal(tebo, STATUS, data(1, log), self.rina)
-            self.assertIn("answered: ", answer)
-            self.assertNotIn("jambi", answer)
+        self.assertNotIn("jambi", self.refusal(tebo, STATUS, b"", self.rina))
+        for log in (LOG, "tiada"):
+            self.assertIn("shows you no log", self.refusal(tebo, STATUS, data(1, log), self.rina))
         # A node with several peers and logs is told to keep each peer to its own log.
         config = self.read(tebo.config_path).replace("[[peer]]\n", f'[[peer]]\ninstitution = "{JAMBI}"\n')
         for more, fault in (("", "take the name of peer bungo"), (f'institution = "{BUNGO}"', "may replicate every log")):
