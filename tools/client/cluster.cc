@@ -177,6 +177,16 @@ Status Cluster::Refresh() {
     round = Unasked(all, only_);
   }
   nodes_ = Merge(std::move(all));
+  // A silent address that this log does not know may belong to another log. Only the status of all
+  // logs tells that. Where a node cannot give it, its first answer stays.
+  const auto has_no_name = [](const NodeView& view) { return view.name.empty(); };
+  if (!only_.value_or("").empty() && std::ranges::any_of(nodes_, has_no_name)) {
+    std::vector<NodeView> again;
+    std::ranges::copy_if(nodes_, std::back_inserter(again), &NodeView::reachable);
+    Cluster({}, channels_).AskAll(&again);
+    again.insert(again.end(), nodes_.begin(), nodes_.end());
+    nodes_ = Merge(std::move(again));
+  }
   std::string tried;
   for (const NodeView& view : nodes_) {
     if (view.reachable) return Status::Ok();
