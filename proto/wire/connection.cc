@@ -34,8 +34,7 @@ constexpr int kPingIntervalMinMs = 500;
 constexpr int kReconnectMinMs = 50;
 constexpr int kReconnectMaxMs = 500;  // so that a restarted node is found again quickly
 constexpr int kConnectTimeoutMs = 5'000;
-constexpr int kStreamsMax = 256;    // calls at a time on one connection; more wait at the client
-constexpr int kThreadsMax = 2'048;  // for calls that need a thread; more are refused
+constexpr int kStreamsMax = 256;  // calls at a time on one connection; more wait at the client
 constexpr int kHandshakeTimeoutMs = 10'000;  // then a silent connection is closed
 
 // The host name in the certificate of every node (deploy/certificates.sh). A node's identity is the
@@ -143,7 +142,7 @@ void SetUp(grpc::ServerBuilder* builder, size_t buffer_bytes) {
   builder->experimental().SetInterceptorCreators(
       Counting<grpc::experimental::ServerInterceptorFactoryInterface>());
   grpc::ResourceQuota quota("kembar");
-  quota.SetMaxThreads(kThreadsMax);
+  quota.SetMaxThreads(kCallThreadsMax);
   // gRPC 1.51 receives a message of up to 4 GiB before it compares its size with the limit.
   quota.Resize(buffer_bytes);
   builder->SetResourceQuota(quota);
