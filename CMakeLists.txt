@@ -45,6 +45,9 @@ if(KEMBAR_SANITIZE)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     # Debian's gRPC lacks what these checks need to know about its classes.
     add_compile_options(-fno-sanitize=vptr,function)
+    if(KEMBAR_SANITIZE MATCHES "address")
+      add_compile_options(-fsanitize-address-outline-instrumentation)  # the same checks compile a quarter faster
+    endif()
   endif()
 endif()
 

@@ -9,7 +9,9 @@ Usage: lint.py alone|tidy BUILD_DIR [JOBS]. BUILD_DIR is a build by clang that i
 because its precompiled headers are used. Prints what was found; exit status 1 if there was
 anything. What passed is not read again while no source file has changed.
 """
+import collections
 import concurrent.futures
+import functools
 import hashlib
 import json
 import os
@@ -17,6 +19,7 @@ import re
 import shlex
 import subprocess
 import sys
+import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PRODUCT = ("tools", "node", "replicator", "proto/wire")  # the largest first
@@ -43,8 +46,32 @@ def sources(build, folder):
     return commands
 
 
-def compile_alone(build, command, source):
-    return run([*command, "-fsyntax-only", "-w", "-fdelayed-template-parsing", source], build)
+@functools.cache
+def included(path):
+    """The headers that a file includes, also through headers of the project. Those of libraries begin with <."""
+    with open(path, encoding="utf-8") as file:
+        names = set(re.findall(r'^#include "?(<.*>|[^"]*)', file.read(), re.M))
+    own = [os.path.join(ROOT, name) for name in names if os.path.exists(os.path.join(ROOT, name))]
+    return frozenset(names).union(*map(included, own))
+
+
+def compile_alone(build, command, files):
+    """Compiles each of the files, which share a command. The header that costs them most is compiled only once.
+    Only files that include it themselves get it, so it hides no missing #include."""
+    command = [*command, "-w", "-fdelayed-template-parsing"]
+    users = collections.Counter(name for file in files for name in included(file)
+                                if os.path.exists(os.path.join(ROOT, name)))
+    header = max(sorted(users), key=lambda name: (users[name] - 1) * len(included(os.path.join(ROOT, name))))
+    with tempfile.TemporaryDirectory() as folder:
+        with open(f"{folder}/shared.h", "w", encoding="utf-8") as file:
+            file.write(f'#include "{header}"\n')
+        found = run([*command, "-fpch-instantiate-templates", "-x", "c++-header", f"{folder}/shared.h", "-o",
+                     f"{folder}/shared.pch"], build)
+        for file in files:
+            # clang takes the last precompiled header. That one refers to the one of gRPC.
+            shared = ["-Xclang", "-include-pch", "-Xclang", f"{folder}/shared.pch"] if header in included(file) else []
+            found += run([*command, *shared, "-fsyntax-only", file], build)
+    return found
 
 
 def tidy(build, folder):
@@ -96,12 +123,15 @@ def main():
                 return
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         if what == "alone":
-            work = [pool.submit(compile_alone, build, command, source)
-                    for folder in PRODUCT for source, command in sources(build, folder).items()]
+            alike = collections.defaultdict(list)
+            for folder in PRODUCT:
+                for source, command in sources(build, folder).items():
+                    alike[os.path.dirname(source), tuple(command)].append(source)
+            work = [pool.submit(compile_alone, build, command, files) for (_, command), files in alike.items()]
         else:
             work = [pool.submit(tidy, build, folder) for folder in PRODUCT]
         found = sorted({line for job in work for line in job.result()})
-    print(f"{len(work)} compilations", *found, sep="\n")
+    print(f"{len(work)} groups of files", *found, sep="\n")
     if found or not work:
         sys.exit(1)
     with open(passed, "w", encoding="utf-8") as file:

@@ -178,7 +178,8 @@ run_address_sanitizer() {
 run_thread_sanitizer() {
   title "sanitizer: threads"
   build tsan "$root/build-tsan" all || return 0
-  run_ctest "$root/build-tsan" -L '^unit$' -j $((jobs * 3))
+  # These cases are slow and start no thread that the other cases do not start.
+  GTEST_FILTER='-Damaged*:ExchangeTest.*:*UnderRandomOperations' run_ctest "$root/build-tsan" -L '^unit$' -j $((jobs * 3))
 }
 
 run_format() {

@@ -49,12 +49,14 @@ def wait_for(what, predicate, seconds=20.0, poll_s=POLL_S):
     """Calls `predicate` until it returns a true value, and returns that value."""
     deadline = time.monotonic() + seconds * PATIENCE
     while True:
+        began = time.monotonic()
         seen = predicate()
         if seen:
             return seen
         if time.monotonic() > deadline:
             raise Awaited(f"waited {seconds * PATIENCE:.0f} s for {what}; seen last: {seen!r}")
-        time.sleep(poll_s)
+        # A question that starts a program must leave the processors to what it waits for.
+        time.sleep(max(poll_s, min(3 * (time.monotonic() - began), 0.3)))
 
 
 # Tests of two lanes run at the same time (CMakeLists.txt). Each lane has its own ports.
