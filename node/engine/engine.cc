@@ -19,9 +19,6 @@ constexpr bool kCheckInvariants = true;
 constexpr bool kCheckInvariants = false;
 #endif
 
-// The prefix of the source names of kembar-agent's database captures.
-constexpr std::string_view kDatabaseSources = "postgres/";
-
 Status Stopping() { return {Code::kCancelled, "the node is stopping", "retry in a moment"}; }
 
 // The greatest size that the frames of an append can have.

@@ -145,7 +145,7 @@ void SourcesSection(const NodeSnapshot& snapshot, const std::string& log, HtmlPa
   for (const SourceSeen& source : sources) {
     page->BeginRow();
     page->Html("<td>").Text(
-        page->Say(source.source.starts_with("documents/") ? "Documents" : "Database"));
+        page->Say(source.source.starts_with(kDocumentsSources) ? "Documents" : "Database"));
     page->Html("<small>").Text(source.source).Html("</small>");
     page->Cell(source.retired ? page->Say("retired")
                               : page->Say("sent {} ago", {page->Duration(source.silent_ms)}));

@@ -169,8 +169,8 @@ class Judge {
     }
     std::string database;
     for (const SourceSeen& source : log.sources) {
-      if (source.source.starts_with("documents/")) return;
-      if (source.source.starts_with("postgres/") && !source.retired) database = source.source;
+      if (source.source.starts_with(kDocumentsSources)) return;
+      if (source.source.starts_with(kDatabaseSources) && !source.retired) database = source.source;
     }
     if (!database.empty()) RaiseUntilAcknowledged(log, Condition::kNoDocuments, database, database);
   }

@@ -64,6 +64,11 @@ inline constexpr char kAcknowledgedPrefix[] = "acknowledged/";  // then NODE/Ala
 // Files (the encoded path follows, see percent.h), and manual procurement:
 inline constexpr char kDocumentPrefix[] = "document/";
 inline constexpr char kManualPrefix[] = "manual/";
+inline constexpr char kEnteredPrefix[] = "manual-entered/";
+
+// --- The prefixes of the names of captures. The name from the configuration follows. ---
+inline constexpr std::string_view kDatabaseSources = "postgres/";
+inline constexpr std::string_view kDocumentsSources = "documents/";
 
 enum class ItemKind : uint8_t {
   kRow,

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "replicator/base/config_text.h"
+#include "replicator/schema/items.h"
 
 namespace kembar::agent {
 namespace {
@@ -60,9 +61,11 @@ Status CheckSource(const std::string& text, std::string_view kind, const std::st
           "write e.g. source = \"" + std::string(kind) + "epns_prod\""};
 }
 
-Status CheckRowSource(const std::string& text) { return CheckSource(text, "postgres/", "rows"); }
+Status CheckRowSource(const std::string& text) {
+  return CheckSource(text, kDatabaseSources, "rows");
+}
 Status CheckFileSource(const std::string& text) {
-  return CheckSource(text, documents::kDocumentsSources, "documents");
+  return CheckSource(text, kDocumentsSources, "documents");
 }
 
 Status CheckDirectory(const std::string& text) {

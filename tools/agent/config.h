@@ -16,6 +16,7 @@
 #include "node/service/config_file.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/status.h"
+#include "replicator/schema/items.h"
 #include "tools/capture/mapping.h"
 #include "tools/documents/directory_sink.h"
 #include "tools/documents/source.h"
@@ -48,7 +49,7 @@ struct PostgresConfig {
   uint64_t transaction_records_max = 4'096;
   uint64_t transaction_bytes_max = uint64_t{1} << 20;
 
-  std::string Source() const { return "postgres/" + name; }
+  std::string Source() const { return std::string(kDatabaseSources) + name; }
 };
 
 struct DocumentsConfig {

@@ -38,9 +38,6 @@ struct Trouble {
   std::string why;
 };
 
-// The names of sources that capture an uploads directory begin with this.
-inline constexpr std::string_view kDocumentsSources = "documents/";
-
 // Which documents to list.
 struct Listing {
   std::vector<std::string> packages = {};  // empty: all. "-": documents without a package

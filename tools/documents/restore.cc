@@ -19,6 +19,7 @@
 #include <set>
 
 #include "replicator/log/record.h"
+#include "replicator/schema/items.h"
 #include "tools/documents/content.h"
 #include "tools/documents/fetch.h"
 

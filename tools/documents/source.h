@@ -29,6 +29,7 @@
 #include <vector>
 
 #include "replicator/base/status.h"
+#include "replicator/schema/items.h"
 #include "tools/capture/mapping.h"
 #include "tools/documents/audit.h"
 #include "tools/documents/content.h"
@@ -53,7 +54,7 @@ struct SourceOptions {
   int64_t audit_every_s = 86'400;             // 0: only when asked for
   uint64_t audit_limit = uint64_t{32} << 20;  // bytes a second that it reads; 0: no limit
 
-  std::string Source() const { return "documents/" + name; }
+  std::string Source() const { return std::string(kDocumentsSources) + name; }
 };
 
 struct SourceStatus {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "replicator/schema/items.h"
 #include "tools/capture/path_pattern.h"
 #include "tools/documents/audit.h"
 #include "tools/kembarctl/commands.h"
@@ -99,7 +100,7 @@ Result<std::set<std::string>> CapturedDirectories(client::NodeStubs* node, const
   std::set<std::string> sources;
   for (const documents::PlacedDocument& placed : list) {
     const std::string& source = placed.document.source;
-    if (source.starts_with(documents::kDocumentsSources)) sources.insert(source);
+    if (source.starts_with(kDocumentsSources)) sources.insert(source);
   }
   return sources;
 }
@@ -148,7 +149,7 @@ Result<restore::RecordedAudit> AuditDirectory(Context* context, const std::strin
   const std::string& log = context->log();
   restore::RecordedAudit audit;
   audit.source = context->selected.source;
-  if (!audit.source.starts_with(documents::kDocumentsSources)) {
+  if (!audit.source.starts_with(kDocumentsSources)) {
     ASSIGN_OR_RETURN(audit.source, OnlySource(node.get(), log));
   }
   audit.time_us = WallUs();
@@ -213,7 +214,7 @@ Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
 Status AuditDatabase(Context* context, const AuditOptions& options, AuditFindings* findings) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   const std::string& source = context->selected.source;
-  const bool other = source.starts_with(documents::kDocumentsSources);
+  const bool other = source.starts_with(kDocumentsSources);
   ASSIGN_OR_RETURN(
       const restore::Audit audit,
       restore::AuditSource(

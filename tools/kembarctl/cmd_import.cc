@@ -173,7 +173,7 @@ bool IsKnownOtherwise(const KnownVersions& known, const std::string& package) {
   for (auto at = known.lower_bound({package, ""}); at != known.end(); ++at) {
     const auto& [name, item] = at->first;
     if (name != package) break;
-    if (!item.starts_with("manual") && !item.starts_with("document/")) return true;
+    if (!item.starts_with("manual") && !IsDocument(item)) return true;
   }
   return false;
 }
@@ -256,8 +256,6 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) {
 // Contracts that were made by hand, recorded by `import manual`, must still be entered in SPSE. The
 // item "manual-entered/KEY" says that this was done. It is valid only while it is newer than the
 // contract's record. After a correction, the contract must be entered again.
-
-constexpr std::string_view kEnteredPrefix = "manual-entered/";
 
 struct Contract {
   v1::ItemVersion record;

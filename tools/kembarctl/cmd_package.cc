@@ -120,7 +120,7 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
                                  });
   };
   for (const char* table : kTenderTables) {
-    const std::string item = "row/" + std::string(table) + "/" + text;
+    const std::string item = kRowPrefix + std::string(table) + "/" + text;
     RETURN_IF_ERROR(list(item, [&](const auto& row) { return row.item() == item; }));
   }
   RETURN_IF_ERROR(list(kManualPrefix, [&](const auto& row) { return Says(row.payload(), text); }));
@@ -135,7 +135,7 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
     return vendor != nullptr && *vendor && vendors.contains(**vendor);
   };
   for (const char* table : kBidTables) {
-    if (!vendors.empty()) RETURN_IF_ERROR(list("row/" + std::string(table) + "/", bids));
+    if (!vendors.empty()) RETURN_IF_ERROR(list(kRowPrefix + std::string(table) + "/", bids));
   }
   return packages;
 }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "replicator/base/digest.h"
+#include "replicator/schema/items.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/quarantine.h"
 
@@ -11,7 +12,7 @@ namespace kembar::ctl {
 namespace {
 
 bool IsCapture(const std::string& source) {
-  return source.starts_with("postgres/") || source.starts_with("documents/");
+  return source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
 }
 
 Status ReadNode(Context* context, client::NodeStubs* stubs, const std::string& name,

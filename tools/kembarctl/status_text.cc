@@ -7,6 +7,7 @@
 #include <set>
 
 #include "replicator/log/epoch_history.h"
+#include "replicator/schema/items.h"
 #include "tools/kembarctl/context.h"
 #include "tools/kembarctl/status_view.h"
 
@@ -174,7 +175,7 @@ void AddSources(const LogView& view, Table* table) {
   for (const v1::SourceStatus& source : view.sources) {
     if (source.retired()) continue;
     const std::string& name = source.source();
-    const bool files = name.starts_with("documents/");
+    const bool files = name.starts_with(kDocumentsSources);
     table->AddRow({Say(files ? "Documents" : "Database"), name.substr(name.find('/') + 1),
                    Say("sent {} ago", {DurationText(source.silent_ms(), ReaderLanguage())}), ""});
   }

@@ -145,8 +145,8 @@ std::vector<std::string> TroublesOf(const RecordedAudit& audit) {
   const bool odd =
       (has_tables && !payload["tables"].is_array()) || (has_files && !payload["files"].is_object());
   // The audit of a database must have tables, and that of a directory must have files.
-  const bool lacks = (audit.source.starts_with("postgres/") && !has_tables) ||
-                     (audit.source.starts_with("documents/") && !has_files);
+  const bool lacks = (audit.source.starts_with(kDatabaseSources) && !has_tables) ||
+                     (audit.source.starts_with(kDocumentsSources) && !has_files);
   if (odd || lacks || (!has_tables && !has_files)) {
     return {"the audit of " + audit.source + " cannot be read"};
   }

@@ -88,6 +88,28 @@ TEST_F(ReplicaTest, AMirrorTakesNoNameThatAPrimaryMustNotTake) {
   EXPECT_NE(Status_("jambi").trouble.find("malformed record 2"), std::string::npos);
 }
 
+// Otherwise a primary that ignores its window could fill the mirror's memory.
+TEST_F(ReplicaTest, AMirrorCountsReceivedRecordsUntilTheyAreDurable) {
+  Start("tebo");
+  Start("jambi");
+  Create("tebo", MakeConfig({"tebo", "jambi"}));
+  Pass(1'000);
+  cut_.insert({"tebo", "jambi"});
+  Append("tebo", 1);
+  Entries entries{.epoch = Status_("tebo").epoch, .primary = "tebo", .log_uuid = "log-1"};
+  entries.batch = std::make_shared<FrameBatch>(*nodes_["tebo"].store_->Read(kLog, 2, 2, SIZE_MAX));
+  entries.claim = std::make_shared<int>();
+  const std::weak_ptr<void> claim = entries.claim;
+  Pump& mirror = *nodes_["jambi"].pump_;
+  mirror.Step(kLog, Received{"tebo", std::move(entries)}, now_);
+  mirror.Finish(now_);
+  EXPECT_EQ(Status_("jambi").last_index, 2u);
+  EXPECT_FALSE(claim.expired());
+  Event("jambi", Tick{});  // the fixture writes what waits
+  EXPECT_EQ(Status_("jambi").durable_index, 2u);
+  EXPECT_TRUE(claim.expired());
+}
+
 TEST_F(ReplicaTest, WithoutItsMirrorNothingIsAcknowledgedAndNothingIsDoubled) {
   Start("tebo");
   Start("jambi");

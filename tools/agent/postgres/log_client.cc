@@ -6,6 +6,7 @@
 
 #include "replicator/base/check.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/items.h"
 #include "tools/client/reader.h"
 
 namespace kembar::agent {
@@ -137,7 +138,7 @@ Status LogClient::CheckOnlyDatabase() {
                          }));
   }
   for (const auto& [source, last] : newest) {
-    const bool other = source.starts_with("postgres/") && source != options_.source;
+    const bool other = source.starts_with(kDatabaseSources) && source != options_.source;
     if (!other || last.second == ItemKind::kRetired) continue;
     return {Code::kInvalid,
             "log " + log_ + " already holds the database " + source + ", and a log holds one",
