@@ -302,7 +302,8 @@ std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const 
   } else if (const std::string word = WordOf(request, plan.outlook); !word.empty()) {
     lines.push_back("complete ON YOUR WORD: " + held +
                     ", which is everything that was acknowledged, if it is true that");
-    lines.push_back("  " + word);
+    lines.push_back("  " + word + ",");
+    lines.push_back("  and that the disk of " + request.to + " is not an old copy or a snapshot");
   } else {
     lines.push_back("NOT provably complete: " + held + ", and");
     for (const std::string& doubt : plan.outlook.doubts) lines.push_back("  - " + doubt);

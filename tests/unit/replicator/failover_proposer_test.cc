@@ -150,6 +150,7 @@ TEST(Proposer, KeepsWhoseWordAnEpochStandsOn) {
   EXPECT_EQ(nodes.promoted().actor, "budi@noc");
   EXPECT_FALSE(nodes.promoted().lossy);
   EXPECT_THAT(nodes.account(), Contains(HasSubstr("complete ON YOUR WORD")));
+  EXPECT_THAT(nodes.account(), Contains(HasSubstr("is not an old copy")));
 }
 
 TEST(Proposer, AsksTheCandidateBeforeTheOthers) {
