@@ -58,7 +58,7 @@ def included(path):
 def compile_alone(build, command, files):
     """Compiles each of the files, which share a command. The header that costs them most is compiled only once.
     Only files that include it themselves get it, so it hides no missing #include."""
-    command = [*command, "-w", "-fdelayed-template-parsing"]
+    command = [*command, "-w"]
     users = collections.Counter(name for file in files for name in included(file)
                                 if os.path.exists(os.path.join(ROOT, name)))
     header = max(sorted(users), key=lambda name: (users[name] - 1) * len(included(os.path.join(ROOT, name))))
@@ -70,7 +70,7 @@ def compile_alone(build, command, files):
         for file in files:
             # clang takes the last precompiled header. That one refers to the one of gRPC.
             shared = ["-Xclang", "-include-pch", "-Xclang", f"{folder}/shared.pch"] if header in included(file) else []
-            found += run([*command, *shared, "-fsyntax-only", file], build)
+            found += run([*command, *shared, "-fdelayed-template-parsing", "-fsyntax-only", file], build)
     return found
 
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/schema/items.h"
+
 namespace kembar {
 namespace {
 

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/schema/items.h"
+
 namespace kembar {
 namespace {
 
