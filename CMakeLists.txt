@@ -88,7 +88,7 @@ if(NOT KEMBAR_SANITIZE)
   target_link_libraries(kembar_allocator INTERFACE ${TCMALLOC_LINK_LIBRARIES})
 endif()
 
-# Code that handles no records compiles a third faster with less optimisation.
+# Code that handles few records needs less optimisation.
 function(kembar_optimise_less)
   foreach(target ${ARGN})
     target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)

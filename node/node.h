@@ -50,7 +50,7 @@ class Node {
   virtual void WaitForParts() const = 0;
 
   virtual const std::string& grpc_address() const = 0;  // with the port that was chosen
-  virtual const std::string& http_address() const = 0;  // likewise; empty: HTTP is off
+  virtual const std::string& http_address() const = 0;  // empty: HTTP is off
 };
 
 // For `kembard --rebuild`: renames a damaged data directory, and returns its new name,

@@ -128,8 +128,8 @@ class LogStore {
                                                              uint64_t from,
                                                              size_t bytes_max) const = 0;
 
-  // Logs that a Write has removed, but of which the folds may still hold data. Such a log must not
-  // be created again before FinishRemoval.
+  // Returns the logs that a Write has removed. The folds may still hold their data, so they must
+  // not be created again before FinishRemoval.
   virtual Result<std::vector<std::string>> Removed() const = 0;
   virtual Status FinishRemoval(const std::string& log) = 0;
 
