@@ -239,9 +239,7 @@ class AdminService final : public v1::Admin::Service {
       if (for_ms < 0 || for_ms > kPauseMsMax) {
         return {Code::kInvalid, "for_ms: must be 0 to " + std::to_string(kPauseMsMax)};
       }
-      Event order = ResumeAppends{};
-      if (for_ms != 0) order = kembar::PauseAppends{.for_ms = for_ms};
-      return Await(log, std::move(order), context).status();
+      return Await(log, kembar::PauseAppends{.for_ms = for_ms}, context).status();
     });
   }
 

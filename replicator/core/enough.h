@@ -8,7 +8,6 @@
 // Pure functions; no I/O, no clock.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -44,13 +43,6 @@ Judgement Enough(const std::vector<Witness>& promises, const std::string& candid
 
 std::string Join(const std::vector<std::string>& names, const char* between);
 
-// Null when nobody has this name.
-template <class Node>
-const Node* FindNode(const std::vector<Node>& nodes, const std::string& name) {
-  const auto it =
-      std::find_if(nodes.begin(), nodes.end(), [&](const Node& node) { return node.name == name; });
-  return it == nodes.end() ? nullptr : &*it;
-}
 // The witness that holds the most: the later epoch counts first, then the longer log. Null if
 // nobody holds anything.
 const Witness* MostAdvanced(const std::vector<Witness>& witnesses);

@@ -81,12 +81,10 @@ struct PromoteRequest {
   ControlState state;
 };
 // Stop taking appends until resumed, fenced, or `for_ms` later: the first step of a switchover.
+// With `for_ms` 0 it resumes them, which no node refuses.
 struct PauseAppends {
   Ticket ticket = 0;
   int64_t for_ms = 0;
-};
-struct ResumeAppends {
-  Ticket ticket = 0;
 };
 // Changes mode, sync_mirrors, solo_after_ms or members: the primary begins its next epoch. When it
 // is refused, nothing has changed.
@@ -119,7 +117,7 @@ struct RemoveLog {
 
 using Event = std::variant<AppendRequest, Connected, Disconnected, Received, Persisted, ReadDone,
                            Tick, DiskSpace, CreateLog, FenceRequest, PromoteRequest, PauseAppends,
-                           ResumeAppends, ChangeConfig, AppendNote, RepairRequest>;
+                           ChangeConfig, AppendNote, RepairRequest>;
 
 // ---- Actions -----------------------------------------------------------------------------------
 

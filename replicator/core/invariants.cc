@@ -29,7 +29,7 @@ void Invariants::CheckState(const Replica& r) {
   CHECK(r.hard_.seen_epoch <= r.hard_.promised_epoch);
   CHECK(r.history_.LastEpoch() <= r.hard_.promised_epoch);
   // Records that are not durable are being written, or wait for the batch of this turn.
-  const bool gathers = r.primary_ && !r.primary_->turn_frames.empty();
+  const bool gathers = r.primary_ && !r.primary_->turn.frames.empty();
   CHECK(r.durable_index_ == r.last_index_ || !r.pending_.empty() || gathers || !r.stopped_.ok());
   CHECK(r.following_.verified_index <= r.last_index_);
 }
@@ -42,7 +42,7 @@ void Invariants::CheckPrimary(const Replica& r) {
   CHECK(r.following_.epoch == 0 && r.hard_.alarm.empty() && !r.recovering_);
   CHECK(primary.start <= r.last_index_);
   // The batches in memory reach to the end of the log.
-  const uint64_t closed = r.last_index_ - primary.turn_frames.size();
+  const uint64_t closed = r.last_index_ - primary.turn.frames.size();
   CHECK(!primary.tail.empty() && primary.tail.back()->last_index() == closed);
   for (const auto& [name, peer] : primary.peers) peer.progress.CheckInvariants(r.last_index_);
 }

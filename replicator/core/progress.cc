@@ -16,7 +16,7 @@ void Progress::BecomeProbing(const Moment& at) {
   reading_ = false;
   equal_to_ = differs_at_ = 0;
   Probe(0, at.next_seq);
-  level_target_ = at.last_index;
+  target_index_ = at.last_index;
   target_ms_ = at.now_ms;
   progress_ms_ = at.now_ms;
   resend_ms_ = resend_after_ms_;
@@ -66,9 +66,9 @@ void Progress::Acknowledged(uint64_t index, const Moment& at) {
     inflight_bytes_ -= inflight_.front().bytes;
     inflight_.pop_front();
   }
-  if (match_ >= level_target_) {
-    level_ms_ = match_ == at.last_index ? at.now_ms : target_ms_;
-    level_target_ = at.last_index;
+  if (match_ >= target_index_) {
+    in_sync_ms_ = match_ == at.last_index ? at.now_ms : target_ms_;
+    target_index_ = at.last_index;
     target_ms_ = at.now_ms;
   }
 }

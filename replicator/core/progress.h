@@ -50,7 +50,7 @@ class Progress {
   void ForgetMatch() {
     match_ = 0;
     next_ = 1;
-    level_ms_ = -1;
+    in_sync_ms_ = -1;
   }
 
   // ---- Sending records -------------------------------------------------------------------------
@@ -104,7 +104,7 @@ class Progress {
   uint64_t match() const { return match_; }
   uint64_t next() const { return next_; }
   // The peer holds all that the primary had at this time; -1: never.
-  int64_t level_ms() const { return level_ms_; }
+  int64_t in_sync_ms() const { return in_sync_ms_; }
 
   // Ends the process when an invariant below is broken.
   void CheckInvariants(uint64_t last_index) const;
@@ -145,9 +145,9 @@ class Progress {
   int64_t progress_ms_ = 0;        // when match_ last grew or sending began
   int64_t resend_ms_ = 0;          // doubles after each resend without progress
   int64_t asked_ms_ = -1'000'000;  // when we last served a request for missing records
-  int64_t level_ms_ = -1;
-  // When match_ reaches level_target_, the peer holds all that the primary had at target_ms_.
-  uint64_t level_target_ = 0;
+  int64_t in_sync_ms_ = -1;
+  // When match_ reaches target_index_, the peer holds all that the primary had at target_ms_.
+  uint64_t target_index_ = 0;
   int64_t target_ms_ = 0;
 };
 

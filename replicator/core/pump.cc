@@ -49,10 +49,8 @@ Result<std::unique_ptr<Pump::Slot>> Pump::MakeSlot(const std::string& log, Now n
   options.log = log;
   std::unique_ptr<Slot> slot(new Slot{
       .log = log, .replica = Replica(std::move(options), store_, *std::move(recovered), now)});
-  for (const std::string& peer : connected_) {
-    slot->replica.Step(Connected{peer}, now, &slot->actions);
-  }
-  slot->replica.Step(DiskSpace{WhyRefused(log)}, now, &slot->actions);
+  for (const std::string& peer : connected_) slot->replica.Step(Connected{peer}, now);
+  slot->replica.Step(DiskSpace{WhyRefused(log)}, now);
   return slot;
 }
 
@@ -76,8 +74,8 @@ Status Pump::Create(const std::string& log, CreateLog order, Now now) {
   CHECK(!slots_.contains(log));
   ASSIGN_OR_RETURN(std::unique_ptr<Slot> slot, MakeSlot(log, now));
   Slot* const made = slot.get();
-  made->replica.Step(std::move(order), now, &made->actions);
-  if (!made->replica.is_primary()) return std::get<Reply>(made->actions.back()).status;
+  made->replica.Step(std::move(order), now);
+  if (!made->replica.is_primary()) return std::get<Reply>(made->replica.Flush(now).back()).status;
   Add(std::move(slot), now);
   Touch(made);
   return {};
@@ -111,7 +109,7 @@ void Pump::Touch(Slot* slot) {
 }
 
 void Pump::StepSlot(Slot* slot, Event event, Now now) {
-  slot->replica.Step(std::move(event), now, &slot->actions);
+  slot->replica.Step(std::move(event), now);
   Touch(slot);
 }
 
@@ -179,14 +177,14 @@ void Pump::MoveTick(Slot* slot, int64_t when_ms) {
 void Pump::Finish(Now now) {
   std::vector<LogWrite> writes;
   for (Slot* slot : std::exchange(touched_, {})) {
-    slot->replica.Flush(now, &slot->actions);
+    Actions actions = slot->replica.Flush(now);
     if (check_invariants_) slot->invariants.Check(slot->replica);
     slot->touched = false;
     if (const uint64_t commit = slot->replica.commit_index(); commit != slot->shown_commit) {
       slot->shown_commit = commit;
       owner_->OnCommit(slot->log, commit);
     }
-    for (Action& action : std::exchange(slot->actions, {})) {
+    for (Action& action : actions) {
       if (auto* persist = std::get_if<Persist>(&action)) {
         writes.push_back(std::move(persist->write));
       } else if (auto* send = std::get_if<Send>(&action)) {

@@ -82,7 +82,6 @@ class Pump {
   struct Slot {
     std::string log;
     Replica replica;
-    Actions actions;                                    // of this turn
     bool touched = false;                               // stepped in this turn
     std::multimap<int64_t, Slot*>::iterator tick = {};  // in ticks_
     uint64_t shown_commit = 0;

@@ -14,9 +14,9 @@ namespace {
 constexpr int64_t kHardStateLazyMs = 1'000;
 
 // Writes that became durable together need only the acknowledgement of the last one.
-void DropLastAck(Actions* out) {
-  const Send* const last = out->empty() ? nullptr : std::get_if<Send>(&out->back());
-  if (last != nullptr && std::holds_alternative<Ack>(last->message)) out->pop_back();
+void DropLastAck(Actions* actions) {
+  const Send* const last = actions->empty() ? nullptr : std::get_if<Send>(&actions->back());
+  if (last != nullptr && std::holds_alternative<Ack>(last->message)) actions->pop_back();
 }
 
 }  // namespace
@@ -33,14 +33,15 @@ std::string_view LogStateName(LogState state) {
 }
 
 Replica::Replica(ReplicaOptions options, const Store* store, Recovered recovered, Now now)
-    : options_(std::move(options)), store_(store), directory_(DirectoryOf(store->node_uuid())) {
-  hard_ = recovered.hard;
-  hard_written_ = hard_;
-  hard_written_ms_ = now.mono_ms;
-  durable_promise_ = hard_.promised_epoch;
-  commit_index_ = std::min(hard_.commit_index, recovered.last_index);
+    : options_(std::move(options)),
+      store_(store),
+      directory_(DirectoryOf(store->node_uuid())),
+      hard_(recovered.hard),
+      hard_written_(hard_),
+      hard_written_ms_(now.mono_ms),
+      durable_promise_(hard_.promised_epoch),
+      commit_index_(hard_.commit_index) {
   Reload(std::move(recovered));
-  resume_ = true;
 }
 
 void Replica::Reload(Recovered recovered) {
@@ -63,92 +64,90 @@ void Replica::Reload(Recovered recovered) {
   if (last_batch_end_ > commit_index_) batch_ends_.push_back(last_batch_end_);
 }
 
-void Replica::Step(Event event, Now now, Actions* out) {
+void Replica::Step(Event event, Now now) {
+  now_ = now;
   std::visit(Overloaded{
-                 [&](AppendRequest& e) { OnAppend(std::move(e), now, out); },
-                 [&](Connected& e) { OnConnection(e.peer, true, now, out); },
-                 [&](Disconnected& e) { OnConnection(e.peer, false, now, out); },
-                 [&](Received& e) { OnMessage(e.peer, std::move(e.message), now, out); },
-                 [&](Persisted& e) { OnPersisted(e, now, out); },
-                 [&](ReadDone& e) { OnReadDone(e, now); },
-                 [&](Tick&) { OnTick(now, out); },
+                 [&](AppendRequest& e) { AnswerIfFailed(e.ticket, OnAppend(&e)); },
+                 [&](Connected& e) { OnConnection(e.peer, true); },
+                 [&](Disconnected& e) { OnConnection(e.peer, false); },
+                 [&](Received& e) { OnMessage(e.peer, std::move(e.message)); },
+                 [&](Persisted& e) { OnPersisted(e); },
+                 [&](ReadDone& e) { OnReadDone(e); },
+                 [&](Tick&) { OnTick(); },
                  [&](DiskSpace& e) { no_room_ = std::move(e.refused); },
-                 [&](CreateLog& e) { OnCreate(std::move(e), now, out); },
-                 [&](FenceRequest& e) { OnFence(e, now, out); },
-                 [&](PromoteRequest& e) { OnPromote(std::move(e), now, out); },
-                 [&](PauseAppends& e) { OnPause(e, now, out); },
-                 [&](ResumeAppends& e) {
-                   if (primary_) primary_->paused_until_ms = 0;
-                   Answer(e.ticket, {}, out);
-                 },
-                 [&](ChangeConfig& e) { OnChangeConfig(std::move(e), now, out); },
-                 [&](AppendNote& e) { OnNote(std::move(e), now, out); },
-                 [&](RepairRequest& e) { OnRepair(e, now, out); },
+                 [&](CreateLog& e) { AnswerIfFailed(e.ticket, OnCreate(&e)); },
+                 [&](FenceRequest& e) { AnswerIfFailed(e.ticket, OnFence(e)); },
+                 [&](PromoteRequest& e) { OnPromote(std::move(e)); },
+                 [&](PauseAppends& e) { AnswerIfFailed(e.ticket, OnPause(e)); },
+                 [&](ChangeConfig& e) { AnswerIfFailed(e.ticket, OnChangeConfig(&e)); },
+                 [&](AppendNote& e) { AnswerIfFailed(e.ticket, OnNote(&e)); },
+                 [&](RepairRequest& e) { AnswerIfFailed(e.ticket, OnRepair(e)); },
              },
              event);
 }
 
-void Replica::Flush(Now now, Actions* out) {
-  if (!stopped_.ok() || !is_primary() || asking_) return;
-  // While the disk is busy with this log, appends gather. They become one batch and one message.
-  if (pending_.empty()) CloseTurn(out);
-  AdvanceCommit(out);
-  for (auto& [name, peer] : primary_->peers) Ship(name, &peer, now, out);
+Actions Replica::Flush(Now now) {
+  now_ = now;
+  if (stopped_.ok() && is_primary() && !asking_) {
+    // While the disk is busy with this log, appends gather. They become one batch and one message.
+    if (pending_.empty()) CloseTurn();
+    AdvanceCommit();
+    for (auto& [name, peer] : primary_->peers) Ship(&peer);
+  }
+  return std::exchange(actions_, {});
 }
 
-void Replica::OnConnection(const std::string& peer, bool connected, Now now, Actions* out) {
-  links_[peer] = connected;
+void Replica::OnConnection(const std::string& peer, bool connected) {
+  connected ? void(links_.insert(peer)) : void(links_.erase(peer));
   // The primary may have restarted with an old disk: compare again.
   if (peer == following_.primary) following_.verified_index = 0;
   Peer* known = FindPeer(peer);
   if (known == nullptr) return;
   known->connected = connected;
-  known->progress.BecomeProbing(At(now));
-  if (connected) SendHeartbeat(peer, known, now, out);
+  known->progress.BecomeProbing(At());
+  if (connected) SendHeartbeat(known);
 }
 
-void Replica::OnMessage(const std::string& from, Message message, Now now, Actions* out) {
+void Replica::OnMessage(const std::string& from, Message message) {
   if (!stopped_.ok()) return;  // the other nodes notice that this one is silent
   std::visit(
       Overloaded{
-          [&](const Heartbeat& m) { OnHeartbeat(from, m, now, out); },
-          [&](const Position& m) { OnPosition(from, m, now, out); },
-          [&](const Entries& m) { OnEntries(from, m, now, out); },
+          [&](const Heartbeat& m) { OnHeartbeat(from, m); },
+          [&](const Position& m) { OnPosition(from, m); },
+          [&](const Entries& m) { OnEntries(from, m); },
           [&](const Ack& m) {
-            const Peer* peer = FindPeer(from);
+            Peer* peer = FindPeer(from);
             if (peer != nullptr && m.epoch == primary_->epoch && m.directory == peer->directory) {
-              OnAck(from, m.durable_index, m.durable_root, now, out);
+              OnAck(peer, m.durable_index, m.durable_root);
             }
           },
-          [&](const Refusal& m) { OnRefusal(from, m, now, out); },
-          [&](const Fetch& m) { OnFetch(from, m, out); },
+          [&](const Refusal& m) { OnRefusal(from, m); },
+          [&](const Fetch& m) { OnFetch(from, m); },
       },
       message);
 }
 
-void Replica::OnTick(Now now, Actions* out) {
+void Replica::OnTick() {
   if (!stopped_.ok()) return;
-  if (resume_) Resume(now, out);
+  if (resume_) Resume();
   if (asking_) {
-    Ask(now, out);
+    Ask();
   } else if (is_primary()) {
-    TickPrimary(now, out);
+    TickPrimary();
   }
   hard_.commit_index = commit_index_;
   if (!recovering_ && hard_ != hard_written_ &&
-      now.mono_ms - hard_written_ms_ >= kHardStateLazyMs) {
-    hard_written_ms_ = now.mono_ms;
-    PersistHard({}, out);
+      now_.mono_ms - hard_written_ms_ >= kHardStateLazyMs) {
+    hard_written_ms_ = now_.mono_ms;
+    PersistHard({});
   }
 }
 
 // ---- Writes ------------------------------------------------------------------------------------
 
-void Replica::PersistHard(PendingWrite then, Actions* out) {
-  PersistWrite(LogWrite{}, std::move(then), out);
-}
+void Replica::PersistHard(PendingWrite then) { PersistWrite(LogWrite{}, std::move(then)); }
 
-void Replica::PersistWrite(LogWrite write, PendingWrite then, Actions* out) {
+void Replica::PersistWrite(LogWrite write, PendingWrite then) {
   write.log = options_.log;
   hard_.commit_index = commit_index_;
   if (hard_ != hard_written_) {
@@ -156,24 +155,16 @@ void Replica::PersistWrite(LogWrite write, PendingWrite then, Actions* out) {
     hard_written_ = hard_;
   }
   then.promised_epoch = hard_.promised_epoch;
-  then.promised_to = hard_.promised_to;
   pending_.push_back(std::move(then));
-  out->push_back(Persist{std::move(write)});
+  actions_.push_back(Persist{std::move(write)});
 }
 
-void Replica::OnPersisted(const Persisted& event, Now now, Actions* out) {
+void Replica::OnPersisted(const Persisted& event) {
   if (!stopped_.ok()) return;
   CHECK(!pending_.empty());
-  if (!event.status.ok()) {
-    Stop(event.status, out);
-    return;
-  }
+  if (!event.status.ok()) return Stop(event.status);
   PendingWrite done = std::move(pending_.front());
   pending_.pop_front();
-  CompleteWrite(std::move(done), now, out);
-}
-
-void Replica::CompleteWrite(PendingWrite done, Now now, Actions* out) {
   if (done.reloads) recovering_ = false;  // Reload has been called
   durable_promise_ = done.promised_epoch;
   if (done.last_index != 0) {
@@ -182,50 +173,50 @@ void Replica::CompleteWrite(PendingWrite done, Now now, Actions* out) {
     durable_root_ = done.root;
     if (is_primary()) {
       if (before < primary_->start && durable_index_ >= primary_->start) {
-        for (auto& [name, peer] : primary_->peers) SendHeartbeat(name, &peer, now, out);
+        for (auto& [name, peer] : primary_->peers) SendHeartbeat(&peer);
       }
       TrimTail();
-      AdvanceCommit(out);
+      AdvanceCommit();
     } else if (done.ack_epoch != 0 && done.ack_epoch == hard_.promised_epoch &&
                done.ack_epoch == following_.epoch) {
       // A promise to a higher epoch since then forbids the acknowledgement.
-      DropLastAck(out);
-      out->push_back(
-          Send{following_.primary, Ack{done.ack_epoch, directory_, durable_index_, durable_root_}});
+      DropLastAck(&actions_);
+      Tell(following_.primary, MakeAck());
     }
   }
-  if (done.fence_ticket != 0) {
-    // Report only the promise that is durable: a later one may still be being written.
-    Reply reply{.ticket = done.fence_ticket, .epoch = done.promised_epoch};
-    reply.fence = {done.promised_epoch, done.promised_to, commit_index_, MakeWitness()};
-    out->push_back(std::move(reply));
+  if (done.reply && done.reply->fence) {
+    // A promise is answered with what this node holds now that the promise is durable.
+    done.reply->fence->commit_index = commit_index_;
+    done.reply->fence->held = MakeWitness();
   }
-  if (done.reply) out->push_back(*std::move(done.reply));
-  if (done.again) Step(*std::move(done.again), now, out);
+  if (done.reply) actions_.push_back(*std::move(done.reply));
+  if (done.again) Step(*std::move(done.again), now_);
   // Messages that arrived during the truncation were dropped: ask for the records again.
   if (done.reloads && following_.epoch != 0 && following_.epoch == hard_.promised_epoch) {
-    out->push_back(Send{following_.primary, MakePosition(0)});
+    Tell(following_.primary, MakePosition(0));
   }
 }
 
 // A failed write says nothing about what is on the disk: this replica ends here, and the process
 // restarts from what is durable.
-void Replica::Stop(const Status& why, Actions* out) {
+void Replica::Stop(const Status& why) {
   stopped_ = why.Prepend("log " + options_.log + " is closed for writing");
   for (PendingWrite& write : pending_) {
-    Answer(write.fence_ticket, stopped_, out);
-    if (write.reply) Answer(write.reply->ticket, stopped_, out);
-    if (!write.again) continue;
-    if (auto* order = std::get_if<PromoteRequest>(&*write.again)) {
-      Answer(order->ticket, stopped_, out);
-    }
+    if (write.reply) AnswerIfFailed(write.reply->ticket, stopped_);
+    const auto* order = write.again ? std::get_if<PromoteRequest>(&*write.again) : nullptr;
+    if (order != nullptr) AnswerIfFailed(order->ticket, stopped_);
   }
   pending_.clear();
-  FailWaiters(stopped_, out);
+  FailWaiters(stopped_);
 }
 
-void Replica::Answer(Ticket ticket, Status status, Actions* out) {
-  if (ticket != 0) out->push_back(Reply{.ticket = ticket, .status = std::move(status)});
+void Replica::Tell(const std::string& peer, Message message) {
+  actions_.push_back(Send{peer, std::move(message)});
+}
+
+void Replica::AnswerIfFailed(Ticket ticket, Status status) {
+  if (ticket == 0 || status.ok()) return;
+  actions_.push_back(Reply{.ticket = ticket, .status = std::move(status)});
 }
 
 // ---- Records -----------------------------------------------------------------------------------
@@ -241,20 +232,16 @@ void Replica::ApplyRecord(std::string_view frame, const RecordView& record) {
   if (!record.source.empty()) {
     positions_[std::string(record.source)] = {record.position, record.index};
   }
-  if (IsControl(record.kind)) ApplyControl(record);
+  if (IsControl(record.kind)) {
+    control_ = *DecodeControl(record.payload);
+    control_index_ = record.index;
+    if (log_uuid_.empty()) log_uuid_ = control_.log_uuid;
+    history_.Append(EntryOf(record.epoch, record.index, control_));
+  }
   if (record.batch_end) {
     last_batch_end_ = record.index;
     batch_ends_.push_back(record.index);
   }
-}
-
-void Replica::ApplyControl(const RecordView& record) {
-  Result<ControlState> state = DecodeControl(record.payload);
-  CHECK(state.ok());
-  control_ = *std::move(state);
-  control_index_ = record.index;
-  if (log_uuid_.empty()) log_uuid_ = control_.log_uuid;
-  history_.Append(EntryOf(record.epoch, record.index, control_));
 }
 
 // Moves the commit index to the last end of a batch at or below `limit`.
@@ -267,12 +254,12 @@ void Replica::SetCommit(uint64_t limit) {
 
 // The Merkle root of our first `index` records, if it is available now.
 std::optional<Digest> Replica::OwnRoot(uint64_t index) const {
+  if (index > last_index_) return std::nullopt;
   if (index == 0) return merkle::EmptyRoot();
   if (index == durable_index_) return durable_root_;
   if (index == last_index_) return frontier_.Root();
   if (const SharedBatch next = primary_ ? FindInTail(index + 1) : nullptr) return next->prev_root;
-  if (primary_ && index == last_index_ - primary_->turn_frames.size())
-    return primary_->turn_prev_root;
+  if (primary_ && index + 1 == primary_->turn.first_index) return primary_->turn.prev_root;
   if (index > durable_index_) return std::nullopt;
   const Result<Digest> root = store_->RootAt(options_.log, index);
   return root.ok() ? std::optional(*root) : std::nullopt;
@@ -290,6 +277,11 @@ Witness Replica::MakeWitness() const {
 
 // ---- Status ------------------------------------------------------------------------------------
 
+// Whether at most ReplicaOptions::silence_ms have passed since `time_ms`. -1 means "never".
+bool Replica::IsRecent(int64_t time_ms, Now now) const {
+  return time_ms >= 0 && now.mono_ms - time_ms <= options_.silence_ms;
+}
+
 ReplicaStatus Replica::status(Now now) const {
   auto ago = [&](int64_t since) { return since < 0 ? int64_t{-1} : now.mono_ms - since; };
   ReplicaStatus s;
@@ -305,7 +297,7 @@ ReplicaStatus Replica::status(Now now) const {
   s.durable_root = durable_root_;
   s.primary_last_index = is_primary() ? last_index_ : following_.last_index;
   s.primary_contact_ms_ago = is_primary() ? 0 : ago(following_.contact_ms);
-  s.level_ms_ago = is_primary() ? 0 : ago(following_.level_ms);
+  s.level_ms_ago = is_primary() ? 0 : ago(following_.in_sync_ms);
   s.control = control_;
   s.control_index = control_index_;
   s.history = history_;
@@ -320,11 +312,11 @@ ReplicaStatus Replica::status(Now now) const {
     const Member* member = control_.config.Find(name);
     s.peers.push_back({.name = name,
                        .address = member ? member->address : "",
-                       .member = Counts(name, peer),
+                       .member = Counts(peer),
                        .connected = peer.connected,
                        .durable_index = peer.progress.match(),
                        .commit_index = peer.commit,
-                       .level_ms_ago = ago(peer.progress.level_ms()),
+                       .level_ms_ago = ago(peer.progress.in_sync_ms()),
                        .contact_ms_ago = ago(peer.contact_ms),
                        .lag_bytes = LagBytes(peer.progress.match()),
                        .trouble = peer.trouble});

@@ -102,9 +102,10 @@ class Replica {
   // `store` outlives the replica, which asks it for Merkle roots only.
   Replica(ReplicaOptions options, const Store* store, Recovered recovered, Now now);
 
-  void Step(Event event, Now now, Actions* out);
-  // Ends a turn: forms the batch of the appends since the last Flush and ships what can be shipped.
-  void Flush(Now now, Actions* out);
+  void Step(Event event, Now now);
+  // Ends a turn: forms the batch of the appends since the last Flush, and ships what can be
+  // shipped. Returns all actions of the turn.
+  Actions Flush(Now now);
   // Replaces everything that is derived from records by what the store recovered after a
   // truncation.
   void Reload(Recovered recovered);
@@ -131,8 +132,6 @@ class Replica {
     uint64_t ack_epoch = 0;       // mirror: acknowledge to the primary of this epoch; 0: do not
     bool reloads = false;         // holds a truncation
     uint64_t promised_epoch = 0;  // the promise that is durable with it
-    std::string promised_to;
-    Ticket fence_ticket = 0;
     std::optional<Reply> reply;
     std::optional<Event> again;   // step this event (once more) when durable
     std::shared_ptr<void> claim;  // see Entries::claim
@@ -140,6 +139,7 @@ class Replica {
 
   // One other node of the log, as the primary sees it.
   struct Peer {
+    std::string name;
     bool connected = false;
     uint64_t directory = 0;    // of its data, as it last said
     bool contradicts = false;  // it has committed records that differ from ours
@@ -153,7 +153,6 @@ class Replica {
   struct Waiter {
     Ticket ticket = 0;
     std::shared_ptr<const AppendRequest> repeated;  // set if the request's position is already used
-    uint64_t answer_index = 0;
     size_t bytes = 0;
   };
 
@@ -164,11 +163,8 @@ class Replica {
     std::map<std::string, Peer> peers;
     std::multimap<uint64_t, Waiter> waiters;  // by index that must be committed
     size_t waiting_bytes = 0;
-    // Appended since the last CloseTurn.
-    std::vector<std::string> turn_frames;
-    std::vector<merkle::Node> turn_nodes;
-    size_t turn_bytes = 0;
-    Digest turn_prev_root{};
+    FrameBatch turn;                       // appended since the last CloseTurn, which sets its root
+    std::vector<merkle::Node> turn_nodes;  // the nodes of the tree that these frames complete
     // The latest batches, for live shipping.
     std::deque<SharedBatch> tail;
     size_t tail_bytes = 0;
@@ -185,7 +181,7 @@ class Replica {
     std::string primary;
     std::string address;
     int64_t contact_ms = -1;
-    int64_t level_ms = -1;  // when this mirror last held all that the primary had
+    int64_t in_sync_ms = -1;  // when this mirror last held all that the primary had
     uint64_t last_index = 0;
     uint64_t verified_index = 0;  // up to here the log is known to equal the primary's
   };
@@ -200,80 +196,77 @@ class Replica {
   };
 
   // replica.cc
-  void PersistHard(PendingWrite then, Actions* out);
-  void PersistWrite(LogWrite write, PendingWrite then, Actions* out);
-  void OnConnection(const std::string& peer, bool connected, Now now, Actions* out);
-  void OnPersisted(const Persisted& event, Now now, Actions* out);
-  void CompleteWrite(PendingWrite done, Now now, Actions* out);
-  void Stop(const Status& why, Actions* out);
+  void PersistHard(PendingWrite then);
+  void PersistWrite(LogWrite write, PendingWrite then);
+  void OnConnection(const std::string& peer, bool connected);
+  void OnPersisted(const Persisted& event);
+  void Stop(const Status& why);
   void ApplyRecord(std::string_view frame, const RecordView& record);
-  void ApplyControl(const RecordView& record);
   void SetCommit(uint64_t limit);
   std::optional<Digest> OwnRoot(uint64_t index) const;
-  void OnMessage(const std::string& from, Message message, Now now, Actions* out);
-  void OnTick(Now now, Actions* out);
+  void OnMessage(const std::string& from, Message message);
+  void OnTick();
   Witness MakeWitness() const;
-  static void Answer(Ticket ticket, Status status, Actions* out);
+  bool IsRecent(int64_t time_ms, Now now) const;
+  void Tell(const std::string& peer, Message message);
+  void AnswerIfFailed(Ticket ticket, Status status);
 
   // replica_primary.cc
-  void OnAppend(AppendRequest request, Now now, Actions* out);
+  Status OnAppend(AppendRequest* request);
   Status CheckPrimary() const;
-  Status CheckAppend(const AppendRequest& request, Now now) const;
-  void AddRecord(Record record, Now now);
-  void CloseTurn(Actions* out);
-  void WaitForCommit(uint64_t index, Waiter waiter, Actions* out);
-  void AnswerCommitted(Actions* out);
-  void FailWaiters(const Status& why, Actions* out);
-  void AdvanceCommit(Actions* out);
+  Status CheckAppend(const AppendRequest& request) const;
+  void AddRecord(Record record);
+  void CloseTurn();
+  void WaitForCommit(uint64_t index, Waiter waiter);
+  void AnswerCommitted();
+  void FailWaiters(const Status& why);
+  void AdvanceCommit();
   uint64_t HeldByQuorum() const;
-  bool Counts(const std::string& name, const Peer& peer) const;
+  bool Counts(const Peer& peer) const;
   bool Contradicted() const;
-  bool IsLevel(const Peer& peer, Now now) const;  // it holds all that we have, and is linked
-  uint32_t LevelMirrors(Now now) const;
-  uint32_t ConnectedMirrors(Now now) const;
+  bool InSync(const Peer& peer, Now now) const;  // it holds all that we have, and is linked
+  uint32_t MirrorsInSync(Now now) const;
   LogState PrimaryState(Now now) const;
 
   // replica_peers.cc
   Peer* FindPeer(const std::string& name);
-  Progress::Moment At(Now now) const;
-  void BeginReplicating(Peer* peer, uint64_t match, Now now);
+  Progress::Moment At() const;
+  void BeginReplicating(Peer* peer, uint64_t match);
   uint64_t CommonWith(const Position& position, uint64_t last, uint64_t its_last) const;
-  Heartbeat MakeHeartbeat(uint64_t epoch, uint64_t probe_index, Now now) const;
-  void SendHeartbeat(const std::string& name, Peer* peer, Now now, Actions* out);
-  void OnPosition(const std::string& from, const Position& position, Now now, Actions* out);
-  void OnProbeAnswer(const std::string& from, Peer* peer, const Position& position, Now now,
-                     Actions* out);
-  void Probe(const std::string& name, Peer* peer, uint64_t index, Now now, Actions* out);
-  void SearchOn(const std::string& from, Peer* peer, Now now, Actions* out);
-  void OnAck(const std::string& from, uint64_t durable_index, const Digest& root, Now now,
-             Actions* out);
-  void OnRefusal(const std::string& from, const Refusal& refusal, Now now, Actions* out);
-  void OnReadDone(const ReadDone& done, Now now);
-  void Ship(const std::string& name, Peer* peer, Now now, Actions* out);
+  Heartbeat MakeHeartbeat(uint64_t epoch, uint64_t probe_index) const;
+  void SendHeartbeat(Peer* peer);
+  void OnPosition(const std::string& from, const Position& position);
+  void OnProbeAnswer(Peer* peer, const Position& position);
+  void Probe(Peer* peer, uint64_t index);
+  void SearchOn(Peer* peer);
+  void OnAck(Peer* peer, uint64_t durable_index, const Digest& root);
+  void OnRefusal(const std::string& from, const Refusal& refusal);
+  void OnReadDone(const ReadDone& done);
+  void Ship(Peer* peer);
   SharedBatch FindInTail(uint64_t first_index) const;
   void TrimTail();
   uint64_t LagBytes(uint64_t match) const;
 
   // replica_epoch.cc
-  void BeginEpoch(PromoteRequest order, Now now, Actions* out);
-  void Yield(const Status& why, Actions* out);
-  void SyncPeers(Now now);
-  PromoteRequest NextOwnEpoch(const std::string& actor, const std::string& reason) const;
-  Status Change(PromoteRequest order, Now now, Actions* out);
-  void Outbid(const std::string& guest, Peer* peer, const Refusal& refusal, Now now, Actions* out);
+  void BeginEpoch(PromoteRequest order);
+  void Yield(const std::string& why);
+  void SyncPeers();
+  PromoteRequest NextOwnEpoch(std::string reason, std::string actor = "automatic") const;
+  Status Change(PromoteRequest order);
+  void Outbid(Peer* peer, const Refusal& refusal);
   Judgement JudgeOwn(const std::set<std::string>& promised) const;
-  void ReviewMembership(Now now, Actions* out);
-  void TickPrimary(Now now, Actions* out);
+  void ReviewMembership();
+  void TickPrimary();
 
   // replica_asking.cc
-  void Resume(Now now, Actions* out);
-  void AskFor(PromoteRequest order, int64_t for_ms, Now now, Actions* out);
-  void Ask(Now now, Actions* out);
-  void OnPromise(const std::string& from, const Position& position, Now now, Actions* out);
-  void OnRefusedPromise(const std::string& from, const Refusal& refusal, Now now, Actions* out);
-  void RaiseAsked(uint64_t epoch, Actions* out);
-  void BeginIfPromised(Now now, Actions* out);
-  void OnFetch(const std::string& from, const Fetch& fetch, Actions* out) const;
+  void Resume();
+  void AskFor(PromoteRequest order, int64_t for_ms);
+  void Ask();
+  void OnPromise(const std::string& from, const Position& position);
+  void OnRefusedPromise(const std::string& from, const Refusal& refusal);
+  void RaiseAsked(uint64_t epoch);
+  void BeginIfPromised();
+  void OnFetch(const std::string& from, const Fetch& fetch);
 
   // replica_mirror.cc
   struct Sender {
@@ -281,36 +274,38 @@ class Replica {
     const std::string& primary;
     const std::string& log_uuid;
   };
-  bool Believes(const std::string& from, const Sender& sender, Now now, Actions* out) const;
-  bool Follow(const std::string& from, const Sender& sender, const Message& message, Now now,
-              Actions* out);
-  void OnHeartbeat(const std::string& from, const Heartbeat& heartbeat, Now now, Actions* out);
-  void OnEntries(const std::string& from, const Entries& entries, Now now, Actions* out);
-  void AppendEntries(const std::string& from, const Entries& entries, Actions* out);
-  void OnOverlap(const std::string& from, const Entries& entries, Actions* out);
-  void Truncate(uint64_t after, const std::string& origin, std::optional<Event> again, Now now,
-                Actions* out);
+  void Refuse(const std::string& peer, Refusal::Why why, std::string text, uint64_t index = 0);
+  bool Believes(const std::string& from, const Sender& sender);
+  bool Follow(const std::string& from, const Sender& sender, const Message& message);
+  void OnHeartbeat(const std::string& from, const Heartbeat& heartbeat);
+  void OnEntries(const std::string& from, const Entries& entries);
+  void AppendEntries(const std::string& from, const Entries& entries);
+  void Truncate(uint64_t after, const std::string& origin, PendingWrite then);
   uint64_t MayBeAcknowledged(bool word) const;
-  void RaiseAlarm(const std::string& text, uint64_t first_differing, Actions* out);
+  void RaiseAlarm(const std::string& text, uint64_t first_differing);
   Position MakePosition(uint64_t seq) const;
+  Ack MakeAck() const;
+  bool HearsPrimary(Now now) const;
   LogState MirrorState(Now now) const;
 
-  // replica_admin.cc
-  void OnCreate(CreateLog order, Now now, Actions* out);
-  void OnFence(const FenceRequest& order, Now now, Actions* out);
-  void OnPromote(PromoteRequest order, Now now, Actions* out);
+  // replica_admin.cc. An order that returns an error has changed nothing, and Step answers it.
+  Status OnCreate(CreateLog* order);
+  Status OnFence(const FenceRequest& order);
+  std::string PromiseText() const;
+  void OnPromote(PromoteRequest order);
   Status CheckPromote(const PromoteRequest& order) const;
-  void OnPause(const PauseAppends& order, Now now, Actions* out);
-  void OnChangeConfig(ChangeConfig order, Now now, Actions* out);
-  void OnNote(AppendNote order, Now now, Actions* out);
-  void OnRepair(const RepairRequest& order, Now now, Actions* out);
-  Status CheckRepair(Now now) const;
-  bool HearsPrimary(Now now) const;
+  Status OnPause(const PauseAppends& order);
+  Status OnChangeConfig(ChangeConfig* order);
+  Status OnNote(AppendNote* order);
+  Status OnRepair(const RepairRequest& order);
 
   // Constant after construction.
   const ReplicaOptions options_;
   const Store* const store_;
   const uint64_t directory_;  // identity of this node's data directory
+
+  Now now_;          // of the current Step or Flush
+  Actions actions_;  // of this turn
 
   // Derived from the records; replaced by Reload.
   uint64_t last_index_ = 0;   // in memory; durable_index_ follows
@@ -336,10 +331,10 @@ class Replica {
   bool recovering_ = false;           // between a truncation and its Persisted
 
   // The node's situation.
-  bool resume_ = false;                // has just started; see Resume
-  Status stopped_;                     // not OK: fail-stop
-  std::string no_room_;                // why new records are refused; empty: there is room
-  std::map<std::string, bool> links_;  // connected nodes, by name
+  bool resume_ = true;           // has just started; see Resume
+  Status stopped_;               // not OK: fail-stop
+  std::string no_room_;          // why new records are refused; empty: there is room
+  std::set<std::string> links_;  // the nodes that are connected
   std::string trouble_;
   uint64_t met_records_ = 0;  // written or read since the start; for their average size
   uint64_t met_bytes_ = 0;

@@ -7,73 +7,67 @@
 
 namespace kembar {
 
-void Replica::OnCreate(CreateLog order, Now now, Actions* out) {
-  auto refuse = [&](Code code, const std::string& text, const std::string& hint) {
-    Answer(order.ticket, Status(code, "log " + options_.log + ": " + text, hint), out);
-  };
-  if (!stopped_.ok()) return Answer(order.ticket, stopped_, out);
+Status Replica::OnCreate(CreateLog* order) {
+  RETURN_IF_ERROR(stopped_);
+  const std::string log = "log " + options_.log;
   if (last_index_ != 0 || hard_.promised_epoch != 0) {
-    return refuse(Code::kExists, "exists on this node already", "see: kembarctl status");
+    return {Code::kExists, log + ": exists on this node already", "see: kembarctl status"};
   }
-  const Config& config = order.state.config;
-  if (order.state.log_uuid.empty() || !config.HasMember(options_.self)) {
-    return refuse(Code::kInvalid, "the members must include " + options_.self,
-                  "create the log on the node that is to be its primary");
+  if (order->state.log_uuid.empty() || !order->state.config.HasMember(options_.self)) {
+    return {Code::kInvalid, log + ": the members must include " + options_.self,
+            "create the log on the node that is to be its primary"};
   }
-  BeginEpoch({order.ticket, MakeEpoch(1, directory_), std::move(order.state)}, now, out);
+  BeginEpoch({order->ticket, MakeEpoch(1, directory_), std::move(order->state)});
+  return {};
 }
 
 // Phase 1 of flexible Paxos: the promise. It is answered when it is durable, and so is everything
 // that was taken in before it.
-void Replica::OnFence(const FenceRequest& order, Now now, Actions* out) {
-  if (!stopped_.ok()) return Answer(order.ticket, stopped_, out);
-  const FenceAnswer held{hard_.promised_epoch, hard_.promised_to, commit_index_, MakeWitness()};
+Status Replica::OnFence(const FenceRequest& order) {
+  RETURN_IF_ERROR(stopped_);
+  Reply reply{.ticket = order.ticket};
+  reply.fence = {hard_.promised_epoch, hard_.promised_to, commit_index_, MakeWitness()};
   if (order.epoch == 0) {
-    out->push_back(Reply{.ticket = order.ticket, .fence = held});
-    return;
+    actions_.push_back(std::move(reply));
+    return {};
   }
+  const std::string epoch = "epoch " + EpochText(order.epoch);
   const bool foreign = order.candidate == options_.self && !BegunBy(order.epoch, directory_);
   if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign) {
-    return Answer(order.ticket,
-                  Status(Code::kInvalid, "epoch " + EpochText(order.epoch) + " of " +
-                                             order.candidate + " cannot begin now"),
-                  out);
+    return {Code::kInvalid, epoch + " of " + order.candidate + " cannot begin now"};
   }
-  if (!FenceMayRaise(order.epoch, now.wall_us)) {
-    return Answer(order.ticket,
-                  Status(Code::kInvalid, "epoch " + EpochText(order.epoch) + " is too high for now",
-                         "somebody has used up the numbers: take his rights away, check the clock "
-                         "of " +
-                             options_.self + ", and try again in five minutes"),
-                  out);
+  if (!FenceMayRaise(order.epoch, now_.wall_us)) {
+    return {Code::kInvalid, epoch + " is too high for now",
+            "somebody has used up the numbers: take his rights away, check the clock of " +
+                options_.self + ", and try again in five minutes"};
   }
   const bool same = order.epoch == hard_.promised_epoch && order.candidate == hard_.promised_to;
   if (order.epoch < hard_.promised_epoch || (order.epoch == hard_.promised_epoch && !same)) {
-    Reply reply{.ticket = order.ticket,
-                .status = Status(Code::kFenced, "node " + options_.self + " has promised epoch " +
-                                                    EpochText(hard_.promised_epoch) + " to " +
-                                                    hard_.promised_to)};
-    reply.fence = held;
-    out->push_back(std::move(reply));
-    return;
+    reply.status = {Code::kFenced, "node " + options_.self + " has " + PromiseText()};
+    actions_.push_back(std::move(reply));
+    return {};
   }
   if (!same) {
-    Yield(Status(Code::kUnavailable,
-                 "fenced for epoch " + EpochText(order.epoch) + " of " + order.candidate,
-                 "retry with the same position; clients find the new primary by themselves"),
-          out);
+    Yield("fenced for " + epoch + " of " + order.candidate);
     hard_.promised_epoch = order.epoch;
     hard_.promised_to = order.candidate;
   }
-  PersistHard({.fence_ticket = order.ticket}, out);
+  // The answer names this promise, even if a later one is being written by then.
+  reply.epoch = order.epoch;
+  reply.fence = {order.epoch, order.candidate};
+  PersistHard({.reply = std::move(reply)});
+  return {};
+}
+
+std::string Replica::PromiseText() const {
+  return "promised epoch " + EpochText(hard_.promised_epoch) + " to " + hard_.promised_to;
 }
 
 Status Replica::CheckPromote(const PromoteRequest& order) const {
   RETURN_IF_ERROR(stopped_);
   const std::string who = "node " + options_.self;
   if (hard_.promised_epoch != order.epoch || hard_.promised_to != options_.self) {
-    return {Code::kFenced, who + " has promised epoch " + EpochText(hard_.promised_epoch) + " to " +
-                               hard_.promised_to};
+    return {Code::kFenced, who + " has " + PromiseText()};
   }
   if (order.epoch <= history_.LastEpoch()) {
     return {
@@ -100,71 +94,57 @@ Status Replica::CheckPromote(const PromoteRequest& order) const {
   return {};
 }
 
-void Replica::OnPromote(PromoteRequest order, Now now, Actions* out) {
+void Replica::OnPromote(PromoteRequest order) {
   if (is_primary() && order.epoch == primary_->epoch) {  // the tool asks again
-    out->push_back(
-        Reply{.ticket = order.ticket, .index = primary_->start, .epoch = primary_->epoch});
+    actions_.push_back(
+        Reply{.ticket = order.ticket, .index = primary_->start, .epoch = order.epoch});
     return;
   }
-  if (Status status = CheckPromote(order); !status.ok()) {
-    Answer(order.ticket, std::move(status), out);
-    return;
-  }
+  if (Status status = CheckPromote(order); !status.ok())
+    return AnswerIfFailed(order.ticket, status);
   if (last_batch_end_ < last_index_) {
     // An incomplete batch was never acknowledged, and must not be committed in the new epoch.
-    if (durable_index_ < last_index_) {
-      PersistHard({.again = std::move(order)}, out);
-    } else {
-      Truncate(last_batch_end_, "incomplete batch, set aside at promotion", std::move(order), now,
-               out);
-    }
-    return;
+    if (durable_index_ < last_index_) return PersistHard({.again = std::move(order)});
+    return Truncate(last_batch_end_, "incomplete batch, set aside at promotion",
+                    {.again = std::move(order)});
   }
-  BeginEpoch(std::move(order), now, out);
+  BeginEpoch(std::move(order));
 }
 
-void Replica::OnPause(const PauseAppends& order, Now now, Actions* out) {
-  if (Status status = CheckPrimary(); !status.ok()) return Answer(order.ticket, status, out);
-  primary_->paused_until_ms = now.mono_ms + order.for_ms;
-  CloseTurn(out);
-  out->push_back(Reply{.ticket = order.ticket, .index = last_index_, .epoch = primary_->epoch});
+Status Replica::OnPause(const PauseAppends& order) {
+  if (order.for_ms == 0) {
+    if (primary_) primary_->paused_until_ms = 0;
+  } else {
+    RETURN_IF_ERROR(CheckPrimary());
+    primary_->paused_until_ms = now_.mono_ms + order.for_ms;
+    CloseTurn();
+  }
+  actions_.push_back(Reply{.ticket = order.ticket});
+  return {};
 }
 
 // A member that the order names stays a member. Other nodes must copy the log first.
-void Replica::OnChangeConfig(ChangeConfig order, Now now, Actions* out) {
-  if (Status status = CheckPrimary(); !status.ok()) return Answer(order.ticket, status, out);
-  PromoteRequest next = NextOwnEpoch(order.actor, order.reason);
-  next.ticket = order.ticket;
+Status Replica::OnChangeConfig(ChangeConfig* order) {
+  RETURN_IF_ERROR(CheckPrimary());
+  PromoteRequest next = NextOwnEpoch(order->reason, order->actor);
+  next.ticket = order->ticket;
   Config& config = next.state.config;
-  config = std::move(order.config);
-  std::vector<Member> named = std::exchange(config.members, {});
-  for (Member& member : named) {
-    const auto& members = control_.config.members;
-    const auto counts = std::find_if(members.begin(), members.end(),
-                                     [&](const Member& m) { return m.name == member.name; });
-    if (counts != members.end()) member.directory = counts->directory;
-    (counts != members.end() ? config.members : config.left_out).push_back(std::move(member));
+  config = std::move(order->config);
+  for (Member& member : std::exchange(config.members, {})) {
+    const Member* counts = FindNode(control_.config.members, member.name);
+    if (counts != nullptr) member.directory = counts->directory;
+    (counts != nullptr ? config.members : config.left_out).push_back(std::move(member));
   }
-  Status status;
-  if (config.HasMember(options_.self)) {
-    status = Change(std::move(next), now, out);
-  } else {
-    status = {Code::kInvalid, "node " + options_.self + " is the primary and cannot be removed",
-              "switch over first: kembarctl switchover --to NAME"};
-  }
-  if (!status.ok()) Answer(order.ticket, std::move(status), out);
+  if (config.HasMember(options_.self)) return Change(std::move(next));
+  return {Code::kInvalid, "node " + options_.self + " is the primary and cannot be removed",
+          "switch over first: kembarctl switchover --to NAME"};
 }
 
-void Replica::OnNote(AppendNote order, Now now, Actions* out) {
-  if (Status status = CheckPrimary(); !status.ok()) return Answer(order.ticket, status, out);
-  AddRecord(Record{.kind = RecordKind::kNote, .item = "note", .payload = std::move(order.text)},
-            now);
-  WaitForCommit(last_index_, {.ticket = order.ticket, .answer_index = last_index_}, out);
-}
-
-bool Replica::HearsPrimary(Now now) const {
-  return following_.epoch != 0 && following_.contact_ms >= 0 &&
-         now.mono_ms - following_.contact_ms <= options_.silence_ms;
+Status Replica::OnNote(AppendNote* order) {
+  RETURN_IF_ERROR(CheckPrimary());
+  AddRecord(Record{.kind = RecordKind::kNote, .item = "note", .payload = std::move(order->text)});
+  WaitForCommit(last_index_, {.ticket = order->ticket});
+  return {};
 }
 
 // No other node may depend on this one for the log any more. All its records must be known to be
@@ -172,8 +152,7 @@ bool Replica::HearsPrimary(Now now) const {
 Status Replica::CheckRemove(const RemoveLog& order, Now now) const {
   RETURN_IF_ERROR(stopped_);
   const std::string& self = options_.self;
-  const Config& config = control_.config;
-  if (is_primary() && config.members.size() + config.left_out.size() > 1) {
+  if (is_primary() && control_.config.Nodes().size() > 1) {
     return {Code::kPrecondition,
             self + " is the primary of log " + options_.log + " for other nodes",
             "kembarctl switchover --to NAME, or remove the others: kembarctl member remove NAME"};
@@ -200,7 +179,10 @@ Status Replica::CheckRemove(const RemoveLog& order, Now now) const {
           "export it again, into an empty directory"};
 }
 
-Status Replica::CheckRepair(Now now) const {
+// If the first differing record is known, the records before it stay. The normal rejoin then proves
+// by roots that they are equal, or raises the alarm again. Committed records may be removed too,
+// because the operator has decided that the primary's log is the right one.
+Status Replica::OnRepair(const RepairRequest& order) {
   RETURN_IF_ERROR(stopped_);
   const std::string who = "node " + options_.self;
   if (is_primary()) {
@@ -213,22 +195,12 @@ Status Replica::CheckRepair(Now now) const {
             who + " has no alarm in log " + options_.log + ": there is nothing to repair",
             "for a damaged disk, restart the node with kembard --config FILE --rebuild"};
   }
-  if (!HearsPrimary(now) || following_.epoch != hard_.promised_epoch) {
+  if (!HearsPrimary(now_) || following_.epoch != hard_.promised_epoch) {
     return {Code::kUnavailable, who + " hears no primary of log " + options_.log,
             "bring the primary back, or fail over, and repair then"};
   }
   if (recovering_ || durable_index_ < last_index_) {
     return {Code::kUnavailable, who + " is still writing", "try again"};
-  }
-  return {};
-}
-
-// If the first differing record is known, the records before it stay. The normal rejoin then proves
-// by roots that they are equal, or raises the alarm again. Committed records may be removed too,
-// because the operator has decided that the primary's log is the right one.
-void Replica::OnRepair(const RepairRequest& order, Now now, Actions* out) {
-  if (Status status = CheckRepair(now); !status.ok()) {
-    return Answer(order.ticket, std::move(status), out);
   }
   const uint64_t after = hard_.alarm_index == 0 ? 0 : std::min(hard_.alarm_index - 1, last_index_);
   const std::string origin = "repair to the log of " + following_.primary + " epoch " +
@@ -242,9 +214,12 @@ void Replica::OnRepair(const RepairRequest& order, Now now, Actions* out) {
               .epoch = following_.epoch,
               .quarantined = last_index_ - after,
               .primary = following_.primary};
-  if (after == last_index_) return PersistHard({.reply = std::move(reply)}, out);
-  Truncate(after, origin, std::nullopt, now, out);
-  pending_.back().reply = std::move(reply);
+  if (after == last_index_) {
+    PersistHard({.reply = std::move(reply)});
+  } else {
+    Truncate(after, origin, {.reply = std::move(reply)});
+  }
+  return {};
 }
 
 }  // namespace kembar

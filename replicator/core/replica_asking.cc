@@ -8,59 +8,54 @@
 #include "replicator/core/replica.h"
 
 namespace kembar {
+
 // A restarted primary continues in a new epoch. Its mirrors may hold records that it sent and then
 // lost with its unsynced writes, so it must not use the old epoch's indices again. Its own promise
 // is enough, because nothing was acknowledged without it. If another node was promised a later
 // epoch meanwhile, the mirrors refuse this one. If the primary needs a mirror to acknowledge, it
 // asks first, and fetches the records that only the mirror holds: its own disk may have lied about
 // a sync, or be an old copy.
-void Replica::Resume(Now now, Actions* out) {
+void Replica::Resume() {
   resume_ = false;
   const uint64_t last = history_.LastEpoch();
   PromoteRequest order =
-      NextOwnEpoch("automatic", "node " + options_.self + " restarted and goes on as primary");
+      NextOwnEpoch("node " + options_.self + " restarted and goes on as primary");
   if (last_index_ == 0 || !BegunBy(last, directory_) || !SamePrimary(last, order.epoch) ||
       !hard_.alarm.empty()) {
     return;
   }
   const Config& config = control_.config;
   AskFor(std::move(order),
-         config.mode == Mode::kMaxAvailability ? config.solo_after_ms : INT64_MAX / 2, now, out);
+         config.mode == Mode::kMaxAvailability ? config.solo_after_ms : INT64_MAX / 2);
 }
 
-void Replica::AskFor(PromoteRequest order, int64_t for_ms, Now now, Actions* out) {
-  if (is_primary()) CloseTurn(out);
+void Replica::AskFor(PromoteRequest order, int64_t for_ms) {
+  if (is_primary()) CloseTurn();
   hard_.promised_epoch = hard_.seen_epoch = order.epoch;
-  asking_ =
-      Asking{.order = std::move(order), .since_ms = now.mono_ms, .until_ms = now.mono_ms + for_ms};
-  BeginIfPromised(now, out);  // it may need no promise
-  if (asking_) PersistHard({.again = Tick{}}, out);
+  asking_ = Asking{
+      .order = std::move(order), .since_ms = now_.mono_ms, .until_ms = now_.mono_ms + for_ms};
+  BeginIfPromised();  // it may need no promise
+  if (asking_) PersistHard({.again = Tick{}});
 }
 
-void Replica::Ask(Now now, Actions* out) {
-  if (now.mono_ms >= asking_->until_ms) {
-    const Ticket ticket = asking_->order.ticket;
+void Replica::Ask() {
+  if (now_.mono_ms >= asking_->until_ms) {
+    AnswerIfFailed(
+        asking_->order.ticket,
+        {Code::kUnavailable, "nothing has changed: a mirror did not answer in time", "try again"});
     asking_.reset();
-    Answer(ticket,
-           Status(Code::kUnavailable, "nothing has changed: a mirror did not answer in time",
-                  "try again"),
-           out);
-    PromoteRequest order =
-        NextOwnEpoch("automatic", "no promise came in time; it goes on as before");
+    PromoteRequest order = NextOwnEpoch("no promise came in time; it goes on as before");
     order.epoch = hard_.promised_epoch;
-    return OnPromote(std::move(order), now, out);
+    return OnPromote(std::move(order));
   }
   if (durable_promise_ != asking_->order.epoch) return;
-  for (const auto* group : {&control_.config.members, &control_.config.left_out}) {
-    for (const Member& member : *group) {
-      const auto link = links_.find(member.name);
-      if (link == links_.end() || !link->second) continue;
-      out->push_back(Send{member.name, MakeHeartbeat(asking_->order.epoch, durable_index_, now)});
-    }
+  for (const Member& node : control_.config.Nodes()) {
+    if (!links_.contains(node.name)) continue;
+    Tell(node.name, MakeHeartbeat(asking_->order.epoch, durable_index_));
   }
 }
 
-void Replica::OnPromise(const std::string& from, const Position& position, Now now, Actions* out) {
+void Replica::OnPromise(const std::string& from, const Position& position) {
   const Config& config = control_.config;
   if (!config.HasMember(from) || position.epoch != asking_->order.epoch || position.busy) return;
   const Member* const member = config.Find(from);
@@ -70,39 +65,35 @@ void Replica::OnPromise(const std::string& from, const Position& position, Now n
   if (member->directory != 0 && member->directory != position.directory && !gone) return;
   if (!is_primary() && position.durable_index > last_index_) {
     if (position.probe_index != last_index_) return;  // the answer to an older question
-    if (position.probe_match) {
-      out->push_back(Send{from, Fetch{position.epoch, last_index_ + 1}});
-      return;
-    }
+    if (position.probe_match) return Tell(from, Fetch{position.epoch, last_index_ + 1});
     // The two logs differ. The mirror will report that to the primary.
   }
   asking_->promised.insert(from);
-  BeginIfPromised(now, out);
+  BeginIfPromised();
 }
 
-void Replica::OnRefusedPromise(const std::string& from, const Refusal& refusal, Now now,
-                               Actions* out) {
+void Replica::OnRefusedPromise(const std::string& from, const Refusal& refusal) {
   const uint64_t promised = refusal.promised_epoch;
   if (is_primary() || !control_.config.HasMember(from)) return;
   if (refusal.why == Refusal::Why::kDiverged) {
     // It has promised, and has an alarm. Operators can repair that only while there is a primary.
     asking_->promised.insert(from);
-    BeginIfPromised(now, out);
+    BeginIfPromised();
   } else if (HasForgotten(promised, asking_->order.epoch - 1)) {
-    RaiseAsked(promised, out);
+    RaiseAsked(promised);
   }
 }
 
 // This disk has forgotten that the node began that epoch.
-void Replica::RaiseAsked(uint64_t epoch, Actions* out) {
+void Replica::RaiseAsked(uint64_t epoch) {
   if (EpochCount(epoch + 1) == 0) return asking_.reset();
   asking_->order.epoch = hard_.promised_epoch = hard_.seen_epoch = epoch + 1;
   asking_->promised.clear();
-  PersistHard({.again = Tick{}}, out);
+  PersistHard({.again = Tick{}});
 }
 
-void Replica::BeginIfPromised(Now now, Actions* out) {
-  if (history_.LastEpoch() >= asking_->order.epoch) return RaiseAsked(history_.LastEpoch(), out);
+void Replica::BeginIfPromised() {
+  if (history_.LastEpoch() >= asking_->order.epoch) return RaiseAsked(history_.LastEpoch());
   if (!is_primary()) asking_->order.state.config = control_.config;  // it may have been fetched
   // After a restart, the promises are enough if no other node can have been promoted without one of
   // these mirrors. A promotion needs half of the members, and all but k of them.
@@ -113,25 +104,25 @@ void Replica::BeginIfPromised(Now now, Actions* out) {
   if (!enough) return;
   PromoteRequest order = std::move(asking_->order);
   asking_.reset();
-  OnPromote(std::move(order), now, out);
+  OnPromote(std::move(order));
 }
 
 // A primary that has restarted and lacks records asks for them.
-void Replica::OnFetch(const std::string& from, const Fetch& fetch, Actions* out) const {
+void Replica::OnFetch(const std::string& from, const Fetch& fetch) {
   const bool promised = fetch.epoch == durable_promise_ && fetch.epoch == hard_.promised_epoch &&
                         from == hard_.promised_to;
   if (!promised || recovering_ || fetch.first_index == 0 || fetch.first_index > durable_index_) {
     return;
   }
-  out->push_back(ReadAndSend{.peer = from,
-                             .first_index = fetch.first_index,
-                             .last_index = durable_index_,
-                             .bytes_max = options_.read_bytes,
-                             .header = {.epoch = fetch.epoch,
-                                        .primary = from,
-                                        .log_uuid = log_uuid_,
-                                        .commit_index = commit_index_,
-                                        .catch_up = true}});
+  actions_.push_back(ReadAndSend{.peer = from,
+                                 .first_index = fetch.first_index,
+                                 .last_index = durable_index_,
+                                 .bytes_max = options_.read_bytes,
+                                 .header = {.epoch = fetch.epoch,
+                                            .primary = from,
+                                            .log_uuid = log_uuid_,
+                                            .commit_index = commit_index_,
+                                            .catch_up = true}});
 }
 
 }  // namespace kembar

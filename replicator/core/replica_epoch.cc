@@ -15,7 +15,7 @@ constexpr int64_t kUnfinishedMs = 10'000;  // a failover that is under way ends 
 }  // namespace
 
 // The caller has made sure that nobody else can have been promised this epoch.
-void Replica::BeginEpoch(PromoteRequest order, Now now, Actions* out) {
+void Replica::BeginEpoch(PromoteRequest order) {
   CHECK(order.epoch > history_.LastEpoch() && last_batch_end_ == last_index_ && !recovering_);
   CHECK(!asking_);
   resume_ = false;
@@ -26,11 +26,11 @@ void Replica::BeginEpoch(PromoteRequest order, Now now, Actions* out) {
   hard_.alarm.clear();  // this log is now the truth
   hard_.alarm_index = 0;
   if (primary_) {
-    CloseTurn(out);
-    for (auto& [name, peer] : primary_->peers) peer.progress.BecomeProbing(At(now));
+    CloseTurn();
+    for (auto& [name, peer] : primary_->peers) peer.progress.BecomeProbing(At());
   } else {
     primary_ = Primary{};
-    primary_->enough_mirrors_ms = primary_->last_heartbeat_ms = now.mono_ms;
+    primary_->enough_mirrors_ms = primary_->last_heartbeat_ms = now_.mono_ms;
   }
   primary_->epoch = order.epoch;
   ControlState& state = order.state;
@@ -40,52 +40,50 @@ void Replica::BeginEpoch(PromoteRequest order, Now now, Actions* out) {
     if (member.name == options_.self) member.directory = directory_;
   }
   AddRecord(
-      Record{.kind = RecordKind::kEpochStart, .item = "epoch", .payload = EncodeControl(state)},
-      now);
+      Record{.kind = RecordKind::kEpochStart, .item = "epoch", .payload = EncodeControl(state)});
   primary_->start = last_index_;
-  CloseTurn(out);
+  CloseTurn();
   pending_.back().reply = Reply{.ticket = order.ticket, .index = last_index_, .epoch = order.epoch};
-  SyncPeers(now);
+  SyncPeers();
 }
 
 // This node stops being primary, or stops asking to be. The caller names the successor by setting
 // the promise or following_. Uncommitted records stay: the next primary's log decides about them.
-void Replica::Yield(const Status& why, Actions* out) {
-  if (asking_) Answer(asking_->order.ticket, why, out);
+void Replica::Yield(const std::string& why) {
+  const Status status(Code::kUnavailable, why,
+                      "retry with the same position; clients find the new primary by themselves");
+  if (asking_) AnswerIfFailed(asking_->order.ticket, status);
   asking_.reset();
   if (!primary_) return;
-  CloseTurn(out);
-  FailWaiters(why, out);
+  CloseTurn();
+  FailWaiters(status);
   primary_.reset();
 }
 
 // The peers are the members, and the left-out nodes, which may come back.
-void Replica::SyncPeers(Now now) {
+void Replica::SyncPeers() {
   const Config& config = control_.config;
   std::erase_if(primary_->peers,
                 [&](const auto& entry) { return config.Find(entry.first) == nullptr; });
-  for (const auto* group : {&config.members, &config.left_out}) {
-    for (const Member& member : *group) {
-      if (member.name == options_.self || primary_->peers.contains(member.name)) continue;
-      auto link = links_.find(member.name);
-      const bool connected = link != links_.end() && link->second;
-      primary_->peers.emplace(member.name, Peer{.connected = connected,
-                                                .directory = member.directory,
-                                                .progress = Progress(options_.heartbeat_ms,
-                                                                     options_.resend_ms, At(now))});
-    }
+  for (const Member& node : config.Nodes()) {
+    if (node.name == options_.self) continue;
+    Progress progress(options_.heartbeat_ms, options_.resend_ms, At());
+    primary_->peers.try_emplace(node.name, Peer{.name = node.name,
+                                                .connected = links_.contains(node.name),
+                                                .directory = node.directory,
+                                                .progress = std::move(progress)});
   }
 }
 
 // ---- What a primary changes by itself ----------------------------------------------------------
 
-PromoteRequest Replica::NextOwnEpoch(const std::string& actor, const std::string& reason) const {
+PromoteRequest Replica::NextOwnEpoch(std::string reason, std::string actor) const {
   PromoteRequest order{.epoch = hard_.promised_epoch + 1, .state = control_};
   order.state.lossy = false;
   order.state.word.clear();
   order.state.known.clear();
-  order.state.actor = actor;
-  order.state.reason = reason;
+  order.state.actor = std::move(actor);
+  order.state.reason = std::move(reason);
   return order;
 }
 
@@ -93,7 +91,7 @@ PromoteRequest Replica::NextOwnEpoch(const std::string& actor, const std::string
 Judgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
   std::vector<Witness> witnesses = {MakeWitness()};
   for (const auto& [name, peer] : primary_->peers) {
-    if (Counts(name, peer) && !promised.contains(name)) continue;
+    if (Counts(peer) && !promised.contains(name)) continue;
     witnesses.push_back({.name = name,
                          .directory = peer.directory,
                          .durable_index = peer.progress.match(),
@@ -105,7 +103,7 @@ Judgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
 
 // Begins this primary's next epoch with another configuration, at once or after the mirrors have
 // promised it. When this fails, nothing has changed.
-Status Replica::Change(PromoteRequest order, Now now, Actions* out) {
+Status Replica::Change(PromoteRequest order) {
   if (!BegunBy(order.epoch, directory_)) {  // the count is used up
     return {Code::kPrecondition, "nothing has changed: this primary has begun too many epochs",
             "take a new epoch number: kembarctl failover --to " + options_.self};
@@ -113,12 +111,12 @@ Status Replica::Change(PromoteRequest order, Now now, Actions* out) {
   const bool as_before =
       order.state.config == control_.config && SamePrimary(order.epoch, primary_->epoch);
   if (as_before || JudgeOwn({}).doubts.empty()) {
-    BeginEpoch(std::move(order), now, out);
+    BeginEpoch(std::move(order));
     return {};
   }
   std::set<std::string> ready;  // they hold this epoch's first record, and answer
   for (const auto& [name, peer] : primary_->peers) {
-    const bool answers = peer.connected && now.mono_ms - peer.contact_ms <= options_.silence_ms;
+    const bool answers = peer.connected && now_.mono_ms - peer.contact_ms <= options_.silence_ms;
     if (answers && peer.progress.match() >= primary_->start) ready.insert(name);
   }
   if (const Judgement verdict = JudgeOwn(ready); !verdict.doubts.empty()) {
@@ -126,45 +124,42 @@ Status Replica::Change(PromoteRequest order, Now now, Actions* out) {
             "bring the missing node back; if it is lost: kembarctl failover --to " + options_.self +
                 " --without NAME"};
   }
-  AskFor(std::move(order), options_.silence_ms, now, out);
+  AskFor(std::move(order), options_.silence_ms);
   return {};
 }
 
 // A guest has given its promise to a failover that never ended. This primary takes a higher epoch
 // number, if the members agree. (If a member gave such a promise, the failover may have succeeded.
 // Then an operator must decide.)
-void Replica::Outbid(const std::string& guest, Peer* peer, const Refusal& refusal, Now now,
-                     Actions* out) {
+void Replica::Outbid(Peer* peer, const Refusal& refusal) {
   const uint64_t promised = refusal.promised_epoch;
   if (asking_) return;
   if (HasForgotten(promised, primary_->epoch)) {  // the same epoch must not begin twice
-    PromoteRequest order =
-        NextOwnEpoch("automatic", guest + " knows of a later epoch of this primary");
+    PromoteRequest order = NextOwnEpoch(peer->name + " knows of a later epoch of this primary");
     order.epoch = std::max(order.epoch, promised + 1);
-    return Change(std::move(order), now, out).IgnoreError();
+    return Change(std::move(order)).IgnoreError();
   }
-  if (Counts(guest, *peer) || promised < primary_->epoch ||
-      EpochNumber(promised) >= HighestEpochNumber(now.wall_us)) {
+  if (Counts(*peer) || promised < primary_->epoch ||
+      EpochNumber(promised) >= HighestEpochNumber(now_.wall_us)) {
     return;
   }
-  if (peer->fenced_ms < 0) peer->fenced_ms = now.mono_ms;
-  if (now.mono_ms - peer->fenced_ms < kUnfinishedMs) return;
+  if (peer->fenced_ms < 0) peer->fenced_ms = now_.mono_ms;
+  if (now_.mono_ms - peer->fenced_ms < kUnfinishedMs) return;
   peer->fenced_ms = -1;
-  PromoteRequest order =
-      NextOwnEpoch("automatic", guest + " was promised to a failover that did not end");
+  PromoteRequest order = NextOwnEpoch(peer->name + " was promised to a failover that did not end");
   order.epoch = MakeEpoch(EpochNumber(promised) + 1, directory_);
-  const Status status = Change(std::move(order), now, out);
+  const Status status = Change(std::move(order));
   if (!status.ok()) peer->trouble += "; " + status.message();
 }
 
 // A node that copies the log counts as soon as it holds everything. In max-availability the primary
 // goes on alone when its mirrors stay away.
-void Replica::ReviewMembership(Now now, Actions* out) {
+void Replica::ReviewMembership() {
   // A switchover is waiting for the log to become idle.
-  if (now.mono_ms < primary_->paused_until_ms || durable_index_ < primary_->start) return;
+  if (now_.mono_ms < primary_->paused_until_ms || durable_index_ < primary_->start) return;
   for (auto& [name, peer] : primary_->peers) {
-    if (Counts(name, peer) || !IsLevel(peer, now)) continue;
-    PromoteRequest order = NextOwnEpoch("automatic", name + " holds everything");
+    if (Counts(peer) || !InSync(peer, now_)) continue;
+    PromoteRequest order = NextOwnEpoch(name + " holds everything");
     Config& config = order.state.config;
     Member member = *config.Find(name);
     member.directory = peer.directory;
@@ -172,34 +167,32 @@ void Replica::ReviewMembership(Now now, Actions* out) {
       std::erase_if(*group, [&](const Member& other) { return other.name == member.name; });
     }
     config.members.push_back(std::move(member));
-    const Status status = Change(std::move(order), now, out);
+    const Status status = Change(std::move(order));
     if (status.ok()) return;
     peer.trouble = name + " holds everything and cannot count yet: " + status.message();
   }
   const uint32_t wanted = control_.config.MirrorsOfQuorum();
   if (control_.config.mode != Mode::kMaxAvailability || wanted == 0) return;
-  if (LevelMirrors(now) >= wanted) primary_->enough_mirrors_ms = now.mono_ms;
-  const int64_t alone_ms = now.mono_ms - primary_->enough_mirrors_ms;
+  if (MirrorsInSync(now_) >= wanted) primary_->enough_mirrors_ms = now_.mono_ms;
+  const int64_t alone_ms = now_.mono_ms - primary_->enough_mirrors_ms;
   if (alone_ms < control_.config.solo_after_ms) return;
-  PromoteRequest order =
-      NextOwnEpoch("automatic", "no mirror for " + std::to_string(alone_ms) + " ms");
+  PromoteRequest order = NextOwnEpoch("no mirror for " + std::to_string(alone_ms) + " ms");
   order.state.word = "max-availability lets the primary go on alone";
   Config& config = order.state.config;
-  for (const Member& member : control_.config.members) {
-    if (member.name != options_.self) config.left_out.push_back(member);
+  for (Member& member : std::exchange(config.members, {})) {
+    (member.name == options_.self ? config.members : config.left_out).push_back(std::move(member));
   }
-  std::erase_if(config.members, [&](const Member& m) { return m.name != options_.self; });
-  Change(std::move(order), now, out).IgnoreError();  // tried again with the next tick
+  Change(std::move(order)).IgnoreError();  // tried again with the next tick
 }
 
-void Replica::TickPrimary(Now now, Actions* out) {
-  ReviewMembership(now, out);
+void Replica::TickPrimary() {
+  ReviewMembership();
   if (asking_) return;
-  CloseTurn(out);
-  if (now.mono_ms - primary_->last_heartbeat_ms < options_.heartbeat_ms) return;
-  primary_->last_heartbeat_ms = now.mono_ms;
+  CloseTurn();
+  if (now_.mono_ms - primary_->last_heartbeat_ms < options_.heartbeat_ms) return;
+  primary_->last_heartbeat_ms = now_.mono_ms;
   primary_->told_commit = commit_index_;
-  for (auto& [name, peer] : primary_->peers) SendHeartbeat(name, &peer, now, out);
+  for (auto& [name, peer] : primary_->peers) SendHeartbeat(&peer);
 }
 
 }  // namespace kembar

@@ -16,8 +16,9 @@ namespace {
 // Whether a record may follow one with this epoch and time. A mirror refuses each record that a
 // primary would refuse as a draft.
 bool MayFollow(const RecordView& record, uint64_t epoch, int64_t time_us) {
-  if (record.epoch < epoch || record.time_us < time_us || !ValidateRecord(record).ok())
+  if (record.epoch < epoch || record.time_us < time_us || !ValidateRecord(record).ok()) {
     return false;
+  }
   // Only the first record of an epoch begins it.
   if (IsControl(record.kind) != (record.epoch > epoch)) return false;
   if (!IsControl(record.kind)) return true;
@@ -43,55 +44,50 @@ bool Replica::IsStranger(const std::string& node) const {
   return last_index_ != 0 && control_.config.Find(node) == nullptr && hard_.promised_to != node;
 }
 
+void Replica::Refuse(const std::string& peer, Refusal::Why why, std::string text, uint64_t index) {
+  Tell(peer, Refusal{why, hard_.promised_epoch, hard_.promised_to, index, std::move(text)});
+}
+
 // A sender is trusted only if it belongs to this log, names itself as the primary, and states an
 // epoch that is not too high.
-bool Replica::Believes(const std::string& from, const Sender& sender, Now now, Actions* out) const {
+bool Replica::Believes(const std::string& from, const Sender& sender) {
   if (from != sender.primary) return false;
   std::string why;
   if (IsStranger(from)) {
     why = "node " + options_.self + " does not know " + from + " as a node of this log";
-  } else if (!PeerMayRaise(sender.epoch, hard_.promised_epoch, now.wall_us)) {
+  } else if (!PeerMayRaise(sender.epoch, hard_.promised_epoch, now_.wall_us)) {
     why = "epoch " + EpochText(sender.epoch) + " is too high for now, by the clock of " +
           options_.self;
   } else {
     return true;
   }
-  out->push_back(Send{from, Refusal{Refusal::Why::kFenced, 0, "", 0, why}});
+  Tell(from, Refusal{Refusal::Why::kFenced, 0, "", 0, why});
   return false;
 }
 
 // Decides whether this node follows the sender's epoch, and follows it. False: the message needs
 // nothing more (it was refused, or waits until a promise is durable).
-bool Replica::Follow(const std::string& from, const Sender& sender, const Message& message, Now now,
-                     Actions* out) {
-  if (!Believes(from, sender, now, out)) return false;
-  auto refuse = [&](Refusal::Why why, const std::string& text) {
-    out->push_back(Send{from, Refusal{why, hard_.promised_epoch, hard_.promised_to, 0, text}});
-    return false;
-  };
+bool Replica::Follow(const std::string& from, const Sender& sender, const Message& message) {
+  if (!Believes(from, sender)) return false;
   if (!log_uuid_.empty() && sender.log_uuid != log_uuid_) {
     trouble_ = "node " + from + " has another log by this name (recreated?): identity " +
                sender.log_uuid + ", ours is " + log_uuid_;
-    return refuse(Refusal::Why::kOtherLog,
-                  "this node holds another log by this name: identity " + log_uuid_);
+    Refuse(from, Refusal::Why::kOtherLog,
+           "this node holds another log by this name: identity " + log_uuid_);
+    return false;
   }
   const bool known = sender.epoch == hard_.promised_epoch && sender.primary == hard_.promised_to;
   if (sender.epoch < hard_.promised_epoch || (sender.epoch == hard_.promised_epoch && !known)) {
-    return refuse(Refusal::Why::kFenced,
-                  "promised epoch " + EpochText(hard_.promised_epoch) + " to " + hard_.promised_to);
+    Refuse(from, Refusal::Why::kFenced, PromiseText());
+    return false;
   }
-  if (!known) {
-    Yield(Status(Code::kUnavailable,
-                 "node " + sender.primary + " became primary with epoch " + EpochText(sender.epoch),
-                 "retry with the same position; clients find the new primary by themselves"),
-          out);
-  }
+  if (!known) Yield("node " + from + " became primary with epoch " + EpochText(sender.epoch));
   if (!known || hard_.seen_epoch < sender.epoch) {
     hard_.promised_epoch = sender.epoch;
     hard_.promised_to = sender.primary;
     hard_.seen_epoch = sender.epoch;
     // Nothing is said to a new primary before the promise to it is durable.
-    PersistHard({.again = Received{from, message}}, out);
+    PersistHard({.again = Received{from, message}});
     return false;
   }
   if (durable_promise_ != sender.epoch) return false;  // the next heartbeat repeats it
@@ -99,20 +95,17 @@ bool Replica::Follow(const std::string& from, const Sender& sender, const Messag
     following_ = {.epoch = sender.epoch, .primary = sender.primary};
     trouble_.clear();
   }
-  following_.contact_ms = now.mono_ms;
+  following_.contact_ms = now_.mono_ms;
   return true;
 }
 
-void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat, Now now,
-                          Actions* out) {
+void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat) {
   const Sender sender{heartbeat.epoch, heartbeat.primary, heartbeat.log_uuid};
-  if (!Follow(from, sender, heartbeat, now, out)) return;
+  if (!Follow(from, sender, heartbeat)) return;
   following_.address = heartbeat.primary_address;
   following_.last_index = std::max(following_.last_index, heartbeat.last_index);
   if (!hard_.alarm.empty()) {
-    out->push_back(Send{from, Refusal{Refusal::Why::kDiverged, hard_.promised_epoch,
-                                      hard_.promised_to, hard_.alarm_index, hard_.alarm}});
-    return;
+    return Refuse(from, Refusal::Why::kDiverged, hard_.alarm, hard_.alarm_index);
   }
   bool match = false;
   if (!recovering_) {
@@ -124,13 +117,13 @@ void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat, N
     // A node that asks for a promise may have an old disk, and lack records that others hold.
     const bool asks = heartbeat.seq == 0;
     if (!asks && verified >= heartbeat.last_index && durable_index_ >= heartbeat.last_index) {
-      following_.level_ms = now.mono_ms;
+      following_.in_sync_ms = now_.mono_ms;
     }
   }
   Position position = MakePosition(heartbeat.seq);
   position.probe_index = recovering_ ? 0 : heartbeat.probe_index;
   position.probe_match = match;
-  out->push_back(Send{from, std::move(position)});
+  Tell(from, std::move(position));
 }
 
 Position Replica::MakePosition(uint64_t seq) const {
@@ -147,69 +140,59 @@ Position Replica::MakePosition(uint64_t seq) const {
           .busy = recovering_};
 }
 
-void Replica::OnEntries(const std::string& from, const Entries& entries, Now now, Actions* out) {
+Ack Replica::MakeAck() const {
+  return {following_.epoch, directory_, durable_index_, durable_root_};
+}
+
+void Replica::OnEntries(const std::string& from, const Entries& entries) {
   CHECK(entries.batch != nullptr && !entries.batch->frames.empty());
   if (asking_ && !is_primary()) {  // what this restarted primary has fetched
     const bool next = entries.epoch == asking_->order.epoch && control_.config.HasMember(from) &&
                       entries.batch->first_index == last_index_ + 1;
     const size_t writes = pending_.size();
-    if (next) AppendEntries(from, entries, out);
+    if (next) AppendEntries(from, entries);
     if (pending_.size() > writes) pending_.back().again = Tick{};  // is there more?
     return;
   }
   const Sender sender{entries.epoch, entries.primary, entries.log_uuid};
-  if (!Follow(from, sender, entries, now, out)) return;
+  if (!Follow(from, sender, entries)) return;
   if (recovering_ || !hard_.alarm.empty()) return;  // the next heartbeat's answer says so
-  if (!no_room_.empty()) {
-    out->push_back(Send{from, Refusal{Refusal::Why::kStopped, hard_.promised_epoch,
-                                      hard_.promised_to, 0, no_room_}});
-    return;
-  }
-  const uint64_t prev = entries.batch->first_index - 1;
-  following_.last_index = std::max(following_.last_index, entries.batch->last_index());
+  if (!no_room_.empty()) return Refuse(from, Refusal::Why::kStopped, no_room_);
+  const FrameBatch& batch = *entries.batch;
+  const uint64_t prev = batch.first_index - 1;
+  const uint64_t last = batch.last_index();
+  following_.last_index = std::max(following_.last_index, last);
+  if (prev > last_index_) return Tell(from, MakePosition(0));
   const bool begun = entries.history.entries().empty();
   const uint64_t common =
       begun ? last_index_
             : EpochHistory::CommonIndex(history_, last_index_, entries.history, UINT64_MAX);
-  if (prev > last_index_ || (common < last_index_ && prev != common)) {
-    out->push_back(Send{from, MakePosition(0)});
-  } else if (common < last_index_) {
+  if (common < last_index_) {
     // Our tail after `common` is not in the primary's log. It goes to quarantine.
-    if (common > durable_index_ || OwnRoot(common) != entries.batch->prev_root) {
-      out->push_back(Send{from, MakePosition(0)});
-    } else if (const uint64_t kept = MayBeAcknowledged(entries.history.WordAfter(common));
-               common < kept) {
-      RaiseAlarm("primary " + entries.primary + " epoch " + EpochText(entries.epoch) +
-                     " lacks committed records " + std::to_string(common + 1) + " to " +
-                     std::to_string(kept) + "; refused to cut them off",
-                 common + 1, out);
-    } else {
-      Truncate(common, "replaced by " + entries.primary + " epoch " + EpochText(entries.epoch),
-               Received{from, entries}, now, out);
+    if (prev != common || common > durable_index_ || OwnRoot(common) != batch.prev_root) {
+      return Tell(from, MakePosition(0));
     }
-  } else if (entries.batch->last_index() <= last_index_) {
-    OnOverlap(from, entries, out);
-  } else {
-    AppendEntries(from, entries, out);
+    const std::string primary = entries.primary + " epoch " + EpochText(entries.epoch);
+    const uint64_t kept = MayBeAcknowledged(entries.history.WordAfter(common));
+    if (common < kept) {
+      return RaiseAlarm("primary " + primary + " lacks committed records " +
+                            std::to_string(common + 1) + " to " + std::to_string(kept) +
+                            "; refused to cut them off",
+                        common + 1);
+    }
+    return Truncate(common, "replaced by " + primary, {.again = Received{from, entries}});
   }
-}
-
-// All these records are here already. They are a repetition if the roots agree.
-void Replica::OnOverlap(const std::string& from, const Entries& entries, Actions* out) {
-  const uint64_t last = entries.batch->last_index();
-  if (last > durable_index_) return;  // acknowledged when it becomes durable
-  if (OwnRoot(last) == entries.batch->root) {
-    following_.verified_index = std::max(following_.verified_index, last);
-    if (hard_.promised_epoch != entries.epoch) return;
-    out->push_back(Send{from, Ack{entries.epoch, directory_, durable_index_, durable_root_}});
-  } else {
-    out->push_back(Send{from, MakePosition(0)});
-  }
+  if (last > last_index_) return AppendEntries(from, entries);
+  // All these records are here already. They are a repetition if the roots agree.
+  if (last > durable_index_) return;  // they are acknowledged when they become durable
+  if (OwnRoot(last) != batch.root) return Tell(from, MakePosition(0));
+  following_.verified_index = std::max(following_.verified_index, last);
+  Tell(from, MakeAck());
 }
 
 // Takes in the frames beyond our end, if with them our root becomes the primary's: that one
 // comparison proves that everything before is equal too.
-void Replica::AppendEntries(const std::string& from, const Entries& entries, Actions* out) {
+void Replica::AppendEntries(const std::string& from, const Entries& entries) {
   const FrameBatch& batch = *entries.batch;
   SharedBatch fresh = Behind(frontier_, entries.batch);
   std::vector<RecordView> records;
@@ -235,7 +218,7 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries, Act
   if (after.Root() != batch.root) {
     // Either the frames are damaged or what we hold differs: the primary finds out which by our
     // root. (A restarted primary that fetches asks again by itself.)
-    if (!asking_) out->push_back(Send{from, MakePosition(0)});
+    if (!asking_) Tell(from, MakePosition(0));
     return;
   }
   trouble_.clear();
@@ -247,22 +230,20 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries, Act
                     .root = fresh->root,
                     .ack_epoch = following_.epoch,
                     .claim = entries.claim};
-  PersistWrite(LogWrite{.batch = std::move(fresh), .nodes = std::move(nodes)}, std::move(then),
-               out);
+  PersistWrite(LogWrite{.batch = std::move(fresh), .nodes = std::move(nodes)}, std::move(then));
 }
 
-void Replica::Truncate(uint64_t after, const std::string& origin, std::optional<Event> again,
-                       Now now, Actions* out) {
+void Replica::Truncate(uint64_t after, const std::string& origin, PendingWrite then) {
   CHECK(after < last_index_ && after <= durable_index_);
   Truncation cut;
   cut.after = after;
   cut.origin = options_.self + " epoch " + EpochText(history_.EpochOf(last_index_)) + ", " + origin;
-  cut.time_us = now.wall_us;
+  cut.time_us = now_.wall_us;
   if (const uint64_t kept = MayBeAcknowledged(false); kept > after) cut.acknowledged_to = kept;
   commit_index_ = std::min(commit_index_, after);
   recovering_ = true;
-  PersistWrite(LogWrite{.truncate = std::move(cut)}, {.reloads = true, .again = std::move(again)},
-               out);
+  then.reloads = true;
+  PersistWrite(LogWrite{.truncate = std::move(cut)}, std::move(then));
 }
 
 // A primary that needs no mirror has acknowledged everything that it holds. Any other primary may
@@ -275,20 +256,20 @@ uint64_t Replica::MayBeAcknowledged(bool word) const {
   return was_primary && (alone || word) ? last_batch_end_ : commit_index_;
 }
 
-void Replica::RaiseAlarm(const std::string& text, uint64_t first_differing, Actions* out) {
+void Replica::RaiseAlarm(const std::string& text, uint64_t first_differing) {
   hard_.alarm = text;
   hard_.alarm_index = first_differing;
-  PersistHard({}, out);
+  PersistHard({});
+}
+
+bool Replica::HearsPrimary(Now now) const {
+  return following_.epoch != 0 && IsRecent(following_.contact_ms, now);
 }
 
 LogState Replica::MirrorState(Now now) const {
   if (!stopped_.ok() || !hard_.alarm.empty()) return LogState::kStalled;
-  if (!HearsPrimary(now) || following_.epoch < hard_.promised_epoch) {
-    return LogState::kNoPrimary;
-  }
-  const bool level =
-      following_.level_ms >= 0 && now.mono_ms - following_.level_ms <= options_.silence_ms;
-  if (!level || recovering_) return LogState::kCatchingUp;
+  if (!HearsPrimary(now) || following_.epoch < hard_.promised_epoch) return LogState::kNoPrimary;
+  if (!IsRecent(following_.in_sync_ms, now) || recovering_) return LogState::kCatchingUp;
   const Config& config = control_.config;
   if (config.members.size() == 1 || !config.HasMember(options_.self)) return LogState::kSolo;
   const bool counts = config.Find(options_.self)->directory == directory_;

@@ -14,13 +14,13 @@ Replica::Peer* Replica::FindPeer(const std::string& name) {
   return it == primary_->peers.end() ? nullptr : &it->second;
 }
 
-Progress::Moment Replica::At(Now now) const {
-  return {.now_ms = now.mono_ms, .next_seq = primary_->next_seq, .last_index = last_index_};
+Progress::Moment Replica::At() const {
+  return {.now_ms = now_.mono_ms, .next_seq = primary_->next_seq, .last_index = last_index_};
 }
 
 // The peer holds our first `match` records durably, proven by a root; go on from there.
-void Replica::BeginReplicating(Peer* peer, uint64_t match, Now now) {
-  peer->progress.BecomeReplicating(match, At(now));
+void Replica::BeginReplicating(Peer* peer, uint64_t match) {
+  peer->progress.BecomeReplicating(match, At());
   peer->trouble.clear();
   peer->contradicts = false;
   peer->fenced_ms = -1;
@@ -34,7 +34,7 @@ uint64_t Replica::CommonWith(const Position& position, uint64_t last, uint64_t i
 
 // ---- Heartbeats and probes ---------------------------------------------------------------------
 
-Heartbeat Replica::MakeHeartbeat(uint64_t epoch, uint64_t probe_index, Now now) const {
+Heartbeat Replica::MakeHeartbeat(uint64_t epoch, uint64_t probe_index) const {
   const std::optional<Digest> root = OwnRoot(probe_index);
   return {.epoch = epoch,
           .primary = options_.self,
@@ -42,27 +42,27 @@ Heartbeat Replica::MakeHeartbeat(uint64_t epoch, uint64_t probe_index, Now now) 
           .log_uuid = log_uuid_,
           .last_index = last_index_,
           .commit_index = commit_index_,
-          .wall_us = now.wall_us,
+          .wall_us = now_.wall_us,
           .probe_index = root ? probe_index : 0,
           .probe_root = root ? *root : merkle::EmptyRoot()};
 }
 
-void Replica::SendHeartbeat(const std::string& name, Peer* peer, Now now, Actions* out) {
+void Replica::SendHeartbeat(Peer* peer) {
   // No mirror learns of an epoch before its first record is on this disk. If a mirror had seen an
   // epoch without any surviving record, no later failover could be proven complete.
   if (!peer->connected || durable_index_ < primary_->start || asking_) return;
-  Heartbeat beat = MakeHeartbeat(primary_->epoch, peer->progress.probe_index(), now);
+  Heartbeat beat = MakeHeartbeat(primary_->epoch, peer->progress.probe_index());
   beat.seq = primary_->next_seq++;
   peer->progress.SentHeartbeat(beat.seq);
-  out->push_back(Send{name, std::move(beat)});
+  Tell(peer->name, std::move(beat));
 }
 
-void Replica::OnPosition(const std::string& from, const Position& position, Now now, Actions* out) {
-  if (asking_) return OnPromise(from, position, now, out);
+void Replica::OnPosition(const std::string& from, const Position& position) {
+  if (asking_) return OnPromise(from, position);
   Peer* peer = FindPeer(from);
   if (peer == nullptr || position.epoch != primary_->epoch) return;
   Progress& progress = peer->progress;
-  peer->contact_ms = now.mono_ms;
+  peer->contact_ms = now_.mono_ms;
   peer->commit = position.commit_index;
   if (!position.log_uuid.empty() && position.log_uuid != log_uuid_) {
     peer->trouble = "holds another log by this name (identity " + position.log_uuid + ")";
@@ -71,41 +71,36 @@ void Replica::OnPosition(const std::string& from, const Position& position, Now 
   if (position.busy) return;
   const bool replaced = std::exchange(peer->directory, position.directory) != position.directory;
   if (replaced || progress.HasLostRecords(position)) {
-    progress.BecomeProbing(At(now));
+    progress.BecomeProbing(At());
     progress.ForgetMatch();
   }
   if (!replaced && progress.HasLostRecords(position)) {
     // The mirror has lost acknowledged records: an old disk, a failing one, or a repair. Begin the
     // next epoch, so that the mirror is not a witness until it holds that epoch's first record.
-    if (!Counts(from, *peer)) return;
-    return Change(NextOwnEpoch("automatic", from + " holds less than it acknowledged"), now, out)
-        .IgnoreError();
+    if (!Counts(*peer)) return;
+    return Change(NextOwnEpoch(from + " holds less than it acknowledged")).IgnoreError();
   }
   if (progress.state() == Progress::State::kDiverged) {
     // A mirror with an alarm refuses, but this one answers. Either it was repaired, or it never
     // learned that it differs. Compare the logs again. (Its older answers do not count.)
     if (!progress.IsFresh(position)) return;
-    progress.BecomeProbing(At(now));
+    progress.BecomeProbing(At());
     progress.ForgetMatch();
   }
-  if (progress.state() == Progress::State::kProbing) {
-    OnProbeAnswer(from, peer, position, now, out);
-    return;
-  }
-  OnAck(from, position.durable_index, position.durable_root, now, out);
+  if (progress.state() == Progress::State::kProbing) return OnProbeAnswer(peer, position);
+  OnAck(peer, position.durable_index, position.durable_root);
   // What the peer holds beyond the common history will be cut off there, so it does not count.
   const uint64_t received = CommonWith(position, last_index_, position.received_index);
-  if (progress.MustResend(position, received, now.mono_ms)) {
-    BeginReplicating(peer, std::min(progress.match(), position.durable_index), now);
+  if (progress.MustResend(position, received, now_.mono_ms)) {
+    BeginReplicating(peer, std::min(progress.match(), position.durable_index));
   }
 }
 
 // Finds how far the peer's log equals ours: by epoch history, confirmed by a root.
-void Replica::OnProbeAnswer(const std::string& from, Peer* peer, const Position& position, Now now,
-                            Actions* out) {
+void Replica::OnProbeAnswer(Peer* peer, const Position& position) {
   Progress& progress = peer->progress;
   if (progress.searching()) {
-    if (progress.Narrow(position)) SearchOn(from, peer, now, out);
+    if (progress.Narrow(position)) SearchOn(peer);
     return;
   }
   const uint64_t common = CommonWith(position, durable_index_, position.durable_index);
@@ -115,8 +110,8 @@ void Replica::OnProbeAnswer(const std::string& from, Peer* peer, const Position&
     return;
   }
   if (common == position.durable_index && *own == position.durable_root) {
-    BeginReplicating(peer, common, now);
-    OnAck(from, common, position.durable_root, now, out);
+    BeginReplicating(peer, common);
+    OnAck(peer, common, position.durable_root);
     return;
   }
   const bool fresh = progress.IsFresh(position);
@@ -124,59 +119,57 @@ void Replica::OnProbeAnswer(const std::string& from, Peer* peer, const Position&
   const bool answered =
       fresh && asked && position.probe_index == common && position.durable_index >= common;
   if (answered && position.probe_match) {
-    BeginReplicating(peer, common, now);
+    BeginReplicating(peer, common);
   } else if (answered || common == position.durable_index) {
     // The histories agree up to `common`, but the records differ.
     progress.BeginSearch(common);
-    SearchOn(from, peer, now, out);
+    SearchOn(peer);
   } else if (fresh && !asked) {
-    Probe(from, peer, common, now, out);
+    Probe(peer, common);
   }
   // Otherwise the probe is on its way, and each heartbeat repeats it. Answering every position with
   // a heartbeat would never end.
 }
 
-void Replica::Probe(const std::string& name, Peer* peer, uint64_t index, Now now, Actions* out) {
+void Replica::Probe(Peer* peer, uint64_t index) {
   peer->progress.Probe(index, primary_->next_seq);
-  SendHeartbeat(name, peer, now, out);
+  SendHeartbeat(peer);
 }
 
 // Asks for the root in the middle of what is not yet decided, until the first difference is found.
-void Replica::SearchOn(const std::string& from, Peer* peer, Now now, Actions* out) {
+void Replica::SearchOn(Peer* peer) {
   Progress& progress = peer->progress;
-  if (!progress.found()) return Probe(from, peer, progress.middle(), now, out);
+  if (!progress.found()) return Probe(peer, progress.middle());
   const uint64_t index = progress.differs_at();
-  peer->trouble = "log " + options_.log + " of " + from + " and of " + options_.self +
+  peer->trouble = "log " + options_.log + " of " + peer->name + " and of " + options_.self +
                   " differ from record " + std::to_string(index) +
                   " on, though they should be equal there";
-  progress.BecomeDiverged(At(now));
-  out->push_back(Send{from, Refusal{Refusal::Why::kDiverged, primary_->epoch, options_.self, index,
-                                    peer->trouble}});
+  progress.BecomeDiverged(At());
+  Tell(peer->name,
+       Refusal{Refusal::Why::kDiverged, primary_->epoch, options_.self, index, peer->trouble});
 }
 
-void Replica::OnAck(const std::string& from, uint64_t durable_index, const Digest& root, Now now,
-                    Actions* out) {
-  Peer* peer = FindPeer(from);
-  if (peer == nullptr || peer->progress.state() != Progress::State::kReplicating) return;
-  peer->contact_ms = now.mono_ms;
+void Replica::OnAck(Peer* peer, uint64_t durable_index, const Digest& root) {
+  if (peer->progress.state() != Progress::State::kReplicating) return;
+  peer->contact_ms = now_.mono_ms;
   if (durable_index < peer->progress.match()) return;  // an older acknowledgement, overtaken
   std::optional<Digest> own = OwnRoot(durable_index);
-  if (durable_index > last_index_ || !own) return;  // cannot be compared yet; asked again soon
+  if (!own) return;  // cannot be compared yet; asked again soon
   if (*own != root) {
-    peer->progress.BecomeProbing(At(now));
-    SendHeartbeat(from, peer, now, out);
+    peer->progress.BecomeProbing(At());
+    SendHeartbeat(peer);
     return;
   }
   // The peer follows again, so its trouble ends, unless we cannot read the records that it lacks.
   if (durable_index > peer->progress.match() || durable_index == last_index_) {
     peer->trouble.clear();
   }
-  peer->progress.Acknowledged(durable_index, At(now));
-  AdvanceCommit(out);
+  peer->progress.Acknowledged(durable_index, At());
+  AdvanceCommit();
 }
 
-void Replica::OnRefusal(const std::string& from, const Refusal& refusal, Now now, Actions* out) {
-  if (asking_) OnRefusedPromise(from, refusal, now, out);
+void Replica::OnRefusal(const std::string& from, const Refusal& refusal) {
+  if (asking_) OnRefusedPromise(from, refusal);
   if (is_primary()) {
     Peer* peer = FindPeer(from);
     // The peer has promised this very epoch, so it refuses a late message of an earlier one.
@@ -184,76 +177,71 @@ void Replica::OnRefusal(const std::string& from, const Refusal& refusal, Now now
         refusal.why == Refusal::Why::kFenced && refusal.promised_epoch == primary_->epoch;
     if (peer == nullptr || late) return;
     peer->trouble = refusal.text;
-    if (refusal.why == Refusal::Why::kFenced) return Outbid(from, peer, refusal, now, out);
+    if (refusal.why == Refusal::Why::kFenced) return Outbid(peer, refusal);
     if (refusal.why != Refusal::Why::kDiverged) return;
-    peer->progress.BecomeDiverged(At(now));
+    peer->progress.BecomeDiverged(At());
     // The two logs differ. If a loss was accepted since they parted, an operator has chosen ours.
     peer->contradicts = refusal.index != 0 && !history_.LossyAfter(refusal.index - 1);
     return;
   }
   if (refusal.why == Refusal::Why::kDiverged && from == following_.primary &&
       refusal.promised_epoch == following_.epoch && hard_.alarm.empty()) {
-    RaiseAlarm(refusal.text, refusal.index, out);
+    RaiseAlarm(refusal.text, refusal.index);
   }
 }
 
 // ---- Shipping ----------------------------------------------------------------------------------
 
-void Replica::Ship(const std::string& name, Peer* peer, Now now, Actions* out) {
+void Replica::Ship(Peer* peer) {
   if (durable_index_ < primary_->start) return;  // see SendHeartbeat
-  const uint64_t closed =
-      primary_->tail.empty() ? durable_index_ : primary_->tail.back()->last_index();
+  const uint64_t closed = primary_->tail.back()->last_index();
   Progress& progress = peer->progress;
   while (peer->connected && progress.MaySend(options_.window_bytes) && progress.next() <= closed) {
-    Entries entries;
-    entries.epoch = primary_->epoch;
-    entries.primary = options_.self;
-    entries.log_uuid = log_uuid_;
+    Entries entries{.epoch = primary_->epoch,
+                    .primary = options_.self,
+                    .log_uuid = log_uuid_,
+                    .commit_index = commit_index_};
     if (progress.match() < primary_->start) entries.history = history_;
-    entries.commit_index = commit_index_;
     if (SharedBatch batch = FindInTail(progress.next())) {
-      progress.Sent(batch->last_index(), batch->bytes, now.mono_ms);
+      progress.Sent(batch->last_index(), batch->bytes, now_.mono_ms);
       entries.batch = std::move(batch);
-      out->push_back(Send{name, std::move(entries)});
+      Tell(peer->name, std::move(entries));
       continue;
     }
     // These records are no longer in memory. Read only up to the tail, so that the tail can follow.
-    uint64_t to = durable_index_;
-    if (!primary_->tail.empty() && progress.next() < primary_->tail.front()->first_index) {
-      to = std::min(to, primary_->tail.front()->first_index - 1);
-    }
+    const uint64_t tail_begins = primary_->tail.front()->first_index;
+    const uint64_t to =
+        progress.next() < tail_begins ? std::min(durable_index_, tail_begins - 1) : durable_index_;
     if (progress.next() > to) return;  // inside a batch that is not durable yet
     entries.catch_up = true;
-    out->push_back(ReadAndSend{.peer = name,
-                               .session = progress.BeginRead(now.mono_ms),
-                               .first_index = progress.next(),
-                               .last_index = to,
-                               .bytes_max = options_.read_bytes,
-                               .header = std::move(entries)});
+    actions_.push_back(ReadAndSend{.peer = peer->name,
+                                   .session = progress.BeginRead(now_.mono_ms),
+                                   .first_index = progress.next(),
+                                   .last_index = to,
+                                   .bytes_max = options_.read_bytes,
+                                   .header = std::move(entries)});
   }
 }
 
-void Replica::OnReadDone(const ReadDone& done, Now now) {
+void Replica::OnReadDone(const ReadDone& done) {
   Peer* peer = FindPeer(done.peer);
   if (peer == nullptr || !peer->progress.EndRead(done.session)) return;
   if (!done.status.ok()) {
     peer->trouble = done.status.ToString();
-    peer->progress.BecomeProbing(At(now));
+    peer->progress.BecomeProbing(At());
     return;
   }
   const uint64_t first = peer->progress.next();
   if (done.last_index < first) return;  // acknowledged meanwhile
   met_records_ += done.last_index + 1 - first;
   met_bytes_ += done.bytes;
-  peer->progress.Sent(done.last_index, done.bytes, now.mono_ms);
+  peer->progress.Sent(done.last_index, done.bytes, now_.mono_ms);
 }
 
 SharedBatch Replica::FindInTail(uint64_t first_index) const {
-  auto it = std::lower_bound(
-      primary_->tail.begin(), primary_->tail.end(), first_index,
-      [](const SharedBatch& batch, uint64_t index) { return batch->first_index < index; });
-  if (it == primary_->tail.end() || (*it)->first_index != first_index) return nullptr;
-  return *it;
+  const auto it =
+      std::ranges::lower_bound(primary_->tail, first_index, {}, &FrameBatch::first_index);
+  return it != primary_->tail.end() && (*it)->first_index == first_index ? *it : nullptr;
 }
 
 // Batches stay in memory while they are not durable here, and the latest as long as there is room.
@@ -268,23 +256,18 @@ void Replica::TrimTail() {
 uint64_t Replica::LagBytes(uint64_t match) const {
   if (match >= last_index_) return 0;
   uint64_t bytes = 0;
-  uint64_t counted_from = last_index_ + 1;  // `bytes` covers this record and what follows
-  auto add = [&](const std::vector<std::string>& frames) {
-    for (size_t i = frames.size(); i > 0 && counted_from > match + 1; --i, --counted_from) {
-      bytes += frames[i - 1].size();
+  const auto add = [&](const FrameBatch& batch) {
+    if (batch.first_index > match) {
+      bytes += batch.bytes;
+      return;
     }
+    for (size_t i = match + 1 - batch.first_index; i < batch.frames.size(); ++i)
+      bytes += batch.frames[i].size();
   };
-  add(primary_->turn_frames);
-  for (auto batch = primary_->tail.rbegin(); batch != primary_->tail.rend(); ++batch) {
-    if (counted_from <= match + 1) break;
-    if ((*batch)->first_index > match) {
-      bytes += (*batch)->bytes;
-      counted_from = (*batch)->first_index;
-    } else {
-      add((*batch)->frames);
-    }
-  }
-  const uint64_t older = counted_from - (match + 1);
+  add(primary_->turn);
+  const std::deque<SharedBatch>& tail = primary_->tail;
+  for (auto it = tail.rbegin(); it != tail.rend() && (*it)->last_index() > match; ++it) add(**it);
+  const uint64_t older = std::max(tail.front()->first_index - 1, match) - match;
   return bytes + older * (met_bytes_ / std::max<uint64_t>(met_records_, 1));
 }
 

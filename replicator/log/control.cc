@@ -124,18 +124,15 @@ std::optional<Mode> ModeFromName(std::string_view name) {
   return std::nullopt;
 }
 
-const Member* Config::Find(std::string_view name) const {
-  for (const std::vector<Member>* list : {&members, &left_out}) {
-    for (const Member& member : *list) {
-      if (member.name == name) return &member;
-    }
-  }
-  return nullptr;
+std::vector<Member> Config::Nodes() const {
+  std::vector<Member> nodes = members;
+  nodes.insert(nodes.end(), left_out.begin(), left_out.end());
+  return nodes;
 }
 
-bool Config::HasMember(std::string_view name) const {
-  return std::any_of(members.begin(), members.end(),
-                     [name](const Member& member) { return member.name == name; });
+const Member* Config::Find(std::string_view name) const {
+  const Member* member = FindNode(members, name);
+  return member != nullptr ? member : FindNode(left_out, name);
 }
 
 uint32_t Config::MirrorsOfQuorum() const {
@@ -162,16 +159,14 @@ Status ValidateConfig(const Config& config) {
   if (config.members.size() + config.left_out.size() > kMembersMax) {
     return {Code::kInvalid, "more than " + std::to_string(kMembersMax) + " nodes"};
   }
-  std::set<std::string_view> names;
-  for (const std::vector<Member>* list : {&config.members, &config.left_out}) {
-    for (const Member& member : *list) {
-      RETURN_IF_ERROR(ValidateNodeName(member.name));
-      if (member.address.size() > kNameBytesMax) {
-        return {Code::kInvalid, "the address of node " + member.name + " is too long"};
-      }
-      if (!names.insert(member.name).second) {
-        return {Code::kInvalid, "node " + member.name + " is named twice"};
-      }
+  std::set<std::string> names;
+  for (const Member& member : config.Nodes()) {
+    RETURN_IF_ERROR(ValidateNodeName(member.name));
+    if (member.address.size() > kNameBytesMax) {
+      return {Code::kInvalid, "the address of node " + member.name + " is too long"};
+    }
+    if (!names.insert(member.name).second) {
+      return {Code::kInvalid, "node " + member.name + " is named twice"};
     }
   }
   return Status::Ok();

@@ -7,8 +7,8 @@
 // ignores keys that it does not know.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,6 +33,13 @@ struct Member {
   bool operator==(const Member&) const = default;
 };
 
+// Null when nobody has this name.
+template <class Node>
+const Node* FindNode(const std::vector<Node>& nodes, std::string_view name) {
+  const auto it = std::ranges::find(nodes, name, &Node::name);
+  return it == nodes.end() ? nullptr : &*it;
+}
+
 struct Config {
   std::vector<Member> members;   // the primary and the mirrors that count
   std::vector<Member> left_out;  // copy the log, and become members when they hold everything
@@ -40,7 +47,8 @@ struct Config {
   Mode mode = Mode::kMaxProtection;
   uint32_t solo_after_ms = 30'000;  // max-availability: how long without a mirror before solo
 
-  bool HasMember(std::string_view name) const;
+  std::vector<Member> Nodes() const;  // the members, then the left-out nodes
+  bool HasMember(std::string_view name) const { return FindNode(members, name) != nullptr; }
   const Member* Find(std::string_view name) const;  // among members and left_out; null if absent
   // How many mirrors must hold a record before it is acknowledged.
   uint32_t RequiredMirrors() const;

@@ -261,7 +261,6 @@ void Operator::CarryOut(const failover::Confirm& action) {
 
 void Operator::CarryOut(const failover::Pause& action) {
   const auto make = [for_ms = action.for_ms](Ticket ticket) -> Event {
-    if (for_ms == 0) return ResumeAppends{ticket};
     return PauseAppends{ticket, for_ms};
   };
   AskEach({action.node}, make, kAnswerUs, [this, action](const Replies& replies) {

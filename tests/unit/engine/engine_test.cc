@@ -124,7 +124,7 @@ TEST_F(EngineTest, StopAnswersEveryoneAndRefusesNewWork) {
   EXPECT_EQ(waiting.get().status.code(), Code::kCancelled);
   EXPECT_EQ(woken.get_future().wait_for(kSoon), std::future_status::ready);
   EXPECT_EQ(tebo_.Append("tebo", MakeAppend(2)).get().status.code(), Code::kCancelled);
-  EXPECT_EQ(tebo_.Order("tebo", ResumeAppends{}).status.code(), Code::kCancelled);
+  EXPECT_EQ(tebo_.Order("tebo", PauseAppends{}).status.code(), Code::kCancelled);
   EXPECT_EQ(tebo_.engine->ReadStatus("").status().code(), Code::kCancelled);
   tebo_.engine->Stop();
 }

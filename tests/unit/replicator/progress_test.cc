@@ -157,25 +157,25 @@ TEST(Progress, ALostDiskShowsInTheAnswerToAHeartbeat) {
   EXPECT_TRUE(progress.HasLostRecords({.seq = 3, .durable_index = 9}));
 }
 
-TEST(Progress, APeerIsLevelWhenItHoldsWhatThePrimaryHadAtTheLastTime) {
+TEST(Progress, APeerIsInSyncWhenItHoldsWhatThePrimaryHadAtTheLastTime) {
   Progress progress(kHeartbeatMs, kResendMs, At(0, 1, 10));
   progress.BecomeReplicating(5, At(0, 1, 10));
-  EXPECT_EQ(progress.level_ms(), -1);
+  EXPECT_EQ(progress.in_sync_ms(), -1);
   progress.Acknowledged(9, At(1, 1, 12));
-  EXPECT_EQ(progress.level_ms(), -1);
+  EXPECT_EQ(progress.in_sync_ms(), -1);
   progress.Acknowledged(10, At(2, 1, 14));
-  EXPECT_EQ(progress.level_ms(), 0);
+  EXPECT_EQ(progress.in_sync_ms(), 0);
   progress.Acknowledged(13, At(3, 1, 15));  // 14 was there when it was last level
-  EXPECT_EQ(progress.level_ms(), 0);
+  EXPECT_EQ(progress.in_sync_ms(), 0);
 }
 
 TEST(Progress, APeerThatHasLostRecordsIsNotInSyncAnyMore) {
   Progress progress(kHeartbeatMs, kResendMs, At(0));
   progress.BecomeReplicating(kLast, At(1));
   progress.Acknowledged(kLast, At(2));
-  ASSERT_EQ(progress.level_ms(), 2);
+  ASSERT_EQ(progress.in_sync_ms(), 2);
   progress.ForgetMatch();
-  EXPECT_EQ(progress.level_ms(), -1);
+  EXPECT_EQ(progress.in_sync_ms(), -1);
 }
 
 }  // namespace
