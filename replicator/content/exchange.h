@@ -25,13 +25,9 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
-#include <optional>
-#include <set>
 #include <string>
-#include <utility>
 #include <variant>
 #include <vector>
 
@@ -139,16 +135,7 @@ using Actions = std::vector<Action>;
 struct ExchangeOptions {
   size_t window_min = size_t{1} << 10;  // the smallest limit for bytes in flight on a link
   size_t window_max = size_t{1} << 20;  // the largest limit
-  // A PieceAck may take this much longer than on the quiet link, or half as long again if that is
-  // more. A record's acknowledgement takes about as long as a PieceAck, so it is delayed little.
-  int64_t delay_target_us = 600;
-  size_t asked_max = 8;        // chunks that one peer is asked for at a time
-  size_t offered_max = 512;    // chunks that one mirror is offered at a time, for one Ensure
-  size_t wanted_max = 16'384;  // chunks that may be expected from one peer in all
-  int64_t offer_again_us = 5'000'000;
-  // After this time, a request or piece without an answer is given up.
-  int64_t stall_us = 30'000'000;
-  int64_t full_wait_us = 10'000'000;  // how long to wait after a chunk could not be saved
+  size_t wanted_max = 16'384;           // chunks that may be expected from one peer in all
 };
 
 struct ExchangeCounters {
@@ -162,7 +149,9 @@ struct ExchangeCounters {
 
 class Exchange {
  public:
-  explicit Exchange(ExchangeOptions options = {}) : options_(options) {}
+  explicit Exchange(ExchangeOptions options = {});
+  Exchange(Exchange&&) noexcept;
+  ~Exchange();
 
   Actions Step(Event event, int64_t now_us);
 
@@ -173,126 +162,8 @@ class Exchange {
   ExchangeCounters counters() const;
 
  private:
-  // A chunk that a peer asked for.
-  struct Asked {
-    ChunkId id;
-    bool loading = false;         // a Load was requested
-    SharedChunk chunk = nullptr;  // null: no answer yet
-    size_t offset = 0;            // bytes of the chunk that were sent
-  };
-  struct Outgoing {
-    std::deque<Asked> asked;       // the first is being sent, and the next is read
-    uint64_t sent = 0, taken = 0;  // bytes of pieces: sent, and acknowledged
-    uint64_t end_said = 0;         // `sent` when the last empty Piece (the end mark) was sent
-    // For each piece in flight: `sent` after it, and the time.
-    std::deque<std::pair<uint64_t, int64_t>> flights;
-    size_t window = 0;
-    std::deque<int64_t> delays;  // of the last acknowledged pieces
-    // The shortest delay of the last one to two minutes, and that of the current minute.
-    int64_t quiet_us = 0, quiet_next_us = 0;
-    int64_t quiet_since = 0;
-    // Delays of the pieces that were sent since the window was last reduced or restored.
-    int64_t changed_at = 0, delay_sum = 0, delay_count = 0;
-    // The window before it was reduced, and the mean delay then; 0: the window was restored.
-    size_t before = 0;
-    int64_t before_us = 0;
-  };
-  // The chunks that come from a peer.
-  struct Incoming {
-    std::set<ChunkId> assigned;   // all chunks that this peer should send
-    std::deque<ChunkId> pending;  // not yet asked for; some may no longer be wanted
-    // Chunks that were requested and are not saved yet, each with the bytes received so far.
-    std::map<ChunkId, std::string> asked;
-    uint64_t seen = 0;  // highest Piece::sent that has arrived
-    int64_t heard_us = 0;
-    std::deque<Offer> offered;  // not yet looked up
-    bool looking = false;       // one Look at a time
-  };
-  struct Peer {
-    std::string name;
-    Outgoing out;
-    Incoming in;
-    bool disk_full = false;  // it refused chunks and has not stored any since
-  };
-  struct Wanted {
-    std::vector<std::string> sources;  // not yet asked
-    std::string assigned;              // the peer that should send it now
-    std::set<std::string> tell;        // the peers that offered it
-    bool saving = false;
-  };
-  struct Target {              // what one mirror still lacks for an Ensure
-    std::deque<Digest> todo;   // not yet offered
-    std::set<Digest> offered;  // offered, and not yet held
-    int64_t progress_us = 0;
-    bool done() const { return todo.empty() && offered.empty(); }
-  };
-  struct Promise {  // an Ensure that has no answer yet
-    std::string log;
-    std::vector<Digest> digests;
-    std::map<std::string, Target> mirrors;
-    size_t need = 0;
-  };
-
-  void On(PeerUp& event);
-  void On(PeerDown& event);
-  void On(Received& event);
-  void On(Looked& event);
-  void On(Loaded& event);
-  void On(Saved& event);
-  void On(Stored& event);
-  void On(Fetch& event);
-  void On(Ensure& event);
-  void On(EnsureChanged& event);
-  void On(GiveUp& event);
-  void On(Tick& event);
-
-  void Take(Peer* peer, Offer& message);
-  void Take(Peer* peer, Request& message);
-  void Take(Peer* peer, NotHeld& message);
-  void Take(Peer* peer, Held& message);
-  void Take(Peer* peer, Piece& message);
-  void Take(Peer* peer, PieceAck& message);
-  void Take(Peer* peer, DiskFull& message);
-
-  // Outgoing.
-  void LoadMore(Peer* peer);
-  void SendInTurn();
-  void SendPiece(Peer* peer);
-  size_t PieceBytes(const Outgoing& out) const;  // of the next piece
-  bool MaySend(const Outgoing& out) const;       // allowed by the window; the rate is checked apart
-  void Adjust(Outgoing* out, int64_t sent_at, size_t taken_bytes);
-  void Shrink(Outgoing* out, int64_t mean_us);
-  void Unstall(Outgoing* out);
-  void SayEnd(Peer* peer);
-  // Incoming.
-  void LookMore(Peer* peer);
-  void AddWanted(const ChunkId& id, const std::vector<std::string>& sources,
-                 const std::string& tell);
-  void Assign(const ChunkId& id);
-  void Release(const ChunkId& id, const std::string& name);
-  void Failed(const ChunkId& id, const std::string& name);
-  void Finish(const ChunkId& id, const std::optional<Message>& news);
-  void AskMore(Peer* peer);
-  void AskAgain(Peer* peer);
-  // Ensure.
-  using Promises = std::map<uint64_t, Promise>;
-  Promises::iterator Advance(Promises::iterator it);
-  void OfferMore(const std::string& name, const std::string& log, Target* target);
-
-  Peer* Find(const std::string& name);
-  void Emit(Action action) { actions_.push_back(std::move(action)); }
-
-  const ExchangeOptions options_;
-  int64_t now_us_ = 0;
-  Actions actions_;                    // of this step
-  std::map<std::string, Peer> peers_;  // linked ones
-  uint64_t rate_ = 0;
-  int64_t free_at_us_ = 0;  // the rate limit allows no piece before this time
-  std::string served_;      // the peer that got the last piece
-  std::map<ChunkId, Wanted> wanted_;
-  Promises promises_;
-  int64_t full_until_us_ = 0;
-  ExchangeCounters counters_;
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace kembar::blob

@@ -11,26 +11,6 @@
 #include "replicator/schema/items.h"
 
 namespace kembar {
-namespace {
-
-void Look(const RecordView& record, uint64_t index, LedgerStep* step) {
-  const bool damaged = record.index == 0;
-  EpochHistory& epochs = step->position.epochs;
-  if (record.epoch > epochs.LastEpoch()) {
-    epochs.Append({.epoch = record.epoch, .first_index = index});
-  }
-  if (!damaged && (record.kind != RecordKind::kPut || !IsDocument(record.item))) return;
-  DocumentChunks& found = step->documents.emplace_back();
-  found = {index, {kUnreadableRecord}};
-  if (damaged) {
-    if (step->position.unreadable == 0) step->position.unreadable = index;
-    return;
-  }
-  Result<Document> document = DecodeDocument(record.payload);
-  if (document.ok()) found.chunks = std::move(document->chunks);
-}
-
-}  // namespace
 
 bool Holding::Holds(uint64_t index) const {
   return index <= known_to && !std::binary_search(missing.begin(), missing.end(), index);
@@ -83,8 +63,20 @@ std::vector<Digest> LedgerStep::Chunks() const {
 LedgerStep StepOf(const LedgerPosition& at, std::span<const RecordView> records,
                   const Digest& root) {
   LedgerStep step{.position = at};
-  for (const RecordView& record : records) Look(record, ++step.position.index, &step);
-  step.position.root = root;
+  LedgerPosition& position = step.position;
+  position.root = root;
+  for (const RecordView& record : records) {
+    const uint64_t index = ++position.index;
+    if (record.epoch > position.epochs.LastEpoch()) position.epochs.Append({record.epoch, index});
+    if (record.index == 0) {
+      if (position.unreadable == 0) position.unreadable = index;
+      step.documents.push_back({index, {kUnreadableRecord}});
+    } else if (record.kind == RecordKind::kPut && IsDocument(record.item)) {
+      Result<Document> document = DecodeDocument(record.payload);
+      step.documents.push_back({index, {kUnreadableRecord}});
+      if (document.ok()) step.documents.back().chunks = std::move(document->chunks);
+    }
+  }
   return step;
 }
 
