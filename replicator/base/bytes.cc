@@ -3,8 +3,14 @@
 #include "replicator/base/bytes.h"
 
 #include "replicator/base/check.h"
+#include "replicator/base/decimal.h"
 
 namespace kembar {
+
+// Reads exactly two hexadecimal digits, in upper or lower case.
+static bool ReadHexByte(std::string_view digits, uint8_t* byte) {
+  return digits.size() == 2 && ReadNumber(digits, byte, 16);
+}
 
 uint64_t ByteReader::LongVarint() {
   uint64_t v = 0;
@@ -45,23 +51,15 @@ std::string ToHex(std::string_view bytes) {
 }
 
 std::optional<std::string> FromHex(std::string_view hex) {
-  if (hex.size() % 2 != 0) return std::nullopt;
   if (hex.find_first_of("ABCDEF") != std::string_view::npos) return std::nullopt;
   std::string bytes;
   bytes.reserve(hex.size() / 2);
   for (size_t i = 0; i < hex.size(); i += 2) {
-    const int high = HexDigit(hex[i]);
-    const int low = HexDigit(hex[i + 1]);
-    if (high < 0 || low < 0) return std::nullopt;
-    bytes.push_back(static_cast<char>(high << 4 | low));
+    uint8_t byte = 0;
+    if (!ReadHexByte(hex.substr(i, 2), &byte)) return std::nullopt;
+    bytes.push_back(static_cast<char>(byte));
   }
   return bytes;
-}
-
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
 void AppendPercent(char c, std::string* out) {
@@ -73,15 +71,10 @@ void AppendPercent(char c, std::string* out) {
 std::string PercentToBytes(std::string_view text) {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
-    const bool whole = text[i] == '%' && text.size() - i > 2;
-    const int high = whole ? HexDigit(text[i + 1]) : -1;
-    const int low = whole ? HexDigit(text[i + 2]) : -1;
-    if (high < 0 || low < 0) {
-      out.push_back(text[i]);
-    } else {
-      out.push_back(static_cast<char>(high << 4 | low));
-      i += 2;
-    }
+    uint8_t byte = 0;
+    const bool encoded = text[i] == '%' && ReadHexByte(text.substr(i + 1, 2), &byte);
+    out.push_back(encoded ? static_cast<char>(byte) : text[i]);
+    if (encoded) i += 2;
   }
   return out;
 }

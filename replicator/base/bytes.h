@@ -97,8 +97,6 @@ uint64_t ReadBigEndian64(std::string_view in);
 std::string ToHex(std::string_view bytes);
 // Accepts only text that ToHex can write.
 std::optional<std::string> FromHex(std::string_view hex);
-// The value of one hexadecimal digit in upper or lower case; -1 if `c` is not such a digit.
-int HexDigit(char c);
 
 // Adds "%XX" for this byte, with upper-case digits.
 void AppendPercent(char c, std::string* out);

@@ -50,14 +50,11 @@ std::string DidYouMean(std::string_view word, const std::vector<std::string_view
 }
 
 std::optional<int> ParseMinuteOfDay(std::string_view text) {
-  const auto digit = [text](size_t i) { return text[i] >= '0' && text[i] <= '9'; };
-  if (text.size() != 5 || text[2] != ':' || !digit(0) || !digit(1) || !digit(3) || !digit(4)) {
-    return std::nullopt;
-  }
-  const int hour = (text[0] - '0') * 10 + (text[1] - '0');
-  const int minute = (text[3] - '0') * 10 + (text[4] - '0');
-  if (hour > 23 || minute > 59) return std::nullopt;
-  return hour * 60 + minute;
+  unsigned hour = 0, minute = 0;
+  const bool read = text.size() == 5 && text[2] == ':' && ReadNumber(text.substr(0, 2), &hour) &&
+                    ReadNumber(text.substr(3), &minute);
+  if (!read || hour > 23 || minute > 59) return std::nullopt;
+  return static_cast<int>(hour * 60 + minute);
 }
 
 std::string MinuteText(int minute) {

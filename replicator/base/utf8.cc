@@ -33,14 +33,9 @@ bool IsUtf8(std::string_view text) {
 }
 
 std::string ReadableText(std::string_view text) {
+  if (IsUtf8(text)) return std::string(text);
   std::string readable;
-  readable.reserve(text.size());
   while (!text.empty()) {
-    const auto ascii =
-        std::find_if(text.begin(), text.end(), [](char c) { return (c & 0x80) != 0; });
-    readable.append(text.begin(), ascii);
-    text.remove_prefix(static_cast<size_t>(ascii - text.begin()));
-    if (text.empty()) break;
     const Utf8Character character = FirstCharacter(text);
     readable += character.valid ? text.substr(0, character.bytes) : "\uFFFD";
     text.remove_prefix(character.bytes);
