@@ -4,10 +4,10 @@
 #include "replicator/schema/document.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
@@ -20,17 +20,15 @@ namespace {
 
 constexpr uint32_t kModeMax = 07777;
 
-// All but the last are required.
-constexpr std::array<std::string_view, 7> kFields = {"path",   "size",   "mode",  "mtime_ns",
-                                                     "sha256", "chunks", "source"};
-constexpr unsigned kRequired = (1U << (kFields.size() - 1)) - 1;
+// These fields are required. The only other one is "source".
+constexpr std::string_view kRequired[] = {"path", "size", "mode", "mtime_ns", "sha256", "chunks"};
 
 // Receives the parser's events. The parser itself needs only one bit for each open bracket.
 class Reader final : public nlohmann::json_sax<nlohmann::json> {
  public:
   Document document;
-  unsigned seen = 0;  // a bit for each of kFields that was read
-  std::string error;  // the first error; empty: none
+  std::set<std::string> seen;  // the known fields that were read
+  std::string error;           // the first error; empty: none
 
   bool null() override { return Other(); }
   bool boolean(bool /*value*/) override { return Other(); }
@@ -43,37 +41,24 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
     return value <= kDocumentBytesMax || Fail("size: larger than a document may be");
   }
   bool string(std::string& value) override {
-    if (in_chunks_ && depth_ == 2) {
+    if (InChunks()) {
       const std::optional<Digest> chunk = DigestFromHex(value);
       if (chunk) document.chunks.push_back(*chunk);
       return chunk || Fail("chunks: not a SHA-256 in hexadecimal");
     }
     return depth_ == 1 && !field_.empty() ? Text(value) : Other();
   }
-  bool start_object(size_t /*size*/) override {
-    if (depth_ > 0 && !Other()) return false;
-    ++depth_;
-    return true;
-  }
+  bool start_object(size_t /*size*/) override { return (depth_ == 0 || Other()) && Enter(); }
   bool key(std::string& name) override {
     if (depth_ != 1) return true;
-    const auto* const known = std::find(kFields.begin(), kFields.end(), name);
-    field_ = known == kFields.end() ? std::string_view() : *known;
-    if (field_.empty()) return true;
-    const unsigned bit = 1U << (known - kFields.begin());
-    if ((seen & bit) != 0) return Fail(name + ": given twice");
-    seen |= bit;
-    return true;
+    field_ = name == "source" || std::ranges::count(kRequired, name) != 0 ? name : "";
+    return field_.empty() || seen.insert(name).second || Fail(name + ": given twice");
   }
-  bool end_object() override { return Close(); }
+  bool end_object() override { return Leave(); }
   bool start_array(size_t /*size*/) override {
-    const bool chunks = depth_ == 1 && field_ == "chunks";
-    if (!chunks && !Other()) return false;
-    in_chunks_ = in_chunks_ || chunks;
-    ++depth_;
-    return true;
+    return ((depth_ == 1 && field_ == "chunks") || Other()) && Enter();
   }
-  bool end_array() override { return Close(); }
+  bool end_array() override { return Leave(); }
   bool parse_error(size_t position, const std::string& /*token*/,
                    const nlohmann::detail::exception& /*why*/) override {
     return Fail("not JSON at byte " + std::to_string(position));
@@ -105,11 +90,16 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   // A value whose type no known field has.
   bool Other() {
     if (depth_ == 0) return Fail("not a JSON object");
-    if (in_chunks_) return Fail("chunks: contains a value that is not a text");
+    if (InChunks()) return Fail("chunks: contains a value that is not a text");
     return depth_ != 1 || field_.empty() || Fail("a field has a value of the wrong type");
   }
-  bool Close() {
-    if (--depth_ == 1) in_chunks_ = false;
+  bool InChunks() const { return depth_ == 2 && field_ == "chunks"; }
+  bool Enter() {
+    ++depth_;
+    return true;
+  }
+  bool Leave() {
+    --depth_;
     return true;
   }
   bool Fail(std::string why) {
@@ -118,20 +108,8 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   }
 
   size_t depth_ = 0;
-  std::string_view field_;  // the last key at depth 1; empty: an unknown one
-  bool in_chunks_ = false;
+  std::string field_;  // the last key at depth 1; empty: an unknown one
 };
-
-// Why the fields do not fit together; empty if they do.
-std::string WhatIsWrong(const Reader& reader) {
-  if ((reader.seen & kRequired) != kRequired) {
-    return "path, size, mode, mtime_ns, sha256 and chunks are required";
-  }
-  const Document& document = reader.document;
-  if (document.chunks.size() == ChunkCount(document.size)) return {};
-  return std::to_string(document.chunks.size()) + " chunks for " + std::to_string(document.size) +
-         " bytes";
-}
 
 }  // namespace
 
@@ -171,7 +149,14 @@ Result<Document> DecodeDocument(std::string_view payload) {
   }
   Reader reader;
   if (!nlohmann::json::sax_parse(payload, &reader)) return corrupt(reader.error);
-  if (std::string what = WhatIsWrong(reader); !what.empty()) return corrupt(what);
+  if (reader.seen.size() - reader.seen.count("source") < std::size(kRequired)) {
+    return corrupt("path, size, mode, mtime_ns, sha256 and chunks are required");
+  }
+  const Document& document = reader.document;
+  if (document.chunks.size() != ChunkCount(document.size)) {
+    return corrupt(std::to_string(document.chunks.size()) + " chunks for " +
+                   std::to_string(document.size) + " bytes");
+  }
   return std::move(reader.document);
 }
 

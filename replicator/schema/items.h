@@ -52,9 +52,8 @@ inline constexpr char kAuditPrefix[] = "audit/";
 inline constexpr char kRetiredPrefix[] = "retired/";
 inline constexpr char kIdentityPrefix[] = "source/";
 inline constexpr char kMountsPrefix[] = "mounts/";
-inline constexpr char kProgressPrefix[] =
-    "progress/";  // written periodically while the source makes progress
-inline constexpr char kTroublePrefix[] = "trouble/";  // exists while the source has alarms
+inline constexpr char kProgressPrefix[] = "progress/";  // rewritten while the source works
+inline constexpr char kTroublePrefix[] = "trouble/";    // exists while the source has alarms
 // The result of a restore drill (replicator/health/drill.h). A node's name follows the prefix.
 inline constexpr char kDrillPrefix[] = "drill/";
 // The source of a person's appends with kembarctl: this prefix and the person's name. A node that
