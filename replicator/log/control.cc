@@ -17,88 +17,95 @@ namespace {
 constexpr std::string_view kRequiredKeys[] = {"log_uuid", "primary",       "sync_mirrors",
                                               "mode",     "solo_after_ms", "lossy"};
 
-// Names end at the first space of a line, so a space inside a name is written as \s. ValidateConfig
-// refuses such names, but the codec must not confuse them either.
+// Calls `each` with the key and the field of every line, in the order in which they are written.
+template <class State, class Each>
+void ForFields(State& state, const Each& each) {
+  each("log_uuid", state.log_uuid);
+  each("primary", state.primary);
+  each("member", state.config.members);
+  each("left_out", state.config.left_out);
+  each("sync_mirrors", state.config.sync_mirrors);
+  each("mode", state.config.mode);
+  each("solo_after_ms", state.config.solo_after_ms);
+  each("lossy", state.lossy);
+  each("word", state.word);
+  each("reason", state.reason);
+  each("actor", state.actor);
+  each("approved_by", state.approved_by);
+  each("known", state.known);
+}
+
+// These characters are written as a backslash and a letter. A space is escaped only in a name,
+// which ends at the first space. ValidateConfig refuses such names, but the codec does not need
+// that.
+constexpr std::string_view kSpecial = "\\\n\r ";
+constexpr std::string_view kSpecialLetters = "\\nrs";
+
 std::string Escape(std::string_view text, bool is_name = false) {
   std::string out;
-  for (char c : text) {
-    switch (c) {
-      case '\\': out += "\\\\"; break;
-      case '\n': out += "\\n"; break;
-      case '\r': out += "\\r"; break;
-      case ' ': out += is_name ? "\\s" : " "; break;
-      default: out += c;
-    }
+  for (const char c : text) {
+    const size_t at = c == ' ' && !is_name ? kSpecial.npos : kSpecial.find(c);
+    out += at == kSpecial.npos ? std::string{c} : std::string{'\\', kSpecialLetters[at]};
   }
   return out;
 }
 
-bool Unescape(std::string_view text, std::string* out) {
-  out->clear();
+// The values of a field's lines.
+using Values = std::vector<std::string>;
+Values ValuesOf(const std::string& text) { return {Escape(text)}; }
+Values ValuesOf(uint32_t number) { return {std::to_string(number)}; }
+Values ValuesOf(Mode mode) { return {std::string(ModeName(mode))}; }
+Values ValuesOf(bool yes) { return {yes ? "true" : "false"}; }
+// NAME DIRECTORY ADDRESS, with the directory in hexadecimal digits.
+Values ValuesOf(const std::vector<Member>& members) {
+  Values values;
+  for (const Member& member : members) {
+    char directory[17] = {};
+    std::to_chars(directory, std::end(directory), member.directory, 16);
+    values.push_back(Escape(member.name, /*is_name=*/true) + " " + directory + " " +
+                     Escape(member.address));
+  }
+  return values;
+}
+
+// Each ReadValue returns false if the value is malformed.
+bool ReadValue(std::string_view text, std::string* out) {
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '\r') return false;
     if (text[i] != '\\') {
       *out += text[i];
       continue;
     }
-    if (++i == text.size()) return false;
-    switch (text[i]) {
-      case '\\': *out += '\\'; break;
-      case 'n': *out += '\n'; break;
-      case 'r': *out += '\r'; break;
-      case 's': *out += ' '; break;
-      default: return false;
-    }
+    const size_t at = ++i < text.size() ? kSpecialLetters.find(text[i]) : text.npos;
+    if (at == text.npos) return false;
+    *out += kSpecial[at];
   }
   return true;
 }
 
-bool ReadBool(std::string_view text, bool* out) {
+bool ReadValue(std::string_view text, uint32_t* out) { return ReadNumber(text, out); }
+
+bool ReadValue(std::string_view text, bool* out) {
   *out = text == "true";
   return *out || text == "false";
 }
 
-bool ReadMode(std::string_view text, Mode* out) {
-  std::optional<Mode> mode = ModeFromName(text);
+bool ReadValue(std::string_view text, Mode* out) {
+  const std::optional<Mode> mode = ModeFromName(text);
   if (mode) *out = *mode;
   return mode.has_value();
 }
 
-// NAME DIRECTORY ADDRESS, with the directory in hexadecimal digits.
-bool ReadMember(std::string_view text, std::vector<Member>* out) {
+bool ReadValue(std::string_view text, std::vector<Member>* out) {
   const auto word = [&text] {
-    const size_t space = std::min(text.find(' '), text.size());
-    const std::string_view first = text.substr(0, space);
-    text.remove_prefix(std::min(space + 1, text.size()));
+    const std::string_view first = text.substr(0, text.find(' '));
+    text.remove_prefix(std::min(first.size() + 1, text.size()));
     return first;
   };
-  Member member;
-  if (!Unescape(word(), &member.name)) return false;
-  if (!ReadNumber(word(), &member.directory, 16)) return false;
-  if (!Unescape(text, &member.address)) return false;
-  out->push_back(std::move(member));
-  return true;
+  Member& member = out->emplace_back();
+  return ReadValue(word(), &member.name) && ReadNumber(word(), &member.directory, 16) &&
+         ReadValue(text, &member.address);
 }
-
-// False when the value is malformed. Keys that this version does not know are ignored.
-bool ReadField(std::string_view key, std::string_view value, ControlState* state) {
-  if (key == "member") return ReadMember(value, &state->config.members);
-  if (key == "left_out") return ReadMember(value, &state->config.left_out);
-  if (key == "sync_mirrors") return ReadNumber(value, &state->config.sync_mirrors);
-  if (key == "mode") return ReadMode(value, &state->config.mode);
-  if (key == "solo_after_ms") return ReadNumber(value, &state->config.solo_after_ms);
-  if (key == "lossy") return ReadBool(value, &state->lossy);
-  if (key == "log_uuid") return Unescape(value, &state->log_uuid);
-  if (key == "primary") return Unescape(value, &state->primary);
-  if (key == "word") return Unescape(value, &state->word);
-  if (key == "reason") return Unescape(value, &state->reason);
-  if (key == "actor") return Unescape(value, &state->actor);
-  if (key == "approved_by") return Unescape(value, &state->approved_by);
-  if (key == "known") return Unescape(value, &state->known);
-  return true;
-}
-
-bool MayRepeat(std::string_view key) { return key == "member" || key == "left_out"; }
 
 Status Corrupt(size_t line, std::string_view why, std::string_view key = {}) {
   std::string text = "control text line " + std::to_string(line) + ": " + std::string(why);
@@ -188,32 +195,10 @@ EpochEntry EntryOf(uint64_t epoch, uint64_t first_index, const ControlState& sta
 }
 
 std::string EncodeControl(const ControlState& state) {
-  const Config& config = state.config;
   std::string out;
-  auto line = [&out](std::string_view key, std::string_view value) {
-    out.append(key).append("=").append(value).append("\n");
-  };
-  auto list = [&line](std::string_view key, const std::vector<Member>& members) {
-    for (const Member& member : members) {
-      char directory[17];
-      const auto end = std::to_chars(directory, std::end(directory), member.directory, 16).ptr;
-      line(key, Escape(member.name, /*is_name=*/true) + " " + std::string(directory, end) + " " +
-                    Escape(member.address));
-    }
-  };
-  line("log_uuid", Escape(state.log_uuid));
-  line("primary", Escape(state.primary));
-  list("member", config.members);
-  list("left_out", config.left_out);
-  line("sync_mirrors", std::to_string(config.sync_mirrors));
-  line("mode", ModeName(config.mode));
-  line("solo_after_ms", std::to_string(config.solo_after_ms));
-  line("lossy", state.lossy ? "true" : "false");
-  line("word", Escape(state.word));
-  line("reason", Escape(state.reason));
-  line("actor", Escape(state.actor));
-  line("approved_by", Escape(state.approved_by));
-  line("known", Escape(state.known));
+  ForFields(state, [&out](const std::string& key, const auto& field) {
+    for (const std::string& value : ValuesOf(field)) out += key + "=" + value + "\n";
+  });
   return out;
 }
 
@@ -230,9 +215,13 @@ Result<ControlState> DecodeControl(std::string_view text) {
     size_t equals = whole.find('=');
     if (equals == std::string_view::npos || equals == 0) return Corrupt(line, "not key=value");
     std::string_view key = whole.substr(0, equals);
-    if (!ReadField(key, whole.substr(equals + 1), &state)) return Corrupt(line, "malformed", key);
-    bool first_time = seen.insert(key).second;
-    if (!first_time && !MayRepeat(key)) return Corrupt(line, "repeated", key);
+    bool read = true;  // keys that this version does not know are ignored
+    ForFields(state, [&](std::string_view name, auto& field) {
+      if (name == key) read = ReadValue(whole.substr(equals + 1), &field);
+    });
+    if (!read) return Corrupt(line, "malformed", key);
+    const bool may_repeat = key == "member" || key == "left_out";
+    if (!seen.insert(key).second && !may_repeat) return Corrupt(line, "repeated", key);
   }
   for (std::string_view key : kRequiredKeys) {
     if (!seen.contains(key)) return Corrupt(line + 1, "missing", key);

@@ -16,9 +16,7 @@ bool MayFollow(const EpochEntry& entry, const EpochEntry& next) {
 
 // The first entry that begins after `index`.
 auto FirstAfter(const std::vector<EpochEntry>& entries, uint64_t index) {
-  return std::upper_bound(
-      entries.begin(), entries.end(), index,
-      [](uint64_t sought, const EpochEntry& entry) { return sought < entry.first_index; });
+  return std::ranges::upper_bound(entries, index, {}, &EpochEntry::first_index);
 }
 
 // The last index of the epoch of entry `at`, in a log that ends at `last`.
@@ -57,8 +55,7 @@ uint64_t EpochHistory::EpochOf(uint64_t index) const {
 }
 
 bool EpochHistory::LossyAfter(uint64_t index) const {
-  return std::any_of(FirstAfter(entries_, index), entries_.end(),
-                     [](const EpochEntry& entry) { return entry.lossy; });
+  return std::ranges::any_of(FirstAfter(entries_, index), entries_.end(), &EpochEntry::lossy);
 }
 
 std::vector<EpochEntry> EpochHistory::LatestLosses() const {
@@ -71,8 +68,7 @@ std::vector<EpochEntry> EpochHistory::LatestLosses() const {
 }
 
 bool EpochHistory::WordAfter(uint64_t index) const {
-  return std::any_of(FirstAfter(entries_, index), entries_.end(),
-                     [](const EpochEntry& entry) { return entry.word; });
+  return std::ranges::any_of(FirstAfter(entries_, index), entries_.end(), &EpochEntry::word);
 }
 
 uint64_t EpochHistory::CommonIndex(const EpochHistory& a, uint64_t a_last, const EpochHistory& b,

@@ -63,14 +63,14 @@ constexpr bool PeerMayRaise(uint64_t epoch, uint64_t known, int64_t wall_us) {
 constexpr bool FenceMayRaise(uint64_t epoch, int64_t wall_us) {
   return EpochNumber(epoch) <= HighestEpochNumber(wall_us) + 1;
 }
-// Whether an old disk, on which a primary has come to `known` only, has forgotten that it came to
-// `epoch`. More than 1,000 counts are an error or a lie.
+// Whether a primary that remembers only epoch `known` may really have begun `epoch`, and forgotten
+// it because its disk is an old copy. More than 1,000 counts are an error or a lie.
 constexpr bool HasForgotten(uint64_t epoch, uint64_t known) {
   return SamePrimary(epoch, known) && epoch > known && epoch <= known + 1'000;
 }
 // The identity of a data directory, from its uuid. Never 0.
 uint64_t DirectoryOf(std::string_view node_uuid);
-// "2", or "2.1" when its primary has begun anew once: for messages.
+// "2", or "2.1" for number 2 and count 1: for messages.
 std::string EpochText(uint64_t epoch);
 
 struct EpochEntry {

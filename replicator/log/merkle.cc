@@ -10,13 +10,6 @@ namespace {
 constexpr std::string_view kLeafPrefix{"\x00", 1};
 constexpr std::string_view kNodePrefix{"\x01", 1};
 
-// Folds the roots of the perfect subtrees of a right edge into one; `edge` is not empty.
-Digest FoldEdge(const std::vector<Digest>& edge) {
-  Digest root = edge.back();
-  for (size_t i = edge.size() - 1; i-- > 0;) root = HashChildren(edge[i], root);
-  return root;
-}
-
 bool IsOdd(uint64_t v) { return (v & 1) != 0; }
 
 }  // namespace
@@ -50,7 +43,12 @@ void Frontier::AppendKnown(const Digest& last_completed) {
   ++size_;
 }
 
-Digest Frontier::Root() const { return edge_.empty() ? EmptyRoot() : FoldEdge(edge_); }
+Digest Frontier::Root() const {
+  if (edge_.empty()) return EmptyRoot();
+  Digest root = edge_.back();
+  for (size_t i = edge_.size() - 1; i-- > 0;) root = HashChildren(edge_[i], root);
+  return root;
+}
 
 Result<Frontier> LoadFrontier(uint64_t size, const NodeReader& read) {
   Frontier frontier;

@@ -24,10 +24,10 @@ constexpr uint8_t kFlagsKnown = kFlagBatchEnd | kFlagClock | kFlagDocuments;
 }
 
 // The texts of a frame that come before its documents, in their order.
-constexpr std::pair<const char*, std::string_view RecordView::*> kTextFields[] = {
-    {"source", &RecordView::source}, {"package", &RecordView::package}, {"item", &RecordView::item},
-    {"title", &RecordView::title},   {"value", &RecordView::value},     {"unit", &RecordView::unit},
-    {"key", &RecordView::key}};
+template <class T>
+constexpr std::pair<const char*, decltype(&T::source)> kTextFields[7] = {
+    {"source", &T::source}, {"package", &T::package}, {"item", &T::item}, {"title", &T::title},
+    {"value", &T::value},   {"unit", &T::unit},       {"key", &T::key}};
 
 Status BadText(const ByteReader& in, const char* field) {
   return BadFrame(std::string(field) + (in.ok() ? " too long" : " cut short"));
@@ -64,25 +64,22 @@ Status ReadNumbers(ByteReader* in, RecordView* record, bool* has_documents) {
   return {};
 }
 
-Status ReadDocuments(ByteReader* in, std::vector<std::string_view>* documents) {
-  const uint64_t count = in->Varint();
-  if (count == 0 || count > kRecordDocumentsMax) return BadFrame("documents are malformed");
-  documents->resize(count);
-  for (std::string_view& document : *documents) {
-    if (!ReadText(in, &document)) return BadText(*in, "document");
-  }
-  return Status::Ok();
-}
-
 // Each record is decoded several times, so everything that this function calls is inlined.
 [[gnu::flatten]] Status ReadFrame(std::string_view frame, RecordView* record) {
   ByteReader in(frame);
   bool has_documents = false;
   RETURN_IF_ERROR(ReadNumbers(&in, record, &has_documents));
-  for (const auto& [field, text] : kTextFields) {
+  for (const auto& [field, text] : kTextFields<RecordView>) {
     if (!ReadText(&in, &(record->*text))) return BadText(in, field);
   }
-  if (has_documents) RETURN_IF_ERROR(ReadDocuments(&in, &record->documents));
+  if (has_documents) {
+    const uint64_t count = in.Varint();
+    if (count == 0 || count > kRecordDocumentsMax) return BadFrame("documents are malformed");
+    record->documents.resize(count);
+  }
+  for (std::string_view& document : record->documents) {
+    if (!ReadText(&in, &document)) return BadText(in, "document");
+  }
   if (!ReadText(&in, &record->payload, kPayloadBytesMax)) return BadText(in, "payload");
   return in.AtEnd() ? Status() : BadFrame("bytes after the end");
 }
@@ -133,18 +130,15 @@ Status ValidateFields(const T& fields) {
 
 }  // namespace
 
-bool IsControl(RecordKind kind) { return kind == RecordKind::kEpochStart; }
-
 std::string EncodeRecord(const Record& record) {
   // A record that DecodeRecord refuses must never be written.
   CHECK(record.index > 0);
   CHECK(static_cast<uint8_t>(record.kind) != 0);
   CHECK(record.clock_us == 0 || record.clock_us < record.time_us);
   size_t bytes = record.payload.size();
-  for (const std::string* text : {&record.source, &record.package, &record.item, &record.title,
-                                  &record.value, &record.unit, &record.key}) {
-    CHECK(text->size() <= kNameBytesMax);
-    bytes += text->size();
+  for (const auto& [field, text] : kTextFields<Record>) {
+    CHECK((record.*text).size() <= kNameBytesMax);
+    bytes += (record.*text).size();
   }
   CHECK(record.payload.size() <= kPayloadBytesMax);
   CHECK(record.documents.size() <= kRecordDocumentsMax);
@@ -162,13 +156,7 @@ std::string EncodeRecord(const Record& record) {
                               (record.documents.empty() ? 0 : kFlagDocuments)));
   if (record.clock_us != 0) out.I64(record.clock_us);
   out.Varint(record.position);
-  out.Str(record.source);
-  out.Str(record.package);
-  out.Str(record.item);
-  out.Str(record.title);
-  out.Str(record.value);
-  out.Str(record.unit);
-  out.Str(record.key);
+  for (const auto& [field, text] : kTextFields<Record>) out.Str(record.*text);
   if (!record.documents.empty()) out.Varint(record.documents.size());
   for (const std::string& document : record.documents) out.Str(document);
   out.Str(record.payload);

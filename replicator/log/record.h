@@ -7,9 +7,9 @@
 //
 // Frame (integers are little-endian; str is a varint length and that many bytes):
 //   u8 version = 1 | u64 index | u64 epoch | i64 time_us | u8 kind | u8 flags |
-//   i64 clock_us, if flags say so | varint position | str source | str package | str item | str
-//   title | str value | str unit | str key | documents, if flags say so: varint count, so many str
-//   | str payload
+//   i64 clock_us, if flags say so | varint position |
+//   str source | str package | str item | str title | str value | str unit | str key |
+//   documents, if flags say so: varint count, so many str | str payload
 // There is exactly one frame for each record.
 // Evolution: new kinds may be added, because an older node replicates kinds that it does not know.
 // A new version number means a new layout, which an older node refuses by name.
@@ -35,7 +35,7 @@ enum class RecordKind : uint8_t {
 };
 
 // Whether records of this kind are control records, which every replica interprets.
-bool IsControl(RecordKind kind);
+constexpr bool IsControl(RecordKind kind) { return kind == RecordKind::kEpochStart; }
 
 // The package of records that belong to no package.
 inline constexpr char kNoPackage[] = "-";
