@@ -75,9 +75,7 @@ struct Votes {
         most > all || (most == all && Has(heir)) || (all == 2 && names.size() + replaced == all);
     overlap = names.size() + config.RequiredMirrors() >= all;
   }
-  bool Has(const std::string& name) const {
-    return std::find(names.begin(), names.end(), name) != names.end();
-  }
+  bool Has(const std::string& name) const { return std::ranges::count(names, name) != 0; }
 
   std::vector<std::string> names, silent;
   bool majority = false;  // any two such sets share a node

@@ -7,21 +7,7 @@
 
 namespace kembar {
 
-void Invariants::Check(const Replica& replica) {
-  CheckState(replica);
-  if (replica.is_primary()) CheckPrimary(replica);
-  CheckChange(replica);
-  recovering_ = replica.recovering_;
-  promised_epoch_ = replica.hard_.promised_epoch;
-  seen_epoch_ = replica.hard_.seen_epoch;
-  durable_promise_ = replica.durable_promise_;
-  durable_index_ = replica.durable_index_;
-  commit_index_ = replica.commit_index_;
-  was_primary_ = replica.is_primary();
-  if (was_primary_) own_epoch_ = replica.primary_->epoch;
-}
-
-void Invariants::CheckState(const Replica& r) {
+void Invariants::Check(const Replica& r) {
   CHECK(r.commit_index_ <= r.durable_index_ && r.durable_index_ <= r.last_index_);
   CHECK(r.last_batch_end_ <= r.last_index_ && r.control_index_ <= r.last_index_);
   CHECK(r.frontier_.size() == r.last_index_);
@@ -32,6 +18,26 @@ void Invariants::CheckState(const Replica& r) {
   const bool gathers = r.primary_ && !r.primary_->turn.frames.empty();
   CHECK(r.durable_index_ == r.last_index_ || !r.pending_.empty() || gathers || !r.stopped_.ok());
   CHECK(r.following_.verified_index <= r.last_index_);
+  if (r.is_primary()) CheckPrimary(r);
+
+  // What may change since the last call. Only a truncation takes records away.
+  CHECK(r.hard_.promised_epoch >= promised_epoch_ && r.hard_.seen_epoch >= seen_epoch_);
+  CHECK(r.durable_promise_ >= durable_promise_);
+  if (!recovering_ && !r.recovering_) {
+    CHECK(r.durable_index_ >= durable_index_ && r.commit_index_ >= commit_index_);
+  }
+  if (r.is_primary()) {
+    CHECK(was_primary_ ? r.primary_->epoch >= own_epoch_ : r.primary_->epoch > own_epoch_);
+  }
+
+  recovering_ = r.recovering_;
+  promised_epoch_ = r.hard_.promised_epoch;
+  seen_epoch_ = r.hard_.seen_epoch;
+  durable_promise_ = r.durable_promise_;
+  durable_index_ = r.durable_index_;
+  commit_index_ = r.commit_index_;
+  was_primary_ = r.is_primary();
+  if (was_primary_) own_epoch_ = r.primary_->epoch;
 }
 
 void Invariants::CheckPrimary(const Replica& r) {
@@ -45,17 +51,6 @@ void Invariants::CheckPrimary(const Replica& r) {
   const uint64_t closed = r.last_index_ - primary.turn.frames.size();
   CHECK(!primary.tail.empty() && primary.tail.back()->last_index() == closed);
   for (const auto& [name, peer] : primary.peers) peer.progress.CheckInvariants(r.last_index_);
-}
-
-void Invariants::CheckChange(const Replica& r) const {
-  CHECK(r.hard_.promised_epoch >= promised_epoch_ && r.hard_.seen_epoch >= seen_epoch_);
-  CHECK(r.durable_promise_ >= durable_promise_);
-  // Only a truncation takes records away.
-  if (!recovering_ && !r.recovering_) {
-    CHECK(r.durable_index_ >= durable_index_ && r.commit_index_ >= commit_index_);
-  }
-  if (!r.is_primary()) return;
-  CHECK(was_primary_ ? r.primary_->epoch >= own_epoch_ : r.primary_->epoch > own_epoch_);
 }
 
 }  // namespace kembar

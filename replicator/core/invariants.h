@@ -16,12 +16,10 @@ class Replica;
 
 class Invariants {
  public:
-  void Check(const Replica& replica);
+  void Check(const Replica& r);
 
  private:
-  static void CheckState(const Replica& replica);
-  static void CheckPrimary(const Replica& replica);
-  void CheckChange(const Replica& replica) const;
+  static void CheckPrimary(const Replica& r);
 
   // As of the last call.
   bool recovering_ = true;

@@ -52,9 +52,10 @@ Status Replica::OnFence(const FenceRequest& order) {
     hard_.promised_epoch = order.epoch;
     hard_.promised_to = order.candidate;
   }
-  // The answer names this promise, even if a later one is being written by then.
+  // The answer names this promise, even if a later one is being written by then. OnPersisted adds
+  // what this node holds.
   reply.epoch = order.epoch;
-  reply.fence = {order.epoch, order.candidate};
+  reply.fence = FenceAnswer{.promised_epoch = order.epoch, .promised_to = order.candidate};
   PersistHard({.reply = std::move(reply)});
   return {};
 }
@@ -100,8 +101,8 @@ void Replica::OnPromote(PromoteRequest order) {
         Reply{.ticket = order.ticket, .index = primary_->start, .epoch = order.epoch});
     return;
   }
-  if (Status status = CheckPromote(order); !status.ok())
-    return AnswerIfFailed(order.ticket, status);
+  const Status allowed = CheckPromote(order);
+  if (!allowed.ok()) return AnswerIfFailed(order.ticket, allowed);
   if (last_batch_end_ < last_index_) {
     // An incomplete batch was never acknowledged, and must not be committed in the new epoch.
     if (durable_index_ < last_index_) return PersistHard({.again = std::move(order)});

@@ -261,13 +261,13 @@ uint64_t Replica::LagBytes(uint64_t match) const {
       bytes += batch.bytes;
       return;
     }
-    for (size_t i = match + 1 - batch.first_index; i < batch.frames.size(); ++i)
-      bytes += batch.frames[i].size();
+    const size_t held = match + 1 - batch.first_index;
+    for (size_t i = held; i < batch.frames.size(); ++i) bytes += batch.frames[i].size();
   };
   add(primary_->turn);
   const std::deque<SharedBatch>& tail = primary_->tail;
   for (auto it = tail.rbegin(); it != tail.rend() && (*it)->last_index() > match; ++it) add(**it);
-  const uint64_t older = std::max(tail.front()->first_index - 1, match) - match;
+  const uint64_t older = std::max(tail.front()->first_index - 1, match) - match;  // not in memory
   return bytes + older * (met_bytes_ / std::max<uint64_t>(met_records_, 1));
 }
 

@@ -220,23 +220,17 @@ Config NextConfig(const Config& latest, const Request& request) {
   Config next = latest;
   next.members.clear();
   next.left_out.clear();
-  for (const auto* list : {&latest.members, &latest.left_out}) {
-    for (const Member& member : *list) {
-      const bool was_member = list == &latest.members;
-      const bool stays =
-          member.name == request.to || (was_member && !request.without.contains(member.name));
-      (stays ? next.members : next.left_out).push_back(member);
-    }
+  for (const Member& node : latest.Nodes()) {
+    const bool kept = latest.HasMember(node.name) && !request.without.contains(node.name);
+    (kept || node.name == request.to ? next.members : next.left_out).push_back(node);
   }
   return next;
 }
 
 std::string WordOf(const Request& request, const Completeness& proof) {
   const auto named = [&](const std::string& name) { return request.without.contains(name); };
-  if (proof.silent.empty() || proof.doubts.size() != 1 ||
-      !std::all_of(proof.silent.begin(), proof.silent.end(), named)) {
-    return "";
-  }
+  if (proof.silent.empty() || proof.doubts.size() != 1) return "";
+  if (!std::ranges::all_of(proof.silent, named)) return "";
   return Join(proof.silent, " and ") + " did not go on without " + request.to +
          ", and will not before they have met";
 }

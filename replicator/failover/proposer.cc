@@ -19,9 +19,8 @@ constexpr int64_t kFirstCommitMs = 3'000;
 
 template <class T>
 const T& As(const Answer& answer) {
-  const T* wanted = std::get_if<T>(&answer);
-  CHECK(wanted != nullptr);
-  return *wanted;
+  CHECK(std::holds_alternative<T>(answer));
+  return std::get<T>(answer);
 }
 
 const NodeFact* PrimaryOf(const std::vector<NodeFact>& nodes) {
@@ -43,13 +42,9 @@ Status CheckCaughtUp(const std::vector<NodeFact>& nodes, const std::string& prim
       return Status(Code::kUnavailable, name + " does not answer any more");
     }
   }
-  if (!from->is_primary) {
-    return Status(Code::kNotPrimary, primary + " is not the primary any more");
-  }
+  if (!from->is_primary) return {Code::kNotPrimary, primary + " is not the primary any more"};
   const uint64_t held_there = to->held.durable_index;
-  if (held_there == from->last_index && from->held.durable_index == from->last_index) {
-    return Status::Ok();
-  }
+  if (held_there == from->last_index && from->held.durable_index == from->last_index) return {};
   const std::string held = candidate + " holds " + std::to_string(held_there) + " records, " +
                            primary + " " + std::to_string(from->last_index);
   return Status(Code::kTimeout, held,
@@ -133,9 +128,7 @@ bool Proposer::AwaitsDocuments(const Completeness& proof) const {
 
 // A loss that is possible needs the operator's consent.
 Status Proposer::CheckLoss(const Completeness& proof) {
-  if (proof.proven() || request_.accept_loss || !WordOf(request_, proof).empty()) {
-    return Status::Ok();
-  }
+  if (proof.proven() || request_.accept_loss || !WordOf(request_, proof).empty()) return {};
   result_.better = proof.better;
   std::string why = "not provably complete: " + proof.doubts.front();
   if (fenced_) {
@@ -362,11 +355,10 @@ ControlState Proposer::NextState(const NodeFact& latest, const Completeness& pro
 Proposer::Next Proposer::OnPromoted(const Answer& answer) {
   const Promoted& promoted = As<Promoted>(answer);
   const Status& status = promoted.status;
-  if (status.code() == Code::kUnavailable || status.code() == Code::kTimeout) {
-    // The node may have become primary nevertheless; it answers the same when it is asked again.
-    if (now_ms_ < deadline_ms_) {
-      return Do(Promote{candidate_, epoch_, state_}, &Proposer::OnPromoted, Backoff(500));
-    }
+  // The node may have become primary nevertheless; it answers the same when it is asked again.
+  const bool unknown = status.code() == Code::kUnavailable || status.code() == Code::kTimeout;
+  if (unknown && now_ms_ < deadline_ms_) {
+    return Do(Promote{candidate_, epoch_, state_}, &Proposer::OnPromoted, Backoff(500));
   }
   if (!status.ok()) {
     return Fail({status.code(), status.message(), "the log has no primary now; run: " + Command()});
