@@ -82,6 +82,7 @@ PromoteRequest Replica::NextOwnEpoch(std::string reason, std::string actor) cons
   order.state.lossy = false;
   order.state.word.clear();
   order.state.known.clear();
+  order.state.approved_by.clear();
   order.state.actor = std::move(actor);
   order.state.reason = std::move(reason);
   return order;

@@ -37,6 +37,20 @@ TEST_F(ChangeTest, AWeakerModeNeedsTheMirrorsPromise) {
   EXPECT_FALSE(Enough({held}, "jambi", false).doubts.empty());
 }
 
+TEST_F(ChangeTest, WhoAgreedToALossIsNotNamedInLaterEpochs) {
+  Kill("tebo");
+  const uint64_t epoch = EpochFor("jambi", 2);
+  ASSERT_TRUE(Fence("jambi", epoch, "jambi").status.ok());
+  const ControlState loss{.config = MakeConfig({"jambi"}), .lossy = true, .approved_by = "dewi"};
+  Event("jambi", PromoteRequest{++ticket_, epoch, loss});
+  ASSERT_EQ(Status_("jambi").control.approved_by, "dewi");
+  Kill("jambi");
+  Start("jambi");
+  Pass(1'000);
+  ASSERT_EQ(Status_("jambi").epoch, epoch + 1);
+  EXPECT_EQ(Status_("jambi").control.approved_by, "");
+}
+
 TEST_F(ChangeTest, RefusedMeansThatNothingWasWritten) {
   Kill("jambi");
   Pass(3'000);
