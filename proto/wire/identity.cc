@@ -10,7 +10,6 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <map>
 #include <memory>
@@ -21,10 +20,6 @@
 
 namespace kembar {
 namespace {
-
-constexpr std::string_view kScheme = "spiffe://";
-constexpr std::array<std::string_view, 3> kKinds = {"node", "agent", "person"};
-constexpr size_t kPartBytesMax = 200;
 
 template <auto free>
 struct Free {
@@ -88,7 +83,8 @@ bool IsSignedBy(X509* leaf, const std::string& institution, std::string_view aut
     for (Certificate& one : ReadCertificates(authorities))
       kLast->by_uris.emplace(UrisOf(one.get()), std::move(one));
   }
-  const auto [first, end] = kLast->by_uris.equal_range({std::string(kScheme) + institution});
+  const auto [first, end] =
+      kLast->by_uris.equal_range({std::string(kIdentityScheme) + institution});
   return std::any_of(first, end, [leaf](const auto& authority) {
     return X509_verify(leaf, X509_get0_pubkey(authority.second.get())) == 1;
   });
@@ -113,35 +109,6 @@ bool IsRevoked(X509* leaf, const std::string& uri, std::string_view authorities)
 
 }  // namespace
 
-std::string Identity::ToString() const {
-  return std::string(kScheme) + institution + "/" +
-         std::string(kKinds.at(static_cast<size_t>(kind))) + "/" + name;
-}
-
-Result<Identity> ParseIdentity(std::string_view uri) {
-  const Status wrong(Code::kInvalid, "it is not of the form spiffe://INSTITUTION/KIND/NAME",
-                     "kinds are node, agent and person");
-  if (!uri.starts_with(kScheme)) return wrong;
-  uri.remove_prefix(kScheme.size());
-  const size_t kind_at = uri.find('/');
-  if (kind_at == std::string_view::npos) return wrong;
-  const size_t name_at = uri.find('/', kind_at + 1);
-  if (name_at == std::string_view::npos) return wrong;
-  Identity identity{.institution = std::string(uri.substr(0, kind_at)),
-                    .name = std::string(uri.substr(name_at + 1))};
-  if (!IsPlainName(identity.institution, kPartBytesMax) ||
-      !IsPlainName(identity.name, kPartBytesMax)) {
-    return wrong;
-  }
-  const std::string_view kind = uri.substr(kind_at + 1, name_at - kind_at - 1);
-  for (size_t i = 0; i < kKinds.size(); ++i) {
-    if (kKinds.at(i) != kind) continue;
-    identity.kind = static_cast<Identity::Kind>(i);
-    return identity;
-  }
-  return wrong;
-}
-
 Result<Identity> Identify(std::string_view certificate, std::string_view authorities) {
   ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
   const std::vector<std::string> uris = UrisOf(leaf.get());
@@ -162,9 +129,9 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
 Result<std::string> InstitutionOf(std::string_view authority) {
   ASSIGN_OR_RETURN(const Certificate certificate, ReadCertificate(authority));
   const std::vector<std::string> uris = UrisOf(certificate.get());
-  if (uris.size() == 1 && uris.front().starts_with(kScheme)) {
-    std::string institution = uris.front().substr(kScheme.size());
-    if (IsPlainName(institution, kPartBytesMax)) return institution;
+  if (uris.size() == 1 && uris.front().starts_with(kIdentityScheme)) {
+    std::string institution = uris.front().substr(kIdentityScheme.size());
+    if (IsPlainName(institution, kIdentityPartBytesMax)) return institution;
   }
   return Status(Code::kInvalid, "it is not the authority of an institution");
 }

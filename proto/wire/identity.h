@@ -14,22 +14,9 @@
 #include <string_view>
 
 #include "replicator/base/status.h"
+#include "replicator/schema/identity.h"
 
 namespace kembar {
-
-struct Identity {
-  enum class Kind : uint8_t { kNode, kAgent, kPerson };
-
-  std::string institution;  // "tebo.go.id"
-  Kind kind = Kind::kPerson;
-  std::string name;  // of a node: as in its configuration
-
-  std::string ToString() const;  // the URI
-  bool operator==(const Identity&) const = default;
-};
-
-// "spiffe://INSTITUTION/node|agent|person/NAME".
-Result<Identity> ParseIdentity(std::string_view uri);
 
 // Returns the identity in `certificate`, if an authority of its institution among `authorities` has
 // signed it. Both are PEM. A line "revoked URI SERIAL" in `authorities` refuses one certificate.
