@@ -27,7 +27,6 @@
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
 #include "node/store/rocks_store.h"
-#include "node/view/acknowledged.h"
 #include "node/view/disk_watch.h"
 #include "node/view/follower.h"
 #include "node/view/package_counts.h"
@@ -264,7 +263,8 @@ Status Parts::StartEngine() {
       },
       engine.get(), blobs.get(), ledgers.get());
   package_counter = std::make_unique<PackageCounter>(engine.get(), std::move(counter_options));
-  sources = std::make_unique<Sources>(store.get());
+  sources =
+      std::make_unique<Sources>(store.get(), config.name, access ? OwnIdentity()->institution : "");
   follower = std::make_unique<Follower>(
       engine.get(), std::vector<Fold*>{sources.get(), package_counter.get(), ledgers.get()});
   blobs->OnStored([this](const std::string& log, std::span<const Digest> digests) {
@@ -420,20 +420,12 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   } else {
     *unreadable = quarantines.status().ToString();
   }
-  if (auto acknowledged = ReadAcknowledged(*store, log, config.name, engine->CommitIndex(log),
-                                           facts.history, access ? OwnIdentity()->institution : "");
-      acknowledged.ok()) {
-    facts.acknowledged = std::move(acknowledged->keys);
-    facts.losses_by_one_person = std::move(acknowledged->losses_by_one_person);
-  } else {
-    *unreadable = acknowledged.status().ToString();
-  }
-  const Status followed = follower->status(log);
+  Status followed = sources->Describe(log, &facts);
+  if (followed.ok()) followed = follower->status(log);
   facts.followed = followed.ok();
-  if (followed.ok()) {
-    facts.sources = sources->Of(log);
-    facts.drills = sources->DrillsOf(log);
-  } else {
+  if (!followed.ok()) {
+    facts.sources.clear();  // they would seem to be silent
+    facts.drills = {};
     *unreadable = followed.ToString();
   }
   return facts;

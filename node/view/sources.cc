@@ -3,11 +3,11 @@
 #include "node/view/sources.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "node/service/clock.h"
-#include "replicator/health/conditions.h"
+#include "replicator/log/control.h"
 #include "replicator/log/items.h"
+#include "replicator/schema/identity.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -19,27 +19,39 @@ constexpr size_t kCapturesMax = 64;
 constexpr size_t kTroubleBytesMax = size_t{64} << 10;
 constexpr size_t kTroubleAlarmsMax = 32;
 
-// The items that say something about a source, or a drill.
+// The items that this fold reads.
 constexpr const char* kPrefixes[] = {kProgressPrefix, kTroublePrefix, kRetiredPrefix,
-                                     kIdentityPrefix, kDrillPrefix};
-bool ConcernsSource(std::string_view item) {
-  return std::any_of(std::begin(kPrefixes), std::end(kPrefixes),
-                     [item](const char* prefix) { return item.starts_with(prefix); });
+                                     kIdentityPrefix, kDrillPrefix,   kAcknowledgedPrefix};
+
+// The institution of the person who has appended as `source`. Empty: that is not a person.
+std::string InstitutionOfPerson(std::string_view source) {
+  if (!source.starts_with(kPersonSource)) return {};
+  const Result<Identity> who = ParseIdentity(source.substr(sizeof kPersonSource - 1));
+  return who.ok() && who->kind == Identity::Kind::kPerson ? who->institution : "";
 }
 
 }  // namespace
 
-void Sources::Take(const Record& record, Log* log) {
+void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
+  const std::string key = record.item.substr(record.item.find('/', sizeof kAcknowledgedPrefix) + 1);
+  const std::string institution = InstitutionOfPerson(record.source);
+  if (!institution.empty()) state->people[key][record.source] = record.index;
+  const bool ours = institution_.empty() || institution == institution_;
+  if (ours && record.item == AcknowledgedItem(node_, key)) state->acknowledged[key] = record.index;
+}
+
+void Sources::Take(const Record& record, Log* state) const {
+  if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
   const ItemName name = ParseItem(record.item);
   if (name.kind == ItemKind::kDrill) {
-    log->drills.last = DecodeDrill(record.payload, record.time_us);
+    state->drills.last = DecodeDrill(record.payload, record.time_us);
     return;
   }
-  if (log->sources.size() >= kCapturesMax && !log->sources.contains(name.key)) {
+  if (state->sources.size() >= kCapturesMax && !state->sources.contains(name.key)) {
     const auto last_heard = [](const auto& one) { return one.second.seen.index; };
-    log->sources.erase(std::ranges::min_element(log->sources, {}, last_heard));
+    state->sources.erase(std::ranges::min_element(state->sources, {}, last_heard));
   }
-  Source& source = log->sources[name.key];
+  Source& source = state->sources[name.key];
   SourceSeen& seen = source.seen;
   seen.source = name.key;
   seen.retired = name.kind == ItemKind::kRetired;
@@ -77,10 +89,39 @@ std::vector<SourceSeen> Sources::Of(const std::string& log) const {
   return sources;
 }
 
-DrillsSeen Sources::DrillsOf(const std::string& log) const {
-  const MutexLock lock(&mutex_);
-  const auto known = logs_.find(log);
-  return known == logs_.end() ? DrillsSeen() : known->second.drills;
+Status Sources::Describe(const std::string& log, LogFacts* facts) const {
+  facts->sources = Of(log);
+  {
+    const MutexLock lock(&mutex_);
+    if (const auto known = logs_.find(log); known != logs_.end()) {
+      facts->drills = known->second.drills;
+      return AddAcknowledged(log, known->second, facts);
+    }
+  }
+  // The follower has not come to this log yet. Acknowledged alarms must not return meanwhile.
+  ASSIGN_OR_RETURN(const Log state, Read(log, facts->commit_index));
+  return AddAcknowledged(log, state, facts);
+}
+
+// What somebody says about a loss before it has happened does not count.
+Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const {
+  for (const auto& [key, index] : state.acknowledged) facts->acknowledged.insert(key);
+  for (const EpochEntry& loss : facts->history.LatestLosses()) {
+    const std::string key = LossKey(loss.epoch);
+    if (state.acknowledged.contains(key) && state.acknowledged.at(key) < loss.first_index) {
+      facts->acknowledged.erase(key);
+    }
+    if (institution_.empty()) continue;
+    ASSIGN_OR_RETURN(const Record first, ReadRecord(*store_, log, loss.first_index));
+    ASSIGN_OR_RETURN(const ControlState control, DecodeControl(first.payload));
+    const auto is_second = [&](const auto& person) {
+      return person.first != kPersonSource + control.actor && person.second > loss.first_index;
+    };
+    if (state.people.contains(key) && std::ranges::any_of(state.people.at(key), is_second))
+      continue;
+    if (control.approved_by.empty()) facts->losses_by_one_person.insert(loss.epoch);
+  }
+  return {};
 }
 
 Applied Sources::applied(const std::string& log) const {
@@ -96,7 +137,10 @@ Status Sources::Apply(const std::string& log, std::span<const RecordView> record
   for (const RecordView& view : records) {
     if (view.index == 0) continue;  // damaged; the next sign of life comes soon
     if (view.index == 1) state.drills.log_begun_us = view.time_us;
-    if (view.package == kNoPackage && ConcernsSource(view.item)) Take(ToRecord(view), &state);
+    const auto begins = [&view](const char* prefix) { return view.item.starts_with(prefix); };
+    if (view.package == kNoPackage && std::ranges::any_of(kPrefixes, begins)) {
+      Take(ToRecord(view), &state);
+    }
   }
   state.applied = end;
   return {};
@@ -108,25 +152,41 @@ Status Sources::Forget(const std::string& log) {
   return {};
 }
 
-// The newest versions of a few items say as much as all records, so only these are read.
 Status Sources::Rewind(const std::string& log, const Applied& committed) {
-  // Ordered by index, because progress after a retirement ends the retirement.
-  std::map<uint64_t, Record> newest;
-  for (const char* prefix : kPrefixes) {
-    const ItemQuery query{.package = kNoPackage, .item_prefix = prefix, .as_of = committed.index};
-    RETURN_IF_ERROR(ForEachRecord(*store_, log, query, [&newest](const Record& record) {
-      newest[record.index] = record;
-      return true;
-    }));
-  }
-  Log state{.applied = committed};
-  // If the first record is damaged, no alarm reports a missing first drill. `verify` finds it.
-  const Result<Record> first = ReadRecord(*store_, log, 1);
-  if (committed.index > 0 && first.ok()) state.drills.log_begun_us = first->time_us;
-  for (const auto& [index, record] : newest) Take(record, &state);
+  ASSIGN_OR_RETURN(Log state, Read(log, committed.index));
+  state.applied = committed;
   MutexLock lock(&mutex_);
   logs_[log] = std::move(state);
   return {};
+}
+
+// The newest version of a report says as much as all its versions. But every version of an
+// acknowledgement is read, because the newest one may be forged.
+Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const {
+  IndexSet records;
+  for (const std::string_view prefix : kPrefixes) {
+    const ItemRange range{
+        .package = kNoPackage, .item_prefix = std::string(prefix), .as_of = as_of, .brief = true};
+    RETURN_IF_ERROR(store_->VisitItems(log, range, [&](const ItemVersion& version) {
+      records.Add(version.index);
+      return prefix == kAcknowledgedPrefix ? Visit::kNext : Visit::kNextItem;
+    }));
+  }
+  Log state;
+  Status unreadable;
+  // They come in the order of the log, so progress after a retirement ends the retirement.
+  RETURN_IF_ERROR(
+      ForEachFrame(*store_, log, records, [&](uint64_t /*index*/, std::string_view frame) {
+        const Result<Record> record = DecodeRecord(frame);
+        if (record.ok()) Take(*record, &state);
+        unreadable = record.status();
+        return record.ok();
+      }));
+  RETURN_IF_ERROR(unreadable);
+  // If the first record is damaged, no alarm reports a missing first drill. `verify` finds it.
+  const Result<Record> first = ReadRecord(*store_, log, 1);
+  if (as_of > 0 && first.ok()) state.drills.log_begun_us = first->time_us;
+  return state;
 }
 
 }  // namespace kembar

@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-// sources.h — the captures that feed a log, when each last made progress, and what is wrong with
-// it. So every site sees when a capture has stopped, or fails repeatedly. This fold also keeps the
-// last restore drill.
+// sources.h — a fold of what agents and people report in a log: when each capture last made
+// progress and what is wrong with it, the last restore drill, and which alarms are acknowledged. So
+// every site sees when a capture has stopped, or fails repeatedly.
 //
-// The agent writes this into the log (tools/agent/reporter.h). Other records of a capture do not
-// prove progress, because a session that fails at once also appends some. Imports run only when
+// The agent writes its reports into the log (tools/agent/reporter.h). Other records of a capture do
+// not prove progress, because a session that fails at once also appends some. Imports run only when
 // somebody starts them, so they are not listed.
 //
-// Thread-safety: Of may be called from any thread. The follower calls the rest.
+// Each record is read once. So forged acknowledgements neither hide a real one nor slow the status.
+//
+// Thread-safety: Of and Describe may be called from any thread. The follower calls the rest.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/service/mutex.h"
@@ -24,12 +27,16 @@ namespace kembar {
 
 class Sources final : public Fold {
  public:
-  // The store must outlive this object.
-  explicit Sources(const Store* store) : store_(store) {}
+  // The store must outlive this object. Only people of `institution` can end the alarms of `node`.
+  // Without certificates (`institution` is empty) nobody knows who a person is: every
+  // acknowledgement counts, and nobody asks for a second person.
+  Sources(const Store* store, std::string node, std::string institution)
+      : store_(store), node_(std::move(node)), institution_(std::move(institution)) {}
 
   // Ordered by name.
   std::vector<SourceSeen> Of(const std::string& log) const;
-  DrillsSeen DrillsOf(const std::string& log) const;
+  // Adds the sources, the drills and the acknowledgements to `facts`, which has the log's status.
+  Status Describe(const std::string& log, LogFacts* facts) const;
 
   Applied applied(const std::string& log) const override;
   Status Apply(const std::string& log, std::span<const RecordView> records,
@@ -47,11 +54,20 @@ class Sources final : public Fold {
     Applied applied;
     std::map<std::string, Source> sources;
     DrillsSeen drills;
+    // By Alarm::key: the newest record in which one of our people has acknowledged it at this node.
+    std::map<std::string, uint64_t> acknowledged;
+    // By Alarm::key and then by person: the newest record in which he has acknowledged it anywhere.
+    std::map<std::string, std::map<std::string, uint64_t>> people;
   };
-  // Applies one record that says something about a source, or a drill.
-  static void Take(const Record& record, Log* log);
+
+  // What the records up to `as_of` say.
+  Result<Log> Read(const std::string& log, uint64_t as_of) const;
+  void Take(const Record& record, Log* state) const;
+  void TakeAcknowledgement(const Record& record, Log* state) const;
+  Status AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const;
 
   const Store* const store_;
+  const std::string node_, institution_;
   mutable Mutex mutex_;
   std::map<std::string, Log> logs_ GUARDED_BY(mutex_);
 };

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // alarms.cc — see alarms.h.
 #include "replicator/health/alarms.h"
-#include "replicator/base/time.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "replicator/base/time.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -21,6 +21,8 @@ constexpr uint64_t kLooseRowsPercent = 90;
 constexpr uint64_t kLooseDocumentsPercent = 10;
 
 std::string Mebibytes(uint64_t bytes) { return std::to_string(bytes >> 20); }
+
+uint64_t PercentOf(uint64_t part, uint64_t all) { return all == 0 ? 0 : part * 100 / all; }
 
 class Judge {
  public:
@@ -38,22 +40,20 @@ class Judge {
   }
 
  private:
-  void Raise(Condition condition, std::vector<std::string> values = {}) {
-    alarms_.push_back({condition, std::move(values), log_});
+  Alarm& Raise(Condition condition, std::vector<std::string> values = {}) {
+    return alarms_.emplace_back(Alarm{condition, std::move(values), log_});
   }
-  // Raises an alarm that began `ms_ago`; negative: the beginning is not known.
-  void RaiseSince(int64_t ms_ago, Condition condition, std::vector<std::string> values = {}) {
-    Raise(condition, std::move(values));
-    if (ms_ago >= 0) alarms_.back().since_us = facts_.wall_us - ms_ago * 1'000;
+  void RaiseAll(const std::vector<Alarm>& alarms) {
+    for (const Alarm& alarm : alarms) alarms_.emplace_back(alarm).log = log_;
   }
-
-  // Raises an alarm that lasts until a person at this site acknowledges it.
+  // Raises an alarm that lasts until a person at this site acknowledges it for this occasion.
   void RaiseUntilAcknowledged(const LogFacts& log, Condition condition, const std::string& value,
                               const std::string& occasion) {
-    const std::string key = AcknowledgementKey(condition, occasion);
-    if (log.acknowledged.contains(key)) return;
-    alarms_.push_back({.condition = condition, .values = {value}, .log = log_, .key = key});
+    const std::string key = std::string(InfoOf(condition).id) + "/" + occasion;
+    if (!log.acknowledged.contains(key)) Raise(condition, {value}).key = key;
   }
+  // For Alarm::since_us. A negative `ms_ago` is not known.
+  int64_t Since(int64_t ms_ago) const { return ms_ago < 0 ? 0 : facts_.wall_us - ms_ago * 1'000; }
 
   void JudgeNode() {
     if (!facts_.store_error.empty()) Raise(Condition::kStoreClosed, {facts_.store_error});
@@ -64,8 +64,7 @@ class Judge {
     } else if (facts_.documents_refused) {
       Raise(Condition::kDocumentsRefused, {free});
     }
-    for (Alarm& alarm : CertificateAlarms(facts_.certificate_s))
-      alarms_.push_back(std::move(alarm));
+    RaiseAll(CertificateAlarms(facts_.certificate_s));
     if (!facts_.access_unreadable.empty()) {
       Raise(Condition::kAccessUnreadable, {facts_.access_unreadable});
     }
@@ -98,7 +97,7 @@ class Judge {
       case LogState::kStalled: Raise(Condition::kStalled); break;
       case LogState::kSolo: Raise(Condition::kSolo); break;
       case LogState::kNoPrimary:
-        RaiseSince(status.primary_contact_ms_ago, Condition::kNoPrimary);
+        Raise(Condition::kNoPrimary).since_us = Since(status.primary_contact_ms_ago);
         break;
     }
     for (const PeerStatus& peer : status.peers) {
@@ -113,14 +112,11 @@ class Judge {
     if (config.members.size() == 1) Raise(Condition::kOneCopy);
     for (const Member& member : config.left_out) Raise(Condition::kLeftOut, {member.name});
     for (const EpochEntry& entry : log.history.LatestLosses()) {
-      const std::string number = std::to_string(entry.epoch);
+      const std::string key = LossKey(entry.epoch);
       if (log.losses_by_one_person.contains(entry.epoch)) {
-        alarms_.push_back({.condition = Condition::kLossByOnePerson,
-                           .values = {EpochText(entry.epoch)},
-                           .log = log_,
-                           .key = AcknowledgementKey(Condition::kLossAccepted, number)});
-      } else {
-        RaiseUntilAcknowledged(log, Condition::kLossAccepted, EpochText(entry.epoch), number);
+        Raise(Condition::kLossByOnePerson, {EpochText(entry.epoch)}).key = key;
+      } else if (!log.acknowledged.contains(key)) {
+        Raise(Condition::kLossAccepted, {EpochText(entry.epoch)}).key = key;
       }
     }
   }
@@ -135,12 +131,10 @@ class Judge {
       Raise(Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)});
     }
     JudgeQuota(log.space);
-    if (log.packages && log.followed) JudgeCoverage(log, *log.packages);
+    if (!log.followed) return;
+    if (log.packages) JudgeCoverage(log, *log.packages);
     const bool holds_packages = log.packages && log.packages->all() > 0;
-    for (Alarm& alarm : DrillAlarms(log.drills, holds_packages, facts_.wall_us)) {
-      alarm.log = log_;
-      alarms_.push_back(std::move(alarm));
-    }
+    RaiseAll(DrillAlarms(log.drills, holds_packages, facts_.wall_us));
     for (const SourceSeen& source : log.sources) {
       if (!source.retired) JudgeSource(source);
     }
@@ -155,20 +149,14 @@ class Judge {
 
   // With a missing or wrong mapping, the log looks complete but protects no tender.
   void JudgeCoverage(const LogFacts& log, const PackageCounts& counts) {
-    const auto percent = [](uint64_t part, uint64_t all) {
-      return all == 0 ? 0 : part * 100 / all;
-    };
     if (counts.all() == 0) {
       if (counts.loose_rows + counts.loose_documents > 0) Raise(Condition::kNoPackages);
       return;
     }
-    if (percent(counts.loose_rows, counts.rows) >= kLooseRowsPercent) {
-      Raise(Condition::kLooseRows, {std::to_string(percent(counts.loose_rows, counts.rows))});
-    }
-    if (percent(counts.loose_documents, counts.documents) >= kLooseDocumentsPercent) {
-      Raise(Condition::kLooseDocuments,
-            {std::to_string(percent(counts.loose_documents, counts.documents))});
-    }
+    const uint64_t rows = PercentOf(counts.loose_rows, counts.rows);
+    if (rows >= kLooseRowsPercent) Raise(Condition::kLooseRows, {std::to_string(rows)});
+    const uint64_t files = PercentOf(counts.loose_documents, counts.documents);
+    if (files >= kLooseDocumentsPercent) Raise(Condition::kLooseDocuments, {std::to_string(files)});
     std::string database;
     for (const SourceSeen& source : log.sources) {
       if (source.source.starts_with(kDocumentsSources)) return;
@@ -178,15 +166,12 @@ class Judge {
   }
 
   void JudgeSource(const SourceSeen& source) {
-    for (Alarm alarm : source.alarms) {
-      alarm.log = log_;
-      alarms_.push_back(std::move(alarm));
-    }
+    RaiseAll(source.alarms);
     const int64_t limit_ms = facts_.source_silence_ms;
     if (limit_ms == 0 || source.silent_ms < limit_ms / 3) return;
-    RaiseSince(source.silent_ms,
-               source.silent_ms >= limit_ms ? Condition::kSourceSilent : Condition::kSourceLate,
-               {source.source});
+    const Condition condition =
+        source.silent_ms >= limit_ms ? Condition::kSourceSilent : Condition::kSourceLate;
+    Raise(condition, {source.source}).since_us = Since(source.silent_ms);
   }
 
   const NodeFacts& facts_;
@@ -196,9 +181,7 @@ class Judge {
 
 }  // namespace
 
-std::string AcknowledgementKey(Condition condition, const std::string& occasion) {
-  return std::string(InfoOf(condition).id) + "/" + occasion;
-}
+std::string LossKey(uint64_t epoch) { return "loss-accepted/" + std::to_string(epoch); }
 
 std::vector<Alarm> CertificateAlarms(int64_t seconds_left) {
   if (seconds_left >= 30 * kDayS) return {};

@@ -51,7 +51,7 @@ struct LogFacts : ReplicaStatus {
   // Epochs that began with a loss to which no second person has agreed.
   std::set<uint64_t> losses_by_one_person = {};
   std::optional<PackageCounts> packages = {};  // nothing: not counted yet
-  // False: its records cannot be read, and the sources and drills are not known.
+  // False: its newest records cannot be read, so the sources and drills are not known.
   bool followed = true;
   std::vector<SourceSeen> sources = {};
   DrillsSeen drills = {};
@@ -87,8 +87,8 @@ struct NodeFacts {
   bool no_threads = false;      // calls that need a thread are refused
 };
 
-// The Alarm::key of an alarm that lasts until it is acknowledged: "loss-accepted/7".
-std::string AcknowledgementKey(Condition condition, const std::string& occasion);
+// The Alarm::key of the alarms about a loss at the beginning of this epoch: "loss-accepted/7".
+std::string LossKey(uint64_t epoch);
 
 // Returns no alarm while the certificate is valid for another month.
 std::vector<Alarm> CertificateAlarms(int64_t seconds_left);

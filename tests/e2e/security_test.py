@@ -475,7 +475,7 @@ class SecurityTest(ClusterTest):
         self.assertEqual(alarms(), ["loss-by-one-person"])
         self.act_as(dewi)
         self.cluster.ctl("acknowledge", "jambi")
-        self.assertEqual(alarms(), [])
+        wait_for("the alarm to end", lambda: alarms() == [])
 
         self.act_as(self.siti)
         self.assertIn("only people of jambi.go.id can end", self.cluster.try_ctl("acknowledge", "jambi").err)

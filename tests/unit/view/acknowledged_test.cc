@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // acknowledged_test.cc — who has agreed that data may be lost, according to the records of a log.
-#include "node/view/acknowledged.h"
+#include "node/view/sources.h"
 
 #include <gtest/gtest.h>
 
@@ -32,8 +32,23 @@ class AcknowledgedTest : public ::testing::Test, protected MemoryLog {
                   .package = std::string(kNoPackage),
                   .item = AcknowledgedItem(site, "loss-accepted/7")});
   }
-  Acknowledged Read(const std::string& institution = "jambi.go.id") {
-    return *ReadAcknowledged(store_, kLog, "jambi", last_, history_, institution);
+  LogFacts Describe(const Sources& sources) {
+    LogFacts facts;
+    facts.commit_index = last_;
+    facts.history = history_;
+    EXPECT_TRUE(sources.Describe(kLog, &facts).ok());
+    return facts;
+  }
+  // A node that has just started says the same as one that has followed every record.
+  LogFacts Read(const std::string& institution = "jambi.go.id") {
+    Sources sources(&store_, "jambi", institution);
+    const LogFacts started = Describe(sources);
+    const FrameBatch all = *store_.Read(kLog, 1, last_, SIZE_MAX);
+    EXPECT_TRUE(sources.Apply(kLog, *ViewRecords(all), {last_, all.root}).ok());
+    LogFacts followed = Describe(sources);
+    EXPECT_EQ(followed.acknowledged, started.acknowledged);
+    EXPECT_EQ(followed.losses_by_one_person, started.losses_by_one_person);
+    return followed;
   }
 
   EpochHistory history_;
@@ -44,7 +59,7 @@ class AcknowledgedTest : public ::testing::Test, protected MemoryLog {
 TEST_F(AcknowledgedTest, WhoeverAcceptedALossIsNotTheSecondPerson) {
   AcceptLoss();
   Acknowledge(budi_);
-  EXPECT_EQ(Read().keys, (std::set<std::string>{"loss-accepted/7"}));
+  EXPECT_EQ(Read().acknowledged, (std::set<std::string>{"loss-accepted/7"}));
   EXPECT_EQ(Read().losses_by_one_person, (std::set<uint64_t>{7}));
   Acknowledge(std::string("postgres/") + kDewi);  // an agent is nobody
   EXPECT_EQ(Read().losses_by_one_person, (std::set<uint64_t>{7}));
@@ -59,7 +74,7 @@ TEST_F(AcknowledgedTest, TheOtherSiteAcknowledgesForItself) {
   AcceptLoss(kDewi);
   EXPECT_TRUE(Read().losses_by_one_person.empty());
   Acknowledge(dewi_, "tebo");
-  EXPECT_TRUE(Read().keys.empty());
+  EXPECT_TRUE(Read().acknowledged.empty());
 }
 
 TEST_F(AcknowledgedTest, OnlyItsOwnPeopleSpeakForASite) {
@@ -67,22 +82,48 @@ TEST_F(AcknowledgedTest, OnlyItsOwnPeopleSpeakForASite) {
   Acknowledge(std::string(kPersonSource) + "spiffe://tebo.go.id/person/siti");
   Acknowledge(std::string(kPersonSource) + "spiffe://jambi.go.id/agent/drill");
   Acknowledge("postgres/epns");
-  EXPECT_TRUE(Read().keys.empty());
-  EXPECT_FALSE(Read(/*institution=*/"").keys.empty());
+  EXPECT_TRUE(Read().acknowledged.empty());
+  EXPECT_FALSE(Read(/*institution=*/"").acknowledged.empty());
 }
 
 TEST_F(AcknowledgedTest, NobodyAcknowledgesALossInAdvance) {
   Acknowledge(dewi_);
   AcceptLoss();
-  EXPECT_TRUE(Read().keys.empty());
+  EXPECT_TRUE(Read().acknowledged.empty());
   EXPECT_EQ(Read().losses_by_one_person, (std::set<uint64_t>{7}));
 }
 
-TEST_F(AcknowledgedTest, AFloodOfAcknowledgementsIsNotReadToItsEnd) {
+TEST_F(AcknowledgedTest, AFloodOfForgedOnesHidesNoRealOne) {
+  const auto flood = [this] {
+    for (int i = 0; i < 1'100; ++i) {
+      Acknowledge("postgres/epns", i % 2 == 0 ? "jambi" : "bungo" + std::to_string(i));
+    }
+  };
+  AcceptLoss();
+  flood();
+  EXPECT_TRUE(Read().acknowledged.empty());
+  Acknowledge(dewi_);
+  flood();
+  EXPECT_EQ(Read().acknowledged, (std::set<std::string>{"loss-accepted/7"}));
+  EXPECT_TRUE(Read().losses_by_one_person.empty());
+}
+
+TEST_F(AcknowledgedTest, AStatusReadsNoAcknowledgementAgain) {
   AcceptLoss();
   Acknowledge(budi_);
-  for (int i = 0; i < 1'000; ++i) Acknowledge(budi_, "bungo");
-  EXPECT_TRUE(Read().keys.empty());
+  Sources sources(&store_, "jambi", "jambi.go.id");
+  ASSERT_TRUE(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}).ok());
+  store_.picked.clear();
+  EXPECT_EQ(Describe(sources).acknowledged.size(), 1u);
+  EXPECT_EQ(store_.picked, std::vector<uint64_t>{1}) << "only the record of the loss";
+}
+
+TEST_F(AcknowledgedTest, OnlyAWellFormedIdentityIsAPerson) {
+  AcceptLoss();
+  Acknowledge(std::string(kPersonSource) + "spiffe://jambi.go.id/person/");
+  Acknowledge(budi_ + "/again");
+  EXPECT_TRUE(Read().acknowledged.empty());
+  EXPECT_EQ(Read().losses_by_one_person, (std::set<uint64_t>{7}));
 }
 
 TEST_F(AcknowledgedTest, OnlyTheLatestLossesAreRead) {

@@ -29,7 +29,7 @@ class SourcesTest : public ::testing::Test, protected MemoryLog {
   }
   // "postgres/epns@3, postgres/lama@1 retired": as the index says it at `as_of`.
   std::string Rewound(uint64_t as_of) {
-    Sources sources(&store_);
+    Sources sources(&store_, "tebo", "");
     EXPECT_EQ(sources.applied(kLog), Applied());
     const Applied committed{as_of, *store_.RootAt(kLog, as_of)};
     EXPECT_TRUE(sources.Rewind(kLog, committed).ok());
@@ -38,7 +38,7 @@ class SourcesTest : public ::testing::Test, protected MemoryLog {
   }
   // The same, followed record by record.
   std::string Followed(uint64_t as_of) {
-    Sources sources(&store_);
+    Sources sources(&store_, "tebo", "");
     EXPECT_TRUE(sources.Rewind(kLog, {0, merkle::EmptyRoot()}).ok());
     for (uint64_t index = 1; index <= as_of; ++index) {
       const FrameBatch one = *store_.Read(kLog, index, index, 1);
@@ -63,7 +63,9 @@ class SourcesTest : public ::testing::Test, protected MemoryLog {
       for (const Alarm& alarm : source.alarms)
         text += " " + std::string(InfoOf(alarm.condition).id);
     }
-    const DrillsSeen drills = sources.DrillsOf(kLog);
+    LogFacts facts;
+    EXPECT_TRUE(sources.Describe(kLog, &facts).ok());
+    const DrillsSeen& drills = facts.drills;
     if (drills.last.time_us != 0) text += "drill of " + drills.last.site;
     EXPECT_EQ(drills.log_begun_us, sources.applied(kLog).index == 0 ? 0 : kSecond);
     return text;
@@ -87,7 +89,7 @@ TEST_F(SourcesTest, NobodyCanMakeTheStatusLargeWithCapturesOrTheirAlarms) {
   Put("agent/spse", "progress/postgres/epns");
   const std::vector<Alarm> many(100, {Condition::kCanaryOff, {"no right"}});
   Put("agent/spse", "trouble/postgres/epns", "-", EncodeTrouble(many));
-  Sources sources(&store_);
+  Sources sources(&store_, "tebo", "");
   ASSERT_TRUE(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}).ok());
   const std::vector<SourceSeen> seen = sources.Of(kLog);
   ASSERT_EQ(seen.size(), 64u);
@@ -117,7 +119,7 @@ TEST_F(SourcesTest, WhatIsWrongIsKnownUntilItIsOver) {
 TEST_F(SourcesTest, OneThatNeverMadeProgressIsAsOldAsItsTrouble) {
   const std::string trouble = EncodeTrouble({{Condition::kNotCopied, {}, {}, {}, 2 * kSecond}});
   for (int i = 0; i < 5; ++i) Put("agent/spse", "trouble/postgres/epns", "-", trouble);
-  Sources sources(&store_);
+  Sources sources(&store_, "tebo", "");
   ASSERT_TRUE(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}).ok());
   ASSERT_EQ(sources.Of(kLog).size(), 1U);
   EXPECT_EQ(sources.Of(kLog)[0].time_us, 2 * kSecond);
@@ -136,7 +138,7 @@ TEST_F(SourcesTest, OfDrillsTheNewestCounts) {
 TEST_F(SourcesTest, AWrongClockHidesNoSilence) {
   time_us_ = WallUs() + int64_t{1'000'000} * kSecond;  // the primary's clock is ahead
   Put("agent/spse", "progress/postgres/epns");
-  Sources sources(&store_);
+  Sources sources(&store_, "tebo", "");
   ASSERT_TRUE(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}).ok());
   EXPECT_GE(sources.Of(kLog).at(0).silent_ms, 0);
 }
