@@ -6,75 +6,12 @@
 #include <optional>
 #include <set>
 #include <unordered_map>
+#include <utility>
 
 #include "replicator/schema/items.h"
 
 namespace kembar {
 namespace {
-
-// All packages' documents that are not deleted. They are read when the first is asked for.
-class AllDocuments {
- public:
-  AllDocuments(const ItemIndex& index, const InventoryScope& scope)
-      : index_(index), scope_(scope) {}
-
-  // The record of the newest document with this item. 0: there is none, or reading failed, and
-  // status() says why.
-  uint64_t Find(const std::string& item) {
-    if (!read_) status_ = Read();
-    read_ = true;
-    const auto found = records_.find(item);
-    return found == records_.end() ? 0 : found->second;
-  }
-  const Status& status() const { return status_; }
-
- private:
-  Status Read() {
-    const ItemRange range{.item_prefix = kDocumentPrefix, .as_of = scope_.as_of, .brief = true};
-    return index_.VisitItems(scope_.log, range, [this](const ItemVersion& newest) {
-      if (newest.kind != RecordKind::kDelete) {
-        uint64_t& record = records_[newest.item];
-        record = std::max(record, newest.index);
-      }
-      return Visit::kNextItem;
-    });
-  }
-
-  const ItemIndex& index_;
-  const InventoryScope& scope_;
-  bool read_ = false;
-  Status status_;
-  std::unordered_map<std::string, uint64_t> records_;  // by item
-};
-
-struct Needed {
-  std::string item;
-  uint64_t record = 0;  // 0: the log does not have this document
-};
-
-// Finds the documents that one package needs. Its items come in order, so its own documents come
-// before the rows that refer to them.
-class DocumentFinder {
- public:
-  explicit DocumentFinder(AllDocuments* all) : all_(all) {}
-
-  // What this item is or refers to. Each document is given once.
-  std::vector<Needed> Of(const ItemVersion& item) {
-    std::vector<Needed> needed;
-    if (item.kind == RecordKind::kDelete) return needed;
-    if (IsDocument(item.item) && seen_.insert(item.item).second) {
-      needed.push_back({item.item, item.index});
-    }
-    for (const std::string& document : item.documents) {
-      if (seen_.insert(document).second) needed.push_back({document, all_->Find(document)});
-    }
-    return needed;
-  }
-
- private:
-  AllDocuments* all_;
-  std::set<std::string> seen_;
-};
 
 bool MissingHere(const InventoryScope& scope, uint64_t record) {
   return record == 0 ||
@@ -89,69 +26,122 @@ bool HoldsWhole(const SiteHolds& site, uint64_t last_index, const NeededDocument
          });
 }
 
-// Builds a package from the newest versions of its items, and of its title, value and unit.
-class PackageMaker {
+// Reads packages, and finds the documents that they need.
+class InventoryReader {
  public:
-  PackageMaker(const std::string& package, AllDocuments* all) : documents_(all) {
-    info_.package = package;
+  InventoryReader(const ItemIndex& index, const InventoryScope& scope)
+      : index_(index), scope_(scope) {}
+
+  // Visits the package `only`, or all packages if that is empty, also those that are gone. Returns
+  // false if `each` wants no more.
+  Result<bool> Packages(const std::string& only, const PackageVisitor& each) {
+    PackageInfo package;
+    const auto finish = [&] {
+      package.state = Judge(scope_, package.last_index, package.needed);
+      return package.last_index == 0 || each(package);
+    };
+    bool going = true;
+    const auto visit = [&](const ItemVersion& version) {
+      if (version.package == kNoPackage) return Visit::kNextPackage;
+      if (version.package != package.package) {
+        going = finish();
+        package = {.package = version.package};
+        seen_.clear();
+      }
+      return going && lookup_.ok() ? Add(version, &package) : Visit::kStop;
+    };
+    const ItemRange range{
+        .package = only, .as_of = scope_.as_of, .brief = true, .statements = true};
+    RETURN_IF_ERROR(index_.VisitItems(scope_.log, range, visit));
+    RETURN_IF_ERROR(lookup_);
+    return going && finish();
   }
 
-  // Returns what is to be visited next.
-  Visit Add(const ItemVersion& version) {
+  Status Items(const std::string& package, const std::function<bool(const ItemInfo&)>& each) {
+    ItemInfo item;
+    bool going = true;
+    const auto visit = [&](const ItemVersion& version) {
+      if (item.versions > 0 && item.latest.item == version.item) {
+        ++item.versions;
+        return Visit::kNext;
+      }
+      going = item.versions == 0 || each(item);
+      item = {version, 1, {}};
+      for (const auto& [document, record] : NeededBy(version)) {
+        if (MissingHere(scope_, record)) item.missing.push_back(document);
+      }
+      return going && lookup_.ok() ? Visit::kNext : Visit::kStop;
+    };
+    RETURN_IF_ERROR(
+        index_.VisitItems(scope_.log, {.package = package, .as_of = scope_.as_of}, visit));
+    if (going && lookup_.ok() && item.versions > 0) each(item);
+    return lookup_;
+  }
+
+ private:
+  // Adds the newest version of an item, or of the title, the value or the unit.
+  Visit Add(const ItemVersion& version, PackageInfo* package) {
     const bool says = !version.title.empty() || !version.value.empty() || !version.unit.empty();
-    if (version.item.starts_with(kStatement) ? !says
-                                             : version.refers && version.documents.empty()) {
-      return Visit::kWhole;
-    }
+    const bool too_brief =
+        version.item.starts_with(kStatement) ? !says : version.refers && version.documents.empty();
+    if (too_brief) return Visit::kWhole;
     if (version.item == kTitleItem) {
-      info_.title = version.title;
+      package->title = version.title;
     } else if (version.item == kValueItem) {
-      info_.value = version.value;
+      package->value = version.value;
     } else if (version.item == kUnitItem) {
-      info_.unit = version.unit;
+      package->unit = version.unit;
     } else if (version.kind != RecordKind::kDelete) {
-      AddLiving(version);
+      package->gone = false;
+      if (!IsDocument(version.item)) ++package->items;
     }
-    if (version.index > info_.last_index) {
-      info_.last_index = version.index;
-      info_.last_time_us = version.time_us;
+    for (const auto& [document, record] : NeededBy(version)) {
+      package->needed.records.push_back(record);
+      if (document != version.item) package->needed.elsewhere = true;
+      if (record != 0) ++package->documents;
+      if (MissingHere(scope_, record)) ++package->missing_documents;
+    }
+    if (version.index > package->last_index) {
+      package->last_index = version.index;
+      package->last_time_us = version.time_us;
     }
     return Visit::kNextItem;
   }
 
-  // last_index is 0 if there was no version.
-  PackageInfo Finish(const InventoryScope& scope) {
-    const PackageVerdict verdict = Judge(scope, info_.last_index, info_.needed);
-    info_.state = verdict.state;
-    info_.missing_documents = verdict.missing_documents;
-    return std::move(info_);
-  }
-
-  const std::string& package() const { return info_.package; }
-
- private:
-  void AddLiving(const ItemVersion& version) {
-    info_.gone = false;
-    if (!IsDocument(version.item)) ++info_.items;
-    for (const Needed& document : documents_.Of(version)) {
-      info_.needed.records.push_back(document.record);
-      if (document.item != version.item) info_.needed.elsewhere = true;
-      if (document.record != 0) ++info_.documents;
+  // The documents that an item is or refers to, each with its record; 0: the log does not have it.
+  // Each is given once for a package. Its own documents come before the rows that refer to them.
+  std::vector<std::pair<std::string, uint64_t>> NeededBy(const ItemVersion& item) {
+    std::vector<std::pair<std::string, uint64_t>> needed;
+    if (item.kind == RecordKind::kDelete || item.item.starts_with(kStatement)) return needed;
+    if (IsDocument(item.item) && seen_.insert(item.item).second) {
+      needed.emplace_back(item.item, item.index);
     }
+    for (const std::string& document : item.documents) {
+      if (seen_.insert(document).second) needed.emplace_back(document, FindAnywhere(document));
+    }
+    return needed;
   }
 
-  PackageInfo info_;
-  DocumentFinder documents_;
+  // The record of the newest document with this item in any package. The first call reads them all.
+  uint64_t FindAnywhere(const std::string& item) {
+    if (!std::exchange(read_all_, true)) {
+      const ItemRange range{.item_prefix = kDocumentPrefix, .as_of = scope_.as_of, .brief = true};
+      lookup_ = index_.VisitItems(scope_.log, range, [this](const ItemVersion& newest) {
+        uint64_t& record = all_[newest.item];
+        if (newest.kind != RecordKind::kDelete) record = std::max(record, newest.index);
+        return Visit::kNextItem;
+      });
+    }
+    return all_[item];
+  }
+
+  const ItemIndex& index_;
+  const InventoryScope& scope_;
+  std::set<std::string> seen_;  // documents that the current package is known to need
+  std::unordered_map<std::string, uint64_t> all_;  // records of documents, by item
+  bool read_all_ = false;
+  Status lookup_;  // the result of reading all_
 };
-
-bool InContact(const ReplicaStatus& status) {
-  return status.state != LogState::kNoPrimary && status.primary_contact_ms_ago >= 0;
-}
-
-// What a PackageMaker needs.
-ItemRange PackageRange(const InventoryScope& scope, const std::string& package) {
-  return {.package = package, .as_of = scope.as_of, .brief = true, .statements = true};
-}
 
 }  // namespace
 
@@ -162,8 +152,9 @@ OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told) {
   };
   const Config& config = status.control.config;
   if (status.role == Role::kMirror) {
-    const bool quorum = config.RequiredMirrors() > 0;
-    const uint64_t held = quorum || InContact(status) ? status.commit_index : 0;
+    const bool in_contact =
+        status.state != LogState::kNoPrimary && status.primary_contact_ms_ago >= 0;
+    const uint64_t held = config.RequiredMirrors() > 0 || in_contact ? status.commit_index : 0;
     return {.sites = {{held, said(status.primary)}}, .needed = 1};
   }
   OtherSites others{.needed = std::max(1U, config.MirrorsOfQuorum())};
@@ -173,64 +164,36 @@ OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told) {
   return others;
 }
 
-PackageVerdict Judge(const InventoryScope& scope, uint64_t last_index,
-                     const NeededDocuments& needed) {
-  PackageVerdict verdict;
-  bool unchecked = false;
+PackageState Judge(const InventoryScope& scope, uint64_t last_index,
+                   const NeededDocuments& needed) {
+  bool checked = true;
   for (const uint64_t record : needed.records) {
-    if (MissingHere(scope, record)) ++verdict.missing_documents;
-    unchecked = unchecked || record > scope.documents.checked_to;
+    if (MissingHere(scope, record)) return PackageState::kIncomplete;
+    checked = checked && record <= scope.documents.checked_to;
   }
-  const auto holding =
-      std::count_if(scope.others.sites.begin(), scope.others.sites.end(),
-                    [&](const SiteHolds& site) { return HoldsWhole(site, last_index, needed); });
-  if (verdict.missing_documents > 0) {
-    verdict.state = PackageState::kIncomplete;
-  } else if (!unchecked && static_cast<size_t>(holding) >= scope.others.needed) {
-    verdict.state = PackageState::kComplete;
+  size_t holding = 0;
+  for (const SiteHolds& site : scope.others.sites) {
+    if (HoldsWhole(site, last_index, needed)) ++holding;
   }
-  return verdict;
+  return checked && holding >= scope.others.needed ? PackageState::kComplete
+                                                   : PackageState::kAtRisk;
 }
 
 Status ForEachPackage(const ItemIndex& index, const InventoryScope& scope,
                       const PackageVisitor& each) {
-  AllDocuments all(index, scope);
-  std::optional<PackageMaker> maker;
-  // Passes the package that has just ended to the visitor. False: the visitor wants no more.
-  const auto finish = [&] {
-    if (!maker) return true;
-    const PackageInfo package = maker->Finish(scope);
-    maker.reset();
-    return package.gone || each(package);
-  };
-  RETURN_IF_ERROR(
-      index.VisitItems(scope.log, PackageRange(scope, {}), [&](const ItemVersion& version) {
-        if (version.package == kNoPackage) return Visit::kNextPackage;
-        if (!maker || version.package != maker->package()) {
-          if (!finish()) return Visit::kStop;
-          maker.emplace(version.package, &all);
-        }
-        const Visit next = maker->Add(version);
-        return all.status().ok() ? next : Visit::kStop;
-      }));
-  RETURN_IF_ERROR(all.status());
-  finish();
-  return Status::Ok();
+  const auto living = [&](const PackageInfo& package) { return package.gone || each(package); };
+  return InventoryReader(index, scope).Packages({}, living).status();
 }
 
 Status ForPackages(const ItemIndex& index, const InventoryScope& scope, const PackageNames& names,
                    const PackageVisitor& each) {
-  AllDocuments all(index, scope);
+  InventoryReader reader(index, scope);
   for (const std::string& name : names) {
     if (name.empty() || name == kNoPackage) continue;
-    PackageMaker maker(name, &all);
-    const auto add = [&maker](const ItemVersion& version) { return maker.Add(version); };
-    RETURN_IF_ERROR(index.VisitItems(scope.log, PackageRange(scope, name), add));
-    RETURN_IF_ERROR(all.status());
-    const PackageInfo package = maker.Finish(scope);
-    if (package.last_index > 0 && !each(package)) break;
+    ASSIGN_OR_RETURN(const bool going, reader.Packages(name, each));
+    if (!going) break;
   }
-  return Status::Ok();
+  return {};
 }
 
 Result<PackageInfo> FindPackage(const ItemIndex& index, const InventoryScope& scope,
@@ -247,26 +210,7 @@ Result<PackageInfo> FindPackage(const ItemIndex& index, const InventoryScope& sc
 
 Status ForEachItem(const ItemIndex& index, const InventoryScope& scope, const std::string& package,
                    const std::function<bool(const ItemInfo&)>& each) {
-  AllDocuments all(index, scope);
-  DocumentFinder documents(&all);
-  std::optional<ItemInfo> current;
-  bool going = true;
-  RETURN_IF_ERROR(index.VisitItems(
-      scope.log, {.package = package, .as_of = scope.as_of}, [&](const ItemVersion& version) {
-        if (current && current->latest.item == version.item) {
-          ++current->versions;
-          return Visit::kNext;
-        }
-        if (current) going = each(*current);
-        current = ItemInfo{version, 1, {}};
-        for (const Needed& document : documents.Of(version)) {
-          if (MissingHere(scope, document.record)) current->missing.push_back(document.item);
-        }
-        return going && all.status().ok() ? Visit::kNext : Visit::kStop;
-      }));
-  RETURN_IF_ERROR(all.status());
-  if (going && current) each(*current);
-  return Status::Ok();
+  return InventoryReader(index, scope).Items(package, each);
 }
 
 }  // namespace kembar

@@ -95,14 +95,9 @@ struct InventoryScope {
 // committed is durable at the primary. Otherwise the primary counts only while it is in contact.
 OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told);
 
-struct PackageVerdict {
-  PackageState state = PackageState::kAtRisk;
-  uint64_t missing_documents = 0;
-};
 // Judges a package whose newest record is `last_index`. This depends only on the scope's sites and
 // documents, so a package need not be read again when only these have changed.
-PackageVerdict Judge(const InventoryScope& scope, uint64_t last_index,
-                     const NeededDocuments& needed);
+PackageState Judge(const InventoryScope& scope, uint64_t last_index, const NeededDocuments& needed);
 
 // In order of package name. `each` returns false to stop.
 using PackageVisitor = std::function<bool(const PackageInfo&)>;
