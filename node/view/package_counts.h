@@ -33,7 +33,7 @@ struct PackageCounterOptions {
   // What the ledgers here and those of other nodes say about a log's documents; may be empty.
   std::function<DocumentsHere(const std::string& log)> documents;
   std::function<Told(const std::string& log)> told;
-  int64_t pause_ms = 2'000;  // least pause between two counts of a log
+  int64_t pause_ms = 1'000;  // between two rounds over all logs
   // The pause after any count, as a multiple of the time that the count took.
   int64_t pause_factor = 50;
 };
@@ -45,7 +45,9 @@ class PackageCounter final : public Fold {
       : engine_(engine), options_(std::move(options)) {}
   ~PackageCounter() override { Stop(); }
 
-  void Start();
+  void Start() {
+    thread_.Run([this] { Run(); });
+  }
   void Stop();
 
   // Logs that have not been counted yet are left out.
@@ -73,31 +75,27 @@ class PackageCounter final : public Fold {
   // What is known about a log. Used by the counter's thread only.
   struct Log {
     std::map<std::string, Package> packages;
+    InventoryScope judged;
     uint64_t loose_rows = 0, loose_documents = 0;  // those of no package, up to a limit
     int64_t loose_next_us = 0;                     // monotonic; when to count them again
-    InventoryScope judged;
-    int64_t next_us = 0;  // monotonic
-    std::string told;     // the error that was logged last
+    std::string told;                              // the error that was logged last
   };
 
-  // Counts the next log that has changed, then pauses.
+  // Counts the next log of this round that has changed, then pauses.
   void Run();
-  // Counts one log if it is due. True: it was counted.
-  Result<bool> Turn(const std::string& name, Log* log);
-  Result<bool> Count(const std::string& name, const Changes& changes, Log* log);
-  // Counts the rows and documents that belong to no package. There may be many, so this is done
-  // less often. `others` has the counts for the packages.
-  Status CountLoose(const std::string& name, const PackageCounts& others, Log* log) const;
-  Status ReadAgain(const Changes& changes, const InventoryScope& scope, Log* log);
+  // False: nothing has changed, so nothing was counted.
+  Result<bool> Count(const std::string& name, ReplicaStatus status, Log* log);
+  Status ReadAgain(const Changes& changes, const InventoryScope& scope, Log* log) const;
+  // Adds the rows and documents that belong to no package. There may be many, so they are counted
+  // less often.
+  Status AddLoose(const std::string& name, Log* log, PackageCounts* counts) const;
 
   Engine* const engine_;
   const PackageCounterOptions options_;
   std::map<std::string, Log> logs_;  // used by the counter's thread only
-  std::string last_;                 // the log that was counted last; counter's thread only
-  // The states of all logs; counter's thread only. They are read together, because each request
-  // interrupts the engine.
-  std::map<std::string, ReplicaStatus> statuses_;
-  int64_t statuses_us_ = 0;  // monotonic; when they were read
+  // The logs that are left in this round; counter's thread only. Their states are read together,
+  // because each request interrupts the engine.
+  std::map<std::string, ReplicaStatus> round_;
   std::atomic<bool> stopping_{false};
 
   mutable Mutex mutex_;

@@ -129,6 +129,9 @@ TEST(PackageCounter, RestsAfterEveryCount) {
   PackageCounter counter(node.engine.get(), options);
   Follower follower(node.engine.get(), {&counter});
   follower.Start();
+  for (const char* log : {"a", "b", "c"}) {  // so that the first round counts all of them
+    ASSERT_TRUE(WaitUntil([&] { return counter.applied(log) != Applied(); }));
+  }
   counter.Start();
   ASSERT_TRUE(WaitUntil([&counter] { return counter.Counts().size() == 3; }));
   counter.Stop();
