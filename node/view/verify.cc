@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <map>
-#include <optional>
 #include <utility>
 
 #include "replicator/base/bytes.h"
@@ -21,11 +20,11 @@ namespace {
 constexpr size_t kErrorsMax = 1'000;
 constexpr uint64_t kReportEvery = 64;  // chunks
 
-// A sum over entries of the index. It does not depend on their order. It finds faults, not forgery:
-// the index can be rebuilt from the records, which have proofs.
-struct EntrySum {
-  uint64_t count = 0;
-  uint64_t mixed = 0;
+// Sums of the hashes of entries of the index, by package and by source. A sum does not depend on
+// the order. It finds faults, not forgery: the index can be rebuilt from the records, which have
+// proofs.
+struct EntrySums {
+  std::map<std::string, uint64_t> by_name;
 
   void Add(const ItemVersion& version) {
     std::string text;
@@ -40,38 +39,30 @@ struct EntrySum {
     writer.Str(version.value);
     writer.Str(version.unit);
     for (const std::string& document : version.documents) writer.Str(document);
-    AddText(text);
+    by_name["item entries of package " + version.package] += std::hash<std::string>()(text);
   }
-  void Add(const SourcePosition& batch) {
-    AddText(std::to_string(batch.position) + " " + std::to_string(batch.index));
+  void Add(const std::string& source, const SourcePosition& batch) {
+    const std::string text = std::to_string(batch.position) + " " + std::to_string(batch.index);
+    by_name["positions of source " + source] += std::hash<std::string>()(text);
   }
-  void AddText(const std::string& text) {
-    mixed += std::hash<std::string>()(text);
-    ++count;
-  }
-  bool operator==(const EntrySum&) const = default;
 };
-using EntrySums = std::map<std::string, EntrySum>;  // by package or source
 
 class Verifier {
  public:
-  Verifier(Store* store, const VerifyRange& range,
-           const std::function<bool(const VerifyProgress&)>& report)
-      : store_(store), range_(range), report_(report) {}
+  Verifier(Store* store, const VerifyRange& range, const VerifyReport& report)
+      : store_(store),
+        range_(range),
+        report_(report),
+        root_(store->RootAt(range.log, range.last_index)) {}
 
   void Run() {
-    Result<Digest> root = store_->RootAt(range_.log, range_.last_index);
-    if (root.ok()) {
-      root_ = *root;
-    } else {
-      Error(0, "root of the whole log: " + root.status().ToString());
-    }
+    if (!root_.ok()) Error(0, "root of the whole log: " + root_.status().ToString());
     while (next_ <= range_.last_index && !cut_) {
-      Stretch();
+      CheckSomeRecords();
       Report(/*done=*/false);
       if (stopped_) return;
     }
-    if (!cut_ && root_ && frontier_.Root() != *root_) {
+    if (root_.ok() && frontier_.Root() != *root_) {
       Error(range_.last_index, "the root of the records is not the stored root");
     }
     if (!cut_) CheckControl();
@@ -88,14 +79,14 @@ class Verifier {
   }
 
  private:
-  void Stretch() {
+  void CheckSomeRecords() {
     size_t bytes = 0;
-    const Status read = store_->VisitStored(range_.log, next_, range_.last_index,
-                                            [&](std::string_view frame, std::string_view hashes) {
-                                              Check(frame, hashes);
-                                              bytes += frame.size();
-                                              return bytes < range_.read_bytes && !cut_;
-                                            });
+    const auto check = [&](std::string_view frame, std::string_view hashes) {
+      Check(frame, hashes);
+      bytes += frame.size();
+      return bytes < range_.read_bytes && !cut_;
+    };
+    const Status read = store_->VisitStored(range_.log, next_, range_.last_index, check);
     if (read.ok()) return;
     Error(next_, read.ToString());
     unreadable_ = true;
@@ -140,13 +131,13 @@ class Verifier {
       ItemVersion version = MakeItemVersion(record);
       ForIndexedNames(record, [&](std::string_view name) {
         version.item = name;
-        items_[version.package].Add(version);
+        sums_.Add(version);
       });
     }
     // Uncommitted records may be truncated, and their last batch may be incomplete.
     if (record.index > range_.commit_index) return;
     if (record.batch_end && !record.source.empty()) {
-      positions_[std::string(record.source)].Add(SourcePosition{record.position, record.index});
+      sums_.Add(std::string(record.source), {record.position, record.index});
     }
     if (!IsControl(record.kind)) return;
     const Result<ControlState> control = DecodeControl(record.payload);
@@ -171,41 +162,28 @@ class Verifier {
 
   void CheckIndex() {
     if (unreadable_) return Error(0, "the index is not checked, because records are unreadable");
-    EntrySums items;
-    Status status = store_->VisitItems(range_.log, {.as_of = range_.last_index, .statements = true},
-                                       [&](const ItemVersion& version) {
-                                         items[version.package].Add(version);
-                                         return Visit::kNext;
-                                       });
-    if (!status.ok()) return Error(0, "item entries: " + status.ToString());
-    EntrySums positions;
-    status = store_->VisitPositions(range_.log,
-                                    [&](const std::string& source, const SourcePosition& batch) {
-                                      if (batch.index <= range_.commit_index)
-                                        positions[source].Add(batch);
-                                    });
-    if (!status.ok()) return Error(0, "positions: " + status.ToString());
-    if (items == items_ && positions == positions_) return;
-    if (WasCut()) {
-      cut_ = true;
-      return;
+    EntrySums index;
+    const auto add_item = [&](const ItemVersion& version) {
+      index.Add(version);
+      return Visit::kNext;
+    };
+    const auto add_position = [&](const std::string& source, const SourcePosition& batch) {
+      if (batch.index <= range_.commit_index) index.Add(source, batch);
+    };
+    Status status =
+        store_->VisitItems(range_.log, {.as_of = range_.last_index, .statements = true}, add_item);
+    if (status.ok()) status = store_->VisitPositions(range_.log, add_position);
+    if (!status.ok()) return Error(0, "the index: " + status.ToString());
+    if (index.by_name == sums_.by_name || NoticeCut()) return;
+    for (const auto& [name, sum] : sums_.by_name) {
+      if (index.by_name[name] != sum) Error(0, name + " do not match its records");
     }
-    Compare("item entries of package ", items_, items);
-    Compare("positions of source ", positions_, positions);
+    for (const auto& [name, sum] : index.by_name) {
+      if (!sums_.by_name.contains(name)) Error(0, name + " have no records");
+    }
     const Status marked = store_->MarkStale();
     Error(0, marked.ok() ? "restart this node: it will rebuild its index from its records"
                          : marked.ToString());
-  }
-
-  void Compare(const std::string& what, const EntrySums& records, const EntrySums& index) {
-    for (const auto& [name, sum] : records) {
-      const auto entries = index.find(name);
-      if (entries != index.end() && entries->second == sum) continue;
-      Error(0, what + name + " do not match its records");
-    }
-    for (const auto& [name, sum] : index) {
-      if (!records.contains(name)) Error(0, what + name + " have no records");
-    }
   }
 
   void CheckQuarantine() {
@@ -263,18 +241,16 @@ class Verifier {
     return trouble;
   }
 
-  bool WasCut() const {
-    Result<Digest> root = store_->RootAt(range_.log, range_.last_index);
-    return root_ && !(root.ok() && *root == *root_);
+  // Whether the log was truncated since the verification began. Sets cut_.
+  bool NoticeCut() {
+    const Result<Digest> now = store_->RootAt(range_.log, range_.last_index);
+    cut_ = root_.ok() && !(now.ok() && *now == *root_);
+    return cut_;
   }
 
   // Index 0: the error concerns no single record.
   void Error(uint64_t index, const std::string& text) {
-    if (cut_) return;
-    if (index > range_.commit_index && WasCut()) {
-      cut_ = true;
-      return;
-    }
+    if (cut_ || (index > range_.commit_index && NoticeCut())) return;
     Tell((index == 0 ? "" : " index " + std::to_string(index)) + ": " + text);
   }
 
@@ -296,12 +272,12 @@ class Verifier {
 
   Store* const store_;
   const VerifyRange range_;
-  const std::function<bool(const VerifyProgress&)>& report_;
-  std::optional<Digest> root_;  // as stored when the verification began
+  const VerifyReport& report_;
+  const Result<Digest> root_;  // as stored when the verification began
   merkle::Frontier frontier_;
   std::vector<merkle::Node> nodes_;
   // What the records say.
-  EntrySums items_, positions_;
+  EntrySums sums_;
   std::vector<EpochEntry> epochs_;
   ControlState control_;
   std::vector<uint64_t> documents_;       // records of documents
@@ -317,8 +293,7 @@ class Verifier {
 
 }  // namespace
 
-void VerifyLog(Store* store, const VerifyRange& range,
-               const std::function<bool(const VerifyProgress&)>& report) {
+void VerifyLog(Store* store, const VerifyRange& range, const VerifyReport& report) {
   Verifier(store, range, report).Run();
 }
 

@@ -36,7 +36,7 @@ struct VerifyRange {
 };
 
 // Calls `report` now and then, and once with done. `report` returns false to stop.
-void VerifyLog(Store* store, const VerifyRange& range,
-               const std::function<bool(const VerifyProgress&)>& report);
+using VerifyReport = std::function<bool(const VerifyProgress&)>;
+void VerifyLog(Store* store, const VerifyRange& range, const VerifyReport& report);
 
 }  // namespace kembar
