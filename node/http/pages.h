@@ -21,8 +21,8 @@
 #include "node/http/html.h"
 #include "node/service/http_server.h"
 #include "node/service/process_use.h"
-#include "node/view/delay_history.h"
 #include "node/view/sources.h"
+#include "node/view/watch.h"
 #include "replicator/content/exchange.h"
 #include "replicator/health/alarms.h"
 

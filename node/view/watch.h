@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+// watch.h — what a node measures again and again: how full its disk is, and how large its delays
+// are. Files of the data directory keep the history of both across restarts. If one cannot be read,
+// that history starts empty.
+//
+// Thread-safety: one thread calls DiskWatch::Look. Any thread may call the rest.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/service/mutex.h"
+#include "replicator/base/status.h"
+#include "replicator/health/disk_space.h"
+
+namespace kembar {
+
+// The logs that accept no new data, and why.
+std::map<std::string, std::string> RefusedLogs(const DiskUse& space);
+
+// Checks how full the disk is, as a whole and for each log.
+class DiskWatch {
+ public:
+  explicit DiskWatch(const std::string& dir);
+
+  // Look returns true if the node or some log has begun or ceased to be refused. The sizes of the
+  // logs are measured every few seconds, and when much was written.
+  using MeasureFn = std::function<Result<std::map<std::string, uint64_t>>()>;
+  bool Look(const DiskLimits& limits, const Result<uint64_t>& free, const MeasureFn& measure_logs);
+  DiskUse Space() const;
+
+ private:
+  void Remember(uint64_t free_bytes);
+
+  const std::string file_;
+  int64_t measure_at_ms_ = 0;           // only Look's thread uses these three
+  uint64_t measured_free_ = 0;          // what was free when the logs were measured
+  std::map<int64_t, uint64_t> by_day_;  // free bytes at the beginning of each day
+  mutable Mutex mutex_;
+  DiskUse space_ GUARDED_BY(mutex_);
+};
+
+// In milliseconds; -1: not known.
+struct Delays {
+  int64_t other_site_ms = -1;  // the age of the newest data that is proven there
+  int64_t source_ms = -1;      // the longest time since any source was last heard
+};
+
+struct DelaySpan {
+  int64_t slot_s = 0;
+  int64_t slots = 0;
+};
+inline constexpr DelaySpan kOneDay{900, 96};
+inline constexpr DelaySpan kOneMonth{21'600, 120};
+
+// The delays of each log over a day and over 30 days.
+class DelayHistory {
+ public:
+  explicit DelayHistory(const std::string& dir);
+  ~DelayHistory();
+
+  // Records the current delays of each log. Logs that are not in `now` are forgotten.
+  void Note(int64_t wall_us, const std::map<std::string, Delays>& now);
+  // The longest delays in each slot, the oldest slot first. The last one is not over yet.
+  std::vector<Delays> Of(const std::string& log, const DelaySpan& span, int64_t wall_us) const;
+
+ private:
+  using Slot = std::pair<int64_t, int64_t>;  // slot_s, and how many of them since 1970
+  void Write() const REQUIRES(mutex_);
+
+  const std::string file_;
+  mutable Mutex mutex_;
+  std::map<std::string, std::map<Slot, Delays>> logs_ GUARDED_BY(mutex_);
+};
+
+}  // namespace kembar
