@@ -478,12 +478,15 @@ NodeSnapshot Parts::Snapshot() const {
   snapshot.version = KEMBAR_VERSION;
   snapshot.uptime_ms =
       std::chrono::duration_cast<milliseconds>(steady_clock::now() - ready_at).count();
-  for (const PeerConfig& peer : Current()->peers) snapshot.peers.push_back(peer.name);
-  for (const auto& [peer, at] : links->Linked()) snapshot.linked.push_back(peer);
+  for (const PeerConfig& peer : Current()->peers) snapshot.peers[peer.name] = false;
+  for (const auto& [peer, at] : links->Linked()) snapshot.peers[peer] = true;
   snapshot.stats = engine->stats();
   snapshot.process = ReadProcessUse();
   snapshot.store_bytes = store->DiskBytes();
-  snapshot.blobs = {blobs->Stats(), blobs->DiskBytes(), runner->counters(), ledgers->Stats()};
+  snapshot.blobs = blobs->Stats();
+  snapshot.blob_disk_bytes = blobs->DiskBytes();
+  snapshot.exchange = runner->counters();
+  snapshot.ledgers = ledgers->Stats();
   snapshot.delays = delays.get();
   return snapshot;
 }

@@ -2,7 +2,7 @@
 // html.cc — see html.h.
 #include "node/http/html.h"
 
-#include <algorithm>
+#include <utility>
 
 #include "replicator/schema/percent.h"
 
@@ -54,14 +54,15 @@ fill:var(--link);overflow:visible}.ends{padding-left:4.5rem}
 table{width:100%;border-collapse:collapse;margin:.5rem 0}
 th,td{text-align:left;vertical-align:top;padding:.5rem 1rem .5rem 0;
 border-bottom:1px solid var(--rule)}
-.n{text-align:right;white-space:nowrap}code{font-size:.8rem;word-break:break-all}
+.n{text-align:right;white-space:nowrap}td code{font-size:.8rem;word-break:break-all}
+pre{white-space:pre-wrap}code,pre{word-break:break-word}
 form,nav{display:flex;flex-wrap:wrap;gap:.5rem 1.25rem;align-items:end;margin:.75rem 0}
 input,button{font:inherit;padding:.4rem .6rem;min-height:2.5rem;color:var(--ink);
 background:var(--bg);
 border:1px solid var(--dim);border-radius:.25rem}label input{display:block;max-width:100%}
 button{color:var(--bg);background:var(--link)}[aria-current]{color:var(--ink);font-weight:600}
 footer{border-top:1px solid var(--rule);margin-top:2rem;padding:1rem 0}
-main{animation:old 0s 300s forwards}@keyframes old{to{filter:grayscale(1)}}
+.old+main{animation:old 0s 300s forwards}@keyframes old{to{filter:grayscale(1)}}
 .old{visibility:hidden;height:0;margin:0;font-weight:600;animation:seen 0s 300s forwards}
 @keyframes seen{to{visibility:visible;height:auto}}
 @media(max-width:40rem){.sites>.between{order:-1;flex-basis:100%}.sites>div{flex:1 1 8rem}
@@ -72,9 +73,12 @@ td:first-child{flex:1 0 100%}thead,.wide{display:none}}
 border:2pt solid}}
 )";
 
+constexpr std::string_view kIcon =
+    R"(<svg aria-hidden=true viewBox="0 0 16 16" fill-rule=evenodd><path d="{}"/></svg>)";
+
 struct Look {
-  std::string_view name;   // of its class
-  std::string_view shape;  // a path in a square of 16
+  std::string name;   // of its class
+  std::string shape;  // the path of its icon
 };
 
 Look LookOf(Severity severity) {
@@ -88,18 +92,12 @@ Look LookOf(Severity severity) {
           "1.3-1.3L9.3 8l2.5-2.5-1.3-1.3L8 6.7Z"};
 }
 
-std::string Icon(const Look& look) {
-  return "<svg aria-hidden=true viewBox=\"0 0 16 16\" fill-rule=evenodd><path d=\"" +
-         std::string(look.shape) + "\"/></svg>";
-}
-
-std::string_view CodeOf(Language language) { return language == Language::kEnglish ? "en" : "id"; }
+std::string CodeOf(Language language) { return language == Language::kEnglish ? "en" : "id"; }
 
 }  // namespace
 
 std::string EscapeHtml(std::string_view text) {
   std::string out;
-  out.reserve(text.size());
   for (const char c : text) {
     switch (c) {
       case '&': out += "&amp;"; break;
@@ -113,79 +111,75 @@ std::string EscapeHtml(std::string_view text) {
   return out;
 }
 
+std::string Parameter(const HttpQuery& query, const std::string& name) {
+  const auto found = query.find(name);
+  return found == query.end() ? "" : found->second;
+}
+
+void HtmlPage::Html(std::string_view html, std::vector<std::string> texts) {
+  for (std::string& text : texts) text = EscapeHtml(text);
+  out_ += Fill(html, texts);
+}
+
 void HtmlPage::Begin(Severity worst, const std::string& title, const std::string& below) {
-  Html("<!doctype html>\n<html lang=").Html(CodeOf(language));
-  Html("><head><meta charset=utf-8>");
-  Html("<meta name=viewport content=\"width=device-width,initial-scale=1\"><title>");
-  Text(SeverityWord(worst, language) + ": " + title).Html("</title><style>").Html(kStyle);
-  Html("</style></head><body>\n<header><h1>")
-      .Text(title)
-      .Html("</h1><p class=dim>")
-      .Text(SiteName(below));
-  Html("</p></header>\n<p class=old role=status>");
-  Text(Say("This page is more than 5 minutes old. Load it again before you decide anything."));
-  Html("</p>\n<main>\n");
+  Head(SeverityWord(worst, language) + ": " + title);
+  Html("<header><h1>{}</h1><p class=dim>{}</p></header>\n", {title, SiteName(below)});
+  Html("<p class=old role=status>{}</p>\n<main>\n",
+       {Say("This page is more than 5 minutes old. Load it again before you decide anything.")});
 }
 
-std::string HtmlPage::End(const std::vector<std::string>& facts, const Query& self) {
-  Html("</main>\n<footer>");
-  for (const std::string& fact : facts) Text(fact).Html(" · ");
-  Query other = self;
-  const Language another =
-      language == Language::kEnglish ? Language::kIndonesian : Language::kEnglish;
-  other.emplace_back("lang", CodeOf(another));
-  Link("", std::move(other), another == Language::kEnglish ? "English" : "Bahasa Indonesia");
+void HtmlPage::Head(const std::string& title) {
+  Html("<!doctype html>\n<html lang={}><head><meta charset=utf-8>", {CodeOf(language)});
+  Html(R"(<meta name=viewport content="width=device-width,initial-scale=1">)");
+  Html("<title>{}</title><style>" + std::string(kStyle) + "</style></head><body>\n", {title});
+}
+
+HttpAnswer HtmlPage::End(const std::string& facts) {
+  Html("</main>\n<footer>{}", {facts.empty() ? "" : facts + " · "});
+  const bool english = language == Language::kEnglish;
+  HttpQuery other = query_;
+  other.erase("lang");
+  other.emplace("lang", english ? "id" : "en");
+  Link("", other, english ? "Bahasa Indonesia" : "English");
   Html("</footer></body></html>\n");
-  return std::move(out_);
+  return {.body = std::move(out_), .type = "text/html; charset=utf-8"};
 }
-
-void HtmlPage::Heading(std::string_view english) {
-  Html("<h2>").Text(Say(english)).Html("</h2>\n");
-}
-
-void HtmlPage::Paragraph(const std::string& text) { Html("<p>").Text(text).Html("</p>\n"); }
 
 void HtmlPage::Verdict(Severity severity, const std::string& word, const std::string& sentence,
                        const std::vector<std::string>& more) {
   const Look look = LookOf(severity);
-  Html("<section class=\"verdict ").Html(look.name).Html("\"><span class=state>").Html(Icon(look));
-  Text(word).Html("</span>\n<h2>").Text(sentence).Html("</h2>\n");
+  Html(R"(<section class="verdict {}"><span class=state>)", {look.name});
+  Html(kIcon, {look.shape});
+  Html("{}</span>\n<h2>{}</h2>\n", {word, sentence});
   for (const std::string& line : more) Paragraph(line);
   Html("</section>\n");
 }
 
 void HtmlPage::State(Severity severity, const std::string& text) {
   const Look look = LookOf(severity);
-  Html("<span class=\"state ").Html(look.name).Html("\">").Html(Icon(look));
-  Text(SiteName(text)).Html("</span>");
+  Html(R"(<span class="state {}">)", {look.name});
+  Html(kIcon, {look.shape});
+  Html("{}</span>", {SiteName(text)});
 }
 
-void HtmlPage::Link(std::string_view path, Query query, const std::string& text) {
-  const bool has_language = std::any_of(query.begin(), query.end(),
-                                        [](const auto& part) { return part.first == "lang"; });
-  if (!has_language) query.emplace_back("lang", CodeOf(language));
-  Html("<a href=\"").Html(path);
-  std::string_view before = "?";
+void HtmlPage::Link(const std::string& path, const HttpQuery& query, const std::string& text) {
+  std::string url = path + "?";
   for (const auto& [name, value] : query) {
-    if (value.empty()) continue;
-    Html(before).Html(name).Html("=").Text(PercentEncode(value, "."));
-    before = "&amp;";
+    if (value.empty() || name == "lang") continue;
+    url += PercentEncode(name, {}) + "=" + PercentEncode(value, ".") + "&";
   }
-  Html("\">").Text(text).Html("</a>");
+  url += "lang=" + (query.contains("lang") ? Parameter(query, "lang") : CodeOf(language));
+  Html(R"(<a href="{}">{}</a>)", {url, text});
 }
 
 void HtmlPage::BeginTable(const std::vector<std::string_view>& headings) {
   Html("<table><thead><tr>");
-  for (std::string_view heading : headings) {
+  for (const std::string_view heading : headings) {
     const bool number = heading.starts_with('#');
-    if (number) heading.remove_prefix(1);
-    Html(number ? "<th scope=col class=n>" : "<th scope=col>").Text(Say(heading));
+    Html(number ? "<th scope=col class=n>{}" : "<th scope=col>{}",
+         {Say(heading.substr(number ? 1 : 0))});
   }
   Html("</thead>\n");
-}
-
-void HtmlPage::NumberCell(const std::string& text, bool on_phones) {
-  Html(on_phones ? "<td class=n>" : "<td class=\"n wide\">").Text(text);
 }
 
 }  // namespace kembar

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/service/http_server.h"
 #include "replicator/health/conditions.h"
 
 namespace kembar {
@@ -19,47 +20,48 @@ namespace kembar {
 // Safe as HTML text and inside a quoted attribute.
 std::string EscapeHtml(std::string_view text);
 
+// The first value of a parameter; empty: there is none.
+std::string Parameter(const HttpQuery& query, const std::string& name);
+
 class HtmlPage {
  public:
-  // What a link asks for: {"log", "tebo"}. Empty values are left out.
-  using Query = std::vector<std::pair<std::string_view, std::string>>;
+  // The page is English if `query` has lang=en. `now_us` is the moment that the page shows.
+  HtmlPage(const HttpQuery& query, int64_t now_us)
+      : language(Parameter(query, "lang") == "en" ? Language::kEnglish : Language::kIndonesian),
+        query_(query),
+        now_us_(now_us) {}
 
-  // `now_us` is the moment that the page shows.
-  HtmlPage(Language chosen, int64_t now_us) : language(chosen), now_us_(now_us) {}
+  std::string Asked(const std::string& name) const { return Parameter(query_, name); }
 
-  // Begins the page: its title, with the worst severity, and a line below the title.
+  // Begins a page that shows a state: its title with the worst severity, and a line below it.
   void Begin(Severity worst, const std::string& title, const std::string& below);
-  // Ends it with facts in one line and a link to the other language. `self` is this page's query.
-  std::string End(const std::vector<std::string>& facts, const Query& self);
+  // Only what stands before the body. Such a page does not turn grey with age.
+  void Head(const std::string& title);
+  // Ends the page with a line of facts and a link to the other language.
+  HttpAnswer End(const std::string& facts = {});
 
-  HtmlPage& Html(std::string_view html) {
-    out_ += html;
-    return *this;
-  }
-  HtmlPage& Text(std::string_view text) { return Html(EscapeHtml(text)); }
-  // Translates the text into the reader's language, and fills in the values.
-  std::string Say(std::string_view english, const std::vector<std::string>& values = {}) const {
-    return Fill(Translate(english, language), values);
-  }
-
-  void Heading(std::string_view english);  // of a section
-  void Paragraph(const std::string& text);
+  // Adds `html`, in which each "{}" stands for one of the texts. The texts are escaped.
+  void Html(std::string_view html, std::vector<std::string> texts = {});
+  void Heading(std::string_view english) { Html("<h2>{}</h2>\n", {Say(english)}); }
+  void Paragraph(const std::string& text) { Html("<p>{}</p>\n", {text}); }
   // The most prominent part of the page: a word, a sentence, and what to do.
   void Verdict(Severity severity, const std::string& word, const std::string& sentence,
                const std::vector<std::string>& more);
   void State(Severity severity, const std::string& text);
-  void Link(std::string_view path, Query query, const std::string& text);
-
-  // Begins a table. The headings are in English; a leading '#' marks a column of numbers.
+  // The link keeps the language, unless `query` names one. Empty values are left out.
+  void Link(const std::string& path, const HttpQuery& query, const std::string& text);
+  // The headings are in English; a leading '#' marks a column of numbers. Their cells have the
+  // class "n". Cells of the class "wide" are left out on phones, where headings have no room.
   void BeginTable(const std::vector<std::string_view>& headings);
-  void BeginRow() { Html("<tr>"); }
-  void Cell(const std::string& text) { Html("<td>").Text(text); }
-  // On phones there is no room for headings, so numbers that need one are left out.
-  void NumberCell(const std::string& text, bool on_phones = true);
-  void EndTable() { Html("</table>\n"); }
 
+  // Translates the text into the reader's language, and fills in the values.
+  std::string Say(std::string_view english, const std::vector<std::string>& values = {}) const {
+    return Fill(Translate(english, language), values);
+  }
   std::string Number(uint64_t value) const { return GroupDigits(std::to_string(value), language); }
+  // The date is left out if it is today.
   std::string Moment(int64_t time_us) const { return MomentText(time_us, now_us_, language); }
+  std::string Now() const { return MomentText(now_us_, 0, language); }
   // Negative: never, or not known.
   std::string Duration(int64_t ms) const {
     return ms < 0 ? Say("never") : DurationText(ms, language);
@@ -68,6 +70,7 @@ class HtmlPage {
   const Language language;
 
  private:
+  const HttpQuery query_;
   const int64_t now_us_;
   std::string out_;
 };

@@ -2,11 +2,8 @@
 // pages.cc — see pages.h.
 #include "node/http/pages.h"
 
-#include <algorithm>
 #include <charconv>
 #include <nlohmann/json.hpp>
-
-#include "node/service/clock.h"
 
 namespace kembar {
 namespace {
@@ -68,72 +65,30 @@ HttpAnswer MirrorPage(const NodeSnapshot& snapshot, const HttpQuery& query) {
   });
 }
 
-// The delay to the mirror that is least behind, and the delays of the sources in use.
-Delays DelaysOf(const ReplicaStatus& status, const std::vector<SourceSeen>& sources) {
-  Delays delays;
-  if (status.role != Role::kPrimary) delays.other_site_ms = MirrorLagMs(status);
-  for (const PeerStatus& peer : status.peers) {
-    const int64_t behind = peer.member ? PeerDelayMs(status, peer) : -1;
-    const bool first = delays.other_site_ms < 0;
-    if (behind >= 0 && (first || behind < delays.other_site_ms)) delays.other_site_ms = behind;
-  }
-  for (const SourceSeen& source : sources) {
-    if (!source.retired) delays.source_ms = std::max(delays.source_ms, source.silent_ms);
-  }
-  return delays;
-}
-
 }  // namespace
 
-int64_t LagMs(uint64_t held_index, uint64_t last_index, int64_t level_ms_ago) {
-  return held_index >= last_index ? 0 : level_ms_ago;
-}
-
-int64_t MirrorLagMs(const ReplicaStatus& status) {
+int64_t MirrorLagMs(const ReplicaStatus& mirror) {
   // Without contact nobody knows what the primary has appended since, so silence counts as lag.
-  if (status.state == LogState::kNoPrimary) return status.level_ms_ago;
-  return LagMs(status.durable_index, status.primary_last_index, status.level_ms_ago);
+  const bool heard = mirror.state != LogState::kNoPrimary;
+  return heard && mirror.durable_index >= mirror.primary_last_index ? 0 : mirror.level_ms_ago;
 }
 
-// A disconnected mirror may hold everything, but it is known to exist only up to the last contact.
-int64_t PeerDelayMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
-  const int64_t behind = LagMs(mirror.durable_index, primary.last_index, mirror.level_ms_ago);
-  return behind == 0 && !mirror.connected ? mirror.contact_ms_ago : behind;
-}
-
-void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history) {
-  const auto logs = engine->ReadStatus({});
-  if (!logs.ok()) return;
-  std::map<std::string, Delays> now;
-  for (const auto& [log, status] : *logs) now[log] = DelaysOf(status, sources.Of(log));
-  history->Note(WallUs(), now);
+int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
+  return mirror.durable_index >= primary.last_index ? 0 : mirror.level_ms_ago;
 }
 
 HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const PackageReader& packages) {
   return {
-      {"/",
-       [snapshot, packages](const HttpQuery& query) {
-         return HttpAnswer{.body = RenderStatusPage(snapshot(), query, packages),
-                           .type = "text/html; charset=utf-8"};
-       }},
-      {"/package",
-       [packages](const HttpQuery& query) {
-         return PackagePage(packages, query, LanguageFrom(Parameter(query, "lang")), WallUs());
-       }},
-      {"/runbook",
-       [](const HttpQuery& query) {
-         return HttpAnswer{.body = RenderRunbook(Parameter(query, "section"),
-                                                 LanguageFrom(Parameter(query, "lang")), WallUs()),
-                           .type = "text/html; charset=utf-8"};
-       }},
-      {"/healthz", [snapshot](const HttpQuery&) { return Health(snapshot()); }},
+      {"/", [=](const HttpQuery& query) { return RenderStatusPage(snapshot(), query, packages); }},
+      {"/package", std::bind_front(RenderPackage, packages)},
+      {"/runbook", RenderRunbook},
+      {"/healthz", [=](const HttpQuery&) { return Health(snapshot()); }},
       {"/metrics",
-       [snapshot](const HttpQuery&) {
+       [=](const HttpQuery&) {
          return HttpAnswer{.body = RenderMetrics(snapshot()), .type = kMetricsType};
        }},
-      {"/primary",
-       [snapshot](const HttpQuery& query) { return AskLog(snapshot(), query, TakesRecords); }},
-      {"/mirror", [snapshot](const HttpQuery& query) { return MirrorPage(snapshot(), query); }},
+      {"/primary", [=](const HttpQuery& query) { return AskLog(snapshot(), query, TakesRecords); }},
+      {"/mirror", [=](const HttpQuery& query) { return MirrorPage(snapshot(), query); }},
   };
 }
 

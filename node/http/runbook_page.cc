@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <sstream>
-#include <vector>
 
 namespace kembar {
 
@@ -14,105 +13,52 @@ extern const char* const kRunbookIndonesian;
 
 namespace {
 
-constexpr std::string_view kHead =
-    "<meta name=viewport content=\"width=device-width,initial-scale=1\"><style>"
-    ":root{color-scheme:light dark}body{max-width:50rem;margin:auto;padding:1rem;"
-    "font:1rem/1.5 system-ui,sans-serif}pre{white-space:pre-wrap}code,pre{word-break:break-word}"
-    "</style>";
-
-struct Section {
-  std::string title;
-  std::vector<std::string> lines;
-};
-
-// The first section is the text before all headings. Both languages have the same sections.
-std::vector<Section> ReadSections(const char* runbook) {
-  std::istringstream text(runbook);
-  std::vector<Section> sections;
-  for (std::string line; std::getline(text, line);) {
-    const size_t text_at = line.find_first_not_of("# ");
-    if (line.starts_with("# ") || line.starts_with("## ")) {
-      sections.push_back({line.substr(text_at), {}});
-    } else if (!sections.empty()) {
-      sections.back().lines.push_back(std::move(line));
-    }
-  }
-  return sections;
+// A section of the runbook, from the text of its heading on; empty: there is none. Section 0 is the
+// beginning, with the title of the whole. Both languages have the same sections.
+std::string_view RunbookSection(Language language, size_t number) {
+  std::string_view text = language == Language::kEnglish ? kRunbookEnglish : kRunbookIndonesian;
+  for (; number > 0; --number) text.remove_prefix(std::min(text.find("\n## ", 1), text.size()));
+  text.remove_prefix(std::min(text.find_first_not_of("\n# "), text.size()));
+  return text.substr(0, text.find("\n## "));
 }
 
-// Read once, because each alarm on a page asks for a title.
-const std::vector<Section>& SectionsIn(Language language) {
-  static const auto* const english = new std::vector<Section>(ReadSections(kRunbookEnglish));
-  static const auto* const indonesian = new std::vector<Section>(ReadSections(kRunbookIndonesian));
-  return language == Language::kEnglish ? *english : *indonesian;
-}
-
-// The number of the section about this alarm; 0: there is none.
-size_t SectionAbout(const Alarm& alarm) {
-  if (!alarm.source.empty()) return 11;
-  switch (alarm.condition) {
-    case Condition::kNoPrimary: return 1;
-    case Condition::kQuarantine:
-    case Condition::kLossAccepted:
-    case Condition::kLossByOnePerson: return 2;
-    case Condition::kStalled:
-    case Condition::kSolo:
-    case Condition::kOneCopy:
-    case Condition::kCatchingUp:
-    case Condition::kLeftOut: return 3;
-    case Condition::kDiskFull:
-    case Condition::kDocumentsRefused:
-    case Condition::kDiskFillsSoon:
-    case Condition::kQuotaNear: return 4;
-    case Condition::kPackagesIncomplete: return 5;
-    case Condition::kSourceSilent:
-    case Condition::kSourceLate: return 6;
-    case Condition::kLogStopped: return 7;
-    case Condition::kLinkRefused: return 8;
-    case Condition::kStoreClosed:
-    case Condition::kStatusUnreadable: return 9;
-    case Condition::kDrillFailed:
-    case Condition::kDrillImpossible:
-    case Condition::kDrillLate: return 10;
-    case Condition::kCertificateEnds:
-    case Condition::kCertificateEndsSoon:
-    case Condition::kAccessUnreadable: return 13;
-    default: return 0;
-  }
+std::string RunbookTitle(Language language, size_t number) {
+  const std::string_view section = RunbookSection(language, number);
+  return std::string(section.substr(0, section.find('\n')));
 }
 
 // Renders bold text and commands. A link is shown as plain text.
 void WriteLine(std::string_view line, HtmlPage* page) {
   bool bold = false, command = false;
   while (!line.empty()) {
-    const size_t at = std::min(line.find_first_of("*`["), line.size());
-    page->Text(line.substr(0, at));
-    line.remove_prefix(at);
     const size_t link = line.find("](");
+    size_t used = 1;
     if (line.starts_with("**") && !command) {
       page->Html((bold = !bold) ? "<b>" : "</b>");
-      line.remove_prefix(2);
+      used = 2;
     } else if (line.starts_with('`')) {
       page->Html((command = !command) ? "<code>" : "</code>");
-      line.remove_prefix(1);
     } else if (line.starts_with('[') && !command && link != std::string_view::npos) {
       WriteLine(line.substr(1, link - 1), page);
-      line.remove_prefix(std::min(line.find(')', link), line.size() - 1) + 1);
-    } else if (!line.empty()) {
-      page->Text(line.substr(0, 1));
-      line.remove_prefix(1);
+      used = std::min(line.find(')', link), line.size() - 1) + 1;
+    } else {
+      used = std::min(line.find_first_of("*`[", 1), line.size());
+      page->Html("{}", {std::string(line.substr(0, used))});
     }
+    line.remove_prefix(used);
   }
 }
 
-void WriteSection(const Section& section, HtmlPage* page) {
-  page->Html("<h2>").Text(section.title).Html("</h2>\n");
-  bool commands = false;
-  for (const std::string& line : section.lines) {
+void WriteSection(std::string_view section, HtmlPage* page) {
+  std::istringstream lines{std::string(section)};
+  std::string line;
+  std::getline(lines, line);
+  page->Html("<h2>{}</h2>\n", {line});
+  for (bool commands = false; std::getline(lines, line);) {
     if (line.find("```") != std::string::npos) {
       page->Html((commands = !commands) ? "<pre>" : "</pre>\n");
     } else if (commands) {
-      page->Text(line + "\n");
+      page->Html("{}\n", {line});
     } else if (!line.empty() && !line.starts_with("| ---")) {
       page->Html("<p>");
       WriteLine(line.starts_with("> ") ? std::string_view(line).substr(2) : line, page);
@@ -123,26 +69,26 @@ void WriteSection(const Section& section, HtmlPage* page) {
 
 }  // namespace
 
-std::string RenderRunbook(const std::string& section, Language language, int64_t now_us) {
-  const std::vector<Section>& sections = SectionsIn(language);
-  HtmlPage page(language, now_us);
-  // HtmlPage::Begin is not used, because this page must not turn grey with age.
-  page.Html("<!doctype html>\n<html><head><meta charset=utf-8>").Html(kHead).Html("<title>");
-  page.Text(sections.front().title).Html("</title></head><body><main>\n");
-  for (size_t number = 0; number < sections.size(); ++number) {
-    if (section.empty() || section == std::to_string(number)) WriteSection(sections[number], &page);
+HttpAnswer RenderRunbook(const HttpQuery& query) {
+  HtmlPage page(query, /*now_us=*/0);
+  const std::string asked = page.Asked("section");
+  page.Head(RunbookTitle(page.language, 0));
+  page.Html("<main>\n");
+  for (size_t number = 0; !RunbookSection(page.language, number).empty(); ++number) {
+    if (!asked.empty() && asked != std::to_string(number)) continue;
+    WriteSection(RunbookSection(page.language, number), &page);
   }
-  if (!section.empty()) page.Link("/runbook", {}, sections.front().title);
-  return page.End({}, {{"section", section}});
+  if (!asked.empty()) page.Link("/runbook", {}, RunbookTitle(page.language, 0));
+  return page.End();
 }
 
 void LinkToRunbook(const Alarm& alarm, HtmlPage* page) {
-  const size_t section = SectionAbout(alarm);
+  constexpr size_t kAgentSection = 11;
+  const size_t section = alarm.source.empty() ? InfoOf(alarm.condition).runbook : kAgentSection;
   if (section == 0) return;
-  const std::vector<Section>& sections = SectionsIn(page->language);
   page->Html(" ");
   page->Link("/runbook", {{"section", std::to_string(section)}},
-             sections.front().title + ": " + sections.at(section).title);
+             RunbookTitle(page->language, 0) + ": " + RunbookTitle(page->language, section));
 }
 
 }  // namespace kembar

@@ -24,9 +24,9 @@ std::string Mebibytes(uint64_t bytes) { return std::to_string(bytes >> 20); }
 
 uint64_t PercentOf(uint64_t part, uint64_t all) { return all == 0 ? 0 : part * 100 / all; }
 
-class Judge {
+class AlarmJudge {
  public:
-  explicit Judge(const NodeFacts& facts) : facts_(facts) {}
+  explicit AlarmJudge(const NodeFacts& facts) : facts_(facts) {}
 
   std::vector<Alarm> Run() {
     JudgeNode();
@@ -189,6 +189,6 @@ std::vector<Alarm> CertificateAlarms(int64_t seconds_left) {
            {std::to_string(seconds_left / kDayS)}}};
 }
 
-std::vector<Alarm> NodeAlarms(const NodeFacts& facts) { return Judge(facts).Run(); }
+std::vector<Alarm> NodeAlarms(const NodeFacts& facts) { return AlarmJudge(facts).Run(); }
 
 }  // namespace kembar

@@ -22,8 +22,7 @@ NodeSnapshot Node() {
   snapshot.node = "tebo";
   snapshot.node_uuid = "u-1";
   snapshot.version = "0.1.0";
-  snapshot.peers = {"jambi"};
-  snapshot.linked = {"jambi"};
+  snapshot.peers["jambi"] = true;
   snapshot.disk_free_bytes = 1000;
   snapshot.disk_reserve_bytes = 10;
   snapshot.stats.appended_records = 12;

@@ -12,9 +12,9 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 std::string LinkFor(Condition condition, Language language) {
-  HtmlPage page(language, 0);
+  HtmlPage page({{"lang", language == Language::kEnglish ? "en" : "id"}}, 0);
   LinkToRunbook({.condition = condition}, &page);
-  return page.End({}, {});
+  return page.End().body;
 }
 
 TEST(RunbookPage, AnAlarmLeadsToItsSection) {
@@ -31,11 +31,11 @@ TEST(RunbookPage, AnAlarmLeadsToItsSection) {
 }
 
 TEST(RunbookPage, ShowsOneSectionOrAll) {
-  const std::string line = RenderRunbook("3", Language::kEnglish, 0);
+  const std::string line = RenderRunbook({{"section", "3"}, {"lang", "en"}}).body;
   EXPECT_THAT(line, HasSubstr("<h2>The line is down</h2>"));
   EXPECT_THAT(line, Not(HasSubstr("<h2>The disk is full</h2>")));
-  for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
-    const std::string all = RenderRunbook("", language, 0);
+  for (const char* language : {"en", "id"}) {
+    const std::string all = RenderRunbook({{"lang", language}}).body;
     EXPECT_THAT(all, HasSubstr("kembarctl failover --to jambi --without tebo</code>"));
     EXPECT_THAT(all, Not(HasSubstr("**")));
     EXPECT_THAT(all, Not(HasSubstr("](")));

@@ -33,20 +33,25 @@ NodeSnapshot Node(LogState state) {
 }
 
 std::string Page(const NodeSnapshot& snapshot, const std::string& language) {
-  return RenderStatusPage(snapshot, {{"lang", language}}, {});
+  return RenderStatusPage(snapshot, {{"lang", language}}, {}).body;
 }
 
 TEST(StatusPage, SpeaksIndonesianByDefault) {
   setenv("TZ", "WIB-7", 1);
-  EXPECT_EQ(LanguageFrom(""), Language::kIndonesian);
-  EXPECT_EQ(LanguageFrom("fr"), Language::kIndonesian);
+  EXPECT_TRUE(Shows(Page(Node(LogState::kNoPrimary), "fr"), "<html lang=id>"));
   const std::string page = Page(Node(LogState::kNoPrimary), "");
   EXPECT_TRUE(Shows(page, "<html lang=id>")) << page;
   EXPECT_TRUE(Shows(page, "<title>Kritis: Lpse-tebo<"));
   EXPECT_TRUE(Shows(page, "<h2>Situs utama tidak menjawab"));
   EXPECT_TRUE(Shows(page, "Data sampai 05.58.20 WIB aman di Jambi."));
   EXPECT_TRUE(Shows(page, "17 Agu 2019 07.00.00 WIB")) << "the machine's zone";
-  EXPECT_TRUE(Shows(page, "log=lpse-tebo&amp;lang=en"));
+  EXPECT_TRUE(Shows(page, "\"?lang=en\">English<"));
+}
+
+TEST(StatusPage, LeadsToTheSamePageInTheOtherLanguage) {
+  const HttpQuery query = {{"log", "lpse-tebo"}, {"q", "a&b"}, {"\"><", "1"}, {"lang", "id"}};
+  const std::string page = RenderStatusPage(Node(LogState::kProtected), query, {}).body;
+  EXPECT_TRUE(Shows(page, "?%22%3E%3C=1&amp;log=lpse-tebo&amp;q=a%26b&amp;lang=en\"")) << page;
 }
 
 TEST(StatusPage, SpeaksEnglish) {
@@ -145,7 +150,7 @@ TEST(StatusPage, ShowsTheWorstOfManyLogsFirst) {
   EXPECT_TRUE(Shows(page, "Of 3 logs, 1 are critical and 0 need a look.")) << page;
   EXPECT_LT(page.find(">lpse-bima<"), page.find(">lpse-alor<"));
   EXPECT_LT(page.find(">lpse-alor<"), page.find(">lpse-tebo<"));
-  const std::string one = RenderStatusPage(snapshot, {{"log", "lpse-alor"}}, {});
+  const std::string one = RenderStatusPage(snapshot, {{"log", "lpse-alor"}}, {}).body;
   EXPECT_TRUE(Shows(one, "<title>Aman: Lpse-alor<")) << one;
 }
 
