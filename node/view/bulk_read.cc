@@ -3,80 +3,44 @@
 #include "node/view/bulk_read.h"
 
 #include <atomic>
+#include <chrono>
 #include <future>
-#include <optional>
 #include <utility>
 
-#include "node/service/mutex.h"
-
 namespace kembar {
-namespace {
 
-constexpr uint64_t kWorthReading = 10'000;
-
-// Passes records from the thread that finds them to the one that reads them.
-class Found {
- public:
-  // False: nobody wants more.
-  bool Add(uint64_t index) {
-    const MutexLock lock(&mutex_);
-    records_.Add(index);
-    if (++count_ == kWorthReading) changed_.NotifyOne();
-    return !ended_;
-  }
-  void End() {
-    const MutexLock lock(&mutex_);
-    ended_ = true;
-    changed_.NotifyOne();
-  }
-  // Waits until many records, or all, were found. Returns nothing when there are no more.
-  std::optional<IndexSet> Take() {
-    MutexLock lock(&mutex_);
-    while (count_ < kWorthReading && !ended_) changed_.Wait(&lock);
-    if (std::exchange(count_, 0) == 0) return std::nullopt;
-    return std::exchange(records_, {});
-  }
-
- private:
-  Mutex mutex_;
-  CondVar changed_;
-  IndexSet records_ GUARDED_BY(mutex_);
-  uint64_t count_ GUARDED_BY(mutex_) = 0;
-  bool ended_ GUARDED_BY(mutex_) = false;
-};
-
-}  // namespace
-
-Status ReadMany(const Store& store, const std::string& log, const ItemQuery& query,
+Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
                 const ManyVisitor& each) {
-  Found found;
+  constexpr uint64_t kWorthReading = 10'000;
   std::atomic<uint64_t> all{0};
-  std::future<Status> search = std::async(std::launch::async, [&] {
-    ItemQuery brief = query;
-    brief.brief = true;
-    uint64_t count = 0;
-    Status searched = ForEachVersion(store, log, brief, [&](const ItemVersion& version) {
-      ++count;
-      return found.Add(version.index);
+  std::atomic<bool> going{true};
+  const auto read = [&](IndexSet records) {
+    return ForEachFrame(store, log, std::move(records), [&](uint64_t, std::string_view frame) {
+      going = each(frame, all);
+      return going.load();
     });
-    all = count;
-    found.End();
-    return searched;
+  };
+  std::future<Status> reading;  // of the previous part
+  Status status;
+  IndexSet part;
+  uint64_t found = 0;
+  query.brief = true;
+  const Status searched = ForEachVersion(store, log, query, [&](const ItemVersion& version) {
+    part.Add(version.index);
+    if (++found % kWorthReading != 0) return true;
+    if (reading.valid()) {
+      if (reading.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return true;
+      status = reading.get();
+    }
+    if (!status.ok() || !going) return false;
+    reading = std::async(std::launch::async, read, std::exchange(part, {}));
+    return true;
   });
-  Status read;
-  bool going = true;
-  while (going && read.ok()) {
-    std::optional<IndexSet> records = found.Take();
-    if (!records) break;
-    read = ForEachFrame(store, log, *std::move(records),
-                        [&](uint64_t /*index*/, std::string_view frame) {
-                          going = each(frame, all);
-                          return going;
-                        });
-  }
-  found.End();
-  const Status searched = search.get();
-  return read.ok() ? searched : read;
+  all = found;
+  if (reading.valid()) status = reading.get();
+  RETURN_IF_ERROR(status);
+  RETURN_IF_ERROR(searched);
+  return going ? read(std::move(part)) : Status();
 }
 
 }  // namespace kembar

@@ -6,7 +6,7 @@
 // because each one has all items that were found while the previous part was read.
 //
 // Thread-safety: a function over a store, which may be read from any thread. The visitor is called
-// on the caller's thread.
+// on other threads too, but never on two at once, and not after the function has returned.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ namespace kembar {
 // Calls `each` for the frame of each version that ForEachVersion would give. `found` is how many
 // there are, and 0 as long as that is not known. Memory: two bits for each record of the log.
 using ManyVisitor = std::function<bool(std::string_view frame, uint64_t found)>;
-Status ReadMany(const Store& store, const std::string& log, const ItemQuery& query,
+Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
                 const ManyVisitor& each);
 
 }  // namespace kembar
