@@ -130,10 +130,6 @@ constexpr Words kTexts[] = {
     // Sites, sources and packages.
     {"Log {}, {}", "Log {}, {}"},
     {"Kembar at {}", "Kembar di {}"},
-    {"Site", "Situs"},
-    {"Role", "Peran"},
-    {"Line", "Saluran"},
-    {"Records", "Catatan"},
     {"Delay", "Jeda"},
     {"primary site", "situs utama"},
     {"mirror site", "situs cermin"},
@@ -161,7 +157,6 @@ constexpr Words kTexts[] = {
     {"{} packages whole", "{} paket lengkap"},
     {"{} packages are incomplete", "{} paket tidak lengkap"},
     {"{} perhaps at one site only", "{} mungkin baru di satu situs"},
-    {"linked with {}", "terhubung dengan {}"},
     {"running for {}", "berjalan selama {}"},
     {"version {}", "versi {}"},
     // Numbers and times.
@@ -270,9 +265,7 @@ std::string Translate(std::string_view english, Language language) {
     const auto is_place = [](const std::string& value) {
       return value.starts_with('{') && value.find('}') == value.size() - 1;
     };
-    if (values && std::all_of(values->begin(), values->end(), is_place)) {
-      return Fill(words.indonesian, *values);
-    }
+    if (values && std::ranges::all_of(*values, is_place)) return Fill(words.indonesian, *values);
   }
   for (const Words& words : kMessages) {
     if (const auto values = Match(words.english, english)) return Fill(words.indonesian, *values);
@@ -363,13 +356,13 @@ std::string InSites(const std::vector<std::string>& nodes, Language language) {
 }
 
 std::string DurationText(int64_t ms, Language language) {
-  constexpr std::pair<int64_t, std::string_view> kUnits[] = {
-      {2 * 86'400, "{} days"}, {3'600, "{} h"}, {60, "{} min"}, {0, "{} s"}};
   const int64_t seconds = std::max<int64_t>(ms, 0) / 1'000;
-  const auto* unit = std::find_if(std::begin(kUnits), std::end(kUnits),
-                                  [seconds](const auto& u) { return seconds >= u.first; });
-  const int64_t length = unit == kUnits ? 86'400 : std::max<int64_t>(unit->first, 1);
-  return Fill(Translate(unit->second, language), {std::to_string(seconds / length)});
+  const auto say = [&](std::string_view unit, int64_t unit_s) {
+    return Fill(Translate(unit, language), {std::to_string(seconds / unit_s)});
+  };
+  if (seconds >= 2 * 86'400) return say("{} days", 86'400);
+  if (seconds >= 3'600) return say("{} h", 3'600);
+  return seconds >= 60 ? say("{} min", 60) : say("{} s", 1);
 }
 
 std::string MomentText(int64_t time_us, int64_t now_us, Language language) {
