@@ -152,23 +152,19 @@ Result<std::vector<SharedBatch>> Follower::Read(const std::string& log, uint64_t
   std::vector<SharedBatch> batches = recent.Read(log, from, commit, options_.read_bytes);
   if (!batches.empty()) return batches;
   // This read ends where a batch in memory begins, so that the next one needs no store.
-  ASSIGN_OR_RETURN(FrameBatch stored,
-                   ReadStored(log, from, std::min(commit, recent.NextBegin(log, from) - 1)));
-  batches.push_back(std::make_shared<const FrameBatch>(std::move(stored)));
-  return batches;
-}
-
-Result<FrameBatch> Follower::ReadStored(const std::string& log, uint64_t from, uint64_t to) const {
+  const uint64_t to = std::min(commit, recent.NextBegin(log, from) - 1);
   const LogStore& store = *engine_->store();
   Result<FrameBatch> batch = store.Read(log, from, to, options_.read_bytes);
-  if (batch.ok() || batch.status().code() != Code::kCorrupt) return batch;
-  // One of these records is damaged. The others can be read one by one.
-  batch = store.Read(log, from, from, 1);
-  if (batch.ok() || batch.status().code() != Code::kCorrupt) return batch;
-  FrameBatch damaged{.first_index = from, .frames = {std::string()}};
-  ASSIGN_OR_RETURN(damaged.prev_root, store.RootAt(log, from - 1));
-  ASSIGN_OR_RETURN(damaged.root, store.RootAt(log, from));
-  return damaged;
+  // If one of these records is damaged, the others can be read one by one.
+  if (batch.status().code() == Code::kCorrupt) batch = store.Read(log, from, from, 1);
+  if (batch.status().code() == Code::kCorrupt) {
+    batch = FrameBatch{.first_index = from, .frames = {std::string()}};
+    ASSIGN_OR_RETURN(batch->prev_root, store.RootAt(log, from - 1));
+    ASSIGN_OR_RETURN(batch->root, store.RootAt(log, from));
+  }
+  RETURN_IF_ERROR(batch.status());
+  batches.push_back(std::make_shared<const FrameBatch>(*std::move(batch)));
+  return batches;
 }
 
 }  // namespace kembar

@@ -52,7 +52,6 @@ class Follower {
   Result<uint64_t> PlaceOf(Fold* fold, const std::string& log, uint64_t commit, bool compare);
   Result<std::vector<SharedBatch>> Read(const std::string& log, uint64_t from,
                                         uint64_t commit) const;
-  Result<FrameBatch> ReadStored(const std::string& log, uint64_t from, uint64_t to) const;
 
   Engine* const engine_;
   const std::vector<Fold*> folds_;
