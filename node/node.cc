@@ -3,7 +3,6 @@
 #include "node/node.h"
 
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
-#include <grpcpp/grpcpp.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -18,8 +17,6 @@
 #include "node/engine/engine.h"
 #include "node/hooks.h"
 #include "node/http/pages.h"
-#include "node/rpc/access.h"
-#include "node/rpc/replication_link.h"
 #include "node/rpc/services.h"
 #include "node/service/clock.h"
 #include "node/service/http_server.h"
@@ -69,14 +66,18 @@ struct Parts final : Node {
   const std::string& http_address() const override { return http_at; }
 
   Status OpenPorts();
-  Status OpenAccess();
-  void MakeListener();
   Status OpenStore();
-  Status OpenBlobs();
-  LinkOptions MakeLinkOptions();
+  Status MakeLinks();
   Status StartEngine();
   Status StartServer();
-  std::shared_ptr<const NodeConfig> Current() const;
+  std::shared_ptr<const NodeConfig> Current() const {
+    const MutexLock lock(&mutex);
+    return current;
+  }
+  bool IsServing() const {
+    const MutexLock lock(&mutex);
+    return !stopping && broken.empty();
+  }
   void Watch();
   void CheckDisk();
   bool CheckStore();
@@ -98,12 +99,12 @@ struct Parts final : Node {
   std::string broken GUARDED_BY(mutex);  // why the node must stop
 
   // In the order of their creation. They are destroyed in reverse order.
-  std::optional<ListeningSocket> grpc_socket, http_socket;
+  std::optional<ListeningSocket> http_socket;
   std::shared_ptr<Access> access;  // null without TLS
   std::unique_ptr<RocksStore> store;
-  std::map<std::string, PeerIdentity> known_peers;
   RpcServer server;
   std::unique_ptr<Engine> engine;
+  std::optional<Gate> gate;
   std::unique_ptr<BlobStore> blobs;
   std::unique_ptr<DiskWatch> disk;
   std::unique_ptr<DelayHistory> delays;
@@ -113,7 +114,7 @@ struct Parts final : Node {
   std::unique_ptr<Sources> sources;
   std::unique_ptr<PackageCounter> package_counter;
   std::unique_ptr<Follower> follower;
-  std::unique_ptr<LinkManager> links;
+  std::unique_ptr<Links> links;
   std::unique_ptr<Hooks> hooks;
   std::vector<std::unique_ptr<grpc::Service>> services;
   std::unique_ptr<Listener> listener;
@@ -125,29 +126,21 @@ struct Parts final : Node {
 // This runs first, so that a port in use is noticed before anything is opened, and the engine knows
 // the address that it sends to mirrors. Clients that connect early wait until the servers run.
 Status Parts::OpenPorts() {
-  ASSIGN_OR_RETURN(grpc_socket, ListeningSocket::Open(config.listen));
-  address = config.address == config.listen ? grpc_socket->address() : config.address;
+  ASSIGN_OR_RETURN(ListeningSocket socket, ListeningSocket::Open(config.listen));
+  address = config.address == config.listen ? socket.address() : config.address;
+  if (OwnIdentity() != nullptr) {
+    ASSIGN_OR_RETURN(access, Access::Open(OwnIdentity()->institution, config.access));
+    LimitThreadsOfCallers();
+  }
+  const size_t most = RaiseDescriptorLimit() / 2;  // half of the descriptors are for files
+  const Listener::Limits limits{std::min(config.connections, most),
+                                std::min(config.connections_per_address, most),
+                                access ? config.handshakes_per_s : 0};
+  listener = std::make_unique<Listener>(std::move(socket), limits);
   if (config.http.empty()) return {};
   ASSIGN_OR_RETURN(http_socket, ListeningSocket::Open(config.http));
   http_at = http_socket->address();
   return {};
-}
-
-Status Parts::OpenAccess() {
-  if (OwnIdentity() == nullptr) return {};
-  ASSIGN_OR_RETURN(access, Access::Open(OwnIdentity()->institution, config.access));
-  LimitThreadsOfCallers();
-  return {};
-}
-
-// It is made before any thread can ask for Facts, and it starts with the server.
-void Parts::MakeListener() {
-  // Half of the descriptors are for files.
-  const size_t most = RaiseDescriptorLimit() / 2;
-  listener = std::make_unique<Listener>(
-      *std::move(grpc_socket), Listener::Limits{std::min(config.connections, most),
-                                                std::min(config.connections_per_address, most),
-                                                access ? config.handshakes_per_s : 0});
 }
 
 Status Parts::OpenStore() {
@@ -166,18 +159,14 @@ Status Parts::OpenStore() {
   std::error_code error;
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);
   if (error) return {Code::kIo, "protect " + config.data + ": " + error.message()};
-  ASSIGN_OR_RETURN(known_peers, store->Peers());
   spdlog::info("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
-  return {};
-}
 
-// The chunks are inside the data directory, so that a copy of that directory is complete.
-Status Parts::OpenBlobs() {
-  BlobStoreOptions options;
-  options.dir = config.data + "/blobs";
-  options.reserve_bytes = kBlobReserves * config.disk_reserve_bytes;
-  options.warn = [](std::string_view line) { spdlog::warn("blobs text=\"{}\"", line); };
-  ASSIGN_OR_RETURN(blobs, BlobStore::Open(options));
+  // The chunks are inside the data directory, so that a copy of that directory is complete.
+  BlobStoreOptions of_blobs;
+  of_blobs.dir = config.data + "/blobs";
+  of_blobs.reserve_bytes = kBlobReserves * config.disk_reserve_bytes;
+  of_blobs.warn = [](std::string_view line) { spdlog::warn("blobs text=\"{}\"", line); };
+  ASSIGN_OR_RETURN(blobs, BlobStore::Open(of_blobs));
   disk = std::make_unique<DiskWatch>(config.data);
   delays = std::make_unique<DelayHistory>(config.data);
   const BlobStats stats = blobs->Stats();
@@ -185,34 +174,19 @@ Status Parts::OpenBlobs() {
   return {};
 }
 
-LinkOptions Parts::MakeLinkOptions() {
-  LinkOptions options;
-  options.node = config.name;
-  options.node_uuid = store->node_uuid();
-  options.born_us = store->born_us();
-  options.address = address;
-  options.version = KEMBAR_VERSION;
-  options.peers = config.peers;
-  options.limits = config.link_limits;
-  options.known = known_peers;
-  if (access) {
-    options.may_speak = [this](const Identity& peer, const std::string& log) {
-      return access->Judge(peer, {.right = Right::kReplicate, .log = log}).allowed;
-    };
-  }
-  options.remember = [this](const std::string& name, const PeerIdentity& identity) {
-    return store->SavePeer(name, identity);
+Status Parts::MakeLinks() {
+  LinkOptions options{.node = config.name,
+                      .identity = {store->node_uuid(), store->born_us()},
+                      .address = address,
+                      .access = access.get()};
+  ASSIGN_OR_RETURN(options.known, store->Peers());
+  options.remember = std::bind_front(&RocksStore::SavePeer, store.get());
+  options.on_link = [this](const std::string& peer, bool up) {
+    up ? runner->PeerConnected(peer) : runner->PeerDisconnected(peer);
+    up ? ledgers->PeerConnected(peer) : ledgers->PeerDisconnected(peer);
   };
-  options.blobs.up = [this](const std::string& peer) {
-    runner->PeerConnected(peer);
-    ledgers->PeerConnected(peer);
-  };
-  options.blobs.down = [this](const std::string& peer) {
-    runner->PeerDisconnected(peer);
-    ledgers->PeerDisconnected(peer);
-  };
-  options.blobs.receive = [this](const std::string& peer, const std::string& log,
-                                 LinkPayload payload) {
+  options.on_documents = [this](const std::string& peer, const std::string& log,
+                                LinkPayload payload) {
     if (auto* chunks = std::get_if<blob::Message>(&payload)) {
       runner->Receive(peer, std::move(*chunks));
     } else if (auto* holding = std::get_if<Holding>(&payload)) {
@@ -221,10 +195,14 @@ LinkOptions Parts::MakeLinkOptions() {
       spot_checks->Receive(peer, log, std::move(*check));
     }
   };
-  return options;
+  links = std::make_unique<Links>(&server, std::move(options), engine.get());
+  return {};
 }
 
 Status Parts::StartEngine() {
+  const auto send = [this](const std::string& peer, const std::string& log, auto message) {
+    links->Send(peer, log, std::move(message));
+  };
   EngineOptions engine_options{.node = config.name,
                                .address = address,
                                .logs_per_peer_max = config.logs_per_peer,
@@ -236,15 +214,9 @@ Status Parts::StartEngine() {
   engine_options.accept_log = [this](const std::string& log, const std::string& peer) {
     return AcceptsLog(*Current(), log, peer);
   };
-  engine = std::make_unique<Engine>(
-      std::move(engine_options), store.get(),
-      [this](const std::string& peer, const std::string& log, Message message) {
-        links->Send(peer, log, std::move(message));
-      });
-  LedgersOptions ledgers_options;
+  engine = std::make_unique<Engine>(std::move(engine_options), store.get(), send);
+  LedgersOptions ledgers_options{.send = send};
   ledgers_options.early_logs_max = std::max(ledgers_options.early_logs_max, config.logs_per_peer);
-  ledgers_options.send = [this](const std::string& peer, const std::string& log,
-                                const Holding& holding) { links->Send(peer, log, holding); };
   ledgers = std::make_unique<Ledgers>(std::move(ledgers_options), engine.get(), blobs.get());
   BlobRunnerOptions runner_options;
   runner_options.node = config.name;
@@ -257,11 +229,7 @@ Status Parts::StartEngine() {
   PackageCounterOptions counter_options;
   counter_options.documents = std::bind_front(&Ledgers::Documents, ledgers.get());
   counter_options.told = std::bind_front(&Ledgers::Others, ledgers.get());
-  spot_checks = std::make_unique<SpotChecks>(
-      [this](const std::string& peer, const std::string& log, const SpotCheck& check) {
-        links->Send(peer, log, check);
-      },
-      engine.get(), blobs.get(), ledgers.get());
+  spot_checks = std::make_unique<SpotChecks>(send, engine.get(), blobs.get(), ledgers.get());
   package_counter = std::make_unique<PackageCounter>(engine.get(), std::move(counter_options));
   sources =
       std::make_unique<Sources>(store.get(), config.name, access ? OwnIdentity()->institution : "");
@@ -272,7 +240,7 @@ Status Parts::StartEngine() {
     runner->Stored(log, digests);
   });
   blobs->OnDamage(std::bind_front(&Ledgers::OnDamage, ledgers.get()));
-  links = NewLinkManager(&server, MakeLinkOptions(), engine.get());
+  RETURN_IF_ERROR(MakeLinks());
   RETURN_IF_ERROR(engine->Start());
   RETURN_IF_ERROR(ledgers->Start());
   runner->Start();
@@ -280,7 +248,7 @@ Status Parts::StartEngine() {
   follower->Start();
   package_counter->Start();
   CheckDisk();
-  links->Start();
+  links->Configure(config.peers, config.link_limits);
   hooks =
       std::make_unique<Hooks>([this] { return Current()->hooks; }, [this] { return Snapshot(); });
   hooks->Start();
@@ -288,31 +256,24 @@ Status Parts::StartEngine() {
 }
 
 Status Parts::StartServer() {
-  const Gate gate(engine.get(), access);
-  services.push_back(NewLogService(&server, gate, {.append_wait_ms = config.append_wait_ms}));
-  AdminServiceOptions admin_options;
-  admin_options.node = config.name;
-  admin_options.address = address;
-  admin_options.http_address = http_at;
-  admin_options.version = KEMBAR_VERSION;
-  admin_options.linked = [this] { return links->Linked(); };
-  admin_options.peers_of = std::bind_front(&LinkManager::PeersOf, links.get());
-  admin_options.check_files = [this] { return store->CheckFiles(); };
-  admin_options.blobs = blobs.get();
-  admin_options.facts = [this](std::map<std::string, ReplicaStatus> logs) {
-    return Facts(std::move(logs));
-  };
-  admin_options.ledgers = ledgers.get();
-  services.push_back(NewAdminService(gate, std::move(admin_options)));
-  services.push_back(NewTenderService(gate, {.ledgers = ledgers.get()}));
-  services.push_back(
-      NewBlobService(&server, gate, blobs.get(), runner.get(), config.append_wait_ms));
-  services.push_back(NewHealthService(gate, [this] {
-    const MutexLock lock(&mutex);
-    return !stopping && broken.empty();
-  }));
-  for (const auto& service : services) server.builder()->RegisterService(service.get());
-  server.builder()->RegisterService(links->service());
+  const ServiceParts parts{.server = &server,
+                           .engine = engine.get(),
+                           .gate = &gate.emplace(engine.get(), access.get()),
+                           .blobs = blobs.get(),
+                           .runner = runner.get(),
+                           .ledgers = ledgers.get(),
+                           .node = config.name,
+                           .address = address,
+                           .http_address = http_at,
+                           .peers = std::bind_front(&Links::Peers, links.get()),
+                           .facts = std::bind_front(&Parts::Facts, this),
+                           .check_files = [this] { return store->CheckFiles(); },
+                           .serving = std::bind_front(&Parts::IsServing, this),
+                           .wait_ms = config.append_wait_ms};
+  for (const auto make :
+       {NewLogService, NewAdminService, NewTenderService, NewBlobService, NewHealthService}) {
+    server.builder()->RegisterService(services.emplace_back(make(parts)).get());
+  }
   std::function<void(int)> take =
       TakeConnections(server.builder(), access, config.network_buffer_bytes);
   RETURN_IF_ERROR(server.Start());
@@ -374,11 +335,6 @@ void Parts::Reload(const NodeConfig& next) {
     current = std::make_shared<const NodeConfig>(next);
   }
   links->Configure(next.peers, next.link_limits);
-}
-
-std::shared_ptr<const NodeConfig> Parts::Current() const {
-  const MutexLock lock(&mutex);
-  return current;
 }
 
 Status Parts::Stop() {
@@ -449,8 +405,10 @@ NodeFacts Parts::Facts(std::map<std::string, ReplicaStatus> logs) const {
   }
   const std::shared_ptr<const NodeConfig> at = Current();
   facts.source_silence_ms = at->source_silence_s * 1000;
-  facts.refused_links = links->Refused();
-  facts.clocks_apart_ms = links->ClocksApart();
+  for (const auto& [name, peer] : links->Peers()) {
+    if (!peer.refused.empty()) facts.refused_links[name] = peer.refused;
+    if (peer.linked) facts.clocks_apart_ms[name] = peer.clocks_apart_ms;
+  }
   facts.failed_hooks = hooks->Failures();
   facts.undelivered = ReadUndelivered(config.data);
   facts.certificate_s = OwnSecondsValid();
@@ -478,8 +436,10 @@ NodeSnapshot Parts::Snapshot() const {
   snapshot.version = KEMBAR_VERSION;
   snapshot.uptime_ms =
       std::chrono::duration_cast<milliseconds>(steady_clock::now() - ready_at).count();
-  for (const PeerConfig& peer : Current()->peers) snapshot.peers[peer.name] = false;
-  for (const auto& [peer, at] : links->Linked()) snapshot.peers[peer] = true;
+  for (const PeerConfig& peer : Current()->peers) {
+    // Exactly the peers with a link have an entry about their clock.
+    snapshot.peers[peer.name] = snapshot.clocks_apart_ms.contains(peer.name);
+  }
   snapshot.stats = engine->stats();
   snapshot.process = ReadProcessUse();
   snapshot.store_bytes = store->DiskBytes();
@@ -500,10 +460,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, std::function<void(
   RETURN_IF_ERROR(UseTls(node->config.tls));
   RETURN_IF_ERROR(CheckExposure(node->config));
   RETURN_IF_ERROR(node->OpenPorts());
-  RETURN_IF_ERROR(node->OpenAccess());
-  node->MakeListener();
   RETURN_IF_ERROR(node->OpenStore());
-  RETURN_IF_ERROR(node->OpenBlobs());
   RETURN_IF_ERROR(node->StartEngine());
   RETURN_IF_ERROR(node->StartServer());
   node->ready_at = steady_clock::now();

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // blob_service.cc — see services.h.
-#include <grpcpp/grpcpp.h>
-
 #include <string_view>
 
 #include "kembar/v1/blob.grpc.pb.h"
-#include "node/rpc/calls.h"
+#include "node/rpc/services.h"
 #include "proto/wire/limits.h"
-#include "proto/wire/rpc_status.h"
 
 namespace kembar {
 namespace {
@@ -28,107 +25,70 @@ Result<std::vector<Digest>> ReadDigests(const Digests& in) {
   return digests;
 }
 
-using BlobMethods = v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service>;
+struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
+  using EnsureCall = WaitingCall<BlobService, v1::EnsureRequest, v1::EnsureResponse>;
 
-class EnsureCall final : public WaitingCall<v1::EnsureRequest, v1::EnsureResponse> {
- public:
-  EnsureCall(RpcServer* server, BlobMethods* service, const Gate* gate, BlobRunner* runner,
-             int64_t wait_ms)
-      : WaitingCall(server, gate), service_(service), runner_(runner), wait_ms_(wait_ms) {}
-
-  void Request(void* tag) {
-    service_->RequestEnsure(&context, &request_, &responder_, queue(), queue(), tag);
-  }
-  void Begin() {
-    const Result<std::string> log = gate_->Log(context, Right::kAppend, request_.log());
-    const auto digests = log.ok() ? ReadDigests(request_.digests()) : log.status();
-    if (!digests.ok()) return End(digests.status());
-    const uint64_t id = runner_->Ensure(*log, *digests, Kept([this](const Result<uint32_t>& sites) {
-      if (sites.ok()) response_.set_sites(*sites);
-      End(sites.status());
-    }));
-    Wait(wait_ms_, [this, id] { runner_->GiveUp(id); });
+  explicit BlobService(ServiceParts parts_in) : parts(std::move(parts_in)) {
+    parts.server->Serve<EnsureCall>(this, &BlobService::RequestEnsure, &BlobService::OnEnsure);
   }
 
- private:
-  BlobMethods* const service_;
-  BlobRunner* const runner_;
-  const int64_t wait_ms_;
-};
-
-class BlobService final : public BlobMethods {
- public:
-  BlobService(RpcServer* server, const Gate& gate, BlobStore* blobs, BlobRunner* runner,
-              int64_t wait_ms)
-      : gate_(gate), blobs_(blobs) {
-    server->Serve<EnsureCall>(this, &gate_, runner, wait_ms);
-  }
-
-  grpc::Status Missing(grpc::ServerContext* context, const v1::MissingRequest* request,
+  grpc::Status Missing(grpc::ServerContext* call, const v1::MissingRequest* request,
                        v1::MissingResponse* response) override {
-    return ToGrpc(Missing(*context, *request, response), context);
-  }
-  grpc::Status Put(grpc::ServerContext* context, const v1::PutRequest* request,
-                   v1::PutResponse* response) override {
-    return ToGrpc(Put(*context, *request, response), context);
+    return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
+      RETURN_IF_ERROR(parts.blobs->Renew(log, digests));
+      ASSIGN_OR_RETURN(const std::vector<Digest> missing, parts.blobs->Missing(log, digests));
+      for (const Digest& digest : missing) response->add_digests(std::string(AsBytes(digest)));
+      return Status();
+    });
   }
 
-  grpc::Status Get(grpc::ServerContext* context, const v1::GetRequest* request,
+  grpc::Status Put(grpc::ServerContext* call, const v1::PutRequest* request,
+                   v1::PutResponse* /*response*/) override {
+    return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
+      const std::vector<std::string_view> chunks(request->chunks().begin(),
+                                                 request->chunks().end());
+      size_t bytes = 0;
+      for (const std::string_view chunk : chunks) bytes += chunk.size();
+      if (bytes <= kPutBytesMax) return parts.blobs->Put(log, chunks).status();
+      return Status(Code::kInvalid,
+                    "chunks: more than " + std::to_string(kPutBytesMax) + " bytes together");
+    });
+  }
+
+  grpc::Status Get(grpc::ServerContext* call, const v1::GetRequest* request,
                    grpc::ServerWriter<v1::GetResponse>* writer) override {
-    return gate_.Stream(context, [&] { return ToGrpc(Get(*context, *request, writer), context); });
-  }
-
- private:
-  Status Get(const grpc::ServerContext& call, const v1::GetRequest& request,
-             grpc::ServerWriter<v1::GetResponse>* writer) const {
-    ASSIGN_OR_RETURN(const std::string log, gate_.Log(call, Right::kRead, request.log()));
-    ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request.digests()));
-    for (const Digest& digest : digests) {
-      v1::GetResponse response;
-      response.set_digest(std::string(AsBytes(digest)));
-      ASSIGN_OR_RETURN(*response.mutable_chunk(), blobs_->Get(log, digest));
-      if (call.IsCancelled() || !writer->Write(response)) {
-        return {Code::kCancelled, "the caller went away"};
+    return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
+      ASSIGN_OR_RETURN(const auto slot, parts.gate->EnterStream(*call));
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
+      for (const Digest& digest : digests) {
+        v1::GetResponse response;
+        ASSIGN_OR_RETURN(*response.mutable_chunk(), parts.blobs->Get(log, digest));
+        if (!writer->Write(response)) return CallerGone();
       }
-    }
+      return Status();
+    });
+  }
+
+  Status OnEnsure(const std::shared_ptr<EnsureCall>& call) {
+    ASSIGN_OR_RETURN(const std::string log,
+                     parts.gate->Log(call->context, Right::kAppend, call->request.log()));
+    ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(call->request.digests()));
+    const uint64_t id = parts.runner->Ensure(log, digests, [call](const Result<uint32_t>& sites) {
+      if (sites.ok()) call->response.set_sites(*sites);
+      call->End(sites.status());
+    });
+    call->Wait([this, id] { parts.runner->GiveUp(id); });
     return {};
   }
 
-  Status Missing(const grpc::ServerContext& call, const v1::MissingRequest& request,
-                 v1::MissingResponse* response) const {
-    ASSIGN_OR_RETURN(const std::string log, gate_.Log(call, Right::kAppend, request.log()));
-    ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request.digests()));
-    RETURN_IF_ERROR(blobs_->Renew(log, digests));
-    ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, digests));
-    for (const Digest& digest : missing) response->add_digests(std::string(AsBytes(digest)));
-    return {};
-  }
-
-  Status Put(const grpc::ServerContext& call, const v1::PutRequest& request,
-             v1::PutResponse* response) const {
-    ASSIGN_OR_RETURN(const std::string log, gate_.Log(call, Right::kAppend, request.log()));
-    const std::vector<std::string_view> chunks(request.chunks().begin(), request.chunks().end());
-    size_t bytes = 0;
-    for (const std::string_view chunk : chunks) bytes += chunk.size();
-    if (bytes > kPutBytesMax) {
-      return {Code::kInvalid,
-              "chunks: more than " + std::to_string(kPutBytesMax) + " bytes together"};
-    }
-    uint64_t stored = 0;
-    Status put = blobs_->Put(log, chunks, &stored).status();
-    response->set_stored(stored);
-    return put;
-  }
-
-  const Gate gate_;
-  BlobStore* const blobs_;
+  const ServiceParts parts;
 };
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> NewBlobService(RpcServer* server, const Gate& gate, BlobStore* blobs,
-                                              BlobRunner* runner, int64_t wait_ms) {
-  return std::make_unique<BlobService>(server, gate, blobs, runner, wait_ms);
+std::unique_ptr<grpc::Service> NewBlobService(const ServiceParts& parts) {
+  return std::make_unique<BlobService>(parts);
 }
 
 }  // namespace kembar

@@ -9,13 +9,11 @@
 #include <utility>
 
 #include "kembar/v1/replication.pb.h"
-#include "node/content/spot_checks.h"
 #include "node/service/compression.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/utf8.h"
-#include "replicator/content/ledger.h"
 
 namespace kembar {
 namespace {
@@ -44,17 +42,6 @@ Status CheckNames(std::initializer_list<const std::string*> names) {
 
 // ---- Entries -----------------------------------------------------------------------------------
 
-// Sets frames_zstd and returns true if compression saves at least a tenth.
-bool CompressFrames(const FrameBatch& batch, v1::Entries* out) {
-  std::string plain;
-  plain.reserve(batch.bytes + batch.frames.size() * 5);
-  ByteWriter writer(&plain);
-  for (const std::string& frame : batch.frames) writer.Str(frame);
-  if (!Compress(plain, out->mutable_frames_zstd())) return false;
-  out->set_frames_bytes(plain.size());
-  return true;
-}
-
 void WriteEntries(const Entries& in, size_t compress_from, v1::Entries* out) {
   out->set_epoch(in.epoch);
   out->set_primary(in.primary);
@@ -65,9 +52,14 @@ void WriteEntries(const Entries& in, size_t compress_from, v1::Entries* out) {
   out->set_first_index(batch.first_index);
   out->set_prev_root(BytesOf(batch.prev_root));
   out->set_root(BytesOf(batch.root));
-  if (compress_from != 0 && batch.bytes >= compress_from && CompressFrames(batch, out)) return;
-  out->mutable_frames()->Reserve(static_cast<int>(batch.frames.size()));
-  for (const std::string& frame : batch.frames) out->add_frames(frame);
+  if (compress_from != 0 && batch.bytes >= compress_from) {
+    std::string plain;
+    plain.reserve(batch.bytes + batch.frames.size() * 5);
+    ByteWriter writer(&plain);
+    for (const std::string& frame : batch.frames) writer.Str(frame);
+    if (Compress(plain, out->mutable_frames_zstd())) return out->set_frames_bytes(plain.size());
+  }
+  out->mutable_frames()->Assign(batch.frames.begin(), batch.frames.end());
 }
 
 Status DecompressFrames(const v1::Entries& in, FrameBatch* out) {

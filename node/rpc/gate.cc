@@ -4,7 +4,6 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include <algorithm>
 #include <mutex>
 #include <vector>
 
@@ -58,25 +57,25 @@ void LimitThreadsOfCallers() {
   std::call_once(once, [] { grpc::Server::SetGlobalCallbacks(new ThreadLimit); });
 }
 
-Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& call) const {
+Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& call) {
   std::string caller = ForeignInstitution(call);
   const size_t foreign = caller.empty() ? 0 : 1;
   if (caller.empty()) caller = CallerOf(call);
-  const MutexLock lock(&counts_->mutex);
-  const auto his = counts_->of.find(caller);
-  const bool too_many = his != counts_->of.end() && his->second >= each_caller_;
-  if (too_many || counts_->foreign + foreign > kForeignShares * each_caller_) {
+  const MutexLock lock(&mutex_);
+  const auto his = of_.find(caller);
+  const bool too_many = his != of_.end() && his->second >= each_caller_;
+  if (too_many || foreign_ + foreign > kForeignShares * each_caller_) {
     const std::string why =
         (too_many ? caller + " has" : "other institutions have") + " too many unread answers";
     ReportRefusal(Refused::kStream, CallerOf(call), why);
     return Status(Code::kFull, why, "read them to their end, or cancel them");
   }
-  ++counts_->of[caller];
-  counts_->foreign += foreign;
-  return std::shared_ptr<void>(nullptr, [counts = counts_, caller, foreign](void*) {
-    const MutexLock leave(&counts->mutex);
-    counts->foreign -= foreign;
-    if (--counts->of[caller] == 0) counts->of.erase(caller);
+  ++of_[caller];
+  foreign_ += foreign;
+  return std::shared_ptr<void>(nullptr, [this, caller, foreign](void*) {
+    const MutexLock leave(&mutex_);
+    foreign_ -= foreign;
+    if (--of_[caller] == 0) of_.erase(caller);
   });
 }
 
@@ -132,10 +131,6 @@ Result<std::string> Gate::LogToAppend(const grpc::ServerContextBase& call, const
 
 std::string Gate::Actor(const grpc::ServerContextBase& call, const std::string& said) const {
   return access_ == nullptr ? said : CallerOf(call);
-}
-
-std::string Gate::Signed(const grpc::ServerContextBase& call, const std::string& text) const {
-  return access_ == nullptr ? text : CallerOf(call) + ": " + text;
 }
 
 grpc::Status Gate::Answer(const std::string& log, const Status& status,

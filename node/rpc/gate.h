@@ -6,11 +6,9 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "node/engine/engine.h"
 #include "node/rpc/access.h"
@@ -29,16 +27,13 @@ class StreamLimit {
  public:
   explicit StreamLimit(size_t each_caller) : each_caller_(each_caller) {}
   // The answer counts as long as the result lives. kFull: this caller has too many.
-  Result<std::shared_ptr<void>> Enter(const grpc::ServerContextBase& call) const;
+  Result<std::shared_ptr<void>> Enter(const grpc::ServerContextBase& call);
 
  private:
-  struct Counts {
-    Mutex mutex;
-    std::map<std::string, size_t> of GUARDED_BY(mutex);  // by caller
-    size_t foreign GUARDED_BY(mutex) = 0;
-  };
-  size_t each_caller_;
-  std::shared_ptr<Counts> counts_ = std::make_shared<Counts>();
+  const size_t each_caller_;
+  Mutex mutex_;
+  std::map<std::string, size_t> of_ GUARDED_BY(mutex_);  // by caller
+  size_t foreign_ GUARDED_BY(mutex_) = 0;
 };
 
 // Every call that is served on a thread of gRPC's holds it as long as its caller likes: he need
@@ -49,10 +44,7 @@ void LimitThreadsOfCallers();
 class Gate {
  public:
   // Without `access` everybody may do everything.
-  Gate(Engine* engine, std::shared_ptr<Access> access = nullptr)  // NOLINT(*-explicit-constructor)
-      : engine_(engine), access_(std::move(access)) {}
-
-  Engine* engine() const { return engine_; }
+  Gate(Engine* engine, Access* access) : engine_(engine), access_(access) {}
 
   // The log that a call asks for; if it names none, the only one that its caller may use so.
   // kDenied: he has not this right there. kNotFound, kInvalid: there is none, or several.
@@ -64,33 +56,36 @@ class Gate {
   // For calls about a log that does not exist yet, and about several logs.
   Status Check(const grpc::ServerContextBase& call, const Wish& wish) const;
   Verdict Judge(const grpc::AuthContext& connection, const Wish& wish) const;
-  bool Allows(const grpc::ServerContextBase& call, const Wish& wish) const;
   // Whether callers are known by their certificates.
   bool knows_callers() const { return access_ != nullptr; }
   // Who gives an order: the certificate says it, and without one the caller himself.
   std::string Actor(const grpc::ServerContextBase& call, const std::string& said) const;
-  // A text for the log, after the name that the certificate says.
-  std::string Signed(const grpc::ServerContextBase& call, const std::string& text) const;
 
-  // Runs the handler of a streamed answer, which holds a thread until the client has read it.
-  template <class Context, class Handler>
-  auto Stream(Context* call, const Handler& handler) const -> decltype(handler()) {
-    const auto slot = threads_.Enter(*call);
-    return slot.ok() ? handler() : ToGrpc(slot.status(), call);
+  // Runs `handler` with the log that the call asks for, and returns the answer for its Status.
+  template <class Handler>
+  grpc::Status Serve(grpc::ServerContextBase* call, Right right, const std::string& asked,
+                     const Handler& handler) const {
+    const Result<std::string> log = Log(*call, right, asked);
+    return Answer(asked, log.ok() ? handler(*log) : log.status(), call);
+  }
+  // A streamed answer holds a thread until the client has read it. Its handler keeps the result.
+  Result<std::shared_ptr<void>> EnterStream(const grpc::ServerContextBase& call) {
+    return streams_.Enter(call);
   }
 
-  // Like ToGrpc, for what a client of the Log, Admin or Blob service is told. kNotPrimary also
-  // names the primary. kCancelled means that the node is stopping, so the client may retry:
-  // kUnavailable.
+  // Like ToGrpc, but kNotPrimary also names the primary. kCancelled means that the node is
+  // stopping, so the client may retry: it becomes kUnavailable.
   //
   // kNotPrimary asks the engine, so don't call this inside one of its callbacks.
   grpc::Status Answer(const std::string& log, const Status& status,
                       grpc::ServerContextBase* call) const;
 
  private:
-  Engine* engine_;
-  std::shared_ptr<Access> access_;
-  StreamLimit threads_{64};
+  bool Allows(const grpc::ServerContextBase& call, const Wish& wish) const;
+
+  Engine* const engine_;
+  Access* const access_;
+  StreamLimit streams_{64};
 };
 
 }  // namespace kembar

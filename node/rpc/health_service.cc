@@ -17,8 +17,7 @@ constexpr int kHealthEveryMs = 200;
 
 class HealthService final : public grpc::health::v1::Health::Service {
  public:
-  HealthService(const Gate& gate, std::function<bool()> serving)
-      : gate_(gate), serving_(std::move(serving)) {}
+  explicit HealthService(ServiceParts parts) : parts_(std::move(parts)) {}
 
   grpc::Status Check(grpc::ServerContext* /*call*/, const HealthCheckRequest* request,
                      HealthCheckResponse* response) override {
@@ -29,15 +28,15 @@ class HealthService final : public grpc::health::v1::Health::Service {
 
   grpc::Status Watch(grpc::ServerContext* call, const HealthCheckRequest* request,
                      grpc::ServerWriter<HealthCheckResponse>* writer) override {
-    return gate_.Stream(call, [&] {
-      for (HealthCheckResponse sent; !call->IsCancelled(); ::poll(nullptr, 0, kHealthEveryMs)) {
-        const auto status = StatusOf(request->service());
-        if (status == sent.status()) continue;
-        sent.set_status(status);
-        if (!writer->Write(sent)) break;
-      }
-      return grpc::Status::CANCELLED;
-    });
+    const auto slot = parts_.gate->EnterStream(*call);
+    if (!slot.ok()) return ToGrpc(slot.status(), call);
+    for (HealthCheckResponse sent; !call->IsCancelled(); ::poll(nullptr, 0, kHealthEveryMs)) {
+      const auto status = StatusOf(request->service());
+      if (status == sent.status()) continue;
+      sent.set_status(status);
+      if (!writer->Write(sent)) break;
+    }
+    return grpc::Status::CANCELLED;
   }
 
  private:
@@ -45,19 +44,18 @@ class HealthService final : public grpc::health::v1::Health::Service {
     for (const char* known : {"", "kembar.v1.Log", "kembar.v1.Admin", "kembar.v1.Tender",
                               "kembar.v1.Blob", "kembar.v1.Replication"}) {
       if (service != known) continue;
-      return serving_() ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING;
+      return parts_.serving() ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING;
     }
     return HealthCheckResponse::SERVICE_UNKNOWN;
   }
 
-  const Gate gate_;
-  const std::function<bool()> serving_;
+  const ServiceParts parts_;
 };
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> NewHealthService(const Gate& gate, std::function<bool()> serving) {
-  return std::make_unique<HealthService>(gate, std::move(serving));
+std::unique_ptr<grpc::Service> NewHealthService(const ServiceParts& parts) {
+  return std::make_unique<HealthService>(parts);
 }
 
 }  // namespace kembar

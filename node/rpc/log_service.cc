@@ -1,114 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_service.cc — see services.h and calls.h: the service, unary Append, SourcePosition.
+// log_service.cc — see services.h.
 #include <algorithm>
+#include <deque>
+#include <optional>
 #include <utility>
 
-#include "node/rpc/calls.h"
+#include "kembar/v1/log.grpc.pb.h"
+#include "node/rpc/services.h"
 #include "proto/wire/convert.h"
-#include "proto/wire/rpc_status.h"
+#include "proto/wire/limits.h"
 #include "replicator/log/items.h"
 
 namespace kembar {
 namespace {
 
-class AppendCall final : public WaitingCall<v1::AppendRequest, v1::AppendResponse> {
- public:
-  AppendCall(RpcServer* server, const LogCalls* calls)
-      : WaitingCall(server, &calls->gate), calls_(calls) {}
-
-  void Request(void* tag) {
-    calls_->service->RequestAppend(&context, &request_, &responder_, queue(), queue(), tag);
-  }
-  void Begin() {
-    const Result<std::string> log = gate_->LogToAppend(context, request_.log(), request_.source());
-    AppendRequest append;
-    const Status status = log.ok() ? FromProto(&request_, &append) : log.status();
-    if (!status.ok()) return End(status);
-    const Ticket ticket = calls_->Append(*log, std::move(append), Kept([this](const Reply& reply) {
-      FillResponse(reply, request_.position(), &response_);
-      End(reply.status);
-    }));
-    Wait(calls_->options.append_wait_ms,
-         [this, log = *log, ticket] { calls_->engine->GiveUp(log, ticket); });
-  }
-
- private:
-  const LogCalls* const calls_;
-};
-
-class PositionCall final
-    : public WaitingCall<v1::SourcePositionRequest, v1::SourcePositionResponse> {
- public:
-  PositionCall(RpcServer* server, const LogCalls* calls)
-      : WaitingCall(server, &calls->gate), calls_(calls) {}
-
-  void Request(void* tag) {
-    calls_->service->RequestSourcePosition(&context, &request_, &responder_, queue(), queue(), tag);
-  }
-  void Begin() {
-    calls_->workers->Run(Kept([this] { End(Find()); }));
-  }
-
- private:
-  Status Find() {
-    ASSIGN_OR_RETURN(const std::string log, gate_->Log(context, Right::kRead, request_.log()));
-    if (request_.source().empty()) return {Code::kInvalid, "source: must be named"};
-    const Engine& engine = *calls_->engine;
-    ASSIGN_OR_RETURN(const SourcePosition last,
-                     engine.store()->LastPosition(log, request_.source(), engine.CommitIndex(log)));
-    response_.set_position(last.position);
-    response_.set_index(last.index);
-    return {};
-  }
-
-  const LogCalls* const calls_;
-};
-
-class LogService final : public v1::Log::AsyncService {
- public:
-  LogService(RpcServer* server, const Gate& gate, const LogServiceOptions& options)
-      : calls_{this, gate, gate.engine(), options, &workers_} {
-    server->Serve<AppendCall>(&calls_);
-    server->Serve<PositionCall>(&calls_);
-    ServeAppendStream(server, &calls_);
-    ServeReadAndWatch(server, &calls_);
-  }
-
- private:
-  Workers workers_{"kembar-log", 2};
-  const LogCalls calls_;
-};
-
-}  // namespace
-
-std::chrono::steady_clock::time_point GiveUpTime(const grpc::ServerContextBase& call,
-                                                 int64_t wait_ms) {
-  using std::chrono::milliseconds;
-  std::chrono::nanoseconds wait = milliseconds(wait_ms);
-  const std::chrono::nanoseconds left = call.deadline() - std::chrono::system_clock::now();
-  if (left < std::chrono::hours(24 * 365)) {  // above this, the client has set no deadline
-    const auto margin =
-        std::clamp<std::chrono::nanoseconds>(left / 10, milliseconds(5), milliseconds(200));
-    wait = std::max(left - margin, std::chrono::nanoseconds(0));
-  }
-  return std::chrono::steady_clock::now() + wait;
-}
-
-Ticket LogCalls::Append(const std::string& log, AppendRequest request, Engine::ReplyFn then) const {
-  return engine->Append(
-      log, std::move(request), [this, log, then = std::move(then)](const Reply& reply) {
-        if (!reply.status.ok() || reply.repeated == nullptr) return then(reply);
-        workers->Run([this, log, reply, then] {
-          const AppendRequest& asked = *reply.repeated;
-          Reply whole = reply;
-          const Result<uint64_t> last =
-              FindBatch(*engine->store(), log, asked.source, asked.position, asked.drafts);
-          whole.status = last.status();
-          if (last.ok()) whole.index = *last;
-          then(whole);
-        });
-      });
-}
+constexpr size_t kWaitingBytesMax = size_t{8} << 20;  // of a stream's requests without an answer
+// The first answer is small, and each answer that the client reads doubles the size of the next. So
+// a client that reads nothing costs little.
+constexpr size_t kFirstBatchBytes = size_t{16} << 10;
+constexpr size_t kBatchBytesMax = size_t{256} << 10;
 
 void FillResponse(const Reply& reply, uint64_t position, v1::AppendResponse* out) {
   out->set_index(reply.index);
@@ -118,9 +28,309 @@ void FillResponse(const Reply& reply, uint64_t position, v1::AppendResponse* out
   out->set_position(position);
 }
 
-std::unique_ptr<grpc::Service> NewLogService(RpcServer* server, const Gate& gate,
-                                             const LogServiceOptions& options) {
-  return std::make_unique<LogService>(server, gate, options);
+struct LogService final : v1::Log::AsyncService {
+  using AppendCall = WaitingCall<LogService, v1::AppendRequest, v1::AppendResponse>;
+  using PositionCall =
+      WaitingCall<LogService, v1::SourcePositionRequest, v1::SourcePositionResponse>;
+
+  explicit LogService(ServiceParts parts_in) : parts(std::move(parts_in)) {}
+
+  Status OnAppend(const std::shared_ptr<AppendCall>& call) {
+    v1::AppendRequest& request = call->request;
+    ASSIGN_OR_RETURN(const std::string log,
+                     parts.gate->LogToAppend(call->context, request.log(), request.source()));
+    AppendRequest append;
+    RETURN_IF_ERROR(FromProto(&request, &append));
+    const Ticket ticket = Submit(log, std::move(append), [call](const Reply& reply) {
+      FillResponse(reply, call->request.position(), &call->response);
+      call->End(reply.status);
+    });
+    call->Wait([this, log, ticket] { parts.engine->GiveUp(log, ticket); });
+    return {};
+  }
+
+  Status OnPosition(const std::shared_ptr<PositionCall>& call) {
+    ASSIGN_OR_RETURN(const std::string log,
+                     parts.gate->Log(call->context, Right::kRead, call->request.log()));
+    if (call->request.source().empty()) return {Code::kInvalid, "source: must be named"};
+    workers.Run([call, log, engine = parts.engine] {
+      const auto last =
+          engine->store()->LastPosition(log, call->request.source(), engine->CommitIndex(log));
+      if (!last.ok()) return call->End(last.status());
+      call->response.set_position(last->position);
+      call->response.set_index(last->index);
+      call->End({});
+    });
+    return {};
+  }
+
+  // Appends, and returns the ticket. `then` receives the reply on any thread. If the position was
+  // taken already, a worker first compares what the log holds there with the request: kGap if they
+  // differ.
+  Ticket Submit(const std::string& log, AppendRequest request, Engine::ReplyFn then) {
+    return parts.engine->Append(
+        log, std::move(request), [this, log, then = std::move(then)](const Reply& reply) {
+          if (!reply.status.ok() || reply.repeated == nullptr) return then(reply);
+          workers.Run([this, log, reply, then] {
+            const AppendRequest& asked = *reply.repeated;
+            Reply whole = reply;
+            const Result<uint64_t> last =
+                FindBatch(*parts.engine->store(), log, asked.source, asked.position, asked.drafts);
+            whole.status = last.status();
+            if (last.ok()) whole.index = *last;
+            then(whole);
+          });
+        });
+  }
+
+  const ServiceParts parts;
+  StreamLimit readers{1'024};  // of the calls of Read and Watch
+  Workers workers{"kembar-log", 2};
+};
+
+// Reads a bounded number of requests ahead, appends them as they come, and answers in order. The
+// first failure ends the stream.
+class AppendStream final : public Call {
+ public:
+  AppendStream(RpcServer* server, LogService* service) : Call(server), service_(service) {}
+
+  void Request(void* tag) override {
+    service_->RequestAppendStream(&context, &stream_, queue(), queue(), tag);
+  }
+  void Begin() override { ReadMore(); }
+  // Gives up all requests that have no answer yet.
+  void OnCancel() override {
+    ended_ = true;
+    for (const Pending& pending : std::exchange(pending_, {})) {
+      if (!pending.reply) engine_->GiveUp(pending.log, pending.ticket);
+    }
+  }
+
+ private:
+  // A request whose answer has not been sent yet.
+  struct Pending {
+    uint64_t position = 0;
+    size_t bytes = 0;
+    std::string log;
+    Ticket ticket = 0;
+    EventLoop::Clock::time_point give_up_at;
+    std::optional<Reply> reply;
+  };
+
+  void ReadMore() {
+    const bool full =
+        pending_.size() >= service_->parts.stream_requests_max || bytes_ >= kWaitingBytesMax;
+    if (ended_ || no_more_ || full || std::exchange(reading_, true)) return;
+    stream_.Read(&request_, Then([this](bool ok) {
+      reading_ = false;
+      if (!ok) no_more_ = true;
+      if (!ended_ && !no_more_) TakeMessage();
+      Proceed();
+    }));
+  }
+
+  void TakeMessage() {
+    // If there are too many, they stay in the first request, and FromProto refuses that one.
+    google::protobuf::RepeatedPtrField<v1::AppendRequest> more;
+    if (request_.more_size() < kAppendsInMessageMax) more.Swap(request_.mutable_more());
+    grouped_ = grouped_ || !more.empty();
+    const auto give_up_at = GiveUpTime(service_->parts.wait_ms);
+    if (!std::exchange(timed_, true)) SetTimer(give_up_at, [this] { OnTimer(); });
+    for (int i = 0; i <= more.size() && !no_more_; ++i) {
+      v1::AppendRequest& request = i == 0 ? request_ : more[i - 1];
+      Pending& pending = pending_.emplace_back(Pending{.position = request.position(),
+                                                       .bytes = request.ByteSizeLong(),
+                                                       .give_up_at = give_up_at});
+      bytes_ += pending.bytes;
+      const Status status = Append(&request, /*first=*/i == 0, &pending);
+      if (!status.ok()) OnReply(&pending, {.status = status});
+    }
+  }
+
+  Status Append(v1::AppendRequest* request, bool first, Pending* pending) {
+    // The caller's right is checked once for each message, and again when log or source change.
+    pending->log = request->log();
+    if (first || request->log() != last_log_ || request->source() != last_source_) {
+      ASSIGN_OR_RETURN(pending->log, service_->parts.gate->LogToAppend(context, request->log(),
+                                                                       request->source()));
+    }
+    AppendRequest append;
+    RETURN_IF_ERROR(FromProto(request, &append));
+    // Each request continues the one before it. If that one is refused, this one is refused too, so
+    // that the client can send both again in order.
+    if (pending->log == last_log_ && append.source == last_source_ && !append.after_position) {
+      append.after_position = last_position_;
+    }
+    last_log_ = pending->log;
+    last_source_ = append.source;
+    last_position_ = append.position;
+    pending->ticket =
+        service_->Submit(pending->log, std::move(append),
+                         Kept([this, pending](const Reply& reply) { OnReply(pending, reply); }));
+    return {};
+  }
+
+  // Any thread may call this. `pending` stays in its place until it has a reply or the stream ends.
+  void OnReply(Pending* pending, const Reply& reply) {
+    if (!loop()->IsCurrent()) return Later([=, this] { OnReply(pending, reply); });
+    if (ended_) return;
+    pending->reply = reply;
+    if (!reply.status.ok()) no_more_ = true;
+    // The other replies of the engine's turn come first, so that they share one message.
+    if (pending == &pending_.front()) Later([this] { Proceed(); });
+  }
+
+  void OnTimer() {
+    for (const Pending& pending : pending_) {
+      if (pending.give_up_at > EventLoop::Clock::now()) {
+        return SetTimer(pending.give_up_at, [this] { OnTimer(); });
+      }
+      if (!pending.reply) engine_->GiveUp(pending.log, pending.ticket);
+    }
+    timed_ = false;
+  }
+
+  void Proceed() {
+    if (!ended_ && !writing_) Answer();
+    ReadMore();
+  }
+
+  void Answer() {
+    if (pending_.empty() && no_more_) return End(grpc::Status::OK);
+    v1::AppendResponse response;
+    while (!pending_.empty() && pending_.front().reply && (grouped_ || !writing_)) {
+      const Pending& next = pending_.front();
+      if (!next.reply->status.ok()) {
+        if (writing_) break;
+        return End(service_->parts.gate->Answer(next.log, next.reply->status, &context));
+      }
+      FillResponse(*next.reply, next.position, writing_ ? response.add_more() : &response);
+      writing_ = true;
+      bytes_ -= next.bytes;
+      pending_.pop_front();
+    }
+    if (!writing_) return;
+    stream_.Write(response, Then([this](bool ok) {
+                    writing_ = false;
+                    ok ? Proceed() : context.TryCancel();
+                  }));
+  }
+
+  void End(const grpc::Status& status) {
+    stream_.Finish(status, Then([](bool) {}));
+    OnCancel();
+  }
+
+  LogService* const service_;
+  Engine* const engine_ = service_->parts.engine;
+  grpc::ServerAsyncReaderWriter<v1::AppendResponse, v1::AppendRequest> stream_{&context};
+  v1::AppendRequest request_;
+  std::deque<Pending> pending_;
+  size_t bytes_ = 0;  // of pending_
+  std::string last_log_, last_source_;
+  uint64_t last_position_ = 0;
+  bool reading_ = false;
+  bool writing_ = false;
+  bool timed_ = false;    // the timer is set
+  bool grouped_ = false;  // the client understands `more`
+  bool no_more_ = false;  // the client has sent everything, or a request has failed
+  bool ended_ = false;
+};
+
+// Read and Watch send committed records in batches, which a worker reads. A call waits for one
+// thing at a time: for a commit, for a worker, or for a write.
+class ReadCall final : public Call {
+ public:
+  ReadCall(RpcServer* server, LogService* service, bool follow)
+      : Call(server), service_(service), follow_(follow) {}
+
+  void Request(void* tag) override {
+    follow_ ? service_->RequestWatch(&context, &request_, &writer_, queue(), queue(), tag)
+            : service_->RequestRead(&context, &request_, &writer_, queue(), queue(), tag);
+  }
+  void Begin() override {
+    next_ = std::max<uint64_t>(request_.from(), 1);
+    Continue(/*woken=*/false);
+  }
+  void OnCancel() override {
+    cancelled_ = true;
+    engine_->CancelWait(wait_id_);
+  }
+
+ private:
+  void Continue(bool woken) {
+    if (cancelled_) return;
+    if (const Status allowed = Admit(); !allowed.ok()) return End(allowed);
+    const uint64_t to = request_.to() == 0 ? UINT64_MAX : request_.to();
+    const uint64_t commit = engine_->CommitIndex(log_);
+    if (const uint64_t limit = std::min(to, commit); next_ <= limit) {
+      return service_->workers.Run(Kept([this, limit, commit] { Send(limit, commit); }));
+    }
+    if (next_ > to || !follow_) return End({});
+    // The engine wakes a call without a new record only when it stops.
+    if (woken) return End({Code::kUnavailable, "the node is stopping", "go on at another node"});
+    wait_id_ = engine_->WaitCommit(log_, next_ - 1,
+                                   Kept([this] { Later([this] { Continue(/*woken=*/true); }); }));
+  }
+
+  // This runs before each answer, because the caller may lose his right while he follows the log.
+  Status Admit() {
+    ASSIGN_OR_RETURN(log_, service_->parts.gate->Log(context, Right::kRead, request_.log()));
+    if (entered_) return {};
+    ASSIGN_OR_RETURN(entered_, service_->readers.Enter(context));
+    return {};
+  }
+
+  void End(const Status& status) {
+    writer_.Finish(ToGrpc(status, &context), Then([](bool) {}));
+  }
+
+  // This runs on a worker.
+  void Send(uint64_t limit, uint64_t commit) {
+    if (const Status read = Fill(limit, commit); !read.ok()) return End(read);
+    batch_bytes_ = std::min(2 * batch_bytes_, kBatchBytesMax);
+    writer_.Write(response_,
+                  Then([this](bool ok) { ok ? Continue(/*woken=*/false) : context.TryCancel(); }));
+  }
+
+  Status Fill(uint64_t limit, uint64_t commit) {
+    ASSIGN_OR_RETURN(const auto batch, engine_->store()->Read(log_, next_, limit, batch_bytes_));
+    response_.Clear();
+    response_.set_commit_index(commit);
+    for (const std::string& frame : batch.frames) {
+      Status status = FrameToProto(frame, request_.with_frames(), response_.add_records());
+      if (!status.ok()) return status.Prepend("log " + log_ + " index " + std::to_string(next_));
+      ++next_;
+    }
+    return {};
+  }
+
+  LogService* const service_;
+  Engine* const engine_ = service_->parts.engine;
+  const bool follow_;
+  v1::ReadRequest request_;
+  v1::ReadResponse response_;
+  grpc::ServerAsyncWriter<v1::ReadResponse> writer_{&context};
+  std::string log_;
+  std::optional<std::shared_ptr<void>> entered_;  // counts this call
+  uint64_t next_ = 1;
+  size_t batch_bytes_ = kFirstBatchBytes;
+  uint64_t wait_id_ = 0;
+  bool cancelled_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> NewLogService(const ServiceParts& parts) {
+  auto service = std::make_unique<LogService>(parts);
+  RpcServer& server = *parts.server;
+  server.Serve<LogService::AppendCall>(service.get(), &LogService::RequestAppend,
+                                       &LogService::OnAppend);
+  server.Serve<LogService::PositionCall>(service.get(), &LogService::RequestSourcePosition,
+                                         &LogService::OnPosition);
+  server.Serve<AppendStream>(service.get());
+  for (const bool follow : {false, true}) server.Serve<ReadCall>(service.get(), follow);
+  return service;
 }
 
 }  // namespace kembar

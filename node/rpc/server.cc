@@ -2,6 +2,8 @@
 // server.cc — see server.h.
 #include "node/rpc/server.h"
 
+#include <algorithm>
+
 namespace kembar {
 namespace {
 
@@ -26,8 +28,21 @@ void RpcServer::Poll(EventLoop::Clock::time_point until) {
 Status RpcServer::Start() {
   server_ = builder_.BuildAndStart();
   if (server_ == nullptr) return {Code::kIo, "gRPC could not start"};
-  for (const EventLoop::Job& accept : methods_) loop_.RunAndWait(accept);
+  for (const MakeCall& make : methods_) loop_.RunAndWait([&] { Accept(&make); });
   return {};
+}
+
+void RpcServer::Accept(const MakeCall* make) {
+  const std::shared_ptr<Call> call = (*make)();
+  Completions::Handler* const ended = Completions::Then([call](bool) {
+    if (call->context.IsCancelled()) call->OnCancel();
+  });
+  call->context.AsyncNotifyWhenDone(ended);
+  call->Request(Completions::Then([=, this](bool ok) {
+    if (!ok) return delete ended;  // the server stops, and gRPC does not return this tag
+    Accept(make);
+    call->Begin();
+  }));
 }
 
 void RpcServer::Stop(std::chrono::milliseconds patience) {
@@ -54,6 +69,18 @@ Call::~Call() {
 void Call::SetTimer(EventLoop::Clock::time_point when, EventLoop::Job fire) {
   loop()->Cancel(timer_);
   timer_ = loop()->At(when, IfAlive(std::move(fire)));
+}
+
+EventLoop::Clock::time_point Call::GiveUpTime(int64_t wait_ms) const {
+  using std::chrono::milliseconds;
+  std::chrono::nanoseconds wait = milliseconds(wait_ms);
+  const std::chrono::nanoseconds left = context.deadline() - std::chrono::system_clock::now();
+  if (left < std::chrono::hours(24 * 365)) {  // above this, the client has set no deadline
+    const auto margin =
+        std::clamp<std::chrono::nanoseconds>(left / 10, milliseconds(5), milliseconds(200));
+    wait = std::max(left - margin, std::chrono::nanoseconds(0));
+  }
+  return std::chrono::steady_clock::now() + wait;
 }
 
 }  // namespace kembar

@@ -23,6 +23,8 @@
 
 namespace kembar {
 
+class Call;
+
 class RpcServer {
  public:
   RpcServer();
@@ -33,14 +35,10 @@ class RpcServer {
     return static_cast<grpc::ServerCompletionQueue*>(completions_.queue());
   }
 
-  // From Start on, each call of one method gets a new T(this, arguments...). T is a Call that has:
-  //   context        its grpc::ServerContext
-  //   Request(tag)   asks the service for the next call of the method
-  //   Begin()        runs when that call has come
-  //   OnCancel()     runs if the caller goes away, possibly before Begin
+  // From Start on, each call of one method gets a new T(this, arguments...), which is a Call.
   template <class T, class... Arguments>
   void Serve(Arguments... arguments) {
-    methods_.push_back([=, this] { Accept<T>(arguments...); });
+    methods_.push_back([=, this] { return std::make_shared<T>(this, arguments...); });
   }
 
   Status Start();
@@ -50,19 +48,8 @@ class RpcServer {
  private:
   friend class Call;
 
-  template <class T, class... Arguments>
-  void Accept(const Arguments&... arguments) {
-    const auto call = std::make_shared<T>(this, arguments...);
-    Completions::Handler* const ended = Completions::Then([call](bool) {
-      if (call->context.IsCancelled()) call->OnCancel();
-    });
-    call->context.AsyncNotifyWhenDone(ended);
-    call->Request(Completions::Then([=, this](bool ok) {
-      if (!ok) return delete ended;  // the server stops, and gRPC does not return this tag
-      Accept<T>(arguments...);
-      call->Begin();
-    }));
-  }
+  using MakeCall = std::function<std::shared_ptr<Call>()>;
+  void Accept(const MakeCall* make);
   void Poll(EventLoop::Clock::time_point until);
 
   Mutex mutex_;
@@ -70,7 +57,7 @@ class RpcServer {
   size_t calls_ GUARDED_BY(mutex_) = 0;
   grpc::ServerBuilder builder_;
   Completions completions_;
-  std::vector<EventLoop::Job> methods_;
+  std::vector<MakeCall> methods_;
   std::unique_ptr<grpc::Server> server_;
   EventLoop loop_;
 };
@@ -81,6 +68,11 @@ class Call : public std::enable_shared_from_this<Call> {
  public:
   explicit Call(RpcServer* server);
   virtual ~Call();
+
+  virtual void Request(void* tag) = 0;  // asks the service for the next call of the method
+  virtual void Begin() = 0;             // that call has come
+  virtual void OnCancel() = 0;          // the caller has gone away, possibly before Begin
+  grpc::ServerContext context;
 
  protected:
   // Wraps `function` so that it keeps this call alive.
@@ -107,6 +99,9 @@ class Call : public std::enable_shared_from_this<Call> {
   }
   // Replaces the one timer of this call. The timer does not keep the call alive.
   void SetTimer(EventLoop::Clock::time_point when, EventLoop::Job fire);
+  // When to stop waiting for a result: a little before the client's deadline, so that the client
+  // still gets the reason. If the client has no deadline, after `wait_ms`.
+  EventLoop::Clock::time_point GiveUpTime(int64_t wait_ms) const;
 
   EventLoop* loop() const { return server_->loop(); }
   grpc::ServerCompletionQueue* queue() const { return server_->queue(); }

@@ -66,20 +66,15 @@ grpc::StatusCode ToGrpcCode(Code code) {
   return grpc::StatusCode::INTERNAL;
 }
 
-Code FromGrpcCode(grpc::StatusCode code) {
-  // The certificate of this connection counts no more. A new connection may show a renewed one.
-  if (code == grpc::StatusCode::UNAUTHENTICATED) return Code::kUnavailable;
+// The one of our codes for `wire` that has this name, and otherwise the first.
+Code FromGrpcCode(grpc::StatusCode wire, std::string_view name) {
+  // The certificate of this connection is no longer valid. A new connection may show a renewed one.
+  if (wire == grpc::StatusCode::UNAUTHENTICATED) return Code::kUnavailable;
+  std::optional<Code> found;
   for (const auto& [ours, grpcs] : kCodes) {
-    if (grpcs == code) return ours;
+    if (grpcs == wire && (!found || CodeName(ours) == name)) found = ours;
   }
-  return Code::kInternal;
-}
-
-std::optional<Code> CodeFromName(std::string_view name) {
-  for (const auto& [code, grpcs] : kCodes) {
-    if (CodeName(code) == name) return code;
-  }
-  return std::nullopt;
+  return found.value_or(Code::kInternal);
 }
 
 constexpr std::string_view kMisfit = "the certificates do not fit";
@@ -135,17 +130,16 @@ void AddPrimary(const PrimaryHint& primary, grpc::ServerContextBase* context) {
 
 Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) {
   if (status.ok()) return {};
-  Code code = FromGrpcCode(status.error_code());
-  const std::optional<Code> exact = CodeFromName(Trailing(context, kCodeKey));
-  // A code that does not fit its gRPC code was not written by ToGrpc.
-  if (exact && ToGrpcCode(*exact) == status.error_code()) code = *exact;
+  const std::string name = Trailing(context, kCodeKey);
+  const bool of_node = !name.empty();  // otherwise gRPC itself has made this status
+  const Code code = FromGrpcCode(status.error_code(), name);
   std::string text = status.error_message();
   // The node's gRPC has no memory or thread left for the moment. That is worth another try.
-  if (!exact && code == Code::kFull && text.find("larger than max") == text.npos) {
+  if (!of_node && code == Code::kFull && text.find("larger than max") == text.npos) {
     return {Code::kUnavailable, std::move(text), "the node is too busy; try again"};
   }
   for (const Reason& reason : kReasons) {
-    if (exact || text.find(reason.grpc) == text.npos) continue;  // keep a node's own text
+    if (of_node || text.find(reason.grpc) == text.npos) continue;
     return {code, std::string(reason.message), std::string(reason.hint)};
   }
   if (text.empty()) text = CodeName(code);

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "kembar/v1/replication.grpc.pb.h"
-#include "node/rpc/replication_link.h"
+#include "node/rpc/links.h"
 #include "node/service/clock.h"
 #include "node/service/refusals.h"
 #include "proto/wire/connection.h"
@@ -34,14 +34,15 @@ struct More {
   int64_t born_us = 0;
   std::map<std::string, PeerIdentity> known;
   std::vector<LinkLimit> limits;
-  LinkBlobs blobs;
+  decltype(LinkOptions::on_link) on_link = [](auto...) {};
+  decltype(LinkOptions::on_documents) on_documents = [](auto...) {};
   size_t inbox_bytes_max = size_t{64} << 20;
 };
 
 // A node with engine, links and a server.
 class LinkedNode {
  public:
-  LinkedNode(const std::string& name, int port, std::vector<PeerConfig> peers,
+  LinkedNode(const std::string& name, int port, const std::vector<PeerConfig>& peers,
              const std::string& uuid = {}, More more = {})
       : store_("uuid-" + (uuid.empty() ? name : uuid)) {
     EngineOptions engine;
@@ -56,29 +57,25 @@ class LinkedNode {
         });
     LinkOptions options;
     options.node = name;
-    options.node_uuid = store_.node_uuid();
+    options.identity = {store_.node_uuid(), more.born_us};
     options.address = At(port);
-    options.peers = std::move(peers);
-    options.version = "test";
     options.ping_ms = 100;
     options.silence_ms = 600;
-    options.born_us = more.born_us;
     options.known = std::move(more.known);
-    options.limits = std::move(more.limits);
-    options.blobs = std::move(more.blobs);
+    options.on_link = more.on_link;
+    options.on_documents = more.on_documents;
     options.inbox_bytes_max = more.inbox_bytes_max;
     options.remember = [this](const std::string& peer, const PeerIdentity& identity) {
       std::lock_guard lock(mutex_);
       remembered_[peer] = identity;
       return Status();
     };
-    links_ = NewLinkManager(&server_, options, engine_.get());
+    links_ = std::make_unique<Links>(&server_, options, engine_.get());
     EXPECT_TRUE(engine_->Start().ok());
     int bound = 0;
     Listen(At(port), server_.builder(), &bound);
-    server_.builder()->RegisterService(links_->service());
+    links_->Configure(peers, more.limits);
     EXPECT_TRUE(server_.Start().ok());
-    links_->Start();
   }
   ~LinkedNode() {
     engine_->Stop();
@@ -87,7 +84,24 @@ class LinkedNode {
   }
 
   Engine& engine() { return *engine_; }
-  LinkManager& links() { return *links_; }
+  // The address of each peer that has a link.
+  std::map<std::string, std::string> Linked() const {
+    std::map<std::string, std::string> addresses;
+    for (const auto& [name, peer] : links_->Peers()) {
+      if (peer.linked) addresses[name] = peer.address;
+    }
+    return addresses;
+  }
+  std::map<std::string, std::string> Refused() const {
+    std::map<std::string, std::string> reasons;
+    for (const auto& [name, peer] : links_->Peers()) {
+      if (!peer.refused.empty()) reasons[name] = peer.refused;
+    }
+    return reasons;
+  }
+  int64_t ClocksApartMs(const std::string& peer) const {
+    return links_->Peers()[peer].clocks_apart_ms;
+  }
   MemoryStore& store() { return store_; }
   PeerIdentity Remembered(const std::string& peer) {
     std::lock_guard lock(mutex_);
@@ -110,12 +124,11 @@ class LinkedNode {
   MemoryStore store_;
   RpcServer server_;
   std::unique_ptr<Engine> engine_;
-  std::unique_ptr<LinkManager> links_;
+  std::unique_ptr<Links> links_;
 };
 
 bool Linked(LinkedNode& a, LinkedNode& b) {
-  return WaitUntil(
-      [&] { return a.links().Linked().size() == 1 && b.links().Linked().size() == 1; });
+  return WaitUntil([&] { return a.Linked().size() == 1 && b.Linked().size() == 1; });
 }
 
 void Replicates(LinkedNode& primary, const std::string& a, const std::string& b) {
@@ -133,7 +146,7 @@ TEST(Link, ThePrimaryDials) {
   LinkedNode jambi("jambi", b, {{"tebo", ""}});
   LinkedNode tebo("tebo", a, {{"jambi", At(b)}});
   ASSERT_TRUE(Linked(tebo, jambi));
-  EXPECT_THAT(tebo.links().Linked(), ElementsAre(Pair("jambi", At(b))));
+  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", At(b))));
   Replicates(tebo, "tebo", "jambi");
   EXPECT_EQ(*tebo.store().RootAt("log", 21), *jambi.store().RootAt("log", 21));
 }
@@ -161,7 +174,7 @@ TEST(Link, BothDialAndOneLinkStays) {
   LinkedNode jambi("jambi", b, {{"tebo", At(a)}});
   ASSERT_TRUE(Linked(tebo, jambi));
   Replicates(tebo, "tebo", "jambi");
-  EXPECT_THAT(tebo.links().Linked(), ElementsAre(Pair("jambi", At(b))));
+  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", At(b))));
 }
 
 TEST(Link, ComesBackAfterARestart) {
@@ -170,7 +183,7 @@ TEST(Link, ComesBackAfterARestart) {
   auto jambi = std::make_unique<LinkedNode>("jambi", b, std::vector<PeerConfig>{{"tebo", At(a)}});
   ASSERT_TRUE(Linked(tebo, *jambi));
   jambi.reset();
-  ASSERT_TRUE(WaitUntil([&] { return tebo.links().Linked().empty(); }));
+  ASSERT_TRUE(WaitUntil([&] { return tebo.Linked().empty(); }));
   jambi = std::make_unique<LinkedNode>("jambi", b, std::vector<PeerConfig>{{"tebo", At(a)}},
                                        "another-disk", More{.born_us = 1});
   ASSERT_TRUE(Linked(tebo, *jambi));
@@ -186,8 +199,7 @@ TEST(Link, ASilentLineIsNoticedByBothAndHeals) {
   ASSERT_TRUE(tebo.Do("log", CreateLog{.state = MakeControl({"tebo", "jambi"})}).status.ok());
   ASSERT_TRUE(tebo.Append("log", MakeAppend(1)).get().status.ok());
   line.silent(true);
-  EXPECT_TRUE(
-      WaitUntil([&] { return tebo.links().Linked().empty() && jambi.links().Linked().empty(); }));
+  EXPECT_TRUE(WaitUntil([&] { return tebo.Linked().empty() && jambi.Linked().empty(); }));
   auto held = tebo.Append("log", MakeAppend(2));
   line.silent(false);
   ASSERT_TRUE(Linked(tebo, jambi));
@@ -199,18 +211,17 @@ TEST(Link, ACopiedDataDirectoryIsRefused) {
   LinkedNode tebo("tebo", a, {{"jambi", ""}, {"muaro", ""}});
   {
     LinkedNode copy("jambi", b, {{"tebo", At(a)}}, "tebo");  // tebo's own identity
-    EXPECT_FALSE(WaitUntil([&, rounds = 0]() mutable {
-                   return !copy.links().Linked().empty() || ++rounds > 100;
-                 }) &&
-                 !copy.links().Linked().empty());
-    EXPECT_THAT(tebo.links().Linked(), IsEmpty());
+    EXPECT_FALSE(
+        WaitUntil([&, rounds = 0]() mutable { return !copy.Linked().empty() || ++rounds > 100; }) &&
+        !copy.Linked().empty());
+    EXPECT_THAT(tebo.Linked(), IsEmpty());
   }
   LinkedNode jambi("jambi", b, {{"tebo", At(a)}}, "shared");
-  ASSERT_TRUE(WaitUntil([&] { return tebo.links().Linked().size() == 1; }));
+  ASSERT_TRUE(WaitUntil([&] { return tebo.Linked().size() == 1; }));
   LinkedNode muaro("muaro", c, {{"tebo", At(a)}}, "shared");  // jambi's
   int rounds = 0;
   EXPECT_TRUE(WaitUntil([&] { return ++rounds > 100; }));
-  EXPECT_THAT(tebo.links().Linked(), ElementsAre(Pair("jambi", At(b))));
+  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", At(b))));
 }
 
 // A link to a node whose other end is the test.
@@ -263,7 +274,7 @@ TEST(Link, AYoungerDirectoryTakesThePlaceOfAnOlderOne) {
   ASSERT_TRUE(Linked(tebo, jambi));
   EXPECT_EQ(tebo.Remembered("jambi").uuid, "uuid-jambi-2");
   EXPECT_EQ(tebo.Remembered("jambi").born_us, 2'000'000);
-  EXPECT_THAT(tebo.links().Refused(), IsEmpty());
+  EXPECT_THAT(tebo.Refused(), IsEmpty());
 }
 
 TEST(Link, AnOlderDirectoryThatComesBackIsRefusedAndBothSaySo) {
@@ -271,10 +282,9 @@ TEST(Link, AnOlderDirectoryThatComesBackIsRefusedAndBothSaySo) {
   LinkedNode jambi("jambi", b, {{"tebo", ""}}, "", {.born_us = 1'000'000});
   LinkedNode tebo("tebo", a, {{"jambi", At(b)}}, "",
                   {.known = {{"jambi", {"uuid-jambi-2", 2'000'000}}}});
-  ASSERT_TRUE(WaitUntil([&] { return !tebo.links().Refused().empty(); }));
-  EXPECT_THAT(tebo.links().Refused()["jambi"],
-              HasSubstr("an older directory of jambi has come back"));
-  EXPECT_THAT(tebo.links().Linked(), IsEmpty());
+  ASSERT_TRUE(WaitUntil([&] { return !tebo.Refused().empty(); }));
+  EXPECT_THAT(tebo.Refused()["jambi"], HasSubstr("an older directory of jambi has come back"));
+  EXPECT_THAT(tebo.Linked(), IsEmpty());
 }
 
 TEST(Link, ThePeerThatDialsHearsThatItsDirectoryIsTheOlderOne) {
@@ -282,9 +292,9 @@ TEST(Link, ThePeerThatDialsHearsThatItsDirectoryIsTheOlderOne) {
   LinkedNode tebo("tebo", a, {{"jambi", ""}}, "",
                   {.known = {{"jambi", {"uuid-jambi-2", 2'000'000}}}});
   LinkedNode jambi("jambi", b, {{"tebo", At(a)}}, "", {.born_us = 0});
-  ASSERT_TRUE(WaitUntil([&] { return !jambi.links().Refused().empty(); }));
-  EXPECT_THAT(jambi.links().Refused()["tebo"], HasSubstr("an older directory of jambi"));
-  EXPECT_THAT(tebo.links().Refused()["jambi"], HasSubstr("an older directory of jambi"));
+  ASSERT_TRUE(WaitUntil([&] { return !jambi.Refused().empty(); }));
+  EXPECT_THAT(jambi.Refused()["tebo"], HasSubstr("an older directory of jambi"));
+  EXPECT_THAT(tebo.Refused()["jambi"], HasSubstr("an older directory of jambi"));
 }
 
 // Log A has 24 MiB to catch up, over a line that limits catching up to 64 KiB a second: that would
@@ -334,12 +344,12 @@ TEST(Link, RefusalsSayWhy) {
   status = Greet(port, Hello("jambi", "u", 2));
   EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   EXPECT_THAT(status.error_message(), HasSubstr("protocol 2"));
+  EXPECT_THAT(tebo.Refused(), ElementsAre(Pair("jambi", HasSubstr("protocol 2"))));
   v1::LinkMessage ping;
   ping.mutable_ping();
   EXPECT_EQ(Greet(port, ping).error_code(), grpc::StatusCode::INVALID_ARGUMENT);
 }
 
-// Whichever clock is wrong, both nodes know it: one measures it, and tells the other.
 TEST(Link, AHelloIsShortAndPlain) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});
@@ -350,16 +360,14 @@ TEST(Link, AHelloIsShortAndPlain) {
   }
 }
 
+// Whichever clock is wrong, both nodes know it: one measures it, and tells the other.
 TEST(Link, BothNodesKnowThatTheirClocksDiffer) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});
   OwnLink link(port);
   link.stream->Write(Hello("jambi", "u"));
   const auto differ_by = [&](int64_t ms) {
-    return WaitUntil([&] {
-      const auto apart = tebo.links().ClocksApart();
-      return apart.contains("jambi") && std::abs(apart.at("jambi") - ms) < 5'000;
-    });
+    return WaitUntil([&] { return std::abs(tebo.ClocksApartMs("jambi") - ms) < 5'000; });
   };
   v1::LinkMessage ping;
   ping.mutable_ping()->set_wall_us(WallUs() + 100'000'000);
@@ -431,7 +439,7 @@ TEST(Link, AMalformedMessageEndsTheLink) {
   link.stream->Write(bad);
   const grpc::Status status = link.End();
   EXPECT_THAT(status.error_message(), HasSubstr("frames_bytes"));
-  EXPECT_TRUE(WaitUntil([&] { return tebo.links().Linked().empty(); }));
+  EXPECT_TRUE(WaitUntil([&] { return tebo.Linked().empty(); }));
 }
 
 TEST(Link, ANewStreamOfTheSameNodeReplacesItsOldOne) {
@@ -445,7 +453,7 @@ TEST(Link, ANewStreamOfTheSameNodeReplacesItsOldOne) {
   second.stream->Write(Hello("jambi", "u"));
   ASSERT_TRUE(second.stream->Read(&message));
   EXPECT_EQ(first.End().error_code(), grpc::StatusCode::ALREADY_EXISTS);
-  EXPECT_THAT(tebo.links().Linked(), ElementsAre(Pair("jambi", "")));
+  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", "")));
   second.Cancel();
 }
 
@@ -454,7 +462,7 @@ TEST(Link, ASecondProgramWithTheSameIdentityIsRefusedWhileTheFirstIsAlive) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});
   LinkedNode jambi("jambi", FreePort(), {{"tebo", At(port)}});
-  ASSERT_TRUE(WaitUntil([&] { return tebo.links().Linked().size() == 1; }));
+  ASSERT_TRUE(WaitUntil([&] { return tebo.Linked().size() == 1; }));
   // On a busy machine the first one may seem dead for a moment.
   grpc::Status refused;
   ASSERT_TRUE(WaitUntil([&] {
@@ -462,7 +470,7 @@ TEST(Link, ASecondProgramWithTheSameIdentityIsRefusedWhileTheFirstIsAlive) {
     return refused.error_code() == grpc::StatusCode::FAILED_PRECONDITION;
   }));
   EXPECT_THAT(refused.error_message(), HasSubstr("two programs run as node jambi"));
-  EXPECT_THAT(tebo.links().Refused(), Contains(Pair("jambi", HasSubstr("two programs"))));
+  EXPECT_THAT(tebo.Refused(), Contains(Pair("jambi", HasSubstr("two programs"))));
 }
 
 v1::LinkMessage Holds(uint64_t known_to) {
@@ -477,7 +485,7 @@ TEST(Link, OnlyNodesOfALogAreHeardAboutItsDocuments) {
   const int port = FreePort();
   std::promise<std::string> first_heard;
   More more;
-  more.blobs.receive = [&](const std::string&, const std::string& log, const LinkPayload&) {
+  more.on_documents = [&](const std::string&, const std::string& log, const LinkPayload&) {
     first_heard.set_value(log);
   };
   LinkedNode hub("jambi", port, {{"bungo", ""}}, "", std::move(more));
@@ -512,15 +520,15 @@ TEST(Link, WhatAReplacedStreamStillSaysOfDocumentsDoesNotCount) {
   int ups = 0;
   std::function<void()> when_replaced;
   More more;
-  more.blobs.receive = [&](const std::string&, const std::string&, const LinkPayload& payload) {
+  more.on_documents = [&](const std::string&, const std::string&, const LinkPayload& payload) {
     std::lock_guard lock(mutex);
     told.push_back(std::get<Holding>(payload).known_to);
   };
-  more.blobs.up = [&](const std::string&) {
+  more.on_link = [&](const std::string&, bool up) {
     std::function<void()> act;
     {
       std::lock_guard lock(mutex);
-      if (++ups == 2) act = when_replaced;
+      if (up && ++ups == 2) act = when_replaced;
     }
     if (act) act();
   };

@@ -44,27 +44,23 @@ v1::AppendRequest Request(uint64_t position, const std::string& log = "tebo") {
 // A node with its services and a server.
 struct Served {
   explicit Served(TestNode* node_in, int64_t append_wait_ms = 30'000)
-      : node(node_in),
-        log_service(NewLogService(
-            &server, node->engine.get(),
-            LogServiceOptions{.append_wait_ms = append_wait_ms, .stream_requests_max = 8})),
-        admin_service(
-            NewAdminService(node->engine.get(),
-                            {.node = node->name,
-                             .address = node->name + ":1",
-                             .version = "1",
-                             .linked =
-                                 [] {
-                                   return std::map<std::string, std::string>{{"jambi", "jambi:9"}};
-                                 },
-                             .facts =
-                                 [](std::map<std::string, ReplicaStatus> logs) {
-                                   NodeFacts facts;
-                                   for (auto& [name, status] : logs) {
-                                     facts.logs[name] = {std::move(status)};
-                                   }
-                                   return facts;
-                                 }})) {
+      : node(node_in), gate(node->engine.get(), nullptr) {
+    ServiceParts parts{.server = &server,
+                       .engine = node->engine.get(),
+                       .gate = &gate,
+                       .node = node->name,
+                       .address = node->name + ":1",
+                       .wait_ms = append_wait_ms,
+                       .stream_requests_max = 8};
+    parts.peers = [] { return PeerViews{{"jambi", {.linked = true, .address = "jambi:9"}}}; };
+    parts.facts = [](std::map<std::string, ReplicaStatus> logs) {
+      NodeFacts facts;
+      for (auto& [name, status] : logs) facts.logs[name] = {std::move(status)};
+      return facts;
+    };
+    parts.check_files = [] { return Status(); };
+    log_service = NewLogService(parts);
+    admin_service = NewAdminService(parts);
     grpc::ServerBuilder& builder = *server.builder();
     builder.RegisterService(log_service.get());
     builder.RegisterService(admin_service.get());
@@ -81,8 +77,9 @@ struct Served {
   }
 
   TestNode* const node;
+  Gate gate;
   RpcServer server;
-  const std::unique_ptr<grpc::Service> log_service, admin_service;
+  std::unique_ptr<grpc::Service> log_service, admin_service;
   std::unique_ptr<v1::Log::Stub> log;
   std::unique_ptr<v1::Admin::Stub> admin;
 };
@@ -517,7 +514,6 @@ TEST_F(ServiceTest, AdminStatusVerifyPauseConfigNote) {
     ASSERT_EQ(status.logs_size(), 1);
     EXPECT_EQ(status.logs(0).role(), v1::ROLE_PRIMARY);
     EXPECT_EQ(status.logs(0).peers(0).name(), "jambi");
-    EXPECT_EQ(status.linked(0), "jambi");
     EXPECT_EQ(status.logs(0).peers(0).address(), "jambi:9") << "not where it was at first";
   }
   v1::PauseAppendsRequest pause;

@@ -83,8 +83,9 @@ class TenderServiceTest : public ::testing::Test {
 
   Nodes nodes_;
   TestNode& node_ = nodes_.Add("tebo");
+  Gate gate_{node_.engine.get(), nullptr};
   const std::unique_ptr<grpc::Service> service_ =
-      NewTenderService(node_.engine.get(), {.entries_per_answer = 2});
+      NewTenderService({.engine = node_.engine.get(), .gate = &gate_, .entries_per_answer = 2});
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<v1::Tender::Stub> stub_;
   uint64_t position_ = 0;
@@ -108,7 +109,8 @@ TEST(TenderService, ARecordWithABadNameHidesNoOther) {
   write.batch = batch;
   ASSERT_TRUE(node.store.Write(std::span(&write, 1)).ok());
   ASSERT_TRUE(node.engine->Start().ok());
-  const auto service = NewTenderService(node.engine.get(), {});
+  Gate gate(node.engine.get(), nullptr);
+  const auto service = NewTenderService({.engine = node.engine.get(), .gate = &gate});
   grpc::ServerBuilder builder;
   builder.RegisterService(service.get());
   int port = 0;

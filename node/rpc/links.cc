@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: Apache-2.0
+// links.cc — see links.h.
+#include "node/rpc/links.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "node/rpc/link_stream.h"
+#include "node/service/clock.h"
+#include "node/service/refusals.h"
+#include "proto/wire/connection.h"
+#include "proto/wire/credentials.h"
+#include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
+
+namespace kembar {
+namespace {
+
+// The pause before a peer is dialled again doubles with each failure.
+constexpr int64_t kBackoffMinMs = 100;
+constexpr int64_t kBackoffMaxMs = 2'000;
+// After a link that lived this long, the next dial waits no longer than the first one.
+constexpr int64_t kSettledMs = 2'000;
+// The texts of a hello are stored, logged and shown, so their size is limited.
+constexpr size_t kHelloBytesMax = 4'096;
+constexpr size_t kUuidBytesMax = 64;
+// A directory that claims to be made later than this from now was made with a wrong clock.
+constexpr int64_t kClockErrorUs = int64_t{86'400} * 1'000'000;
+
+}  // namespace
+
+Links::Links(RpcServer* server, LinkOptions options, Engine* engine)
+    : options_(std::move(options)), server_(server), engine_(engine) {
+  for (const auto& [name, identity] : options_.known) peers_[name].identity = identity;
+  server->builder()->RegisterService(this);
+  server->Serve<LinkStream>(this);
+}
+
+void Links::Configure(const std::vector<PeerConfig>& peers, std::vector<LinkLimit> limits) {
+  rate_.SetLimits(std::move(limits));
+  server_->loop()->RunAndWait([&] {
+    for (auto& [name, peer] : peers_) {
+      if (!peer.listed || std::ranges::count(peers, peer.config) != 0) continue;
+      peer.listed = false;
+      peer.refused.clear();
+      for (const Stream& stream : {peer.link, peer.dialling}) {
+        if (stream) stream->Close({Code::kUnavailable, "the configuration has changed"});
+      }
+    }
+    for (const PeerConfig& config : peers) {
+      Peer& peer = peers_[config.name];
+      if (std::exchange(peer.listed, true)) continue;
+      peer.config = config;
+      peer.channel.reset();
+      peer.backoff_ms = kBackoffMinMs;
+      // The node whose stream would stay dials first. Then the other one usually need not dial.
+      ScheduleDial(&peer, options_.node < config.name ? 0 : 2 * kBackoffMinMs);
+    }
+  });
+}
+
+void Links::Stop() {
+  server_->loop()->RunAndWait([this] {
+    stopping_ = true;
+    for (const Stream& stream : streams_) {
+      stream->Close({Code::kUnavailable, "node " + options_.node + " is stopping"});
+    }
+  });
+}
+
+void Links::Send(const std::string& to, const std::string& log, LinkPayload payload) {
+  if (!server_->loop()->IsCurrent()) {
+    return server_->loop()->Run(
+        [=, this, what = std::move(payload)]() mutable { Send(to, log, std::move(what)); });
+  }
+  const auto it = peers_.find(to);
+  if (it != peers_.end() && it->second.link) it->second.link->Send(log, std::move(payload));
+}
+
+PeerViews Links::Peers() const {
+  PeerViews views;
+  server_->loop()->RunAndWait([&] {
+    for (const auto& [name, peer] : peers_) {
+      views[name] = {.institution = peer.institution(),
+                     .refused = peer.refused,
+                     .linked = peer.link != nullptr,
+                     .address = peer.link ? peer.link->hello().address() : "",
+                     .clocks_apart_ms = peer.link ? peer.link->ClocksApartMs() : 0};
+    }
+  });
+  return views;
+}
+
+// ---- From streams ------------------------------------------------------------------------------
+
+void Links::OnAccepted(const Stream& stream) {
+  streams_.insert(stream);
+  if (stopping_) stream->Close({Code::kUnavailable, "node " + options_.node + " is stopping"});
+}
+
+Status Links::OnHello(const Stream& stream, const v1::LinkHello& hello) {
+  Status status = Admit(stream, hello);
+  if (!status.ok() && NoteFailure(stream->dialled() ? stream->peer() : hello.node(), status)) {
+    const Result<Identity> who = stream->Certified();
+    ReportRefusal(Refused::kLink, who.ok() ? who->ToString() : hello.node(), status.message());
+  }
+  return status;
+}
+
+void Links::OnMessage(const std::string& from, const std::string& log, LinkPayload payload) {
+  // A Holding is about the sender alone. It counts only once the sender is a member, and it is not
+  // repeated then.
+  const bool stranger = !std::holds_alternative<Holding>(payload) && engine_->IsStranger(from, log);
+  if (stranger) ReportRefusal(Refused::kMessage, from, "it is no node of log " + log);
+  // The replica tells a stranger why it does not listen.
+  if (auto* message = std::get_if<Message>(&payload)) {
+    return engine_->PeerMessage(from, log, std::move(*message));
+  }
+  if (!stranger) options_.on_documents(from, log, std::move(payload));
+}
+
+void Links::OnEnd(const Stream& stream, const Status& why) {
+  streams_.erase(stream);
+  const auto found = peers_.find(stream->peer());
+  if (found == peers_.end()) return;
+  auto& [name, peer] = *found;
+  if (peer.dialling == stream) peer.dialling.reset();
+  // Only a new connection shows certificates that were renewed.
+  if (why.code() == Code::kDenied) peer.channel.reset();
+  if (peer.link == stream) {
+    SetLink(name, nullptr);
+    if (stream->AgeMs() >= kSettledMs) peer.backoff_ms = kBackoffMinMs;
+    if (!stopping_) spdlog::warn("link_down peer={} why=\"{}\"", name, why.message());
+  } else if (!stream->was_link() && !peer.link && NoteFailure(name, why) &&
+             std::exchange(peer.told, why.message()) != why.message()) {
+    spdlog::warn("link_failed peer=\"{}\" why=\"{}\"", name, peer.told);
+  }
+  if (peer.link || peer.dialling) return;
+  ScheduleDial(&peer, std::uniform_int_distribution(peer.backoff_ms / 2, peer.backoff_ms)(random_));
+  peer.backoff_ms = std::min(peer.backoff_ms * 2, kBackoffMaxMs);
+}
+
+bool Links::MayReplicate(const Identity& peer, const std::string& log) const {
+  return options_.access == nullptr ||
+         options_.access->Judge(peer, {.right = Right::kReplicate, .log = log}).allowed;
+}
+
+// ---- Hellos ------------------------------------------------------------------------------------
+
+// Makes the stream the link to its peer, or says why it cannot be that. A kPrecondition raises an
+// alarm about the peer, so CheckName comes first: nobody else may cause it.
+Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
+  if (hello.ByteSizeLong() > kHelloBytesMax || !IsPlainName(hello.node_uuid(), kUuidBytesMax)) {
+    return {Code::kInvalid, "hello: it is too long, or its identity is malformed"};
+  }
+  RETURN_IF_ERROR(CheckName(*stream, hello));
+  const std::string& name = hello.node();
+  if (hello.protocol() != kLinkProtocol) {
+    return {Code::kPrecondition, "node " + name + " (" + hello.program_version() +
+                                     ") speaks link protocol " + std::to_string(hello.protocol()) +
+                                     ", node " + options_.node + " protocol " +
+                                     std::to_string(kLinkProtocol)};
+  }
+  RETURN_IF_ERROR(CheckDirectory(hello));
+  RETURN_IF_ERROR(CheckAgainstLink(*stream, hello));
+
+  // The peer's identity is saved before anything is sent on the link. The loop waits for the disk
+  // here, but only when a peer is new or has a new directory.
+  Peer& peer = peers_.at(name);
+  const Result<Identity> shown = stream->Certified();
+  const PeerIdentity now{hello.node_uuid(), hello.born_us(),
+                         shown.ok() ? shown->institution : peer.identity.institution};
+  const Status saved = now == peer.identity ? Status() : options_.remember(name, now);
+  if (!saved.ok()) return {Code::kUnavailable, saved.ToString()};
+  const PeerIdentity before = std::exchange(peer.identity, now);
+  if (now.uuid != before.uuid && !before.uuid.empty()) {
+    spdlog::warn("link_identity_changed peer={} was={} now={} made={}", name, before.uuid, now.uuid,
+                 FormatTime(now.born_us));
+  }
+
+  peer.refused.clear();
+  peer.told.clear();
+  if (peer.dialling == stream) peer.dialling.reset();
+  if (peer.link) {
+    peer.link->Close({Code::kExists, "replaced by another stream"});
+    SetLink(name, nullptr);
+  }
+  stream->BecomeLink(hello);
+  SetLink(name, stream);
+  spdlog::info("link_up peer={} dialled_by={} identity={} version={}", name,
+               stream->dialled() ? options_.node : name, now.uuid, hello.program_version());
+  return {};
+}
+
+// Is the other end the peer that it claims to be, and may it replicate here?
+Status Links::CheckName(const LinkStream& stream, const v1::LinkHello& hello) const {
+  const std::string& self = options_.node;
+  const std::string& name = hello.node();
+  const Result<Identity> shown = stream.Certified();
+  const bool certified = shown.ok() && shown->kind == Identity::Kind::kNode && shown->name == name;
+  if (OwnIdentity() != nullptr && !certified) {
+    return {Code::kDenied, "node " + self + " is greeted as node " + name +
+                               ", but the certificate is of " +
+                               (shown.ok() ? shown->ToString() : "nobody")};
+  }
+  if (stream.dialled() && name != stream.peer()) {
+    return {Code::kPrecondition, "at " + peers_.at(stream.peer()).config.address + " is node " +
+                                     name + ", not " + stream.peer() +
+                                     ": the configuration of node " + self + " is wrong"};
+  }
+  if (name == self) {
+    return {Code::kPrecondition, "node " + name + " has the name of node " + self +
+                                     ": a copied data directory or configuration"};
+  }
+  const auto peer = peers_.find(name);
+  if (peer == peers_.end() || !peer->second.listed) {
+    return {Code::kDenied, "node " + name + " is not among the peers of node " + self};
+  }
+  if (!shown.ok()) return {};  // there is no TLS
+  if (!MayReplicate(*shown, "")) {
+    return {Code::kDenied, shown->ToString() + " may not replicate at node " + self};
+  }
+  // Each authority that is trusted here could make a certificate for a node of this name.
+  const std::string& home = peer->second.institution();
+  if (home.empty() || shown->institution == home) return {};
+  return {Code::kDenied, "node " + name + " belongs to " + home + ", but the certificate is of " +
+                             shown->ToString() + " (if it has moved: set peer.institution)"};
+}
+
+// Is the peer's data directory its own, and not older than the one that is known here?
+Status Links::CheckDirectory(const v1::LinkHello& hello) const {
+  const std::string& name = hello.node();
+  const std::string& uuid = hello.node_uuid();
+  const auto copied_from = [&](const std::string& owner) {
+    return Status(Code::kPrecondition, "node " + name + " has the identity " + uuid + " of node " +
+                                           owner + ": a copied data directory");
+  };
+  if (uuid == options_.identity.uuid) return copied_from(options_.node);
+  for (const auto& [other, peer] : peers_) {
+    if (other != name && peer.identity.uuid == uuid) return copied_from(other);
+  }
+  const PeerIdentity& known = peers_.at(name).identity;
+  if (known.uuid == uuid) return {};
+  const int64_t latest_us = WallUs() + kClockErrorUs;
+  if (hello.born_us() > latest_us) {
+    return {Code::kPrecondition, "the directory of " + name + " says that it was made on " +
+                                     FormatTime(hello.born_us()) + " (set the clock of " + name +
+                                     " and start it once with --rebuild)"};
+  }
+  if (known.uuid.empty() || known.born_us > latest_us || hello.born_us() > known.born_us) {
+    return {};
+  }
+  return {Code::kPrecondition,
+          "an older directory of " + name + " has come back: identity " + uuid + ", made " +
+              FormatTime(hello.born_us()) + "; " + known.uuid + ", made " +
+              FormatTime(known.born_us) + ", has taken its place (if the clock of " + name +
+              " was wrong when it was made, set it and start " + name + " once with --rebuild)"};
+}
+
+// If the peer has a link already, may the new stream replace it? See links.h.
+Status Links::CheckAgainstLink(const LinkStream& stream, const v1::LinkHello& hello) const {
+  const std::string& name = hello.node();
+  const Stream& link = peers_.at(name).link;
+  if (!link || link->SilenceMs() >= 2 * options_.ping_ms) return {};
+  if (link->hello().run() != hello.run()) {
+    return {Code::kPrecondition, "two programs run as node " + name +
+                                     " at the same time, with the identity " + hello.node_uuid() +
+                                     ": a copied data directory or server"};
+  }
+  const bool same_dialler = link->dialled() == stream.dialled();
+  const bool dialled_by_smaller = stream.dialled() == (options_.node < name);
+  if (same_dialler || dialled_by_smaller) return {};
+  return {Code::kExists, "nodes " + options_.node + " and " + name + " are linked already"};
+}
+
+// ---- Peers -------------------------------------------------------------------------------------
+
+void Links::SetLink(const std::string& name, Stream link) {
+  const bool up = link != nullptr;
+  peers_.at(name).link = std::move(link);
+  up ? engine_->PeerConnected(name) : engine_->PeerDisconnected(name);
+  options_.on_link(name, up);
+}
+
+// Keeps the reason if it is an alarm. Returns whether it is worth a line in the log.
+bool Links::NoteFailure(const std::string& name, const Status& why) {
+  if (why.code() == Code::kPrecondition && peers_.contains(name))
+    peers_[name].refused = why.message();
+  return !stopping_ && why.code() != Code::kExists;
+}
+
+void Links::ScheduleDial(Peer* peer, int64_t delay_ms) {
+  if (std::exchange(peer->dial_scheduled, true)) return;
+  server_->loop()->After(std::chrono::milliseconds(delay_ms), [this, peer] {
+    peer->dial_scheduled = false;
+    const std::string& address = peer->config.address;
+    if (stopping_ || !peer->listed || address.empty() || peer->link || peer->dialling) return;
+    if (!peer->channel) peer->channel = Connect(address, /*is_link=*/true);
+    peer->dialling = std::make_shared<LinkStream>(server_, this);
+    streams_.insert(peer->dialling);
+    peer->dialling->Dial(peer->config.name, peer->channel);
+  });
+}
+
+}  // namespace kembar

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+// links.h — the links of this node: one bidirectional stream to each peer, for all logs that the
+// two nodes share. Serves kembar.v1.Replication and dials peers with a known address.
+//
+// There is one stream for each pair of nodes. If both dial at the same moment, the stream of the
+// node with the lexicographically smaller name stays. Both nodes apply this rule, so they agree. If
+// the same node dials again, the new stream replaces its old one. A node dials only while it has no
+// link.
+//
+// A dead link is noticed by HTTP/2 pings (3 s + 3 s) and by the links' own pings. Each node sends
+// one every second, and gives a peer up after 5 s of silence.
+//
+// A peer is recognised by the identity of its data directory. If a younger directory comes under a
+// known name (a replaced disk), it replaces the older one. An older directory that comes back is
+// refused. An identity that another node has, or this one, is refused too. So is a second program
+// with the directory of a peer whose link is alive: one of them runs a copy. The institution whose
+// authority first vouched for a peer keeps that name, unless the configuration says another one.
+//
+// Start in this order: engine (its SendFn calls Send here), Configure, server. Stop the links
+// before the server shuts down, and destroy them after it.
+//
+// Thread-safety: every method from any thread. Send does not block; the others wait for the loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <random>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "kembar/v1/replication.grpc.pb.h"
+#include "node/engine/engine.h"
+#include "node/rpc/access.h"
+#include "node/rpc/convert_link.h"
+#include "node/rpc/server.h"
+#include "node/service/peer.h"
+#include "node/service/random.h"
+#include "node/service/rate_limit.h"
+
+namespace kembar {
+
+struct LinkOptions {
+  std::string node;          // this node's name
+  PeerIdentity identity;     // of its data directory
+  std::string address;       // where tools and clients reach it; sent to peers
+  Access* access = nullptr;  // null: every peer may replicate every log
+  // The identities that peers had when they were last linked. `remember` saves a new one durably
+  // before the link is used; if that fails, the link is refused.
+  std::map<std::string, PeerIdentity> known;
+  std::function<Status(const std::string& name, const PeerIdentity& identity)> remember;
+  // For those who handle documents. These functions must not block.
+  std::function<void(const std::string& peer, bool up)> on_link;
+  std::function<void(const std::string& peer, const std::string& log, LinkPayload)> on_documents;
+
+  int64_t ping_ms = 1'000;
+  int64_t silence_ms = 5'000;
+  // While more of a peer's records than this wait here, nothing more is read from its link.
+  size_t inbox_bytes_max = size_t{64} << 20;
+};
+
+// What this node knows about a peer.
+struct PeerView {
+  std::string institution;  // whose authority must vouch for it; empty: none has yet
+  std::string refused;      // why its link is refused, here or there; empty: it is not
+  bool linked = false;
+  std::string address;          // where clients reach it; empty without a link
+  int64_t clocks_apart_ms = 0;  // its clock differs from this node's by at least so much
+};
+using PeerViews = std::map<std::string, PeerView>;
+
+class LinkStream;
+
+class Links final : public v1::Replication::AsyncService {
+ public:
+  // Registers the service with `server`.
+  Links(RpcServer* server, LinkOptions options, Engine* engine);
+
+  // Sets the peers, and begins to dial them. Only links to peers that have changed end. `limits`
+  // hold for catching up, over all links, and must not overlap.
+  void Configure(const std::vector<PeerConfig>& peers, std::vector<LinkLimit> limits);
+  // Ends all links and refuses new ones. It may be called again.
+  void Stop();
+  // A message to a peer without a link is dropped.
+  void Send(const std::string& to, const std::string& log, LinkPayload payload);
+  PeerViews Peers() const;
+
+ private:
+  friend class LinkStream;
+  using Stream = std::shared_ptr<LinkStream>;
+  struct Peer {
+    PeerConfig config;
+    bool listed = false;    // in the configuration; what is known of others is kept
+    PeerIdentity identity;  // uuid empty: not known
+    std::shared_ptr<grpc::Channel> channel;
+    Stream link, dialling;
+    bool dial_scheduled = false;
+    int64_t backoff_ms = 0;
+    std::string refused;  // see PeerView
+    std::string told;     // what was logged last, so that each problem is logged once
+
+    const std::string& institution() const {
+      return config.institution.empty() ? identity.institution : config.institution;
+    }
+  };
+
+  // A stream calls these. OnHello gets its first message, and says whether it is a link now.
+  // OnEnd comes last.
+  void OnAccepted(const Stream& stream);
+  Status OnHello(const Stream& stream, const v1::LinkHello& hello);
+  void OnMessage(const std::string& from, const std::string& log, LinkPayload payload);
+  void OnEnd(const Stream& stream, const Status& why);
+  // Whether the node with this certificate may speak about a log; empty: about any log.
+  bool MayReplicate(const Identity& peer, const std::string& log) const;
+
+  Status CheckName(const LinkStream& stream, const v1::LinkHello& hello) const;
+  Status CheckDirectory(const v1::LinkHello& hello) const;
+  Status CheckAgainstLink(const LinkStream& stream, const v1::LinkHello& hello) const;
+  Status Admit(const Stream& stream, const v1::LinkHello& hello);
+  void SetLink(const std::string& name, Stream link);
+  bool NoteFailure(const std::string& name, const Status& why);
+  void ScheduleDial(Peer* peer, int64_t delay_ms);
+
+  const LinkOptions options_;
+  const std::string run_ = RandomUuid();  // tells two programs with copies of one directory apart
+  RpcServer* const server_;
+  Engine* const engine_;
+  Workers workers_{"kembar-link", 2};
+  RateLimit rate_{std::vector<LinkLimit>()};
+
+  // Only the server's loop uses these.
+  std::map<std::string, Peer> peers_;  // none is removed
+  std::set<Stream> streams_;
+  std::minstd_rand random_{std::random_device()()};
+  bool stopping_ = false;
+};
+
+}  // namespace kembar
