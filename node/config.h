@@ -15,17 +15,12 @@
 #include "node/service/config_file.h"
 #include "node/service/peer.h"
 #include "node/service/rate_limit.h"
+#include "node/view/hooks.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/status.h"
 #include "replicator/health/disk_space.h"
 
 namespace kembar {
-
-// A program that is run when a role or an alarm changes.
-struct HookConfig {
-  std::string program;  // an absolute path
-  int64_t timeout_s = 30;
-};
 
 struct NodeConfig {
   std::string name;

@@ -15,7 +15,6 @@
 #include "node/content/ledgers.h"
 #include "node/content/runner.h"
 #include "node/engine/engine.h"
-#include "node/hooks.h"
 #include "node/http/pages.h"
 #include "node/rpc/services.h"
 #include "node/service/clock.h"

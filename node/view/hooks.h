@@ -12,15 +12,19 @@
 #include <map>
 #include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
-#include "node/config.h"
-#include "node/service/mutex.h"
+#include "node/service/workers.h"
 #include "replicator/base/status.h"
 #include "replicator/health/alarms.h"
 
 namespace kembar {
+
+// A program that is run when a role or an alarm changes.
+struct HookConfig {
+  std::string program;  // an absolute path
+  int64_t timeout_s = 30;
+};
 
 // {"role", LOG} or {"alarm", LOG, ID} -> the role or the severity.
 using HookState = std::map<std::vector<std::string>, std::string>;
@@ -41,26 +45,30 @@ class Hooks {
  public:
   Hooks(std::function<std::vector<HookConfig>()> configured, std::function<NodeFacts()> look)
       : configured_(std::move(configured)), look_(std::move(look)) {}
+  ~Hooks() { Stop(); }
   void Start();
-  void Stop() { thread_ = {}; }  // also ends a program that is still running
+  void Stop();  // also ends a program that is still running
 
   // Why the last run of a program failed, by program.
   std::map<std::string, std::string> Failures() const;
 
  private:
+  // What one program has been told.
   struct Told {
     HookState state;
     int64_t try_at_ns = 0;  // steady
     std::string failure;
   };
-  void Run(const std::stop_token& stop);
-  void Tell(const HookConfig& hook, const HookState& now, const std::stop_token& stop);
+  void Look();
+  void Tell(const HookConfig& hook, const HookState& now, Told* told);
 
   const std::function<std::vector<HookConfig>()> configured_;
   const std::function<NodeFacts()> look_;
+  std::map<std::string, Told> told_;  // by program; only the loop uses it
   mutable Mutex mutex_;
-  std::map<std::string, Told> told_ GUARDED_BY(mutex_);  // by program
-  std::jthread thread_;
+  std::map<std::string, std::string> failures_ GUARDED_BY(mutex_);
+  std::stop_source stop_;
+  EventLoop loop_{"kembar-hooks"};
 };
 
 }  // namespace kembar

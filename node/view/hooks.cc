@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // hooks.cc — see hooks.h.
-#include "node/hooks.h"
+#include "node/view/hooks.h"
 
 #include <spawn.h>
 #include <spdlog/spdlog.h>
@@ -8,11 +8,9 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <condition_variable>
 #include <csignal>
 #include <cstring>
 #include <fstream>
-#include <mutex>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -112,52 +110,47 @@ std::string ReadUndelivered(const std::string& data) {
 }
 
 void Hooks::Start() {
-  thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
+  loop_.Run([this] { Look(); });
+}
+
+void Hooks::Stop() {
+  stop_.request_stop();
+  loop_.Stop();
 }
 
 std::map<std::string, std::string> Hooks::Failures() const {
-  std::map<std::string, std::string> failures;
   const MutexLock lock(&mutex_);
-  for (const HookConfig& hook : configured_()) {
-    const auto told = told_.find(hook.program);
-    if (told != told_.end() && !told->second.failure.empty()) {
-      failures[hook.program] = told->second.failure;
-    }
-  }
-  return failures;
+  return failures_;
 }
 
-void Hooks::Run(const std::stop_token& stop) {
-  std::mutex mutex;
-  std::condition_variable_any stopped;
-  while (!stop.stop_requested()) {
-    const std::vector<HookConfig> hooks = configured_();
-    const HookState now = hooks.empty() ? HookState() : HookStateOf(look_());
-    for (const HookConfig& hook : hooks) Tell(hook, now, stop);
-    std::unique_lock lock(mutex);
-    stopped.wait_for(lock, stop, kLookEvery, [] { return false; });
+void Hooks::Look() {
+  const std::vector<HookConfig> hooks = configured_();
+  const HookState now = hooks.empty() ? HookState() : HookStateOf(look_());
+  std::map<std::string, std::string> failures;
+  for (const HookConfig& hook : hooks) {
+    Told& told = told_[hook.program];
+    Tell(hook, now, &told);
+    if (!told.failure.empty()) failures[hook.program] = told.failure;
   }
+  loop_.After(kLookEvery, [this] { Look(); });
+  const MutexLock lock(&mutex_);
+  failures_ = std::move(failures);
 }
 
-// Only this thread changes the state that a hook was notified of.
-void Hooks::Tell(const HookConfig& hook, const HookState& now, const std::stop_token& stop) {
-  MutexLock lock(&mutex_);
-  Told& told = told_[hook.program];
-  while (!stop.stop_requested() && MonoNs() >= told.try_at_ns) {
-    std::vector<std::string> change = FirstChange(told.state, now);
-    if (change.empty()) return told.failure.clear();
-    lock.Unlock();
-    const Status status = RunHook(hook, change, stop);
-    lock.Lock();
+void Hooks::Tell(const HookConfig& hook, const HookState& now, Told* told) {
+  while (!stop_.stop_requested() && MonoNs() >= told->try_at_ns) {
+    std::vector<std::string> change = FirstChange(told->state, now);
+    if (change.empty()) return told->failure.clear();
+    const Status status = RunHook(hook, change, stop_.get_token());
     spdlog::log(status.ok() ? spdlog::level::info : spdlog::level::warn,
                 "hook program=\"{}\" told=\"{}\" result=\"{}\"", hook.program, Join(change, " "),
                 status.ok() ? "ok" : status.message());
-    told.failure = status.message();
-    told.try_at_ns = status.ok() ? 0 : MonoNs() + kTryAgainNs;
+    told->failure = status.message();
+    told->try_at_ns = status.ok() ? 0 : MonoNs() + kTryAgainNs;
     if (!status.ok()) return;
     change.pop_back();  // what remains is the key
-    told.state.erase(change);
-    if (const auto is = now.find(change); is != now.end()) told.state.insert(*is);
+    told->state.erase(change);
+    if (const auto is = now.find(change); is != now.end()) told->state.insert(*is);
   }
 }
 
