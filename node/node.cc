@@ -7,21 +7,16 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <filesystem>
 #include <functional>
 #include <utility>
 
-#include "node/content/blob_store.h"
-#include "node/content/ledgers.h"
-#include "node/content/runner.h"
-#include "node/engine/engine.h"
 #include "node/http/pages.h"
 #include "node/rpc/services.h"
 #include "node/service/clock.h"
 #include "node/service/http_server.h"
 #include "node/service/listener.h"
-#include "node/service/mutex.h"
-#include "node/service/workers.h"
 #include "node/store/rocks_store.h"
 #include "node/view/follower.h"
 #include "node/view/package_counts.h"
@@ -51,18 +46,18 @@ uint64_t BlobRate(const std::vector<LinkLimit>& limits) {
   return limit == nullptr ? 0 : limit->blob_bytes_per_s;
 }
 
-struct Parts final : Node {
+// The parts of a running node.
+struct Parts {
   Parts(NodeConfig config_in, std::function<void()> on_failure_in)
       : config(std::move(config_in)),
         on_failure(std::move(on_failure_in)),
         current(std::make_shared<const NodeConfig>(config)) {}
-  ~Parts() override { Stop().IgnoreError(); }
+  ~Parts() { Stop().IgnoreError(); }
 
-  Status Stop() override;
-  void Reload(const NodeConfig& next) override;
-  void WaitForParts() const override { (void)engine->ReadStatus({}); }
-  const std::string& grpc_address() const override { return listener->address(); }
-  const std::string& http_address() const override { return http_at; }
+  Status Start();
+  // If a failure forced the node to stop, the first call returns that failure.
+  Status Stop();
+  void Reload(const NodeConfig& next);
 
   Status OpenPorts();
   Status OpenStore();
@@ -121,6 +116,18 @@ struct Parts final : Node {
   uint64_t watches = 0;  // how often Watch has run
   EventLoop watch{"kembar-watch"};
 };
+
+Status Parts::Start() {
+  RETURN_IF_ERROR(UseTls(config.tls));
+  RETURN_IF_ERROR(CheckExposure(config));
+  RETURN_IF_ERROR(OpenPorts());
+  RETURN_IF_ERROR(OpenStore());
+  RETURN_IF_ERROR(StartEngine());
+  RETURN_IF_ERROR(StartServer());
+  ready_at = steady_clock::now();
+  watch.After(kWatchInterval, [this] { Watch(); });
+  return {};
+}
 
 // This runs first, so that a port in use is noticed before anything is opened, and the engine knows
 // the address that it sends to mirrors. Clients that connect early wait until the servers run.
@@ -450,21 +457,56 @@ NodeSnapshot Parts::Snapshot() const {
   return snapshot;
 }
 
+class Node final : public Daemon {
+ public:
+  Node(NodeConfig config, std::function<void()> on_failure)
+      : config_(std::move(config)), on_failure_(std::move(on_failure)) {}
+
+  Status Load(const std::string& file) override {
+    ASSIGN_OR_RETURN(config_, LoadConfig(file));
+    return {};
+  }
+  std::vector<ConfigTable> Tables() override { return NodeTables(&config_); }
+  std::vector<Check> Checks() override { return CheckNode(config_); }
+  std::string LogLevel() const override { return config_.log_level; }
+
+  Result<std::string> Start(const std::set<std::string>& options) override {
+    if (options.contains(kRebuildOption)) {
+      ASSIGN_OR_RETURN(const std::string aside, SetDataAside(config_, WallUs() / 1'000'000));
+      std::fprintf(stderr,
+                   "kembard rebuild: %s was moved to %s; node %s starts as an empty mirror and "
+                   "fetches everything from its peers\n",
+                   config_.data.c_str(), aside.c_str(), config_.name.c_str());
+    }
+    grpc::reflection::InitProtoReflectionServerBuilderPlugin();  // before the server is made
+    auto parts = std::make_unique<Parts>(config_, on_failure_);
+    RETURN_IF_ERROR(parts->Start());
+    parts_ = std::move(parts);
+    return "node=" + config_.name + " grpc=" + parts_->listener->address() +
+           " http=" + (parts_->http ? parts_->http_at : "-");
+  }
+
+  Result<std::vector<std::string>> Reload(const std::string& file) override {
+    ASSIGN_OR_RETURN(NodeConfig next, LoadConfig(file));
+    std::vector<std::string> fixed = KeepFixed(config_, &next);
+    parts_->Reload(next);
+    config_ = std::move(next);
+    return fixed;
+  }
+
+  void WaitForParts() override { (void)parts_->engine->ReadStatus({}); }
+  Status Stop() override { return std::exchange(parts_, nullptr)->Stop(); }
+
+ private:
+  NodeConfig config_;
+  const std::function<void()> on_failure_;
+  std::unique_ptr<Parts> parts_;
+};
+
 }  // namespace
 
-Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, std::function<void()> on_failure) {
-  grpc::reflection::InitProtoReflectionServerBuilderPlugin();
-  // If one part cannot start, the others stop.
-  auto node = std::make_unique<Parts>(std::move(config), std::move(on_failure));
-  RETURN_IF_ERROR(UseTls(node->config.tls));
-  RETURN_IF_ERROR(CheckExposure(node->config));
-  RETURN_IF_ERROR(node->OpenPorts());
-  RETURN_IF_ERROR(node->OpenStore());
-  RETURN_IF_ERROR(node->StartEngine());
-  RETURN_IF_ERROR(node->StartServer());
-  node->ready_at = steady_clock::now();
-  node->watch.After(kWatchInterval, [parts = node.get()] { parts->Watch(); });
-  return std::unique_ptr<Node>(std::move(node));
+std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure) {
+  return std::make_unique<Node>(std::move(config), std::move(on_failure));
 }
 
 Result<std::string> SetDataAside(const NodeConfig& config, int64_t wall_s) {

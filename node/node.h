@@ -8,8 +8,7 @@
 // store stays closed, and the node asks through `on_failure` to be stopped. A restart continues
 // from what is durable.
 //
-// Thread-safety: one thread calls Start, Stop and WaitForParts. The watch's thread calls
-// `on_failure`, once.
+// Thread-safety: one thread calls the Daemon. The watch's thread calls `on_failure`, once.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +18,7 @@
 #include <vector>
 
 #include "node/config.h"
-#include "node/service/checks.h"
+#include "node/service/daemon.h"
 #include "replicator/base/status.h"
 
 namespace kembar {
@@ -32,27 +31,11 @@ Status CheckExposure(const NodeConfig& config);
 // not have been called before.
 std::vector<Check> CheckNode(const NodeConfig& config);
 
-class Node {
- public:
-  // An error is one line that says what failed and where. Nothing is left running then.
-  static Result<std::unique_ptr<Node>> Start(NodeConfig config, std::function<void()> on_failure);
-  virtual ~Node() = default;  // stops, and closes the store
+// The node of kembard. Load replaces `config`. If Start fails, nothing is left running. Stop
+// refuses new work, finishes running writes, ends calls after a short wait, and closes the store.
+std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure);
 
-  // Refuses new work, finishes running writes, and ends calls after a short wait. If a failure
-  // forced the node to stop, the first call returns that failure.
-  virtual Status Stop() = 0;
-
-  // Applies the changes in the configuration. Keys that cannot change while the node runs
-  // (KeepFixed) are ignored.
-  virtual void Reload(const NodeConfig& next) = 0;
-
-  // Returns when the engine has answered.
-  virtual void WaitForParts() const = 0;
-
-  virtual const std::string& grpc_address() const = 0;  // with the port that was chosen
-  virtual const std::string& http_address() const = 0;  // empty: HTTP is off
-};
-
+inline constexpr char kRebuildOption[] = "--rebuild";
 // For `kembard --rebuild`: renames a damaged data directory, and returns its new name,
 // DATA.damaged-YYYYMMDD-HHMMSS (local time). The node then starts as an empty mirror and fetches
 // everything from the other site. kInvalid: there is no [[peer]] to fetch from. kNotFound: there is

@@ -47,9 +47,9 @@ class Site {
     config_.peers = {{peer, Loopback(peer_port)}};
   }
   void Start() {
-    auto node = Node::Start(config_, [] {});
-    ASSERT_TRUE(node.ok()) << node.status().ToString();
-    node_ = *std::move(node);
+    node_ = NewNode(config_, [] {});
+    const Status started = node_->Start({}).status();
+    ASSERT_TRUE(started.ok()) << started.ToString();
     const auto channel = Connect(config_.address);
     admin = v1::Admin::NewStub(channel);
     blob = v1::Blob::NewStub(channel);
@@ -71,7 +71,7 @@ class Site {
  private:
   TempDir dir_;
   NodeConfig config_;
-  std::unique_ptr<Node> node_;
+  std::unique_ptr<Daemon> node_;
 };
 
 struct Context : grpc::ClientContext {
