@@ -135,7 +135,8 @@ Status Parts::OpenPorts() {
   ASSIGN_OR_RETURN(ListeningSocket socket, ListeningSocket::Open(config.listen));
   address = config.address == config.listen ? socket.address() : config.address;
   if (OwnIdentity() != nullptr) {
-    ASSIGN_OR_RETURN(access, Access::Open(OwnIdentity()->institution, config.access));
+    access = std::make_shared<Access>(OwnIdentity()->institution, config.access);
+    RETURN_IF_ERROR(access->trouble());
     LimitThreadsOfCallers();
   }
   const size_t most = RaiseDescriptorLimit() / 2;  // half of the descriptors are for files

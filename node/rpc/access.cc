@@ -25,39 +25,29 @@ constexpr size_t kVerdictsMax = 10'000;
 constexpr std::array<std::string_view, 5> kRights = {"status", "read", "append", "replicate",
                                                      "administer"};
 
-// Each method of each service. A new method must get its line here before anybody can call it.
-constexpr std::pair<std::string_view, Right> kMethods[] = {
-    {"/grpc.health.v1.Health/Check", Right::kStatus},
-    {"/grpc.health.v1.Health/Watch", Right::kStatus},
-    {"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", Right::kStatus},
-    {"/kembar.v1.Admin/Status", Right::kStatus},
-    {"/kembar.v1.Admin/CreateLog", Right::kAdminister},
-    {"/kembar.v1.Admin/Fence", Right::kAdminister},
-    {"/kembar.v1.Admin/Promote", Right::kAdminister},
-    {"/kembar.v1.Admin/Approve", Right::kAdminister},
-    {"/kembar.v1.Admin/PauseAppends", Right::kAdminister},
-    {"/kembar.v1.Admin/ChangeConfig", Right::kAdminister},
-    {"/kembar.v1.Admin/AppendNote", Right::kAdminister},
-    {"/kembar.v1.Admin/Repair", Right::kAdminister},
-    {"/kembar.v1.Admin/RemoveLog", Right::kAdminister},
-    {"/kembar.v1.Admin/Verify", Right::kAdminister},
-    {"/kembar.v1.Admin/ListQuarantine", Right::kRead},
-    {"/kembar.v1.Admin/ReadQuarantine", Right::kRead},
-    {"/kembar.v1.Log/Append", Right::kAppend},
-    {"/kembar.v1.Log/AppendStream", Right::kAppend},
-    {"/kembar.v1.Log/SourcePosition", Right::kRead},
-    {"/kembar.v1.Log/Read", Right::kRead},
-    {"/kembar.v1.Log/Watch", Right::kRead},
-    {"/kembar.v1.Tender/ListPackages", Right::kRead},
-    {"/kembar.v1.Tender/ShowPackage", Right::kRead},
-    {"/kembar.v1.Tender/PackageHistory", Right::kRead},
-    {"/kembar.v1.Tender/ListItems", Right::kRead},
-    {"/kembar.v1.Tender/GetItem", Right::kRead},
-    {"/kembar.v1.Blob/Missing", Right::kAppend},
-    {"/kembar.v1.Blob/Put", Right::kAppend},
-    {"/kembar.v1.Blob/Ensure", Right::kAppend},
-    {"/kembar.v1.Blob/Get", Right::kRead},
-    {"/kembar.v1.Replication/Link", Right::kReplicate},
+// The right that each method needs. A new method must be named here before anybody can call it.
+struct Methods {
+  Right right;
+  std::string_view service;
+  std::vector<std::string_view> names;
+};
+const Methods kMethods[] = {
+    {Right::kStatus, "/grpc.health.v1.Health/", {"Check", "Watch"}},
+    {Right::kStatus, "/grpc.reflection.v1alpha.ServerReflection/", {"ServerReflectionInfo"}},
+    {Right::kStatus, "/kembar.v1.Admin/", {"Status"}},
+    {Right::kRead, "/kembar.v1.Admin/", {"ListQuarantine", "ReadQuarantine"}},
+    {Right::kRead, "/kembar.v1.Log/", {"SourcePosition", "Read", "Watch"}},
+    {Right::kRead,
+     "/kembar.v1.Tender/",
+     {"ListPackages", "ShowPackage", "PackageHistory", "ListItems", "GetItem"}},
+    {Right::kRead, "/kembar.v1.Blob/", {"Get"}},
+    {Right::kAppend, "/kembar.v1.Log/", {"Append", "AppendStream"}},
+    {Right::kAppend, "/kembar.v1.Blob/", {"Missing", "Put", "Ensure"}},
+    {Right::kReplicate, "/kembar.v1.Replication/", {"Link"}},
+    {Right::kAdminister,
+     "/kembar.v1.Admin/",
+     {"CreateLog", "Fence", "Promote", "Approve", "PauseAppends", "ChangeConfig", "AppendNote",
+      "Repair", "RemoveLog", "Verify"}},
 };
 
 // What a caller may do of whom the file says nothing.
@@ -106,8 +96,9 @@ constinit const ConfigRange kMay{.text = "a list of rights", .check = CheckRight
 std::string_view RightName(Right right) { return kRights.at(static_cast<size_t>(right)); }
 
 Result<Right> RightFor(std::string_view method) {
-  for (const auto& [name, right] : kMethods) {
-    if (name == method) return right;
+  for (const auto& [right, service, names] : kMethods) {
+    if (!method.starts_with(service)) continue;
+    if (std::ranges::count(names, method.substr(service.size())) != 0) return right;
   }
   return Status(Code::kNotFound, "nobody may call " + std::string(method));
 }
@@ -154,24 +145,14 @@ Verdict AccessRules::Judge(const Identity& caller, const Wish& wish, const std::
     if (!Fits(entry.who, name)) continue;
     named = true;
     const auto has = [&wish](const std::string& log) { return Fits(log, wish.log); };
-    if (!wish.log.empty() && std::none_of(entry.logs.begin(), entry.logs.end(), has)) continue;
-    const bool grants = now_us < entry.until_us && std::any_of(entry.may.begin(), entry.may.end(),
-                                                               [&wish](const std::string& granted) {
-                                                                 return Grants(granted, wish);
-                                                               });
-    // Of any log: a later entry may grant for another log what this one does not.
+    if (!wish.log.empty() && std::ranges::none_of(entry.logs, has)) continue;
+    const auto gives = [&wish](const std::string& granted) { return Grants(granted, wish); };
+    const bool grants = now_us < entry.until_us && std::ranges::any_of(entry.may, gives);
+    // If the wish names no log, a later entry may grant for another log what this one does not.
     const bool last = !wish.log.empty() || entry.logs == std::vector<std::string>{"*"};
     if (grants || last) return {grants, entry.letter};
   }
   return named ? Verdict() : JudgeKind(caller, wish.right, institution);
-}
-
-Result<std::shared_ptr<Access>> Access::Open(std::string institution, std::string file) {
-  std::shared_ptr<Access> access(new Access(std::move(institution), std::move(file)));
-  const MutexLock lock(&access->mutex_);
-  access->LookAgain();
-  RETURN_IF_ERROR(access->trouble_);
-  return access;
 }
 
 void Access::LookAgain() {
@@ -224,14 +205,12 @@ grpc::Status Access::Process(const InputMetadata& metadata, grpc::AuthContext* c
   }
   const Result<Right> right = RightFor(method);
   const Verdict verdict = right.ok() ? Judge(*caller, {.right = *right}) : Verdict();
-  const std::string needed = right.ok() ? std::string(RightName(*right)) : "none";
-  if (verdict.allowed) {
-    if (*right == Right::kAdminister) {
-      spdlog::info("order caller={} method={} letter=\"{}\"", caller->ToString(), method,
-                   verdict.letter);
-    }
-    return grpc::Status::OK;
+  if (verdict.allowed && *right == Right::kAdminister) {
+    spdlog::info("order caller={} method={} letter=\"{}\"", caller->ToString(), method,
+                 verdict.letter);
   }
+  if (verdict.allowed) return grpc::Status::OK;
+  const std::string needed(right.ok() ? RightName(*right) : "none");
   ReportRefusal(Refused::kCall, caller->ToString(), method + " needs the right " + needed);
   return {grpc::StatusCode::PERMISSION_DENIED, caller->ToString() + " may not call " + method +
                                                    " here: it needs the right \"" + needed +

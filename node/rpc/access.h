@@ -22,7 +22,6 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -79,10 +78,11 @@ class AccessRules {
 // nothing, and is an alarm, because somebody may believe that he has locked a person out.
 class Access final : public grpc::AuthMetadataProcessor {
  public:
-  static Result<std::shared_ptr<Access>> Open(std::string institution, std::string file);
+  Access(std::string institution, std::string file)
+      : institution_(std::move(institution)), file_(std::move(file)) {}
 
   Verdict Judge(const Identity& caller, const Wish& wish);
-  // Why the rights are not those of the file; OK: they are.
+  // Why the rights are not those of the file; OK: they are. Ask this before the first use.
   Status trouble();
 
   bool IsBlocking() const override { return false; }
@@ -90,8 +90,6 @@ class Access final : public grpc::AuthMetadataProcessor {
                        OutputMetadata* consumed, OutputMetadata* response) override;
 
  private:
-  Access(std::string institution, std::string file)
-      : institution_(std::move(institution)), file_(std::move(file)) {}
   void LookAgain() REQUIRES(mutex_);
 
   const std::string institution_;

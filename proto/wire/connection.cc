@@ -150,11 +150,10 @@ void SetUp(grpc::ServerBuilder* builder, size_t buffer_bytes) {
 
 }  // namespace
 
-void Listen(const std::string& address, grpc::ServerBuilder* builder, int* port,
-            const std::shared_ptr<grpc::AuthMetadataProcessor>& access) {
+void Listen(const std::string& address, grpc::ServerBuilder* builder, int* port) {
   SetUp(builder, 4 * kMessageBytesMax);
   builder->AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);  // a port in use is an error
-  builder->AddListeningPort(address, MakeServerCredentials(access), port);
+  builder->AddListeningPort(address, MakeServerCredentials(nullptr), port);
 }
 
 std::function<void(int fd)> TakeConnections(

@@ -25,13 +25,12 @@ class ServerBuilder;
 namespace kembar {
 
 // Makes `builder`'s server listen on `address` (HOST:PORT). When the server is built, `port`
-// receives the port that it listens on, or 0 if it cannot. It must live until then. `access`
-// decides who may call what: see MakeServerCredentials.
-void Listen(const std::string& address, grpc::ServerBuilder* builder, int* port,
-            const std::shared_ptr<grpc::AuthMetadataProcessor>& access = nullptr);
+// receives the port that it listens on, or 0 if it cannot. It must live until then.
+void Listen(const std::string& address, grpc::ServerBuilder* builder, int* port);
 
 // Like Listen, for a program that accepts the connections itself. Once the server runs, it passes
 // each one to the returned function. Incoming messages may use `buffer_bytes` in total.
+// `access` decides who may call what: see MakeServerCredentials.
 std::function<void(int fd)> TakeConnections(
     grpc::ServerBuilder* builder, const std::shared_ptr<grpc::AuthMetadataProcessor>& access,
     size_t buffer_bytes);

@@ -93,18 +93,15 @@ void ToProto(const Record& in, v1::Record* out) {
 }
 
 Status FrameToProto(const std::string& frame, bool with_frame, v1::Record* out) {
-  Result<Record> record = DecodeRecord(frame);
-  if (!record.ok()) return record.status();
-  ToProto(*record, out);
+  ASSIGN_OR_RETURN(const Record record, DecodeRecord(frame));
+  ToProto(record, out);
   if (with_frame) out->set_frame(frame);
   return {};
 }
 
 // ---- State and membership of a log -------------------------------------------------------------
 
-namespace {
-
-Status ReadConfig(const v1::Config& in, Config* out) {
+Status FromProto(const v1::Config& in, Config* out) {
   *out = Config();
   for (const v1::Member& member : in.members()) {
     out->members.push_back({member.name(), member.address(), member.directory()});
@@ -118,13 +115,6 @@ Status ReadConfig(const v1::Config& in, Config* out) {
     return {Code::kInvalid, "mode: unknown value " + std::to_string(static_cast<int>(in.mode()))};
   }
   out->mode = FromProtoEnum<Mode>(in.mode());
-  return {};
-}
-
-}  // namespace
-
-Status FromProto(const v1::Config& in, Config* out) {
-  RETURN_IF_ERROR(ReadConfig(in, out));
   return ValidateConfig(*out);
 }
 
@@ -145,7 +135,7 @@ Status FromProto(const v1::ControlState& in, ControlState* out) {
   out->approved_by = in.approved_by();
   out->known = in.known();
   out->word = in.word();
-  RETURN_IF_ERROR(ReadConfig(in.config(), &out->config).Prepend("config"));
+  RETURN_IF_ERROR(FromProto(in.config(), &out->config).Prepend("config"));
   return ValidateControl(*out);
 }
 

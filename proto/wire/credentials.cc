@@ -13,6 +13,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
@@ -93,26 +95,23 @@ class Verifier final : public tls::ExternalCertificateVerifier {
 
   bool Verify(tls::TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)>,
               grpc::Status* result) override {
-    *result = Check(View(request->peer_cert()));
-    if (!result->ok() && !of_client_) {
+    const Result<Identity> peer = trust_->Recognise(View(request->peer_cert()));
+    std::string refusal = peer.ok() ? "" : peer.status().message();
+    if (peer.ok() && of_client_ && peer->kind != Identity::Kind::kNode) {
+      refusal = peer->ToString() + " is not a node";
+    }
+    *result = refusal.empty() ? grpc::Status::OK
+                              : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, refusal);
+    if (!refusal.empty() && !of_client_) {
       const std::vector<grpc::string_ref> uris = request->uri_names();
       const std::string claimed(uris.empty() ? "unknown" : View(uris.front()));
-      gpr_log(GPR_ERROR, "certificate_of %s %s", claimed.c_str(), result->error_message().c_str());
+      gpr_log(GPR_ERROR, "certificate_of %s %s", claimed.c_str(), refusal.c_str());
     }
     return true;  // the check is synchronous
   }
   void Cancel(tls::TlsCustomVerificationCheckRequest*) override {}
 
  private:
-  grpc::Status Check(std::string_view certificate) const {
-    const Result<Identity> peer = trust_->Recognise(certificate);
-    if (!peer.ok()) return {grpc::StatusCode::UNAUTHENTICATED, peer.status().message()};
-    if (of_client_ && peer->kind != Identity::Kind::kNode) {
-      return {grpc::StatusCode::UNAUTHENTICATED, peer->ToString() + " is not a node"};
-    }
-    return grpc::Status::OK;
-  }
-
   const std::shared_ptr<Trust> trust_;
   const bool of_client_;
 };
@@ -141,30 +140,6 @@ class MemoryFile {
   int fd_ = -1;  // gRPC reads it as long as the program runs
 };
 
-// The contents of the operator's files, after they have been checked.
-struct Checked {
-  std::string pair;  // key and certificate
-  std::string authorities;
-  Identity self;
-};
-
-Result<Checked> ReadChecked(const TlsFiles& files) {
-  const std::string& key_file = files.key.empty() ? files.certificate : files.key;
-  ASSIGN_OR_RETURN(const std::string certificate, ReadFile(files.certificate));
-  ASSIGN_OR_RETURN(const std::string key, ReadFile(key_file));
-  ASSIGN_OR_RETURN(std::string authorities, ReadFile(files.authorities));
-  const std::string which = "certificate " + files.certificate;
-  Result<Identity> self = Identify(certificate, authorities);
-  if (!self.ok()) return self.status().Prepend(which);
-  if (const auto valid = SecondsValid(certificate); !valid.ok()) {
-    return valid.status().Prepend(which);
-  }
-  if (!IsKeyOf(key, certificate)) {
-    return Status(Code::kInvalid, key_file + " does not hold the key of " + which);
-  }
-  return Checked{key + "\n" + certificate, std::move(authorities), *std::move(self)};
-}
-
 // gRPC rereads these copies periodically. The operator's files are copied only after a check: while
 // only one of two files was replaced, or a file is wrong, the last good set stays in use.
 class Tls {
@@ -172,9 +147,7 @@ class Tls {
   explicit Tls(TlsFiles files) : files_(std::move(files)) {}
 
   Status Open() {
-    ASSIGN_OR_RETURN(const Checked now, ReadChecked(files_));
-    self = now.self;
-    RETURN_IF_ERROR(Use(now));
+    RETURN_IF_ERROR(Load());
     provider = std::make_shared<tls::FileWatcherCertificateProvider>(
         pair_.path(), pair_.path(), authorities_.path(), kReloadSeconds);
     thread_ = std::jthread([this](const std::stop_token& stop) { Watch(stop); });
@@ -189,17 +162,31 @@ class Tls {
         tls::ExternalCertificateVerifier::Create<Verifier>(trust, of_client));
     options->set_check_call_host(false);  // Verifier does more: addresses change, identities do not
   }
-  Result<std::string> Pair() const { return ReadFile(pair_.path()); }
 
-  Identity self;
+  Identity self;  // it never changes after Open
+  std::atomic<int64_t> valid_until_s = 0;
   const std::shared_ptr<Trust> trust = std::make_shared<Trust>();
   std::shared_ptr<tls::CertificateProviderInterface> provider;
 
  private:
-  Status Use(const Checked& now) {
-    trust->SetAuthorities(now.authorities);
-    RETURN_IF_ERROR(authorities_.Put(now.authorities));
-    return pair_.Put(now.pair);
+  Status Load() {
+    const std::string& key_file = files_.key.empty() ? files_.certificate : files_.key;
+    ASSIGN_OR_RETURN(const std::string certificate, ReadFile(files_.certificate));
+    ASSIGN_OR_RETURN(const std::string key, ReadFile(key_file));
+    ASSIGN_OR_RETURN(const std::string authorities, ReadFile(files_.authorities));
+    const std::string which = "certificate " + files_.certificate;
+    ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities).Prepend(which));
+    ASSIGN_OR_RETURN(const int64_t valid_s, SecondsValid(certificate).Prepend(which));
+    if (!IsKeyOf(key, certificate)) {
+      return {Code::kInvalid, key_file + " does not hold the key of " + which};
+    }
+    if (self.name.empty()) self = who;
+    if (who != self) return {Code::kInvalid, files_.certificate + " is now of " + who.ToString()};
+    trust->SetAuthorities(authorities);
+    RETURN_IF_ERROR(authorities_.Put(authorities));
+    RETURN_IF_ERROR(pair_.Put(key + "\n" + certificate));
+    valid_until_s = std::time(nullptr) + valid_s;
+    return {};
   }
 
   void Watch(const std::stop_token& stop) {
@@ -209,12 +196,7 @@ class Tls {
     std::string told;
     while (!wake.wait_for(lock, stop, std::chrono::seconds(1),
                           [&] { return stop.stop_requested(); })) {
-      const Result<Checked> now = ReadChecked(files_);
-      Status status = now.status();
-      if (now.ok() && now->self != self) {
-        status = Status(Code::kInvalid, files_.certificate + " is now of " + now->self.ToString());
-      }
-      if (status.ok()) status = Use(*now);
+      const Status status = Load();
       if (!status.ok() && status.message() != told) {
         gpr_log(GPR_ERROR, "certificates_unchanged %s", status.ToString().c_str());
       }
@@ -247,9 +229,7 @@ const Identity* OwnIdentity() { return Current() ? &Current()->self : nullptr; }
 
 int64_t OwnSecondsValid() {
   if (!Current()) return INT64_MAX;
-  const Result<std::string> pair = Current()->Pair();
-  const Result<int64_t> seconds = pair.ok() ? SecondsValid(*pair) : pair.status();
-  return seconds.ok() ? *seconds : 0;
+  return std::max<int64_t>(Current()->valid_until_s - std::time(nullptr), 0);
 }
 
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {

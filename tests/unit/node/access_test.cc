@@ -163,18 +163,18 @@ TEST(AccessTest, AFileThatBecomesWrongIsNamedAndChangesNothing) {
         file, std::filesystem::file_time_type::clock::now() + std::chrono::hours(++changes));
   };
   write("[[caller]]\nwho = \"spiffe://tebo.go.id/person/agus\"\nmay = [\"read\"]\n");
-  const auto access = Access::Open(kHome, file);
-  ASSERT_TRUE(access.ok()) << access.status().ToString();
+  Access access(kHome, file);
+  ASSERT_TRUE(access.trouble().ok()) << access.trouble().ToString();
   const auto reads = [&access] {
-    return (*access)->Judge(Who("spiffe://tebo.go.id/person/agus"), {.right = Right::kRead});
+    return access.Judge(Who("spiffe://tebo.go.id/person/agus"), {.right = Right::kRead});
   };
   const auto wait_for_trouble = [&access](bool wanted) {
-    while ((*access)->trouble().ok() == wanted) std::this_thread::yield();
+    while (access.trouble().ok() == wanted) std::this_thread::yield();
   };
   EXPECT_TRUE(reads().allowed);
   write("[[caller]]\nwho = \"spiffe://tebo.go.id/person/agus\"\nmay = [\n");
   wait_for_trouble(true);
-  EXPECT_THAT((*access)->trouble().message(), HasSubstr(".toml:"));
+  EXPECT_THAT(access.trouble().message(), HasSubstr(".toml:"));
   EXPECT_TRUE(reads().allowed);
   write("[[caller]]\nwho = \"spiffe://tebo.go.id/person/agus\"\nmay = []\n");
   wait_for_trouble(false);
