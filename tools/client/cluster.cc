@@ -6,8 +6,9 @@
 #include <strings.h>
 
 #include <algorithm>
+#include <deque>
+#include <future>
 #include <set>
-#include <thread>
 
 #include "proto/wire/credentials.h"
 #include "proto/wire/rpc_status.h"
@@ -52,33 +53,46 @@ std::vector<Mention> MentionsOf(const std::vector<NodeView>& views, const std::s
 }
 
 bool IsMentioned(const NodeView& view, const std::vector<Mention>& mentions) {
-  return std::any_of(mentions.begin(), mentions.end(), [&view](const Mention& mention) {
+  return std::ranges::any_of(mentions, [&view](const Mention& mention) {
     const bool named = !view.name.empty() && mention.name == view.name;
     return named || (!view.address.empty() && mention.address == view.address);
   });
 }
 
-// Asks a node for the status of a log, or of all logs if `log` is empty. Checks that the node has
-// the name which its certificate gives it. Without certificates, every name is believed. Returns
-// false if a certificate of this connection, ours or the node's, is not valid any more.
-bool AskStatus(NodeStubs* stubs, const std::string& log, NodeView* view) {
-  grpc::ClientContext context;
-  Deadline::After(kStatusTimeout).ApplyTo(&context);
-  v1::StatusRequest request;
-  request.set_log(log);
-  const grpc::Status status = stubs->admin->Status(&context, request, &view->status);
-  view->error = FromGrpc(status, context);
-  if (!status.ok()) return status.error_code() != grpc::StatusCode::UNAUTHENTICATED;
-  if (OwnIdentity() == nullptr) return true;
-  const Result<Identity> node = CertifiedPeer(*context.auth_context());
-  view->error = node.status();
-  if (!node.ok()) return false;
+// Checks that a node has the name which its certificate gives it. Without certificates, every name
+// is believed. Sets `expired` if the node's certificate is not valid any more.
+Status CheckName(const grpc::ClientContext& answered, NodeView* view, bool* expired) {
+  if (OwnIdentity() == nullptr) return {};
+  const Result<Identity> node = CertifiedPeer(*answered.auth_context());
+  *expired = !node.ok();
+  RETURN_IF_ERROR(node.status());
   view->institution = node->institution;
-  if (node->kind != Identity::Kind::kNode || node->name != view->status.node()) {
-    view->error = {Code::kDenied, "it says that it is node " + view->status.node() +
-                                      ", but its certificate is of " + node->ToString()};
+  if (node->kind == Identity::Kind::kNode && node->name == view->status.node()) return {};
+  return {Code::kDenied, "it says that it is node " + view->status.node() +
+                             ", but its certificate is of " + node->ToString()};
+}
+
+// Asks the node at the address of `view` about a log, or about all logs if `log` is empty.
+NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log) {
+  // If a certificate has expired, ours or the node's, only a new connection shows the renewed one.
+  bool expired = true;
+  for (int attempt = 0; attempt < 2 && expired; ++attempt) {
+    grpc::ClientContext context;
+    Deadline::After(kStatusTimeout).ApplyTo(&context);
+    const std::shared_ptr<NodeStubs> node = channels->Get(view.address);
+    const grpc::Status status =
+        node->admin->Status(&context, RequestFor<v1::StatusRequest>(log), &view.status);
+    expired = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
+    view.error = status.ok() ? CheckName(context, &view, &expired) : FromGrpc(status, context);
+    if (expired) channels->Forget(view.address);
   }
-  return true;
+  // The node may spell the name in another way. If it lacks the log, it still says who it is.
+  const bool refused = view.error.code() == Code::kNotFound || view.error.code() == Code::kDenied;
+  if (refused && !log.empty()) return AskNode(channels, std::move(view), "");
+  view.reachable = view.error.ok();
+  if (!view.reachable) view.status.Clear();
+  if (view.reachable) view.name = view.status.node();
+  return view;
 }
 
 }  // namespace
@@ -125,8 +139,7 @@ std::vector<NodeView> Merge(std::vector<NodeView> views) {
   for (NodeView& view : views) {
     if (seen.insert(view.label()).second) merged.push_back(std::move(view));
   }
-  std::stable_sort(merged.begin(), merged.end(),
-                   [](const NodeView& a, const NodeView& b) { return a.name < b.name; });
+  std::ranges::stable_sort(merged, {}, &NodeView::name);
   return merged;
 }
 
@@ -141,65 +154,38 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
   return nodes;
 }
 
-void Cluster::AskAll(std::vector<NodeView>* views) const {
-  const auto ask = [this](NodeView* view) {
-    const auto ask_about = [&](const std::string& log) {
-      // Only a new connection shows certificates that were renewed.
-      for (int i = 0; i < 2 && !AskStatus(channels_->Get(view->address).get(), log, view); ++i) {
-        channels_->Forget(view->address);
-      }
-    };
-    const std::string log = only_.value_or("");
-    ask_about(log);
-    // The node may spell the name in another way. If it lacks the log, it still says who it is.
-    const Code code = view->error.code();
-    if (!log.empty() && (code == Code::kNotFound || code == Code::kDenied)) {
-      ask_about("");
-    }
-    view->reachable = view->error.ok();
-    if (!view->reachable) view->status.Clear();
-    if (view->reachable) view->name = view->status.node();
-  };
-  std::vector<std::thread> threads;
-  for (size_t i = 1; i < views->size(); ++i) threads.emplace_back(ask, &(*views)[i]);
-  if (!views->empty()) ask(&views->front());
-  for (std::thread& thread : threads) thread.join();
-}
-
 Status Cluster::Refresh() {
+  const std::string log = only_.value_or("");
   std::vector<NodeView> all;
   std::vector<NodeView> round;
-  // Ask the nodes that were known before, too: perhaps no seed answers any more.
   std::set<std::string> addresses;
-  for (const std::string& seed : seeds_) {
-    if (addresses.insert(seed).second) round.push_back({.address = seed});
-  }
-  for (const NodeView& view : nodes_) {
-    if (addresses.insert(view.address).second) {
-      round.push_back({.name = view.name, .address = view.address});
-    }
-  }
+  const auto add = [&](const std::string& name, const std::string& address) {
+    if (addresses.insert(address).second) round.push_back({.name = name, .address = address});
+  };
+  for (const std::string& seed : seeds_) add("", seed);
+  // Ask the nodes that were known before, too: perhaps no seed answers any more.
+  for (const NodeView& view : nodes_) add(view.name, view.address);
   for (int i = 0; i < kDiscoveryRoundsMax && !round.empty(); ++i) {
-    AskAll(&round);
-    std::move(round.begin(), round.end(), std::back_inserter(all));
+    std::deque<std::future<NodeView>> answers;
+    for (const NodeView& node : round) {
+      answers.push_back(std::async(std::launch::async, AskNode, channels_.get(), node, log));
+    }
+    for (std::future<NodeView>& answer : answers) all.push_back(answer.get());
     round = Unasked(all, only_);
   }
   nodes_ = Merge(std::move(all));
-  // A silent address that this log does not know may belong to another log. Only the status of all
-  // logs tells that. Where a node cannot give it, its first answer stays.
-  const auto has_no_name = [](const NodeView& view) { return view.name.empty(); };
-  if (!only_.value_or("").empty() && std::ranges::any_of(nodes_, has_no_name)) {
-    std::vector<NodeView> again;
-    std::ranges::copy_if(nodes_, std::back_inserter(again), &NodeView::reachable);
-    Cluster({}, channels_).AskAll(&again);
-    again.insert(again.end(), nodes_.begin(), nodes_.end());
-    nodes_ = Merge(std::move(again));
+  // A silent address without a name may belong to another log. The status of all logs tells that.
+  if (!log.empty() && std::ranges::count(nodes_, "", &NodeView::name) > 0) {
+    for (NodeView& view : nodes_) {
+      NodeView whole = view.reachable ? AskNode(channels_.get(), view, "") : view;
+      if (whole.reachable) view = std::move(whole);
+    }
+    nodes_ = Merge(std::move(nodes_));
   }
   std::string tried;
   for (const NodeView& view : nodes_) {
     if (view.reachable) return Status::Ok();
-    const std::string& why = view.error.message();
-    tried += (tried.empty() ? "" : "; ") + view.address + ": " + why;
+    tried += (tried.empty() ? "" : "; ") + view.address + ": " + view.error.message();
   }
   if (nodes_.size() == 1) return nodes_.front().error.Prepend(nodes_.front().address);
   return Status(Code::kUnavailable, "no site answers: " + tried, nodes_.front().error.hint());
@@ -208,9 +194,7 @@ Status Cluster::Refresh() {
 NodeView Cluster::Ask(const std::string& name) const {
   const NodeView* known = Find(name);
   if (known == nullptr) return {.name = name, .error = Status(Code::kNotFound, "not known")};
-  std::vector<NodeView> views{{.name = name, .address = known->address}};
-  AskAll(&views);
-  return std::move(views.front());
+  return AskNode(channels_.get(), {.name = name, .address = known->address}, only_.value_or(""));
 }
 
 std::set<std::string> Cluster::Logs() const { return LogsOf(nodes_); }
@@ -251,22 +235,19 @@ bool Cluster::IsNode(const std::string& address) const {
 }
 
 const NodeView* Cluster::Primary(const std::string& log) const {
-  const NodeView* best = nullptr;
-  for (const NodeView& view : nodes_) {
-    const v1::LogStatus* status = view.Log(log);
-    if (status == nullptr || status->role() != v1::ROLE_PRIMARY) continue;
-    if (best == nullptr || status->epoch() > best->Log(log)->epoch()) best = &view;
-  }
-  return best;
+  const NodeView* best = BestReader(log);
+  return best != nullptr && best->Log(log)->role() == v1::ROLE_PRIMARY ? best : nullptr;
 }
 
 const NodeView* Cluster::BestReader(const std::string& log) const {
-  if (const NodeView* primary = Primary(log)) return primary;
+  const auto rank = [&log](const NodeView& view) {
+    const v1::LogStatus& status = *view.Log(log);
+    const bool primary = status.role() == v1::ROLE_PRIMARY;
+    return std::pair(primary, primary ? status.epoch() : status.commit_index());
+  };
   const NodeView* best = nullptr;
   for (const NodeView& view : nodes_) {
-    const v1::LogStatus* holds = view.Log(log);
-    if (holds == nullptr) continue;
-    if (best == nullptr || holds->commit_index() > best->Log(log)->commit_index()) best = &view;
+    if (view.Log(log) != nullptr && (best == nullptr || rank(view) > rank(*best))) best = &view;
   }
   return best;
 }

@@ -46,8 +46,8 @@ class Cluster {
       : seeds_(std::move(seeds)), channels_(std::move(channels)) {}
 
   // From now on, Refresh asks only about this log, and looks only for its nodes. Empty: the only
-  // log; if there are several, it asks only the addresses that were given. The other sites of a hub
-  // are hundreds.
+  // log; if there are several, it asks only the addresses that were given, because a hub may know
+  // hundreds of sites.
   void LookOnlyFor(std::string log) { only_ = std::move(log); }
 
   // Asks all nodes again. kUnavailable when none answers.
@@ -77,8 +77,6 @@ class Cluster {
   std::shared_ptr<NodeStubs> Stubs(const std::string& address) { return channels_->Get(address); }
 
  private:
-  void AskAll(std::vector<NodeView>* views) const;
-
   const std::vector<std::string> seeds_;
   const std::shared_ptr<ChannelPool> channels_;
   std::optional<std::string> only_;  // unset: the nodes of all logs

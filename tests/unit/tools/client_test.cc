@@ -66,6 +66,10 @@ class Hub final : public v1::Admin::Service {
       if (request->log().empty() || request->log() == log) response->add_logs()->set_log(log);
     }
     if (response->logs().empty()) return {grpc::StatusCode::NOT_FOUND, "no such log"};
+    if (v1::LogStatus* first = response->mutable_logs(0); first->log() == "bungo") {
+      first->set_primary("bungo");
+      first->set_primary_address("127.0.0.1:1");
+    }
     return grpc::Status::OK;
   }
 };
@@ -84,6 +88,13 @@ TEST(Discovery, AHubIsAskedOnlyAboutTheWantedLog) {
   cluster.LookOnlyFor("Tebo");
   ASSERT_TRUE(cluster.Refresh().ok());
   EXPECT_EQ(*cluster.ResolveLog("Tebo"), "tebo");
+
+  // The silent primary of the other log is not taken for a node of this one.
+  Cluster with_silent({"127.0.0.1:1", "127.0.0.1:" + std::to_string(port)});
+  with_silent.LookOnlyFor("tebo");
+  ASSERT_TRUE(with_silent.Refresh().ok());
+  EXPECT_NE(with_silent.Find("bungo"), nullptr);
+  EXPECT_EQ(OfLog(with_silent.nodes(), "tebo").size(), 1u);
   server->Shutdown();
 }
 
