@@ -16,29 +16,11 @@ std::string Ago(int64_t ms) {
   return ms < 0 ? "never seen" : "last seen " + std::to_string(ms / 1000) + " s ago";
 }
 
-// Calls the primary until it answers, or until it returns an error that a retry cannot solve. After
-// a timeout without a reason, the error explains it.
-template <class Call>
-Status CallPrimary(PrimaryFollower* follower, const Deadline& deadline, Millis timeout,
-                   const Call& call) {
-  Backoff backoff;
-  Status last;
-  do {
-    Result<std::shared_ptr<NodeStubs>> stubs = follower->Get(deadline);
-    if (!stubs.ok()) return last.ok() ? stubs.status() : last;
-    grpc::ClientContext context;
-    // Give the call a little more time than we wait, so that the node can say what is missing.
-    Deadline::After(deadline.remaining() + Millis(500)).ApplyTo(&context);
-    const grpc::Status result = call(**stubs, &context);
-    if (result.ok()) return Status::Ok();
-    const bool silent = IsUnexplained(result);
-    Status status = FromGrpc(result, context);
-    if (!IsRetryable(status.code())) return status;
-    follower->Failed(PrimaryFrom(context));
-    if (last.ok() || !silent) last = std::move(status);
-  } while (backoff.Wait(deadline));
-  if (last.code() == Code::kTimeout || last.ok()) return follower->WhyNotAcknowledged(timeout);
-  return last;
+// Calls the primary. After a timeout, the error says what the primary waits for.
+Status CallAndExplain(PrimaryFollower* follower, const PrimaryFollower::CallFn& call,
+                      Millis timeout) {
+  const Status status = follower->Call(call, Deadline::After(timeout));
+  return status.code() == Code::kTimeout ? follower->WhyNotAcknowledged(timeout) : status;
 }
 
 }  // namespace
@@ -57,6 +39,29 @@ void PrimaryFollower::Failed(const PrimaryHint& hint) {
                       cluster_->IsNode(hint.address);
   current_ = follow ? cluster_->Stubs(hint.address) : nullptr;
   hinted_ = follow;
+}
+
+Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Millis attempt,
+                             const std::stop_token& stop) {
+  Backoff backoff;
+  Status last;
+  do {
+    if (stop.stop_requested()) return {Code::kCancelled, "stopping"};
+    const Result<std::shared_ptr<NodeStubs>> node = Get(deadline.Within(attempt));
+    if (!node.ok()) {
+      if (last.ok()) last = node.status();
+      continue;
+    }
+    grpc::ClientContext context;
+    // Give the call a little more time than we wait, so that the node can say what is missing.
+    Deadline::After(std::min(attempt, deadline.remaining()) + Millis(500)).ApplyTo(&context);
+    const grpc::Status result = call(**node, &context);
+    Status status = FromGrpc(result, context);
+    if (status.ok() || !IsRetryable(status.code())) return status;
+    Failed(PrimaryFrom(context));
+    if (last.ok() || !IsUnexplained(result)) last = std::move(status);
+  } while (backoff.Wait(deadline));
+  return last;
 }
 
 Status PrimaryFollower::WhyNotAcknowledged(Millis waited) {
@@ -112,7 +117,7 @@ Result<v1::AppendResponse> AppendOnce(PrimaryFollower* follower, const v1::Appen
   const auto call = [&](NodeStubs& stubs, grpc::ClientContext* context) {
     return stubs.log->Append(context, request, &response);
   };
-  RETURN_IF_ERROR(CallPrimary(follower, Deadline::After(timeout), timeout, call));
+  RETURN_IF_ERROR(CallAndExplain(follower, call, timeout));
   return response;
 }
 
@@ -125,7 +130,7 @@ Result<v1::SourcePositionResponse> ReadSourcePosition(PrimaryFollower* follower,
   const auto call = [&](NodeStubs& stubs, grpc::ClientContext* context) {
     return stubs.log->SourcePosition(context, request, &response);
   };
-  RETURN_IF_ERROR(CallPrimary(follower, deadline, deadline.remaining(), call));
+  RETURN_IF_ERROR(CallAndExplain(follower, call, deadline.remaining()));
   return response;
 }
 

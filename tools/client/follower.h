@@ -24,6 +24,12 @@ class PrimaryFollower {
   // names. A second hint in a row is not followed; then Get searches again.
   void Failed(const PrimaryHint& hint);
 
+  // Calls the primary until it answers, a retry cannot solve the error, or the deadline passes. One
+  // attempt takes about `attempt` at most. `stop` is noticed between attempts (kCancelled).
+  using CallFn = std::function<grpc::Status(NodeStubs&, grpc::ClientContext*)>;
+  Status Call(const CallFn& call, const Deadline& deadline, Millis attempt = Millis::max(),
+              const std::stop_token& stop = {});
+
   const std::string& log() const { return log_; }
   // Asks the primary why an append was not acknowledged. The error names its state and its mirrors.
   Status WhyNotAcknowledged(Millis waited);

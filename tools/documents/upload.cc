@@ -18,43 +18,19 @@ constexpr client::Millis kAttempt(5'000);
 
 Status Stopped() { return {Code::kCancelled, "stopping"}; }
 
-std::string Bytes(const Digest& digest) { return std::string(AsBytes(digest)); }
-
 }  // namespace
 
-Uploader::Uploader(client::PrimaryFollower* follower, UploadOptions options, std::stop_token stop)
-    : follower_(follower), options_(options), stop_(std::move(stop)) {}
-
-// Calls the primary until it answers, a retry cannot solve the error, or the deadline passes.
-template <class Call>
-Status Uploader::CallPrimary(const client::Deadline& deadline, const Call& call) {
-  client::Backoff backoff;
-  Status last;
-  do {
-    if (stop_.stop_requested()) return Stopped();
-    Result<std::shared_ptr<client::NodeStubs>> node = follower_->Get(deadline.Within(kAttempt));
-    if (!node.ok()) {
-      last = node.status();
-      continue;
-    }
-    grpc::ClientContext context;
-    deadline.Within(kAttempt).ApplyTo(&context);
-    const grpc::Status result = call(**node, &context);
-    if (result.ok()) return Status::Ok();
-    const bool silent = IsUnexplained(result);
-    Status status = FromGrpc(result, context);
-    if (!IsRetryable(status.code())) return status;
-    follower_->Failed(PrimaryFrom(context));
-    if (last.ok() || !silent) last = std::move(status);
-  } while (backoff.Wait(deadline));
-  return last;
+Status Uploader::Call(const client::PrimaryFollower::CallFn& call) {
+  return follower_->Call(call, client::Deadline::After(options_.timeout), kAttempt, stop_);
 }
 
 Status Uploader::Add(const Digest& digest, std::string bytes) {
+  if (stop_.stop_requested()) return Stopped();
   ++totals_.chunks;
-  given_.insert(digest);
+  const auto [name, is_new] = given_.emplace(AsBytes(digest));
+  if (!is_new) return {};
   window_bytes_ += bytes.size();
-  window_.emplace_back(digest, std::move(bytes));
+  window_.emplace_back(*name, std::move(bytes));
   if (window_bytes_ < kWindowBytes && window_.size() < kWindowChunks) return Status::Ok();
   return Flush();
 }
@@ -66,71 +42,57 @@ void Uploader::Clear() {
 }
 
 Status Uploader::Flush() {
-  if (window_.empty()) return Status::Ok();
+  if (window_.empty()) return {};
   auto asked = client::RequestFor<v1::MissingRequest>(follower_->log());
-  for (const auto& [digest, bytes] : window_) asked.add_digests(Bytes(digest));
+  for (const auto& [digest, bytes] : window_) asked.add_digests(digest);
   v1::MissingResponse answer;
-  const auto ask = [&](client::NodeStubs& node, auto* context) {
+  const auto ask = [&](client::NodeStubs& node, grpc::ClientContext* context) {
     return node.blob->Missing(context, asked, &answer);
   };
-  const Status status = CallPrimary(client::Deadline::After(options_.timeout), ask);
-  RETURN_IF_ERROR(status.Prepend("ask what is missing"));
-  std::set<std::string> missing(answer.digests().begin(), answer.digests().end());
-  auto request = client::RequestFor<v1::PutRequest>(follower_->log());
-  size_t size = 0;
-  for (auto& [digest, bytes] : window_) {
-    if (missing.erase(Bytes(digest)) == 0) continue;
-    if (size + bytes.size() > kPutBytesMax) {
-      RETURN_IF_ERROR(Put(&request));
-      size = 0;
-    }
-    size += bytes.size();
-    request.add_chunks(std::move(bytes));
-  }
-  RETURN_IF_ERROR(Put(&request));
-  window_.clear();
+  RETURN_IF_ERROR(Call(ask).Prepend("ask what is missing"));
+  const std::set<std::string> missing(answer.digests().begin(), answer.digests().end());
+  std::erase_if(window_, [&missing](const auto& chunk) { return !missing.contains(chunk.first); });
+  while (!window_.empty()) RETURN_IF_ERROR(Put());
   window_bytes_ = 0;
-  return Status::Ok();
+  return {};
 }
 
-// Sends these chunks, and removes them from the request.
-Status Uploader::Put(v1::PutRequest* request) {
-  if (request->chunks().empty()) return Status::Ok();
+// Sends the first chunks of the window, as many as fit into one call.
+Status Uploader::Put() {
+  auto request = client::RequestFor<v1::PutRequest>(follower_->log());
   uint64_t size = 0;
-  for (const std::string& chunk : request->chunks()) size += chunk.size();
+  do {
+    size += window_.front().second.size();
+    request.add_chunks(std::move(window_.front().second));
+    window_.pop_front();
+  } while (!window_.empty() && size + window_.front().second.size() <= kPutBytesMax);
   if (!client::WaitUnlessStopped(stop_, free_at_)) return Stopped();
   if (options_.bytes_per_s > 0) {
-    const std::chrono::duration<double> takes(static_cast<double>(size) /
-                                              static_cast<double>(options_.bytes_per_s));
-    free_at_ = std::chrono::steady_clock::now() +
-               std::chrono::duration_cast<std::chrono::steady_clock::duration>(takes);
+    const std::chrono::microseconds takes(size * 1'000'000 / options_.bytes_per_s);
+    free_at_ = std::chrono::steady_clock::now() + takes;
   }
   v1::PutResponse response;
   const auto deadline = client::Deadline::After(options_.timeout);
-  const Status status = CallPrimary(deadline, [&](client::NodeStubs& node, auto* context) {
+  const auto put = [&](client::NodeStubs& node, grpc::ClientContext* context) {
     // On a slow line, four MiB take longer than other calls. Allow the whole timeout.
     deadline.ApplyTo(context);
-    return node.blob->Put(context, *request, &response);
-  });
-  RETURN_IF_ERROR(status.Prepend("send chunks"));
-  totals_.sent += static_cast<uint64_t>(request->chunks_size());
+    return node.blob->Put(context, request, &response);
+  };
+  RETURN_IF_ERROR(Call(put).Prepend("send chunks"));
+  totals_.sent += static_cast<uint64_t>(request.chunks_size());
   totals_.bytes_sent += size;
-  request->clear_chunks();
-  return Status::Ok();
+  return {};
 }
 
 Status Uploader::Ensure() {
   RETURN_IF_ERROR(Flush());
   for (auto next = given_.begin(); next != given_.end();) {
     auto request = client::RequestFor<v1::EnsureRequest>(follower_->log());
-    for (size_t i = 0; i < kDigestsMax && next != given_.end(); ++i) {
-      request.add_digests(Bytes(*next++));
-    }
+    for (size_t i = 0; i < kDigestsMax && next != given_.end(); ++i) request.add_digests(*next++);
     v1::EnsureResponse response;
-    const auto ensure = [&](client::NodeStubs& node, auto* context) {
+    const Status status = Call([&](client::NodeStubs& node, grpc::ClientContext* context) {
       return node.blob->Ensure(context, request, &response);
-    };
-    const Status status = CallPrimary(client::Deadline::After(options_.timeout), ensure);
+    });
     // The primary lacks some chunks: it is a new primary, and we sent them to the old one.
     if (status.code() == Code::kPrecondition) {
       return Status(Code::kGap, "the primary changed: " + status.message());

@@ -12,10 +12,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <set>
 #include <stop_token>
 #include <string>
-#include <vector>
 
 #include "replicator/base/digest.h"
 #include "tools/client/follower.h"
@@ -36,7 +36,8 @@ struct UploadTotals {
 class Uploader {
  public:
   // `follower` outlives the uploader.
-  Uploader(client::PrimaryFollower* follower, UploadOptions options, std::stop_token stop);
+  Uploader(client::PrimaryFollower* follower, UploadOptions options, std::stop_token stop)
+      : follower_(follower), options_(options), stop_(std::move(stop)) {}
 
   // Adds one chunk. Sends the window when it is full.
   Status Add(const Digest& digest, std::string bytes);
@@ -51,16 +52,15 @@ class Uploader {
 
  private:
   Status Flush();
-  Status Put(v1::PutRequest* request);
-  template <class Call>
-  Status CallPrimary(const client::Deadline& deadline, const Call& call);
+  Status Put();
+  Status Call(const client::PrimaryFollower::CallFn& call);
 
   client::PrimaryFollower* const follower_;
   const UploadOptions options_;
   const std::stop_token stop_;
-  std::vector<std::pair<Digest, std::string>> window_;
+  std::deque<std::pair<std::string, std::string>> window_;  // digest and bytes
   size_t window_bytes_ = 0;
-  std::set<Digest> given_;  // since the last Ensure
+  std::set<std::string> given_;  // the digests since the last Ensure
   UploadTotals totals_;
   std::chrono::steady_clock::time_point free_at_;  // the rate limit allows no bytes before
 };
