@@ -42,8 +42,7 @@ void CheckPostgres(const PostgresConfig& config, std::vector<Check>* checks) {
 
 Status CheckReadable(const std::string& dir) {
   ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
-  documents::TreeScan scan;
-  tree.Scan("", {}, &scan);
+  documents::TreeScan scan = tree.Scan("", {});
   std::vector<std::string> unreadable = std::move(scan.unreadable);
   for (const auto& [path, facts] : scan.files) {
     if (::access((dir + "/" + path).c_str(), R_OK) != 0) unreadable.push_back(path);

@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-// audit.h — what an audit of documents found, and how the log keeps it (item audit/SOURCE,
-// docs/documents.md).
+// audit.h — audits of documents: what one found, how the log keeps it (item audit/SOURCE,
+// docs/documents.md), and how the agent runs one.
 //
-// Thread-safety: pure functions and values.
+// Thread-safety: none; an Auditor is used by the thread of its source.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "tools/documents/fetch.h"
+#include "tools/documents/recorder.h"
+#include "tools/documents/source.h"
 
 namespace kembar::documents {
 
@@ -29,5 +34,48 @@ struct AuditReport {
 
 // All counts, and the first troubles.
 std::string EncodeAudit(const AuditReport& report, size_t troubles_max);
+
+// Regularly reads every byte of a source's files, a little in each turn of the source, and writes
+// the result to the log. Files that differ become candidates, so they are recorded again. Only this
+// thread records these files. So the log cannot change while a file is compared.
+class Auditor {
+ public:
+  // All arguments outlive the auditor. It sets the fields of `facts` that concern audits.
+  Auditor(const SourceOptions& options, const NoteFn& note, Recorder* recorder,
+          Candidates* candidates, SourceStatus* facts);
+
+  // When the next audit, or the next slice of the running one, is due; by the steady clock.
+  int64_t due_ns() const { return due_ns_; }
+  bool running() const { return running_.has_value(); }
+  // Reads the log's list again, because another client may have changed it. Reconcile afterwards.
+  Status Begin(const Tree& tree);
+  // Reads the next slice if it is due, and records the result if it is new. `is_held` says whether
+  // the deletion of a file is held back.
+  using IsHeldFn = std::function<bool(const std::string& path)>;
+  Status Continue(const Tree& tree, const IsHeldFn& is_held);
+
+  // Files that must be recorded or deleted even if they look unchanged. The source removes them
+  // when that is done.
+  std::set<std::string> differing;
+
+ private:
+  void AddTrouble(Trouble trouble);
+  void ReadSlice(const Tree& tree, const IsHeldFn& is_held);
+  void Compare(const Tree& tree, const Status& read, const Known& known, bool is_held);
+  void Finish();
+  void PlanNext();
+
+  const SourceOptions& options_;
+  const NoteFn& note_;
+  Recorder* const recorder_;
+  Candidates* const candidates_;
+  SourceStatus* const facts_;
+  int64_t due_ns_ = 0;
+  std::optional<AuditReport> running_;
+  std::string next_;                     // the first file that was not read to its end
+  std::optional<ContentReader> reader_;  // of this file; unset: it was not begun
+  AuditReport last_;                     // without the troubles that were repaired
+  bool unwritten_ = false;               // last_ is not in the log yet
+};
 
 }  // namespace kembar::documents

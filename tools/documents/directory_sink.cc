@@ -2,53 +2,129 @@
 // directory_sink.cc — see directory_sink.h.
 #include "tools/documents/directory_sink.h"
 
+#include <absl/strings/str_join.h>
 #include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
-#include <cstring>
 #include <optional>
 #include <set>
+#include <sstream>
 #include <utility>
 
 #include "node/service/clock.h"
-#include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/client/reader.h"
-#include "tools/documents/claim.h"
-#include "tools/documents/source.h"
 
 namespace kembar::documents {
 namespace {
 
+// The file has one line, "INDEX WAITING OWNER", which is written in one piece.
+constexpr char kClaimFile[] = ".kembar-sink";
+constexpr size_t kClaimBytesMax = 512;
 // How long a session lasts. The next one compares the whole directory with the log again.
 constexpr client::Millis kSession{600'000};
 constexpr int64_t kTryAgainNs = 10 * kSecondNs;
-// Files are written in batches, so that the claim says how far a long first copy has come.
-constexpr size_t kBatchFiles = 64;
-constexpr uint64_t kBatchBytes = uint64_t{64} << 20;
+
+Status ClaimFailed(const std::string& doing) { return SystemError(doing + " " + kClaimFile); }
 
 // Deletes a file, and the directories above it that are empty then: their names may be needed for
 // files, and the log does not know directories.
 Status DeleteFile(const Tree& tree, std::string path) {
-  for (int flags = 0; !path.empty(); flags = AT_REMOVEDIR) {
-    std::string name;
-    const Result<Fd> parent = tree.OpenParent(path, false, &name);
+  for (int flags = 0; !path.empty(); flags = AT_REMOVEDIR, path = ParentOf(path)) {
+    const Result<Fd> parent = tree.OpenParent(path);
     if (parent.status().code() == Code::kNotFound) return {};
     RETURN_IF_ERROR(parent.status());
-    if (unlinkat(parent->get(), name.c_str(), flags) != 0) {
-      if (flags != 0 || errno == ENOENT) return {};
-      return {Code::kIo, "delete " + EncodePath(path) + ": " + std::strerror(errno)};
-    }
-    const size_t slash = path.rfind('/');
-    path.resize(slash == std::string::npos ? 0 : slash);
+    if (unlinkat(parent->get(), FileName(path).c_str(), flags) == 0) continue;
+    return flags != 0 || errno == ENOENT ? Status() : SystemError("delete " + EncodePath(path));
   }
   return {};
 }
 
 }  // namespace
+
+Result<Claim> Claim::Lock(const Tree& tree) {
+  const Status none(Code::kNotFound, std::string("there is no file ") + kClaimFile);
+  Claim claim;
+  claim.fd_ = Fd(openat(tree.root(), kClaimFile, O_RDWR | O_NOFOLLOW | O_CLOEXEC));
+  if (!claim.fd_.ok()) return errno == ENOENT ? none : ClaimFailed("open");
+  if (flock(claim.fd_.get(), LOCK_EX | LOCK_NB) != 0) {
+    if (errno != EWOULDBLOCK) return ClaimFailed("lock");
+    return Status(Code::kUnavailable, "another process is working in the directory");
+  }
+  struct stat facts {};
+  if (fstat(claim.fd_.get(), &facts) != 0) return ClaimFailed("look at");
+  if (facts.st_nlink == 0) return none;  // it was deleted before we locked it
+  std::string text(kClaimBytesMax, '\0');
+  const ssize_t size = pread(claim.fd_.get(), text.data(), text.size(), 0);
+  if (size < 0) return ClaimFailed("read");
+  std::istringstream line(text.substr(0, std::min(text.find('\n'), static_cast<size_t>(size))));
+  Standing standing;
+  line >> standing.index >> standing.waiting >> std::ws;
+  // A line that a power cut has damaged is read as the claim of a sink that has just started.
+  if (std::getline(line, standing.owner)) claim.standing_ = standing;
+  return claim;
+}
+
+Result<Claim> Claim::Make(const Tree& tree, const std::string& owner) {
+  const TreeScan scan = tree.Scan("", {.skip = IsOwnFile});
+  if (!scan.files.empty() || !scan.unreadable.empty()) {
+    const std::string held = scan.files.empty() ? "what cannot be read"
+                                                : "file " + EncodePath(scan.files.begin()->first);
+    return Status(Code::kExists,
+                  "the directory is not empty, and belongs to no sink: it holds " + held);
+  }
+  const Fd made(openat(tree.root(), kClaimFile, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644));
+  if (!made.ok()) return ClaimFailed("create");
+  ASSIGN_OR_RETURN(Claim claim, Lock(tree));
+  RETURN_IF_ERROR(claim.Write({.owner = owner}));
+  return claim;
+}
+
+Status Claim::Write(const Standing& standing) {
+  if (standing == standing_) return {};
+  const std::string line = std::to_string(standing.index) + " " + std::to_string(standing.waiting) +
+                           " " + standing.owner + "\n";
+  if (pwrite(fd_.get(), line.data(), line.size(), 0) != static_cast<ssize_t>(line.size())) {
+    return ClaimFailed("write");
+  }
+  standing_ = standing;
+  return {};
+}
+
+Result<Standing> TakeOver(const std::string& dir, uint64_t newest, client::Millis timeout,
+                          bool accept_behind) {
+  ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
+  const client::Deadline deadline = client::Deadline::After(timeout);
+  client::Backoff backoff{client::Millis(100), client::Millis(1'000)};
+  Standing standing;
+  for (bool late = false; !late; backoff.Wait(deadline)) {
+    late = deadline.expired();
+    const Result<Claim> claim = Claim::Lock(tree);
+    if (claim.status().code() == Code::kUnavailable) continue;  // the sink works there
+    if (claim.status().code() == Code::kNotFound) {
+      return claim.status()
+          .Prepend(dir + " is not a standby directory")
+          .WithHint("a sink of kembar-agent must have filled it; was it promoted already?");
+    }
+    RETURN_IF_ERROR(claim.status().Prepend(dir));
+    standing = claim->standing();
+    const bool in_sync = standing.index >= newest && standing.waiting == 0;
+    if (!in_sync && !(accept_behind && late)) continue;
+    if (unlinkat(tree.root(), kClaimFile, 0) != 0) return ClaimFailed("delete");
+    // From now on, an application depends on these files, so they must be on disk.
+    if (syncfs(tree.root()) != 0) return ClaimFailed("sync the file system of");
+    return standing;
+  }
+  return Status(Code::kPrecondition,
+                dir + " is at record " + std::to_string(standing.index) + " of " +
+                    std::to_string(newest) + ", and " + std::to_string(standing.waiting) +
+                    " files are not as in the log",
+                "is the sink running? --accept-behind promotes it without the missing data");
+}
 
 Result<std::string> FindCapture(const v1::LogStatus& log, const std::string& wanted) {
   std::vector<std::string> found;
@@ -57,8 +133,7 @@ Result<std::string> FindCapture(const v1::LogStatus& log, const std::string& wan
     if (source.source() == wanted) return wanted;
     if (!source.retired()) found.push_back(source.source());
   }
-  std::string names;
-  for (const std::string& name : found) names += (names.empty() ? "" : ", ") + name;
+  const std::string names = absl::StrJoin(found, ", ");
   if (!wanted.empty()) {
     return Status(Code::kNotFound, "log " + log.log() + " has no source " + wanted,
                   names.empty() ? "no directory was captured into it yet" : "it has " + names);
@@ -74,10 +149,7 @@ Result<std::string> FindCapture(const v1::LogStatus& log, const std::string& wan
 
 Task TaskFor(const PlacedDocument* wanted, const FileFacts* there, uint64_t checked) {
   if (wanted == nullptr) return there == nullptr ? Task::kNothing : Task::kDelete;
-  const Document& document = wanted->document;
-  const bool same = there != nullptr && there->size == document.size &&
-                    there->mtime_ns == document.mtime_ns &&
-                    HaveSameMode(there->mode, document.mode);
+  const bool same = there != nullptr && LooksRestored(*there, wanted->document);
   return same && wanted->index <= checked ? Task::kNothing : Task::kWrite;
 }
 
@@ -86,7 +158,7 @@ uint64_t CountLost(const std::map<std::string, FileFacts>& gone, const Documents
   for (const auto& [path, placed] : documents) {
     known.emplace(placed.document.size, placed.document.mtime_ns);
   }
-  return static_cast<uint64_t>(std::count_if(gone.begin(), gone.end(), [&known](const auto& file) {
+  return static_cast<uint64_t>(std::ranges::count_if(gone, [&known](const auto& file) {
     return !known.contains({file.second.size, file.second.mtime_ns});
   }));
 }
@@ -137,11 +209,6 @@ class DirectorySink::Session {
     return claim;
   }
 
-  Result<Standing> StandingOf(const Tree& tree) {
-    ASSIGN_OR_RETURN(const Claim claim, LockDirectory(tree));
-    return claim.standing();
-  }
-
   // Lists the log and the directory, and checks every path of both.
   Status Begin() {
     Result<FoundCapture> found = sink_->find_();
@@ -151,9 +218,13 @@ class DirectorySink::Session {
     ASSIGN_OR_RETURN(const Tree tree, Tree::Open(sink_->options_.dir));
     asked_us_ = WallUs();
     ASSIGN_OR_RETURN(seen_, found_.newest());
-    ASSIGN_OR_RETURN(const Standing standing, StandingOf(tree));
-    if (seen_ < standing.index) {  // it would look as if files had been deleted
-      return {Code::kUnavailable, "the directory is at record " + std::to_string(standing.index) +
+    uint64_t applied = 0;
+    {
+      ASSIGN_OR_RETURN(const Claim claim, LockDirectory(tree));
+      applied = claim.standing().index;
+    }
+    if (seen_ < applied) {  // it would look as if files had been deleted
+      return {Code::kUnavailable, "the directory is at record " + std::to_string(applied) +
                                       ", but this node holds the log only up to " +
                                       std::to_string(seen_)};
     }
@@ -162,14 +233,9 @@ class DirectorySink::Session {
     ASSIGN_OR_RETURN(std::vector<PlacedDocument> documents,
                      ListDocuments(found_.node.get(), found_.log, as_of,
                                    {.source = found_.source, .stop = stop_}));
-    for (PlacedDocument& placed : documents) {
-      const std::string path = placed.document.path;
-      changed_.insert(path);
-      documents_[path] = std::move(placed);
-    }
-    TreeScan scan;
-    tree.Scan("", {.skip = IsOwnFile, .entered = [](auto&, int fd) { RemoveUnfinished(fd); }},
-              &scan);
+    for (PlacedDocument& placed : documents) Remember(std::move(placed));
+    const auto clean = [](const std::string&, int fd) { RemoveUnfinished(fd); };
+    const TreeScan scan = tree.Scan("", {.skip = IsOwnFile, .entered = clean});
     for (const auto& [path, facts] : scan.files) changed_.insert(path);
     if (facts_.level_us == 0) facts_.state = "filling";
     facts_.source = found_.source;
@@ -185,7 +251,7 @@ class DirectorySink::Session {
       for (const auto& [path, why] : refused_) changed_.insert(path);
       try_again_ns_ = MonoNs() + kTryAgainNs;
     }
-    std::vector<const PlacedDocument*> writes;
+    std::vector<PlacedDocument> writes;
     std::map<std::string, FileFacts> gone;
     for (const std::string& path : changed_) {
       const Result<FileFacts> there = tree.Stat(path);
@@ -195,12 +261,12 @@ class DirectorySink::Session {
       const auto wanted = documents_.find(path);
       const PlacedDocument* const document = wanted == documents_.end() ? nullptr : &wanted->second;
       const Task task = TaskFor(document, there.ok() ? &*there : nullptr, claim.standing().index);
-      if (task == Task::kWrite) writes.push_back(document);
+      if (task == Task::kWrite) writes.push_back(wanted->second);
       if (task == Task::kDelete) gone.emplace(path, *there);
     }
     changed_.clear();
     RETURN_IF_ERROR(Delete(tree, std::move(gone)));
-    RETURN_IF_ERROR(Write(std::move(writes), &claim));
+    RETURN_IF_ERROR(Write(tree, std::move(writes), &claim));
     RETURN_IF_ERROR(Stand(seen_, &claim));
     TellApplied();
     return {};
@@ -209,8 +275,7 @@ class DirectorySink::Session {
   // Deletes what the log has deleted, unless so many files are gone that an operator must confirm
   // it. Removes an unneeded confirmation, so that it does not confirm the next loss.
   Status Delete(const Tree& tree, std::map<std::string, FileFacts> gone) {
-    ASSIGN_OR_RETURN(const Fd root, tree.OpenDirectory(""));
-    const bool confirmed = unlinkat(root.get(), kConfirmFile, 0) == 0;
+    const bool confirmed = unlinkat(tree.root(), kConfirmFile, 0) == 0;
     if (gone.empty() && !confirmed) return {};
     const bool news = held_.empty();
     held_.merge(gone);
@@ -234,31 +299,27 @@ class DirectorySink::Session {
   }
 
   // Writes the oldest records first, so that the claim can record the progress.
-  Status Write(std::vector<const PlacedDocument*> writes, Claim* claim) {
-    std::sort(writes.begin(), writes.end(),
-              [](const auto* one, const auto* other) { return one->index < other->index; });
-    Fetcher fetcher(found_.log, {found_.node}, Fetcher::kSilence, stop_);
-    for (size_t next = 0; next < writes.size();) {
-      RETURN_IF_ERROR(Stand(std::min(seen_, writes[next]->index - 1), claim));
-      facts_.pending = writes.size() - next;
+  Status Write(const Tree& tree, std::vector<PlacedDocument> writes, Claim* claim) {
+    if (writes.empty()) return {};
+    std::ranges::sort(writes, {}, &PlacedDocument::index);
+    RETURN_IF_ERROR(Stand(writes.front().index - 1, claim));
+    facts_.pending = writes.size();
+    sink_->Publish();
+    const auto count = [&](const PlacedDocument& placed, const Result<bool>& written) {
+      if (written.status().code() == Code::kNotFound) {
+        refused_[placed.document.path] = "this site does not hold all of its content";
+      } else if (!written.ok()) {
+        refused_[placed.document.path] = written.status().message();
+      } else if (*written) {
+        ++facts_.written;
+        facts_.bytes += placed.document.size;
+      }
+      --facts_.pending;
       sink_->Publish();
-      std::vector<PlacedDocument> batch;
-      for (uint64_t bytes = 0;
-           next < writes.size() && batch.size() < kBatchFiles && bytes < kBatchBytes; ++next) {
-        bytes += writes[next]->document.size;
-        batch.push_back(*writes[next]);
-      }
-      ASSIGN_OR_RETURN(const RestoreReport report,
-                       RestoreDocuments(&fetcher, batch, sink_->options_.dir,
-                                        {.overwrite = true, .sync = false}, [](auto, auto) {}));
-      for (const Trouble& trouble : report.missing) {
-        refused_.emplace(trouble.path, "this site does not hold all of its content");
-      }
-      for (const Trouble& trouble : report.refused) refused_.emplace(trouble.path, trouble.why);
-      facts_.written += report.files;
-      facts_.bytes += report.bytes;
-    }
-    return {};
+      return Stand(placed.index, claim);
+    };
+    Fetcher fetcher(found_.log, {found_.node}, Fetcher::kSilence, stop_);
+    return RestoreEach(&fetcher, writes, tree, {.overwrite = true, .sync = false}, count);
   }
 
   Status Stand(uint64_t index, Claim* claim) const {
@@ -314,7 +375,14 @@ class DirectorySink::Session {
     seen_ = record.index();
     const ItemName name = ParseItem(record.item());
     if (name.kind != ItemKind::kDocument) return;
-    if (record.kind() == v1::RECORD_KIND_PUT) return TakeDocument(record);
+    if (record.kind() == v1::RECORD_KIND_PUT) {
+      // The capture raises an alarm when a record cannot be read.
+      Result<Document> document = DecodeDocument(record.payload());
+      if (document.ok() && (document->source.empty() || document->source == found_.source)) {
+        Remember({record.package(), record.index(), *std::move(document)});
+      }
+      return;
+    }
     const std::optional<std::string> path = DecodePath(name.key);
     if (!path) list_again_ = true;  // the name contains only the hash of a long path
     const auto known = path ? documents_.find(*path) : documents_.end();
@@ -324,14 +392,9 @@ class DirectorySink::Session {
     changed_.insert(*path);
   }
 
-  // The capture raises an alarm when a record cannot be read.
-  void TakeDocument(const v1::Record& record) {
-    Result<Document> document = DecodeDocument(record.payload());
-    if (!document.ok()) return;
-    if (!document->source.empty() && document->source != found_.source) return;
-    PlacedDocument& placed = documents_[document->path];
-    placed = {record.package(), record.index(), *std::move(document)};
-    changed_.insert(placed.document.path);
+  void Remember(PlacedDocument placed) {
+    const std::string& path = *changed_.insert(placed.document.path).first;
+    documents_[path] = std::move(placed);
   }
 
   DirectorySink* const sink_;

@@ -7,7 +7,7 @@
 // at once, an operator must confirm it, as at the source (source.h).
 //
 // After a crash, the sink does not read files whose size, mode and time are right, unless their
-// record is newer than the index in the claim (claim.h).
+// record is newer than the index in the claim.
 //
 // Thread-safety: only one call of Run may be active. Any thread may call status().
 #pragma once
@@ -19,14 +19,45 @@
 #include <stop_token>
 #include <string>
 
-#include "replicator/base/status.h"
-#include "tools/client/channel.h"
 #include "tools/client/standby_keeper.h"
 #include "tools/documents/fetch.h"
 #include "tools/documents/plan.h"
-#include "tools/documents/tree.h"
 
 namespace kembar::documents {
+
+// What the claim of a directory says.
+struct Standing {
+  uint64_t index = 0;    // every record up to here was applied
+  uint64_t waiting = 0;  // files that still differ from the log
+  std::string owner;     // "LOG documents/NAME"
+  bool operator==(const Standing&) const = default;
+};
+
+// The file .kembar-sink, which marks a directory as the warm standby of a log. The sink locks it
+// while it works in the directory; the lock holds between processes. Deleting the file takes the
+// directory away from the sink for ever, because no sink starts in a directory with other files.
+class Claim {
+ public:
+  // Locks the claim of a directory, until this object ends. kNotFound: there is none. kUnavailable:
+  // another process has locked it.
+  static Result<Claim> Lock(const Tree& tree);
+  // Claims a directory, which must hold no files (kExists).
+  static Result<Claim> Make(const Tree& tree, const std::string& owner);
+
+  const Standing& standing() const { return standing_; }
+  // A power cut may undo this write. Then the sink checks some files again.
+  Status Write(const Standing& standing);
+
+ private:
+  Fd fd_;
+  Standing standing_;
+};
+
+// Waits until a standby directory has every record up to `newest`, and then takes it away from the
+// sink. Returns the state of its claim. kPrecondition: it is still behind after `timeout`, and
+// `accept_behind` is false.
+Result<Standing> TakeOver(const std::string& dir, uint64_t newest, client::Millis timeout,
+                          bool accept_behind);
 
 struct DirectorySinkOptions {
   std::string dir;

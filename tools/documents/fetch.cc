@@ -3,7 +3,8 @@
 #include "tools/documents/fetch.h"
 
 #include <future>
-#include <optional>
+#include <map>
+#include <utility>
 
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
@@ -12,10 +13,18 @@
 namespace kembar::documents {
 namespace {
 
-// Names the document by its item, because its record cannot be read.
-Trouble UnreadableRecord(const v1::ItemVersion& version) {
-  const std::optional<std::string> path = DecodePath(ParseItem(version.item()).key);
-  return {version.package(), path.value_or(version.item()), "its record cannot be read"};
+// The path of a document whose record is not there to tell it; else the item itself.
+std::string PathOf(const std::string& item) {
+  return DecodePath(ParseItem(item).key).value_or(item);
+}
+
+// Asks for the items of a package ("": of all packages).
+v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
+                                  const std::string& package) {
+  auto request = client::RequestFor<v1::ListItemsRequest>(log);
+  *request.mutable_as_of() = as_of;
+  request.set_package(package);
+  return request;
 }
 
 // Without this check, a misspelt package would look like a package without documents.
@@ -23,15 +32,12 @@ Status CheckKnown(client::NodeStubs* node, const std::string& log, const v1::AsO
                   const std::string& package) {
   bool known = package == kNoPackage;
   if (!known && !package.empty()) {
-    v1::ListItemsRequest request;
-    request.set_log(log);
-    *request.mutable_as_of() = as_of;
-    request.set_package(package);
-    const Status status = client::ListItems(node, request, [&known](const v1::ItemVersion&) {
+    const auto take_first = [&known](const v1::ItemVersion&) {
       known = true;
       return false;
-    });
-    RETURN_IF_ERROR(status.Prepend("look for package " + package));
+    };
+    RETURN_IF_ERROR(client::ListItems(node, ItemsRequest(log, as_of, package), take_first)
+                        .Prepend("look for package " + package));
   }
   if (known) return Status::Ok();
   const bool then = as_of.at_case() != v1::AsOf::AT_NOT_SET;
@@ -39,6 +45,56 @@ Status CheckKnown(client::NodeStubs* node, const std::string& log, const v1::AsO
       Code::kNotFound,
       "log " + log + " has no package \"" + package + "\"" + (then ? " at that time" : ""),
       "see kembarctl package list; for documents without a package, use -");
+}
+
+bool IsBefore(const v1::AsOf& as_of, const v1::ItemVersion& version) {
+  switch (as_of.at_case()) {
+    case v1::AsOf::kIndex: return version.index() <= as_of.index();
+    case v1::AsOf::kTimeUs: return version.time_us() <= as_of.time_us();
+    case v1::AsOf::AT_NOT_SET: break;
+  }
+  return true;
+}
+
+// A document that a row refers to, and the best of its versions that was found so far.
+struct Wanted {
+  enum Rank { kNone, kAfter, kBefore, kLiving };
+  std::string package;  // of the row
+  Rank rank = kNone;
+  PlacedDocument best;
+
+  bool IsWorseThan(Rank other, uint64_t index) const {
+    if (rank != other) return rank < other;
+    return rank == kAfter ? index < best.index : index > best.index;
+  }
+};
+
+// Looks through all versions of all documents. Skips versions that cannot be read, because old
+// versions stay in the log for ever.
+Status FindNearest(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                   std::map<std::string, Wanted>* by_item) {
+  v1::ListItemsRequest request = ItemsRequest(log, {}, "");
+  request.set_item_prefix(kDocumentPrefix);
+  request.set_versions_max(UINT32_MAX);
+  request.set_with_payload(true);
+  std::pair<std::string, std::string> known;  // its state at `as_of` has been seen
+  const auto take = [&](const v1::ItemVersion& version) {
+    const auto at = by_item->find(version.item());
+    if (at == by_item->end()) return true;
+    Wanted& wanted = at->second;
+    auto rank = IsBefore(as_of, version) ? Wanted::kBefore : Wanted::kAfter;
+    // The newest version comes first.
+    std::pair name(version.package(), version.item());
+    if (rank == Wanted::kBefore && std::exchange(known, name) != name) rank = Wanted::kLiving;
+    if (version.kind() != v1::RECORD_KIND_PUT) return true;
+    Result<Document> document = DecodeDocument(version.payload());
+    if (document.ok() && wanted.IsWorseThan(rank, version.index())) {
+      wanted.rank = rank;
+      wanted.best = {version.package(), version.index(), *std::move(document)};
+    }
+    return true;
+  };
+  return client::ListItems(node, request, take).Prepend("list all versions of documents");
 }
 
 }  // namespace
@@ -51,7 +107,10 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
     if (listing.stop.stop_requested()) return Status(Code::kCancelled, "stopping");
     Result<Document> document = DecodeDocument(version.payload());
     if (!document.ok()) {
-      if (unreadable != nullptr) unreadable->push_back(UnreadableRecord(version));
+      if (unreadable != nullptr) {
+        unreadable->push_back(
+            {version.package(), PathOf(version.item()), "its record cannot be read"});
+      }
       return Status::Ok();
     }
     const std::string& by = document->source;
@@ -75,6 +134,36 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
   documents.reserve(by_path.size());
   for (auto& [path, placed] : by_path) documents.push_back(std::move(placed));
   return documents;
+}
+
+Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& log,
+                                  const v1::AsOf& as_of, const std::vector<std::string>& packages,
+                                  std::vector<PlacedDocument>* living) {
+  std::map<std::string, Wanted> by_item;
+  const auto take = [&by_item](const v1::ItemVersion& row) {
+    if (row.kind() != v1::RECORD_KIND_PUT) return true;
+    for (const std::string& item : row.documents()) by_item[item].package = row.package();
+    return true;
+  };
+  for (const std::string& package : packages.empty() ? std::vector<std::string>{""} : packages) {
+    v1::ListItemsRequest request = ItemsRequest(log, as_of, package);
+    request.set_referring(true);
+    RETURN_IF_ERROR(client::ListItems(node, request, take).Prepend("read what rows refer to"));
+  }
+  for (const PlacedDocument& placed : *living) {
+    by_item.erase(DocumentItem(EncodePath(placed.document.path)));
+  }
+  if (!by_item.empty()) RETURN_IF_ERROR(FindNearest(node, log, as_of, &by_item));
+  Referenced found;
+  for (auto& [item, wanted] : by_item) {
+    if (wanted.rank == Wanted::kNone) {
+      found.dangling.push_back({wanted.package, PathOf(item), "the log never had it"});
+    } else {
+      auto& list = wanted.rank == Wanted::kLiving ? *living : found.documents;
+      list.push_back(std::move(wanted.best));
+    }
+  }
+  return found;
 }
 
 Result<std::string> Fetcher::Get(const Digest& digest) {
@@ -120,10 +209,6 @@ Status Fetcher::Fetch(const Document& document,
     RETURN_IF_ERROR(each(*chunk));
   }
   return Status::Ok();
-}
-
-bool IsOwnFile(std::string_view path) {
-  return path.substr(path.rfind('/') + 1).starts_with(".kembar-");
 }
 
 }  // namespace kembar::documents

@@ -5,7 +5,7 @@
 // Every chunk is checked against its SHA-256 before it is used. If one node has no intact copy of a
 // chunk, the next node is asked.
 //
-// Thread-safety: none; used by one thread.
+// Thread-safety: the functions may be called from many threads.
 #pragma once
 
 #include <atomic>
@@ -99,6 +99,8 @@ class Fetcher {
   std::atomic<size_t> first_ = 0;  // the node to ask first; never one that fell silent
 };
 
+// ---- Documents as files (restore.cc) -----------------------------------------------------------
+
 // Reports progress, in bytes.
 using OnBytes = std::function<void(uint64_t done, uint64_t total)>;
 
@@ -126,12 +128,19 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
                                        const std::string& dir, const RestoreRules& rules,
                                        const OnBytes& progress);
 
+// Is told what became of a document. `written` is false if it was there already. Its errors are
+// kNotFound for `missing` and kExists for `refused`, see RestoreReport. An error ends the restore.
+using OnRestored = std::function<Status(const PlacedDocument&, const Result<bool>& written)>;
+// Like RestoreDocuments, but calls `each` for one document after the other.
+Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& documents, const Tree& tree,
+                   const RestoreRules& rules, const OnRestored& each);
+
 // Removes the unfinished files of a killed restore from a directory. It keeps the files of a
 // restore that is still running.
 void RemoveUnfinished(int directory);
 
-// Compares only the mode bits that a restore sets (0777).
-bool HaveSameMode(uint32_t one, uint32_t other);
+// Whether the file has the size, mode and time that a restore gives it. The content is not read.
+bool LooksRestored(const FileFacts& facts, const Document& document);
 
 enum class FileState { kIdentical, kDiffers, kMissing, kExtra };
 struct FileFinding {
@@ -149,9 +158,5 @@ struct FileFinding {
 Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocument>& documents,
                                                   const std::string& dir, bool with_extra,
                                                   const OnBytes& progress);
-
-// Whether the file name begins with ".kembar-", in any directory. These are the agent's own files
-// and the unfinished files of a restore.
-bool IsOwnFile(std::string_view path);
 
 }  // namespace kembar::documents

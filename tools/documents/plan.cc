@@ -8,18 +8,17 @@
 
 namespace kembar::documents {
 
-bool IsBelow(const std::string& path, const std::string& directory) {
-  return directory.empty() || path == directory ||
-         (path.size() > directory.size() && path.starts_with(directory) &&
-          path[directory.size()] == '/');
-}
-
 Known KnownFrom(const std::string& package, const Document& document) {
   return {package, document.size, document.mode, document.mtime_ns, document.sha256};
 }
 
 bool IsAsKnown(const Known& known, const FileFacts& facts) {
   return known.size == facts.size && known.mode == facts.mode && known.mtime_ns == facts.mtime_ns;
+}
+
+bool HasVanished(const std::string& path, const TreeScan& scan) {
+  const auto hides = [&path](const std::string& unreadable) { return IsBelow(path, unreadable); };
+  return !scan.files.contains(path) && std::ranges::none_of(scan.unreadable, hides);
 }
 
 std::vector<std::string> Vanished(const KnownFiles& known, const std::string& directory,
@@ -29,11 +28,7 @@ std::vector<std::string> Vanished(const KnownFiles& known, const std::string& di
     const std::string& path = at->first;
     // Names such as "a-b" are sorted between "a" and "a/b".
     if (!path.starts_with(directory)) break;
-    if (!IsBelow(path, directory) || scan.files.contains(path)) continue;
-    const bool hidden =
-        std::any_of(scan.unreadable.begin(), scan.unreadable.end(),
-                    [&path](const std::string& unreadable) { return IsBelow(path, unreadable); });
-    if (!hidden) vanished.push_back(path);
+    if (IsBelow(path, directory) && HasVanished(path, scan)) vanished.push_back(path);
   }
   return vanished;
 }
@@ -85,15 +80,6 @@ void Candidates::Erase(const std::string& path) {
   if (at == ready_.end()) return;
   turns_.erase({at->second.turn, path});
   ready_.erase(at);
-}
-
-void Candidates::EraseIf(const std::function<bool(const std::string& path)>& drops) {
-  std::erase_if(settling_, [&drops](const auto& entry) { return drops(entry.first); });
-  std::erase_if(turns_, [this, &drops](const auto& turn) {
-    const bool dropped = drops(turn.second);
-    if (dropped) ready_.erase(turn.second);
-    return dropped;
-  });
 }
 
 void Candidates::Judge(const JudgeFn& judge) {

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// plan.h — decides which files to record, and whether deletions in a directory can be believed.
-//
-// A directory that is not mounted, or that was exchanged, looks like a directory in which all files
-// were deleted. So deletions are believed only if it is certainly the same directory. If many files
-// vanish at once, an operator must confirm the deletions.
+// plan.h — decides which files to record, in which order, and which files have vanished.
 //
 // Thread-safety: pure functions and values.
 #pragma once
@@ -38,17 +34,19 @@ using KnownFiles = std::map<std::string, Known>;
 // Whether the file's size, mode and time are those in the log. The content is not read.
 bool IsAsKnown(const Known& known, const FileFacts& facts);
 
-// Whether `path` is `directory` ("": the root) or lies somewhere inside it.
-bool IsBelow(const std::string& path, const std::string& directory);
-
-// The known files below `directory` ("": all) that `scan` did not find. Files in a directory that
-// could not be read are not included, because they may still exist.
+// Whether `scan` did not find the file. False in a directory that could not be read, because the
+// file may still exist there.
+bool HasVanished(const std::string& path, const TreeScan& scan);
+// The known files below `directory` ("": all) that have vanished.
 std::vector<std::string> Vanished(const KnownFiles& known, const std::string& directory,
                                   const TreeScan& scan);
 
 // How many of these known files were only moved: the log knows their contents under another name,
 // too. Takes long if there are many files.
 uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& vanished);
+
+// An operator creates this file in the directory to confirm deletions. It is valid once.
+inline constexpr char kConfirmFile[] = ".kembar-confirm-deletions";
 
 // How many files may vanish at once without an operator's confirmation.
 struct DeletionLimit {
@@ -92,7 +90,6 @@ class Candidates {
   // because reading it may take long.
   void PutBack(const std::string& path);
   void Erase(const std::string& path);
-  void EraseIf(const std::function<bool(const std::string& path)>& drops);
 
   enum class Verdict : uint8_t { kDrop, kWait, kSmall, kLarge };
   using JudgeFn = std::function<Verdict(const std::string& path, Settling* settling)>;

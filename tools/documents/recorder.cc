@@ -11,7 +11,6 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/client/reader.h"
-#include "tools/documents/content.h"
 #include "tools/documents/fetch.h"
 
 namespace kembar::documents {
@@ -24,76 +23,79 @@ constexpr size_t kBatchPayload = size_t{2} << 20;
 constexpr int64_t kBatchNs = 5 * kSecondNs;  // after this time no further file is added to a batch
 constexpr client::Millis kPatience(5'000);   // for one attempt; short, so that a stop is noticed
 
-}  // namespace
-
-Recorder::Recorder(RecorderOptions options, const capture::Mapping* mapping, std::stop_token stop)
-    : options_(std::move(options)),
-      mapping_(mapping),
-      stop_(std::move(stop)),
-      cluster_(options_.nodes) {}
-
-Status Recorder::Connect() {
-  if (follower_) return Status::Ok();
-  cluster_.LookOnlyFor(options_.log);
-  RETURN_IF_ERROR(cluster_.Refresh());
-  ASSIGN_OR_RETURN(const std::string log, cluster_.ResolveLog(options_.log));
-  follower_ = std::make_unique<client::PrimaryFollower>(&cluster_, log);
-  uploader_ = std::make_unique<Uploader>(follower_.get(), options_.upload, stop_);
-  return Status::Ok();
+v1::Draft DeletionOf(const std::string& path, const Known& known) {
+  const std::string item = DocumentItem(EncodePath(path));
+  return client::MakeDraft(v1::RECORD_KIND_DELETE, known.package, item, {});
 }
 
-Status Recorder::Load(uint64_t from_index) {
-  RETURN_IF_ERROR(Connect());
+// Reads a file, and checks that its name does not belong to a different file by now.
+Status ReadDocument(const Tree& tree, const std::string& path, const ChunkFn& each,
+                    Document* document) {
+  RETURN_IF_ERROR(ReadContent(tree, path, each, document));
+  ASSIGN_OR_RETURN(const FileFacts now, tree.Stat(path));
+  if (IsAsKnown(KnownFrom(kNoPackage, *document), now)) return {};
+  return {Code::kUnavailable, "it changed while it was read"};
+}
+
+}  // namespace
+
+Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string source,
+                   UploadOptions upload, const capture::Mapping* mapping, std::stop_token stop)
+    : log_(std::move(log)),
+      source_(std::move(source)),
+      upload_(upload),
+      mapping_(mapping),
+      stop_(std::move(stop)),
+      cluster_(std::move(nodes)) {}
+
+Status Recorder::Load() {
+  cluster_.LookOnlyFor(log_);
+  RETURN_IF_ERROR(cluster_.Refresh());
+  if (!follower_) {
+    ASSIGN_OR_RETURN(const std::string found, cluster_.ResolveLog(log_));
+    follower_ = std::make_unique<client::PrimaryFollower>(&cluster_, found);
+    uploader_ = std::make_unique<Uploader>(follower_.get(), upload_, stop_);
+  }
+  const std::string& log = follower_->log();
   const auto deadline = client::Deadline::After(kPatience);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
-                   client::ReadSourcePosition(follower_.get(), options_.source, deadline));
-  // Read as of the index of that position, because another node may answer, and may be behind.
+                   client::ReadSourcePosition(follower_.get(), source_, deadline));
+  // Name an index that includes that position, because another node may answer, and may be behind.
+  const client::NodeView* best = cluster_.BestReader(log);
+  const uint64_t committed = best == nullptr ? 0 : best->Log(log)->commit_index();
   v1::AsOf as_of;
-  if (const uint64_t index = std::max(last.index(), from_index); index > 0) as_of.set_index(index);
+  if (const uint64_t index = std::max(last.index(), committed); index > 0) as_of.set_index(index);
+
   std::vector<PlacedDocument> listed;
   std::vector<Trouble> unreadable;
+  std::string mounts;  // one encoded path on each line
+  const auto take_mounts = [&](const v1::ItemVersion& version) {
+    if (version.item() == MountsItem(source_)) mounts = version.payload();
+    return Status();
+  };
   const auto list = [&](client::NodeStubs* node) -> Status {
     unreadable.clear();
-    ASSIGN_OR_RETURN(listed,
-                     ListDocuments(node, follower_->log(), as_of,
-                                   {.source = options_.source, .stop = stop_}, &unreadable));
-    return ReadMounts(node, as_of);
+    ASSIGN_OR_RETURN(
+        listed, ListDocuments(node, log, as_of, {.source = source_, .stop = stop_}, &unreadable));
+    return client::ForEachLiving(node, log, as_of, kNoPackage, MountsItem(source_), take_mounts);
   };
   const Status status = client::ReadCommitted(follower_.get(), deadline, list);
   if (!status.ok()) follower_->Failed({});
   RETURN_IF_ERROR(status.Prepend("read what the log holds"));
+
   known_.clear();
   for (const PlacedDocument& placed : listed) {
     known_.emplace(placed.document.path, KnownFrom(placed.package, placed.document));
   }
+  mounts_.clear();
+  std::istringstream lines(mounts);
+  for (std::string line; std::getline(lines, line);) {
+    if (const std::optional<std::string> path = DecodePath(line)) mounts_.insert(*path);
+  }
   unreadable_ = unreadable.size();
   position_ = last.position();
   loaded_ = true;
-  return Status::Ok();
-}
-
-// The payload has one encoded path on each line.
-Status Recorder::ReadMounts(client::NodeStubs* node, const v1::AsOf& as_of) {
-  mounts_.clear();
-  const std::string item = MountsItem(options_.source);
-  return client::ForEachLiving(node, follower_->log(), as_of, kNoPackage, item,
-                               [&](const v1::ItemVersion& version) {
-                                 std::istringstream lines(version.payload());
-                                 for (std::string line; std::getline(lines, line);) {
-                                   const std::optional<std::string> path = DecodePath(line);
-                                   if (path && version.item() == item) mounts_.insert(*path);
-                                 }
-                                 return Status();
-                               });
-}
-
-Result<KnownFiles> Recorder::Reload() {
-  KnownFiles before = known_;
-  RETURN_IF_ERROR(Connect());
-  RETURN_IF_ERROR(cluster_.Refresh());
-  const client::NodeView* node = cluster_.BestReader(follower_->log());
-  RETURN_IF_ERROR(Load(node == nullptr ? 0 : node->Log(follower_->log())->commit_index()));
-  return before;
+  return {};
 }
 
 std::string Recorder::PackageOf(const std::string& path) const {
@@ -101,38 +103,11 @@ std::string Recorder::PackageOf(const std::string& path) const {
   return mapping_->PackageOfDocument(path).value_or(kNoPackage);
 }
 
-// kInternal and kCancelled do not concern the file. For the rest, see Recorder::Outcomes.
-Status Recorder::ReadOne(const Tree& tree, const std::string& path, Document* document) {
-  Status upload;
-  const Status read = ReadContent(
-      tree, path,
-      [&](const Digest& digest, std::string bytes) {
-        if (stop_.stop_requested()) return Status(Code::kCancelled, "stopping");
-        upload = uploader_->Add(digest, std::move(bytes));
-        return upload;
-      },
-      document);
-  // kInternal marks an error of the upload, so that it is not taken for an error of the file.
-  if (!upload.ok()) return Status(Code::kInternal, upload.message(), upload.hint());
-  RETURN_IF_ERROR(read);
-  document->source = options_.source;
-  // The name may belong to a different file by now.
-  ASSIGN_OR_RETURN(const FileFacts now, tree.Stat(path));
-  return IsAsKnown(KnownFrom(kNoPackage, *document), now)
-             ? Status::Ok()
-             : Status(Code::kUnavailable, "it changed while it was read");
-}
-
-void Recorder::AddDelete(const std::string& path, const std::string& package, Batch* batch) const {
-  *batch->request.add_drafts() =
-      client::MakeDraft(v1::RECORD_KIND_DELETE, package, DocumentItem(EncodePath(path)), {});
-}
-
-void Recorder::Put(const Document& document, Batch* batch) {
+void Recorder::Put(const Document& document, Batch* batch) const {
   const std::string package = PackageOf(document.path);
   const auto known = known_.find(document.path);
   if (known != known_.end() && known->second.package != package) {
-    AddDelete(document.path, known->second.package, batch);
+    *batch->request.add_drafts() = DeletionOf(document.path, known->second);
   }
   *batch->request.add_drafts() =
       client::MakeDraft(v1::RECORD_KIND_PUT, package, DocumentItem(EncodePath(document.path)),
@@ -148,42 +123,41 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree,
   Outcomes outcomes;
   const int64_t until = MonoNs() + kBatchNs;
   uploader_->Clear();  // a failure may have left chunks there
+  Status uploaded;     // an error of the upload must not be taken for an error of the file
+  const auto upload = [&](const Digest& digest, std::string chunk) {
+    uploaded = uploader_->Add(digest, std::move(chunk));
+    return uploaded;
+  };
   for (const std::string& path : paths) {
     if (batch.changes.size() >= kAppendFiles || bytes >= kAppendContentBytes ||
         payload >= kBatchPayload || MonoNs() >= until) {
       break;
     }
     Document document;
-    const Status status = ReadOne(tree, path, &document);
-    if (status.code() == Code::kInternal || status.code() == Code::kCancelled) {
-      return status.Prepend("upload");
-    }
-    outcomes.emplace_back(path, status);
-    if (!status.ok()) continue;
+    outcomes.emplace_back(path, ReadDocument(tree, path, upload, &document));
+    RETURN_IF_ERROR(uploaded.Prepend("upload"));
+    if (!outcomes.back().second.ok()) continue;
+    document.source = source_;
     Put(document, &batch);
     bytes += document.size;
     payload += batch.request.drafts().rbegin()->payload().size();
   }
-  if (!batch.changes.empty()) {
-    RETURN_IF_ERROR(uploader_->Ensure());
-    RETURN_IF_ERROR(Append(std::move(batch)));
-  }
+  if (batch.changes.empty()) return outcomes;
+  RETURN_IF_ERROR(uploader_->Ensure());
+  RETURN_IF_ERROR(Append(std::move(batch)));
   return outcomes;
 }
 
 Status Recorder::Delete(const std::vector<std::string>& paths) {
-  for (size_t begin = 0; begin < paths.size(); begin += kAppendFiles) {
-    Batch batch;
-    const size_t end = std::min(paths.size(), begin + kAppendFiles);
-    for (size_t i = begin; i < end; ++i) {
-      const auto known = known_.find(paths[i]);
-      if (known == known_.end()) continue;
-      AddDelete(paths[i], known->second.package, &batch);
-      batch.changes.emplace_back(paths[i], std::nullopt);
-    }
-    if (!batch.changes.empty()) RETURN_IF_ERROR(Append(std::move(batch)));
+  Batch batch;
+  for (const std::string& path : paths) {
+    const auto known = known_.find(path);
+    if (known == known_.end()) continue;
+    *batch.request.add_drafts() = DeletionOf(path, known->second);
+    batch.changes.emplace_back(path, std::nullopt);
+    if (batch.changes.size() == kAppendFiles) RETURN_IF_ERROR(Append(std::exchange(batch, {})));
   }
-  return Status::Ok();
+  return batch.changes.empty() ? Status() : Append(std::move(batch));
 }
 
 Status Recorder::RecordFact(const std::string& item, const std::string& payload) {
@@ -192,21 +166,17 @@ Status Recorder::RecordFact(const std::string& item, const std::string& payload)
   return Append(std::move(batch));
 }
 
-Status Recorder::RecordAudit(const std::string& payload) {
-  return RecordFact(AuditItem(options_.source), payload);
-}
-
 Status Recorder::RecordMounts(std::set<std::string> mounts) {
   std::string lines;
   for (const std::string& path : mounts) lines += EncodePath(path) + "\n";
-  RETURN_IF_ERROR(RecordFact(MountsItem(options_.source), lines));
+  RETURN_IF_ERROR(RecordFact(MountsItem(source_), lines));
   mounts_ = std::move(mounts);
   return {};
 }
 
 Status Recorder::Append(Batch batch) {
   batch.request.set_log(follower_->log());
-  batch.request.set_source(options_.source);
+  batch.request.set_source(source_);
   batch.request.set_position(position_ + 1);
   batch.request.set_after_position(position_);
   Result<v1::AppendResponse> answer = Status(Code::kCancelled, "stopping");

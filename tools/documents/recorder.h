@@ -18,28 +18,20 @@
 #include <vector>
 
 #include "tools/capture/mapping.h"
-#include "tools/client/cluster.h"
-#include "tools/client/follower.h"
 #include "tools/documents/plan.h"
 #include "tools/documents/upload.h"
 
 namespace kembar::documents {
 
-struct RecorderOptions {
-  std::vector<std::string> nodes;
-  std::string log;     // empty: the only one
-  std::string source;  // "documents/NAME"
-  UploadOptions upload;
-};
-
 class Recorder {
  public:
-  // `mapping` outlives the recorder.
-  Recorder(RecorderOptions options, const capture::Mapping* mapping, std::stop_token stop);
+  // `log` may be empty: the only one. `source` is "documents/NAME". `mapping` outlives the
+  // recorder.
+  Recorder(std::vector<std::string> nodes, std::string log, std::string source,
+           UploadOptions upload, const capture::Mapping* mapping, std::stop_token stop);
 
-  // Reads the list of documents from the log, as it was after this source's last record or after
-  // record `from_index`, whichever is later. known() is up to date while loaded() is true.
-  Status Load(uint64_t from_index = 0);
+  // Reads the newest list of documents from the log. Call it again when loaded() is false.
+  Status Load();
   bool loaded() const { return loaded_; }
   const KnownFiles& known() const { return known_; }
   // How many records of documents, of all sources, Load could not read.
@@ -59,13 +51,10 @@ class Recorder {
   // Records that these known files were deleted.
   Status Delete(const std::vector<std::string>& paths);
 
-  // Records the result of an audit, as item audit/SOURCE.
-  Status RecordAudit(const std::string& payload);
+  // Records an item that belongs to no package, such as the result of an audit.
+  Status RecordFact(const std::string& item, const std::string& payload);
   // Records mounts(), as item mounts/SOURCE.
   Status RecordMounts(std::set<std::string> mounts);
-  // Reads the newest list, and returns the old one. They differ if somebody else has changed the
-  // log.
-  Result<KnownFiles> Reload();
 
   UploadTotals totals() const { return uploader_ ? uploader_->totals() : UploadTotals(); }
   // Called with the reason while Record or Delete waits for the log, and with OK when it continues.
@@ -78,19 +67,16 @@ class Recorder {
     std::vector<std::pair<std::string, std::optional<Known>>> changes;  // nullopt: deleted
   };
 
-  Status Connect();
-  Status ReadOne(const Tree& tree, const std::string& path, Document* document);
-  Status ReadMounts(client::NodeStubs* node, const v1::AsOf& as_of);
-  Status RecordFact(const std::string& item, const std::string& payload);
-  void Put(const Document& document, Batch* batch);
-  void AddDelete(const std::string& path, const std::string& package, Batch* batch) const;
+  void Put(const Document& document, Batch* batch) const;
   Status Append(Batch batch);
 
-  const RecorderOptions options_;
+  const std::string log_;
+  const std::string source_;
+  const UploadOptions upload_;
   const capture::Mapping* const mapping_;
   const std::stop_token stop_;
   client::Cluster cluster_;
-  std::unique_ptr<client::PrimaryFollower> follower_;
+  std::unique_ptr<client::PrimaryFollower> follower_;  // null until the log was found
   std::unique_ptr<Uploader> uploader_;
   bool loaded_ = false;
   uint64_t position_ = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // restore.cc — see fetch.h: documents as files.
-#include <dirent.h>
+#include <absl/strings/str_join.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -9,18 +9,14 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
-#include <cstring>
 #include <filesystem>
 #include <future>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <queue>
 #include <set>
 
 #include "replicator/log/record.h"
-#include "replicator/schema/items.h"
-#include "tools/documents/content.h"
 #include "tools/documents/fetch.h"
 
 namespace kembar::documents {
@@ -32,17 +28,10 @@ constexpr char kUnfinished[] = ".kembar-restore-";
 // Each file waits for the network and its fsync, so several are restored at the same time.
 constexpr size_t kFilesAtOnce = 8;
 
-Status Errno(const std::string& what) {
-  const int error = errno;
-  return {error == ENOSPC || error == EDQUOT ? Code::kFull : Code::kIo,
-          what + ": " + std::strerror(error)};
-}
-
 Status WriteAll(int fd, std::string_view bytes) {
   while (!bytes.empty()) {
-    const ssize_t n = write(fd, bytes.data(), bytes.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return Errno("write");
+    const ssize_t n = TEMP_FAILURE_RETRY(write(fd, bytes.data(), bytes.size()));
+    if (n < 0) return SystemError("write");
     bytes.remove_prefix(static_cast<size_t>(n));
   }
   return Status::Ok();
@@ -53,126 +42,109 @@ Status SetFacts(int fd, const Document& document) {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
   const timespec times[2] = {{.tv_sec = 0, .tv_nsec = UTIME_OMIT},
                              {.tv_sec = seconds.count(), .tv_nsec = (time - seconds).count()}};
-  if (fchmod(fd, document.mode & kFileModes) != 0) return Errno("set the mode");
-  if (futimens(fd, times) != 0) return Errno("set the time");
+  if (fchmod(fd, document.mode & kFileModes) != 0) return SystemError("set the mode");
+  if (futimens(fd, times) != 0) return SystemError("set the time");
   return Status::Ok();
 }
 
-// Renames `from` to `to`. `from` may remain. kExists: `to` exists already.
+// Like renameat, but fails with EEXIST if `to` exists. `from` may remain.
+int RenameUnlessThere(int directory, const char* from, const char* to) {
+  if (renameat2(directory, from, directory, to, RENAME_NOREPLACE) == 0) return 0;
+  // Some file systems lack RENAME_NOREPLACE. A hard link does not replace a file either.
+  const bool lacks_flag = errno == EINVAL || errno == ENOSYS;
+  if (lacks_flag && linkat(directory, from, directory, to, 0) == 0) return 0;
+  if (errno != EPERM && errno != ENOSYS && errno != EOPNOTSUPP) return -1;
+  // Some file systems have no hard links either. There, a file that appears between this check and
+  // the rename is replaced.
+  struct stat there {};
+  const bool exists = fstatat(directory, to, &there, AT_SYMLINK_NOFOLLOW) == 0;
+  errno = EEXIST;
+  return exists ? -1 : renameat(directory, from, directory, to);
+}
+
+// kExists: the file cannot get the name `to`.
 Status GiveName(int directory, const char* from, const char* to, bool overwrite) {
-  int failed = 0;
-  if (overwrite) {
-    failed = renameat(directory, from, directory, to);
-  } else {
-    failed = renameat2(directory, from, directory, to, RENAME_NOREPLACE);
-    // Some file systems lack RENAME_NOREPLACE. A hard link does not replace a file either.
-    if (failed != 0 && (errno == EINVAL || errno == ENOSYS)) {
-      failed = linkat(directory, from, directory, to, 0);
-    }
-    // Some file systems have no hard links either. There, a file that appears between this check
-    // and the rename is replaced.
-    if (failed != 0 && (errno == EPERM || errno == ENOSYS || errno == EOPNOTSUPP)) {
-      struct stat there {};
-      if (fstatat(directory, to, &there, AT_SYMLINK_NOFOLLOW) == 0) {
-        return Status(Code::kExists, "another file appeared there meanwhile");
-      }
-      failed = renameat(directory, from, directory, to);
-    }
-  }
-  if (failed == 0) return Status::Ok();
-  if (errno == EISDIR) return Status(Code::kExists, "there is a directory of this name");
-  if (errno == EEXIST) return Status(Code::kExists, "another file appeared there meanwhile");
-  if (errno == ENAMETOOLONG) return Status(Code::kExists, "its name is too long");
-  return Errno("give the file its name");
+  const int failed =
+      overwrite ? renameat(directory, from, directory, to) : RenameUnlessThere(directory, from, to);
+  if (failed == 0) return {};
+  if (errno == EISDIR) return {Code::kExists, "there is a directory of this name"};
+  if (errno == EEXIST) return {Code::kExists, "another file appeared there meanwhile"};
+  if (errno == ENAMETOOLONG) return {Code::kExists, "its name is too long"};
+  return SystemError("give the file its name");
 }
 
-// Returns errors of the directory only. Problems of one document go into the report.
-Status AddTo(RestoreReport* report, const PlacedDocument& placed, const Result<bool>& written) {
-  const Status status = written.status();
-  const Trouble trouble{placed.package, placed.document.path, status.message()};
-  if (status.code() == Code::kNotFound) {
-    report->missing.push_back(trouble);
-  } else if (status.code() == Code::kExists) {
-    report->refused.push_back(trouble);
-  } else if (!status.ok()) {
-    return status.Prepend(placed.document.path);
-  } else if (*written) {
-    ++report->files;
-    report->bytes += placed.document.size;
-  } else {
-    ++report->skipped;
-  }
-  return Status::Ok();
+bool HasMode(const FileFacts& facts, const Document& document) {
+  return (facts.mode & kFileModes) == (document.mode & kFileModes);
+}
+
+// Reads the whole file into `there`, unless its size differs.
+bool HasContent(const Tree& tree, const FileFacts& facts, const Document& document,
+                Document* there) {
+  return facts.size == document.size && ReadContent(tree, document.path, nullptr, there).ok() &&
+         there->sha256 == document.sha256;
 }
 
 class Restorer {
  public:
-  Restorer(Fetcher* fetcher, const Tree* tree, Fd root, bool overwrite)
-      : fetcher_(fetcher), tree_(tree), root_(std::move(root)), overwrite_(overwrite) {}
+  Restorer(Fetcher* fetcher, const Tree& tree, bool overwrite)
+      : fetcher_(fetcher), tree_(tree), overwrite_(overwrite) {}
 
-  // Restores the document on a thread of its own. The result is false if it was there already.
+  // Restores the document on a thread of its own. The result is as in OnRestored.
   std::future<Result<bool>> Begin(const Document& document) {
-    std::once_flag& cleaned = directories_[std::filesystem::path(document.path).parent_path()];
+    std::once_flag& cleaned = directories_[ParentOf(document.path)];
     return std::async(std::launch::async, [this, &document, &cleaned]() -> Result<bool> {
-      bool equal = false;
-      RETURN_IF_ERROR(Look(document, &equal));
-      if (!equal) RETURN_IF_ERROR(Write(document, &cleaned));
-      return !equal;
+      ASSIGN_OR_RETURN(const bool there, IsThere(document));
+      if (!there) RETURN_IF_ERROR(Write(document, &cleaned));
+      return !there;
     });
   }
 
   // After this, all files survive a power cut: also those of an earlier run that was stopped, and
   // equal files that somebody copied here. We cannot know which of them are on disk, so we sync the
-  // whole file system. Linux reports failed writes here.
+  // whole file system, and others that are mounted below the root. Linux reports failed writes
+  // here.
   Status Sync() {
-    RETURN_IF_ERROR(SyncSystemOf(root_.get()));
+    if (syncfs(tree_.root()) != 0) return SystemError("sync the file system");
+    std::set<dev_t> synced = {tree_.id().first};
     for (const auto& [path, cleaned] : directories_) {
-      const Result<Fd> fd = tree_->OpenDirectory(path);
+      const Result<Fd> fd = tree_.OpenDirectory(path);
       // A refused document may have no directory.
       if (fd.status().code() == Code::kNotFound) continue;
       RETURN_IF_ERROR(fd.status());
-      RETURN_IF_ERROR(SyncSystemOf(fd->get()));
+      struct stat facts;
+      if (fstat(fd->get(), &facts) != 0) return SystemError("look at a directory");
+      const bool is_new = synced.insert(facts.st_dev).second;
+      if (is_new && syncfs(fd->get()) != 0) return SystemError("sync the file system");
     }
-    return Status::Ok();
+    return {};
   }
 
  private:
-  // Syncs each file system once. Others may be mounted below the root.
-  Status SyncSystemOf(int directory) {
-    struct stat facts;
-    if (fstat(directory, &facts) != 0) return Errno("look at a directory");
-    if (!synced_.insert(facts.st_dev).second) return Status::Ok();
-    return syncfs(directory) == 0 ? Status::Ok() : Errno("sync the file system");
-  }
-
   // Whether the document is there already. kExists: something else is there and must stay.
-  Status Look(const Document& document, bool* equal) const {
+  Result<bool> IsThere(const Document& document) const {
     const Status other(Code::kExists, "a different file already exists there");
-    const Result<FileFacts> facts = tree_->Stat(document.path);
-    if (!facts.ok()) return facts.status().code() == Code::kNotFound ? Status() : other;
+    const Result<FileFacts> facts = tree_.Stat(document.path);
+    if (facts.status().code() == Code::kNotFound) return false;
+    if (!facts.ok()) return other;
     Document there;
-    if (facts->size == document.size) {
-      const Result<Fd> fd = tree_->OpenFile(document.path);
-      if (fd.ok() && ReadContent(*tree_, document.path, nullptr, &there).ok() &&
-          there.sha256 == document.sha256) {
-        const bool same =
-            HaveSameMode(there.mode, document.mode) && there.mtime_ns == document.mtime_ns;
-        if (!same && !overwrite_) return {Code::kExists, "its mode or time differs"};
-        // The content is right: correct only mode and time.
-        *equal = same || SetFacts(fd->get(), document).ok();
-      }
-    }
-    return *equal || overwrite_ ? Status() : other;
+    if (!HasContent(tree_, *facts, document, &there))
+      return overwrite_ ? Result<bool>(false) : other;
+    if (LooksRestored(*facts, document)) return true;
+    if (!overwrite_) return Status(Code::kExists, "its mode or time differs");
+    // The content is right: correct only mode and time, if it is still the same file.
+    FileFacts opened;
+    const Result<Fd> fd = tree_.OpenFile(document.path, &opened);
+    return fd.ok() && opened == *facts && SetFacts(fd->get(), document).ok();
   }
 
   Status Write(const Document& document, std::once_flag* cleaned) {
-    std::string name;
-    const Result<Fd> parent = tree_->OpenParent(document.path, true, &name);
+    const Result<Fd> parent = tree_.OpenParent(document.path, /*create=*/true);
     if (parent.status().code() == Code::kNotFound) {
       return {Code::kExists, "a part of its path is a file, a symbolic link, or too long"};
     }
     RETURN_IF_ERROR(parent.status());
     std::call_once(*cleaned, RemoveUnfinished, parent->get());
+    const std::string name = FileName(document.path);
     std::string unfinished;
     ASSIGN_OR_RETURN(const Fd fd, MakeUnfinished(parent->get(), &unfinished));
     Status status = Fill(fd.get(), document);
@@ -192,7 +164,7 @@ class Restorer {
         return fd;
       }
       // A restore in another container may have the same process id.
-      if (errno != EEXIST) return Errno("create a file");
+      if (errno != EEXIST) return SystemError("create a file");
     }
   }
 
@@ -208,18 +180,16 @@ class Restorer {
       return Status(Code::kNotFound, "its chunks do not match the document that was recorded");
     }
     RETURN_IF_ERROR(SetFacts(fd, document));
-    if (fsync(fd) != 0) return Errno("sync");
+    if (fsync(fd) != 0) return SystemError("sync");
     return Status::Ok();
   }
 
   Fetcher* const fetcher_;
-  const Tree* const tree_;
-  const Fd root_;
+  const Tree& tree_;
   const bool overwrite_;
   std::atomic<uint64_t> count_ = 0;
   // The directories of the documents. Each is cleaned of unfinished files before its first write.
   std::map<std::string, std::once_flag> directories_;
-  std::set<dev_t> synced_;
 };
 
 // Whether the document was captured from a directory. Attachments of an import were not. A document
@@ -228,23 +198,16 @@ bool IsFromDirectory(const Document& document) {
   return document.source.empty() || document.source.starts_with(kDocumentsSources);
 }
 
-// What differs between a file and its document, see FileFinding::what. Reads the whole file unless
-// the size differs.
+// What differs between a file and its document, see FileFinding::what.
 std::string Differences(const Tree& tree, const FileFacts& facts, const Document& document) {
-  std::string what;
-  const auto add = [&what](const char* word) {
-    what += what.empty() ? word : std::string(", ") + word;
-  };
-  if (facts.size != document.size) {
-    add("size");
-  } else {
-    Document there;
-    if (!ReadContent(tree, document.path, nullptr, &there).ok()) return "content";
-    if (there.sha256 != document.sha256 || there.chunks != document.chunks) add("content");
+  std::vector<std::string> words;
+  Document there;
+  if (!HasContent(tree, facts, document, &there) || there.chunks != document.chunks) {
+    words.emplace_back(facts.size == document.size ? "content" : "size");
   }
-  if (!HaveSameMode(facts.mode, document.mode)) add("mode");
-  if (facts.mtime_ns != document.mtime_ns) add("time");
-  return what;
+  if (!HasMode(facts, document)) words.emplace_back("mode");
+  if (facts.mtime_ns != document.mtime_ns) words.emplace_back("time");
+  return absl::StrJoin(words, ", ");
 }
 
 uint64_t BytesOf(const std::vector<PlacedDocument>& documents) {
@@ -257,23 +220,42 @@ uint64_t BytesOf(const std::vector<PlacedDocument>& documents) {
 
 // A restore that still runs has locked its files.
 void RemoveUnfinished(int directory) {
-  Fd fd(openat(directory, ".", kDirectoryFlags));
-  const std::unique_ptr<DIR, int (*)(DIR*)> entries(fdopendir(fd.get()), &closedir);
-  if (entries == nullptr) return;
-  fd.Release();
-  while (const dirent* entry = readdir(entries.get())) {
-    if (!std::string_view(entry->d_name).starts_with(kUnfinished)) continue;
-    const Fd file(openat(directory, entry->d_name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  std::vector<std::string> names;
+  ListNames(directory, &names);
+  for (const std::string& name : names) {
+    if (!name.starts_with(kUnfinished)) continue;
+    const Fd file(openat(directory, name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     // Take a shared lock, because NFS gives no exclusive lock on a file that is open for reading.
     // If it fails, keep the file.
     if (file.ok() && flock(file.get(), LOCK_SH | LOCK_NB) == 0) {
-      unlinkat(directory, entry->d_name, 0);
+      unlinkat(directory, name.c_str(), 0);
     }
   }
 }
 
-bool HaveSameMode(uint32_t one, uint32_t other) {
-  return (one & kFileModes) == (other & kFileModes);
+bool LooksRestored(const FileFacts& facts, const Document& document) {
+  return facts.size == document.size && facts.mtime_ns == document.mtime_ns &&
+         HasMode(facts, document);
+}
+
+Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& documents, const Tree& tree,
+                   const RestoreRules& rules, const OnRestored& each) {
+  Restorer restorer(fetcher, tree, rules.overwrite);
+  std::queue<std::future<Result<bool>>> under_way;
+  auto next = documents.begin();
+  for (const PlacedDocument& placed : documents) {
+    for (; next != documents.end() && under_way.size() < kFilesAtOnce; ++next) {
+      under_way.push(restorer.Begin(next->document));
+    }
+    const Result<bool> written = under_way.front().get();
+    under_way.pop();
+    if (const Code code = written.status().code();
+        code != Code::kNotFound && code != Code::kExists) {
+      RETURN_IF_ERROR(written.status().Prepend(placed.document.path));
+    }
+    RETURN_IF_ERROR(each(placed, written));
+  }
+  return rules.sync ? restorer.Sync() : Status();
 }
 
 Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
@@ -283,23 +265,24 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
   std::error_code error;
   std::filesystem::create_directories(dir, error);
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
-  ASSIGN_OR_RETURN(Fd root, tree.OpenDirectory(""));
-  Restorer restorer(fetcher, &tree, std::move(root), rules.overwrite);
   RestoreReport report;
   uint64_t done = 0;
   const uint64_t total = BytesOf(documents);
-  std::queue<std::future<Result<bool>>> under_way;
-  auto next = documents.begin();
-  for (const PlacedDocument& placed : documents) {
-    for (; next != documents.end() && under_way.size() < kFilesAtOnce; ++next) {
-      under_way.push(restorer.Begin(next->document));
+  const auto count = [&](const PlacedDocument& placed, const Result<bool>& written) {
+    if (!written.ok()) {
+      auto& troubles = written.status().code() == Code::kNotFound ? report.missing : report.refused;
+      troubles.push_back({placed.package, placed.document.path, written.status().message()});
+    } else if (*written) {
+      ++report.files;
+      report.bytes += placed.document.size;
+    } else {
+      ++report.skipped;
     }
-    RETURN_IF_ERROR(AddTo(&report, placed, under_way.front().get()));
-    under_way.pop();
     done += placed.document.size;
     progress(done, total);
-  }
-  if (rules.sync) RETURN_IF_ERROR(restorer.Sync());
+    return Status();
+  };
+  RETURN_IF_ERROR(RestoreEach(fetcher, documents, tree, rules, count));
   return report;
 }
 
@@ -307,8 +290,7 @@ Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocume
                                                   const std::string& dir, bool with_extra,
                                                   const OnBytes& progress) {
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
-  TreeScan scan;
-  tree.Scan("", {.skip = IsOwnFile, .entered = {}}, &scan);
+  TreeScan scan = tree.Scan("", {.skip = IsOwnFile});
   if (!scan.unreadable.empty()) {
     return Status(Code::kIo,
                   "directory " + dir + "/" + scan.unreadable.front() + " cannot be read");

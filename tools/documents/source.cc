@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-// source.cc — see source.h: the loop, the reconciliation and the events.
+// source.cc — see source.h.
 #include "tools/documents/source.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
+#include <cstdio>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
 
 #include "node/service/clock.h"
 #include "replicator/schema/percent.h"
-#include "tools/documents/fetch.h"
+#include "tools/documents/audit.h"
+#include "tools/documents/recorder.h"
 
 namespace kembar::documents {
 namespace {
@@ -17,24 +23,495 @@ namespace {
 constexpr int64_t kRetryMs = 1'000;
 // Some file systems store times this coarsely, so a restored file may differ from its record.
 constexpr int64_t kCoarseNs = 2 * kSecondNs;
+// After this time, deletions no longer wait for files that do not settle.
+constexpr int64_t kLateNs = 30 * kSecondNs;
+constexpr uint64_t kLargeBytes = uint64_t{8} << 20;
+constexpr size_t kOfferedFiles = 1'024;  // more than fit into one batch
+constexpr char kCanaryTemporary[] = ".kembar-canary.tmp";
+
+// How the canary file in the directory compares with the one in the log.
+enum class Canary : uint8_t { kNotInLog, kGone, kOlder, kSame, kOther };
+
+Canary LookAtCanary(const Tree& tree, const KnownFiles& known) {
+  const auto in_log = known.find(kCanaryFile);
+  if (in_log == known.end()) return Canary::kNotInLog;
+  const Result<FileFacts> file = tree.Stat(kCanaryFile);
+  if (!file.ok()) return Canary::kGone;
+  if (file->mtime_ns + kCoarseNs < in_log->second.mtime_ns) return Canary::kOlder;
+  const bool same = file->size == in_log->second.size && file->mtime_ns == in_log->second.mtime_ns;
+  return same ? Canary::kSame : Canary::kOther;
+}
 
 }  // namespace
+
+class DocumentsSource::Capture {
+ public:
+  Capture(DocumentsSource* source, const std::stop_token& stop)
+      : source_(source),
+        recorder_(source->nodes_, source->log_, options_.Source(),
+                  {.bytes_per_s = options_.upload_limit}, &source->mapping_, stop) {
+    for (const std::string& text : options_.exclude) {
+      exclude_.push_back(*capture::PathPattern::Parse(text));
+    }
+    recorder_.on_waiting = [this](const Status& why) { Report(why); };
+  }
+
+  void Run(const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      const Status status = Turn();
+      if (stop.stop_requested()) break;
+      Report(status);
+      watcher_.Wait(status.ok() ? WaitMs() : kRetryMs, &hints_);
+    }
+    Report({}, "stopped");
+  }
+
+ private:
+  // All of a turn happens in the directory that was there when it began, even if another one is
+  // mounted over it meanwhile.
+  Status Turn() {
+    if (!recorder_.loaded()) {
+      RETURN_IF_ERROR(recorder_.Load());
+      last_root_.reset();
+    }
+    ASSIGN_OR_RETURN(const Tree tree, Tree::Open(options_.dir));
+    Recognize(tree);
+    TakeHints(tree, std::exchange(hints_, {}));
+    RETURN_IF_ERROR(RefuseOldCopy(tree));
+    if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
+    if (options_.canary_every_s > 0 && MonoNs() >= canary_at_ns_) {
+      // Report the error but continue: the agent may have no right to write here.
+      canary_trouble_ = WriteCanary(tree).Prepend("canary").message();
+      canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
+    }
+    RETURN_IF_ERROR(RecordReady(tree));
+    RETURN_IF_ERROR(DeleteVanished(tree));
+    if (!other_root_) RETURN_IF_ERROR(Audit(tree));
+    // Removes an unused confirmation. Otherwise it would confirm the next loss.
+    if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
+    if (candidates_.empty() && vanished_.empty()) facts_.caught_up_us = WallUs();
+    return {};
+  }
+
+  Status Audit(const Tree& tree) {
+    if (!auditor_.running() && (source_->audit_asked_ || MonoNs() >= auditor_.due_ns())) {
+      RETURN_IF_ERROR(auditor_.Begin(tree));
+      source_->audit_asked_ = false;
+      reconcile_at_ns_ = 0;
+    }
+    return auditor_.Continue(tree, [this](const std::string& path) {
+      return !facts_.held.empty() && vanished_.contains(path);
+    });
+  }
+
+  int64_t WaitMs() const {
+    if (candidates_.has_ready()) return 0;
+    int64_t until_ns = reconcile_at_ns_;
+    if (options_.canary_every_s > 0) until_ns = std::min(until_ns, canary_at_ns_);
+    if (!other_root_) until_ns = std::min(until_ns, auditor_.due_ns());
+    const int64_t wait_ms = std::max<int64_t>((until_ns - MonoNs()) / kMsNs, 0) + 1;
+    if (candidates_.empty() && vanished_.empty()) return wait_ms;
+    return std::min(wait_ms, std::clamp<int64_t>(options_.settle_ms / 4, 20, 500));
+  }
+
+  // ---- Is this the right directory?
+  // --------------------------------------------------------------
+
+  void Recognize(const Tree& tree) {
+    const Result<FileFacts> confirmation = tree.Stat(kConfirmFile);
+    confirmed_ = confirmation.ok() && spent_ != *confirmation;
+    // If the directory contains the log's canary, it is the right one and was mounted late.
+    other_root_ =
+        root_ && root_ != tree.id() && LookAtCanary(tree, known_) != Canary::kSame && !confirmed_;
+    if (!other_root_ && root_ != tree.id()) {
+      root_ = tree.id();
+      canary_at_ns_ = 0;  // write a canary now: it may have been refused before
+    }
+    // A mount raises no inotify event, so look at everything again.
+    if (std::exchange(last_root_, tree.id()) != tree.id()) {
+      reconcile_at_ns_ = 0;
+      may_be_old_ = true;
+    }
+  }
+
+  // Only this source writes canaries, and it writes them to the directory before the log. So if the
+  // log's canary is newer, another agent uses the same name, or this directory is an old copy. Old
+  // files must not become the newest versions in the log.
+  Status RefuseOldCopy(const Tree& tree) {
+    may_be_old_ = may_be_old_ && !confirmed_ && LookAtCanary(tree, known_) == Canary::kOlder;
+    facts_.needs_operator = may_be_old_;
+    if (!may_be_old_) return {};
+    return {Code::kPrecondition,
+            "nothing is recorded: the log has a newer canary file than " + options_.dir +
+                ", so another agent captures as " + options_.Source() +
+                ", or this is an old copy of the directory",
+            "stop the other agent; if this is the right directory: " + HowToConfirm()};
+  }
+
+  std::string HowToConfirm() const { return "touch " + options_.dir + "/" + kConfirmFile; }
+
+  void SpendConfirmation(const Tree& tree) {
+    confirmed_ = false;
+    const Result<FileFacts> facts = tree.Stat(kConfirmFile);
+    if (!facts.ok()) return;
+    spent_ = *facts;  // it is used now, even if we cannot remove the file
+    unlinkat(tree.root(), kConfirmFile, 0);
+  }
+
+  // Writes a small file. Its age in the mirror's log shows how far behind the capture is.
+  Status WriteCanary(const Tree& tree) {
+    // A wrong directory, such as an empty mount point, must not get a canary.
+    if (other_root_) {
+      return {Code::kPrecondition, "not written, because this is not the known directory"};
+    }
+    if (LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
+      return {Code::kPrecondition, "not written, because the last one was deleted"};
+    }
+    unlinkat(tree.root(), kCanaryTemporary, 0);
+    const Fd fd(openat(tree.root(), kCanaryTemporary,
+                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644));
+    const std::string text = options_.Source() + " " + std::to_string(WallNs() / kSecondNs) + "\n";
+    const bool written = fd.ok() && write(fd.get(), text.data(), text.size()) == std::ssize(text) &&
+                         renameat(tree.root(), kCanaryTemporary, tree.root(), kCanaryFile) == 0;
+    if (!written) return SystemError("write");
+    candidates_.Touch(kCanaryFile);
+    return {};
+  }
+
+  // ---- Finding changes
+  // ---------------------------------------------------------------------------
+
+  bool Skips(const std::string& path) const {
+    const auto matches = [&path](const auto& pattern) { return pattern.Matches(path, nullptr); };
+    return (IsOwnFile(path) && path != kCanaryFile) || std::ranges::any_of(exclude_, matches);
+  }
+
+  bool Differs(const std::string& path, const FileFacts& facts) const {
+    const auto known = known_.find(path);
+    return known == known_.end() || !IsAsKnown(known->second, facts) ||
+           known->second.package != recorder_.PackageOf(path) || auditor_.differing.contains(path);
+  }
+
+  void TakeHints(const Tree& tree, const Hints& hints) {
+    if (hints.lost) {
+      reconcile_at_ns_ = 0;
+      ++facts_.events_lost;
+    }
+    for (const std::string& path : hints.files) {
+      if (Skips(path)) continue;
+      if (IsPlainPath(path)) {
+        candidates_.Touch(path);
+      } else {
+        unreadable_.insert(ShortPath(path));
+      }
+    }
+    if (reconcile_at_ns_ == 0) return;  // everything is scanned anyway
+    for (const std::string& path : hints.directories) {
+      if (!Skips(path)) Scan(tree, path);
+    }
+  }
+
+  // Watches a directory with everything in it, and compares it with the log. Files and deletions
+  // that were noticed before keep their time, so that a file that never settles cannot delay
+  // deletions for ever.
+  TreeScan Scan(const Tree& tree, const std::string& directory) {
+    TreeScan scan = tree.Scan(
+        directory,
+        {.skip = [this](const std::string& path) { return Skips(path); },
+         .entered = [this](const std::string& path, int fd) { watcher_.Watch(path, fd); }});
+    for (const auto& [path, facts] : scan.files) {
+      if (Differs(path, facts)) {
+        candidates_.Add(path);
+      } else {
+        candidates_.Erase(path);
+      }
+    }
+    for (const std::string& path : Vanished(known_, directory, scan)) {
+      // A file that the configuration excludes was not deleted.
+      if (!Skips(path)) vanished_.try_emplace(path, MonoNs());
+    }
+    unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
+    return scan;
+  }
+
+  // Scans the whole tree with new watches, and so finds everything that events missed.
+  Status Reconcile(const Tree& tree) {
+    RETURN_IF_ERROR(watcher_.Reset());
+    Publish("reconciling");
+    if (vanished_.empty()) lost_lately_ = 0;
+    const TreeScan scan = Scan(tree, "");
+    std::erase_if(vanished_, [&](const auto& entry) {
+      return !known_.contains(entry.first) || !HasVanished(entry.first, scan);
+    });
+    std::erase_if(unreadable_, [&](const auto& path) { return !scan.linked.contains(path); });
+    unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
+    for (const std::string& path : scan.linked) NoteLink(path);
+    reconcile_at_ns_ = MonoNs() + options_.reconcile_every_s * kSecondNs;
+    ++facts_.reconciliations;
+    facts_.reconciled_us = WallUs();
+    facts_.symlinks = scan.symlinks;
+    facts_.special = scan.special;
+    return NoteMounts(scan);
+  }
+
+  // Finds directories that are no longer mounted: all their files seem to be deleted. The log
+  // remembers what was mounted, because a disk can be missing after a restart. A directory that has
+  // all its files without a mount needs none any more, for example at the other site.
+  Status NoteMounts(const TreeScan& scan) {
+    unmounted_ = recorder_.mounts();
+    std::erase_if(unmounted_, [&](const std::string& mount) {
+      return scan.mounts.contains(mount) ||
+             std::none_of(known_.lower_bound(mount), known_.end(), [&](const auto& file) {
+               return IsBelow(file.first, mount) && !scan.files.contains(file.first);
+             });
+    });
+    std::set<std::string> mounts = scan.mounts;
+    mounts.insert(unmounted_.begin(), unmounted_.end());
+    return mounts == recorder_.mounts() ? Status() : recorder_.RecordMounts(std::move(mounts));
+  }
+
+  // ---- Recording files
+  // ---------------------------------------------------------------------------
+
+  // Decides whether a file that may have changed is ready to be recorded.
+  Candidates::Verdict Judge(const Tree& tree, const std::string& path, Settling* settling) {
+    using Verdict = Candidates::Verdict;
+    const int64_t now = MonoNs();
+    const Result<FileFacts> facts = tree.Stat(path);
+    if (!facts.ok()) {
+      if (facts.status().code() == Code::kIo) {
+        unreadable_.insert(path);  // a later reconciliation checks it again
+      } else if (known_.contains(path)) {
+        vanished_.try_emplace(path, now);  // it was deleted, or is no longer a regular file
+      } else {
+        auditor_.differing.erase(path);
+      }
+      return Verdict::kDrop;
+    }
+    // Never record the canary of a wrong directory, which would then look like the right one.
+    if (!Differs(path, *facts) || (other_root_ && path == kCanaryFile)) return Verdict::kDrop;
+    if (!settling->IsStable(*facts, now, WallNs())) return Verdict::kWait;
+    if (!settling->IsLongStable(now) && tree.IsOpenForWriting(path)) return Verdict::kWait;
+    return facts->size >= kLargeBytes ? Verdict::kLarge : Verdict::kSmall;
+  }
+
+  // Records one batch of ready files. The next turn records the next batch, so that events, the
+  // canary and deletions do not wait behind a long backlog.
+  Status RecordReady(const Tree& tree) {
+    candidates_.Judge(
+        [&](const std::string& path, Settling* settling) { return Judge(tree, path, settling); });
+    if (!candidates_.has_ready()) return {};
+    ASSIGN_OR_RETURN(const Recorder::Outcomes outcomes,
+                     recorder_.Record(tree, candidates_.Next(kOfferedFiles)));
+    for (const auto& [path, status] : outcomes) {
+      switch (status.code()) {
+        case Code::kOk:
+          candidates_.Erase(path);
+          vanished_.erase(path);
+          facts_.audit_repaired += auditor_.differing.erase(path);
+          ++facts_.recorded;
+          if (path == kCanaryFile) facts_.canary_us = known_.at(path).mtime_ns / 1'000;
+          break;
+        case Code::kUnavailable: candidates_.PutBack(path); break;
+        case Code::kNotFound: candidates_.Touch(path); break;  // the next turn finds it deleted
+        default:
+          candidates_.Erase(path);
+          NoteUnreadable(path, status.message());
+          break;
+      }
+    }
+    Report({});
+    return {};
+  }
+
+  // ---- Recording deletions
+  // -----------------------------------------------------------------------
+
+  Status DeleteVanished(const Tree& tree) {
+    const std::vector<std::string> paths = SurelyVanished(tree);
+    if (vanished_.empty()) {
+      too_many_.clear();
+      NoteHeld(other_root_ ? WhyOtherTree(tree) : "", 0);
+      return {};
+    }
+    // Record renamed files under their new names first, so that they do not count as lost. But do
+    // not wait for ever: some files never settle.
+    const bool late = std::ranges::any_of(paths, [this](const std::string& path) {
+      return MonoNs() - vanished_.at(path) >= std::max(10 * options_.settle_ms * kMsNs, kLateNs);
+    });
+    if (paths.empty() || (!candidates_.empty() && !late)) return {};
+    return DeleteOrHold(tree, paths);
+  }
+
+  // The files that are missing for long enough. Removes files from vanished_ that came back, or
+  // that a symbolic link has replaced: those may have moved to another disk.
+  std::vector<std::string> SurelyVanished(const Tree& tree) {
+    const int64_t since_ns = MonoNs() - options_.settle_ms * kMsNs;
+    std::vector<std::string> paths;
+    std::erase_if(vanished_, [&](const auto& entry) {
+      const std::string& path = entry.first;
+      const Status there = tree.Stat(path).status();
+      const std::string link = there.ok() ? "" : tree.LinkOnTheWayTo(path);
+      if (there.ok()) candidates_.Add(path);
+      if (!link.empty()) NoteLink(link);
+      if (there.ok() || !link.empty()) return true;
+      // A file that cannot be read may still exist.
+      if (there.code() != Code::kIo && entry.second <= since_ns) paths.push_back(path);
+      return false;
+    });
+    return paths;
+  }
+
+  // If too many files vanished, the deletions are held back until an operator confirms them. In a
+  // wrong directory, they are held back only until the right one returns.
+  Status DeleteOrHold(const Tree& tree, const std::vector<std::string>& paths) {
+    std::string why = confirmed_ ? "" : WhyOtherTree(tree);
+    uint64_t lost = lost_lately_ + paths.size();
+    if (why.empty() && !confirmed_) {
+      const bool many = too_many_.empty() && lost >= options_.mass_delete.min;
+      if (many) lost -= CountMoved(known_, paths);
+      why = too_many_.empty() ? WhyTooMany(paths.size(), lost) : too_many_;
+      // Decide finally only when no file is left that may be a vanished file under a new name.
+      if (candidates_.empty()) too_many_ = why;
+    }
+    if (!why.empty()) {
+      NoteHeld(why, paths.size());
+      return {};
+    }
+    RETURN_IF_ERROR(recorder_.Delete(paths));
+    facts_.deleted += paths.size();
+    lost_lately_ = confirmed_ ? 0 : lost;
+    for (const std::string& path : paths) {
+      vanished_.erase(path);
+      auditor_.differing.erase(path);
+    }
+    NoteHeld("", 0);
+    if (confirmed_) {
+      too_many_.clear();
+      unmounted_.clear();
+      SpendConfirmation(tree);
+    }
+    return {};
+  }
+
+  // Why this may be the wrong directory; empty: it is the right one.
+  std::string WhyOtherTree(const Tree& tree) const {
+    if (other_root_) {
+      return options_.dir +
+             " is not the directory that was there when the agent started: is it mounted?";
+    }
+    if (LookAtCanary(tree, known_) == Canary::kGone) {
+      return "the canary file is gone: is another directory mounted at " + options_.dir + "?";
+    }
+    for (const std::string& mount : unmounted_) {
+      const auto is_below = [&mount](const auto& entry) { return IsBelow(entry.first, mount); };
+      if (std::ranges::any_of(vanished_, is_below)) {
+        return "the file system at " + EncodePath(mount) + " is not mounted";
+      }
+    }
+    return {};
+  }
+
+  // Why these deletions need an operator's confirmation; empty: they do not. `lost` counts the
+  // files that are gone by now, without those that were only moved.
+  std::string WhyTooMany(size_t deletions, uint64_t lost) const {
+    if (known_.size() > 1 && deletions >= known_.size()) {
+      return "everything in " + options_.dir + " is gone: is it mounted?";
+    }
+    if (!options_.mass_delete.IsExceeded(lost, known_.size())) return {};
+    return "more than " + std::to_string(options_.mass_delete.percent) +
+           " % of all files vanished at once";
+  }
+
+  // ---- Reporting
+  // ---------------------------------------------------------------------------------
+
+  void NoteUnreadable(const std::string& path, const std::string& why) {
+    if (!unreadable_.insert(path).second) return;
+    source_->on_note(false, EncodePath(path) + " cannot be recorded: " + why);
+  }
+
+  // The files behind a link may be used as before, but they are not captured.
+  void NoteLink(const std::string& path) {
+    NoteUnreadable(path,
+                   "it is a symbolic link, which is not followed; mount its target there instead");
+  }
+
+  void NoteHeld(std::string why, uint64_t held) {
+    if (!why.empty()) {
+      why +=
+          "; " + std::to_string(held) + " deletions are held; to confirm them: " + HowToConfirm();
+    }
+    NoteChange(&facts_.held, why, "deletions are recorded again");
+    facts_.held_deletions = held;
+  }
+
+  // Tells a trouble once when it begins or changes, and tells `over` when it ends.
+  void NoteChange(std::string* last, const std::string& now, const char* over) const {
+    if (std::exchange(*last, now) != now) source_->on_note(now.empty(), now.empty() ? over : now);
+  }
+
+  // Publishes how the last piece of work has ended.
+  void Report(const Status& trouble, const char* state = "watching") {
+    NoteChange(&facts_.trouble, trouble.ok() ? canary_trouble_ : trouble.ToString(),
+               "the capture works again");
+    Publish(trouble.ok() ? state : "waiting");
+  }
+
+  void Publish(const char* state) {
+    const UploadTotals totals = recorder_.totals();
+    facts_.state = state;
+    facts_.files = known_.size();
+    facts_.pending = candidates_.size();
+    facts_.bytes_sent = totals.bytes_sent;
+    facts_.chunks_sent = totals.sent;
+    facts_.chunks_known = totals.chunks - totals.sent;
+    facts_.unreadable = unreadable_.size();
+    facts_.unreadable_records = recorder_.unreadable();
+    facts_.watches = watcher_.watches();
+    facts_.unwatched = watcher_.unwatched();
+    facts_.auditing = auditor_.running();
+    const std::lock_guard lock(source_->mutex_);
+    source_->shown_ = facts_;
+  }
+
+  DocumentsSource* const source_;
+  const SourceOptions& options_ = source_->options_;
+  Watcher& watcher_ = source_->watcher_;
+  SourceStatus facts_ = source_->status();
+  std::vector<capture::PathPattern> exclude_;
+  Recorder recorder_;
+  const KnownFiles& known_ = recorder_.known();
+  Candidates candidates_{options_.settle_ms * kMsNs};
+  Auditor auditor_{options_, source_->on_note, &recorder_, &candidates_, &facts_};
+  Hints hints_;
+  std::map<std::string, int64_t> vanished_;  // path -> when it was noticed, steady ns
+  std::set<std::string> unreadable_;
+  std::optional<Tree::Id> root_;       // the directory whose deletions are believed
+  std::optional<Tree::Id> last_root_;  // that of the last turn; unset: check everything again
+  bool other_root_ = false;            // the path leads to a directory other than root_
+  bool may_be_old_ = false;            // this tree may be an old copy
+  std::set<std::string> unmounted_;    // directories where a file system was mounted before
+  uint64_t lost_lately_ = 0;           // files deleted since a reconciliation, without moved ones
+  std::string too_many_;               // why deletions need an operator; empty: they do not
+  std::optional<FileFacts> spent_;     // the confirmation file that was already used
+  bool confirmed_ = false;             // an operator has created a new confirmation file
+  int64_t reconcile_at_ns_ = 0;        // steady
+  int64_t canary_at_ns_ = 0;
+  std::string canary_trouble_;
+};
 
 DocumentsSource::DocumentsSource(SourceOptions options, std::vector<std::string> nodes,
                                  std::string log, capture::Mapping mapping)
     : options_(std::move(options)),
-      recording_{.nodes = std::move(nodes),
-                 .log = std::move(log),
-                 .source = options_.Source(),
-                 .upload = {.bytes_per_s = options_.upload_limit}},
+      nodes_(std::move(nodes)),
+      log_(std::move(log)),
       mapping_(std::move(mapping)),
-      candidates_(options_.settle_ms * kMsNs) {
-  for (const std::string& text : options_.exclude) {
-    exclude_.push_back(*capture::PathPattern::Parse(text));
-  }
-  facts_.source = options_.Source();
-  facts_.started_us = WallUs();
-  shown_ = facts_;
+      shown_{.source = options_.Source(), .started_us = WallUs()} {}
+
+void DocumentsSource::Run(const std::stop_token& stop) {
+  const std::stop_callback wake(stop, [this] { watcher_.Wake(); });
+  Capture(this, stop).Run(stop);
 }
 
 SourceStatus DocumentsSource::status() const {
@@ -42,273 +519,9 @@ SourceStatus DocumentsSource::status() const {
   return shown_;
 }
 
-bool DocumentsSource::Skips(const std::string& path) const {
-  if (IsOwnFile(path) && path != kCanaryFile) return true;
-  return std::any_of(
-      exclude_.begin(), exclude_.end(),
-      [&path](const capture::PathPattern& pattern) { return pattern.Matches(path, nullptr); });
-}
-
-void DocumentsSource::Run(std::stop_token stop) {
-  recorder_ = std::make_unique<Recorder>(recording_, &mapping_, stop);
-  recorder_->on_waiting = [this](const Status& why) {
-    Publish(why.ok() ? "watching" : "waiting", why);
-  };
-  const std::stop_callback wake(stop, [this] {
-    const std::lock_guard lock(mutex_);
-    if (watcher_) watcher_->Wake();
-  });
-  audit_at_ns_ = MonoNs() + options_.audit_every_s * kSecondNs;
-  while (!stop.stop_requested()) {
-    const Status status = Turn();
-    if (stop.stop_requested()) break;
-    Publish(status.ok() ? "watching" : "waiting", status);
-    const std::chrono::milliseconds wait(status.ok() ? WaitMs() : kRetryMs);
-    if (watcher_) {
-      watcher_->Wait(wait, &hints_);
-    } else {
-      client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + wait);
-    }
-  }
-  Publish("stopped", Status::Ok());
-}
-
-// All of a turn happens in the directory that was there when it began, even if another one is
-// mounted over it meanwhile.
-Status DocumentsSource::Turn() {
-  if (!watcher_) {
-    ASSIGN_OR_RETURN(auto watcher, make_watcher());
-    const std::lock_guard lock(mutex_);
-    watcher_ = std::move(watcher);
-  }
-  if (!recorder_->loaded()) {
-    RETURN_IF_ERROR(recorder_->Load());
-    reconcile_at_ns_ = 0;
-    unproven_ = true;
-  }
-  ASSIGN_OR_RETURN(const Tree tree, OpenTree());
-  TakeHints(tree, std::exchange(hints_, {}));
-  RETURN_IF_ERROR(RefuseStaleTree(tree));
-  if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
-  if (options_.canary_every_s > 0 && MonoNs() >= canary_at_ns_) {
-    // Report the error but continue: the agent may have no right to write here.
-    const Status canary = WriteCanary(tree);
-    canary_trouble_ = canary.ok() ? "" : "canary: " + canary.message();
-    canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
-  }
-  RETURN_IF_ERROR(RecordReady(tree));
-  RETURN_IF_ERROR(DeleteVanished(tree));
-  RETURN_IF_ERROR(AuditTurn(tree));
-  // Removes an unused confirmation. Otherwise it would confirm the next loss.
-  if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
-  if (candidates_.empty() && vanished_.empty()) facts_.caught_up_us = WallUs();
-  return Status::Ok();
-}
-
-Result<Tree> DocumentsSource::OpenTree() {
-  ASSIGN_OR_RETURN(Tree tree, Tree::Open(options_.dir));
-  const Result<FileFacts> confirmation = tree.Stat(kConfirmFile);
-  confirmed_ = confirmation.ok() && spent_ != *confirmation;
-  const Tree::Id root = tree.id();
-  // If the directory contains the log's canary, it is the right one and was mounted late.
-  other_root_ = root_ && *root_ != root && !HasKnownCanary(tree) && !confirmed_;
-  if (!other_root_ && root_ != root) {
-    root_ = root;
-    canary_at_ns_ = 0;  // write a canary now: it may have been refused before
-  }
-  // A mount raises no inotify event, so look at everything again.
-  if (reconciled_ && *reconciled_ != root) {
-    reconcile_at_ns_ = 0;
-    unproven_ = true;
-  }
-  return tree;
-}
-
-bool DocumentsSource::HasKnownCanary(const Tree& tree) const {
-  const auto known = recorder_->known().find(kCanaryFile);
-  const Result<FileFacts> canary = tree.Stat(kCanaryFile);
-  return known != recorder_->known().end() && canary.ok() && known->second.size == canary->size &&
-         known->second.mtime_ns == canary->mtime_ns;
-}
-
-// Only this source writes canaries, and it writes them to the directory before the log. So if the
-// log's canary is newer, another agent uses the same name, or this directory is an old copy. Old
-// files must not become the newest versions in the log.
-Status DocumentsSource::RefuseStaleTree(const Tree& tree) {
-  if (!unproven_) return Status::Ok();
-  const auto known = recorder_->known().find(kCanaryFile);
-  const Result<FileFacts> canary = tree.Stat(kCanaryFile);
-  unproven_ = known != recorder_->known().end() && canary.ok() &&
-              canary->mtime_ns + kCoarseNs < known->second.mtime_ns && !confirmed_;
-  facts_.needs_operator = unproven_;
-  if (!unproven_) return Status::Ok();
-  return {Code::kPrecondition,
-          "nothing is recorded: the log has a newer canary file than " + options_.dir +
-              ", so another agent captures as " + options_.Source() +
-              ", or this is an old copy of the directory",
-          "stop the other agent; if this is the right directory: touch " + options_.dir + "/" +
-              kConfirmFile};
-}
-
-void DocumentsSource::SpendConfirmation(const Tree& tree) {
-  confirmed_ = false;
-  const Result<FileFacts> facts = tree.Stat(kConfirmFile);
-  if (!facts.ok()) return;
-  spent_ = *facts;  // it is used now, even if we cannot remove the file
-  const Result<Fd> root = tree.OpenDirectory("");
-  if (root.ok()) unlinkat(root->get(), kConfirmFile, 0);
-}
-
-Tree::Visitor DocumentsSource::WatchingVisitor() {
-  return {.skip = [this](const std::string& path) { return Skips(path); },
-          .entered = [this](const std::string& path, int fd) { watcher_->Watch(path, fd); }};
-}
-
-// Scans the whole tree with new watches, and so finds everything that events missed. Files and
-// deletions that were noticed before keep their time, so that a file that never settles cannot
-// delay deletions for ever.
-Status DocumentsSource::Reconcile(const Tree& tree) {
-  Publish("reconciling", Status::Ok());
-  RETURN_IF_ERROR(watcher_->Reset());
-  TreeScan scan;
-  tree.Scan("", WatchingVisitor(), &scan);
-  candidates_.EraseIf([&](const std::string& path) {
-    const auto at = scan.files.find(path);
-    return at == scan.files.end() || !Differs(path, at->second);
-  });
-  for (const auto& [path, facts] : scan.files) {
-    if (Differs(path, facts)) candidates_.Add(path);
-  }
-  if (vanished_.empty()) lost_lately_ = 0;
-  const std::vector<std::string> vanished = Vanished(recorder_->known(), "", scan);
-  std::erase_if(vanished_, [&vanished](const auto& entry) {
-    return !std::binary_search(vanished.begin(), vanished.end(), entry.first);
-  });
-  NoteVanished(vanished);
-  std::erase_if(unreadable_, [&](const std::string& path) { return !scan.linked.contains(path); });
-  for (const std::string& path : scan.linked) NoteLink(path);
-  unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
-  reconciled_ = tree.id();
-  reconcile_at_ns_ = MonoNs() + options_.reconcile_every_s * kSecondNs;
-  ++facts_.reconciliations;
-  facts_.reconciled_us = WallUs();
-  facts_.symlinks = scan.symlinks;
-  facts_.special = scan.special;
-  return NoteMounts(scan);
-}
-
-// Finds directories that are no longer mounted: all their files seem to be deleted. The log
-// remembers what was mounted, because a disk can be missing after a restart. A directory that has
-// all its files without a mount needs none any more, for example at the other site.
-Status DocumentsSource::NoteMounts(const TreeScan& scan) {
-  unmounted_ = recorder_->mounts();
-  std::erase_if(unmounted_, [&](const std::string& mount) {
-    const KnownFiles& known = recorder_->known();
-    return scan.mounts.contains(mount) ||
-           std::none_of(known.lower_bound(mount), known.end(), [&](const auto& file) {
-             return IsBelow(file.first, mount) && !scan.files.contains(file.first);
-           });
-  });
-  std::set<std::string> mounts = scan.mounts;
-  mounts.insert(unmounted_.begin(), unmounted_.end());
-  return mounts == recorder_->mounts() ? Status::Ok() : recorder_->RecordMounts(std::move(mounts));
-}
-
-bool DocumentsSource::Differs(const std::string& path, const FileFacts& facts) const {
-  const auto known = recorder_->known().find(path);
-  return known == recorder_->known().end() || !IsAsKnown(known->second, facts) ||
-         known->second.package != recorder_->PackageOf(path) || differing_.contains(path);
-}
-
-void DocumentsSource::NoteVanished(const std::vector<std::string>& paths) {
-  for (const std::string& path : paths) {
-    // A file that the configuration excludes was not deleted.
-    if (!Skips(path)) vanished_.try_emplace(path, MonoNs());
-  }
-}
-
-void DocumentsSource::NoteUnreadable(const std::string& path, const std::string& why) {
-  if (unreadable_.insert(path).second && on_note) {
-    on_note(false, EncodePath(path) + " cannot be recorded: " + why);
-  }
-}
-
-// The files behind a link may be used as before, but they are not captured.
-void DocumentsSource::NoteLink(const std::string& path) {
-  NoteUnreadable(path,
-                 "it is a symbolic link, which is not followed; mount its target there instead");
-}
-
-void DocumentsSource::TakeHints(const Tree& tree, const Hints& hints) {
-  if (hints.lost) {
-    reconcile_at_ns_ = 0;
-    ++facts_.events_lost;
-  }
-  for (const std::string& path : hints.files) {
-    if (Skips(path)) continue;
-    if (IsPlainPath(path)) {
-      candidates_.Touch(path);
-    } else {
-      unreadable_.insert(ShortPath(path));
-    }
-  }
-  if (reconcile_at_ns_ == 0) return;  // everything is scanned anyway
-  for (const std::string& path : hints.directories) ScanDirectory(tree, path);
-}
-
-// Checks one directory that was created, moved or deleted, with everything in it.
-void DocumentsSource::ScanDirectory(const Tree& tree, const std::string& path) {
-  if (Skips(path)) return;
-  TreeScan scan;
-  tree.Scan(path, WatchingVisitor(), &scan);
-  for (const auto& [file, facts] : scan.files) {
-    if (Differs(file, facts)) candidates_.Add(file);
-  }
-  for (const std::string& directory : scan.unreadable) unreadable_.insert(directory);
-  NoteVanished(Vanished(recorder_->known(), path, scan));
-}
-
-int64_t DocumentsSource::WaitMs() const {
-  if (candidates_.has_ready()) return 0;
-  const int64_t now = MonoNs();
-  int64_t until = reconcile_at_ns_ - now;
-  if (options_.canary_every_s > 0) until = std::min(until, canary_at_ns_ - now);
-  if ((options_.audit_every_s > 0 || audit_) && !other_root_) {
-    until = std::min(until, audit_at_ns_ - now);
-  }
-  if (!candidates_.empty() || !vanished_.empty()) {
-    until = std::min(until, std::clamp(options_.settle_ms / 4, int64_t{20}, int64_t{500}) * kMsNs);
-  }
-  return std::max<int64_t>(until / kMsNs, 0) + 1;
-}
-
-void DocumentsSource::NoteChange(std::string* last, const std::string& now,
-                                 const char* over) const {
-  if (now == *last) return;
-  *last = now;
-  if (on_note) on_note(now.empty(), now.empty() ? over : now);
-}
-
-void DocumentsSource::Publish(const char* state, const Status& trouble) {
-  // During a reconciliation, we do not know yet whether the trouble is over.
-  if (!trouble.ok() || state != std::string_view("reconciling")) {
-    NoteChange(&facts_.trouble, trouble.ok() ? canary_trouble_ : trouble.ToString(),
-               "the capture works again");
-  }
-  const UploadTotals totals = recorder_->totals();
-  facts_.state = state;
-  facts_.files = recorder_->known().size();
-  facts_.pending = candidates_.size();
-  facts_.bytes_sent = totals.bytes_sent;
-  facts_.chunks_sent = totals.sent;
-  facts_.chunks_known = totals.chunks - std::min(totals.chunks, totals.sent);
-  facts_.unreadable = unreadable_.size();
-  facts_.unreadable_records = recorder_->unreadable();
-  facts_.watches = watcher_ ? watcher_->watches() : 0;
-  facts_.unwatched = watcher_ ? watcher_->unwatched() : 0;
-  facts_.auditing = audit_ != nullptr;
-  const std::lock_guard lock(mutex_);
-  shown_ = facts_;
+void DocumentsSource::AskAudit() {
+  audit_asked_ = true;
+  watcher_.Wake();
 }
 
 }  // namespace kembar::documents

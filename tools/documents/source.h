@@ -3,14 +3,11 @@
 //
 // inotify events say which files to check. A full reconciliation, at the start and then regularly,
 // finds what the events missed. A file is recorded after it has not changed for `settle_ms`.
-// Deletions that are not believed are held back and reported, until an operator creates the file
-// `.kembar-confirm-deletions` in the directory. This file is valid for one confirmation.
-// Deletions are believed only if it is certainly the same directory, because one that is not
-// mounted looks as if all its files were deleted. If many files vanish at once, an operator must
-// confirm it.
 //
-// Regularly, an audit reads every byte, a little in each turn. Its result is written to the log,
-// and files that differ are recorded again.
+// A directory that is not mounted, or that was exchanged, looks as if all its files were deleted.
+// So deletions are believed only if it is certainly the same directory, and if not too many files
+// vanish at once. Other deletions are held back and reported, until an operator confirms them
+// (kConfirmFile).
 //
 // Thread-safety: one thread calls Run. status() and AskAudit() may be called from any thread.
 #pragma once
@@ -18,28 +15,17 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <map>
-#include <memory>
 #include <mutex>
-#include <optional>
-#include <set>
 #include <stop_token>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "replicator/base/status.h"
 #include "replicator/schema/items.h"
 #include "tools/capture/mapping.h"
-#include "tools/documents/audit.h"
-#include "tools/documents/content.h"
 #include "tools/documents/plan.h"
-#include "tools/documents/recorder.h"
 #include "tools/documents/watcher.h"
 
 namespace kembar::documents {
-
-inline constexpr char kConfirmFile[] = ".kembar-confirm-deletions";
 
 // [documents] of the agent's configuration.
 struct SourceOptions {
@@ -92,98 +78,33 @@ struct SourceStatus {
   uint64_t audit_repaired = 0;     // files that were recorded again after an audit
 };
 
+using NoteFn = std::function<void(bool good, const std::string& text)>;
+
 class DocumentsSource {
  public:
   DocumentsSource(SourceOptions options, std::vector<std::string> nodes, std::string log,
                   capture::Mapping mapping);
 
   // Runs until `stop`. Errors are reported by status() and on_note, and the work is tried again.
-  void Run(std::stop_token stop);
+  void Run(const std::stop_token& stop);
   SourceStatus status() const;
   // Asks for an audit. It begins when the log can be reached and no other audit is running.
   void AskAudit();
 
   // Called by Run when something fails (`good` is false) or works again. Set it before Run.
-  std::function<void(bool good, const std::string& text)> on_note;
-  // Creates the watcher. Tests may replace it before Run.
-  std::function<Result<std::unique_ptr<Watcher>>()> make_watcher = &Watcher::Make;
+  NoteFn on_note = [](bool, const std::string&) {};
 
  private:
-  bool Skips(const std::string& path) const;
-  Status Turn();
-  // Opens the directory for one turn, and updates other_root_ and confirmed_.
-  Result<Tree> OpenTree();
-  bool HasKnownCanary(const Tree& tree) const;
-  Status RefuseStaleTree(const Tree& tree);
-  void SpendConfirmation(const Tree& tree);
-  Status Reconcile(const Tree& tree);
-  Status NoteMounts(const TreeScan& scan);
-  Tree::Visitor WatchingVisitor();
-  void TakeHints(const Tree& tree, const Hints& hints);
-  bool Differs(const std::string& path, const FileFacts& facts) const;
-  void NoteVanished(const std::vector<std::string>& paths);
-  void NoteUnreadable(const std::string& path, const std::string& why);
-  void NoteLink(const std::string& path);
-  void ScanDirectory(const Tree& tree, const std::string& path);
-  Candidates::Verdict Judge(const Tree& tree, const std::string& path, Settling* settling);
-  Status RecordReady(const Tree& tree);
-  Status DeleteVanished(const Tree& tree);
-  std::vector<std::string> SurelyVanished(const Tree& tree);
-  Status DeleteOrHold(const Tree& tree, const std::vector<std::string>& paths);
-  std::string WhyOtherTree(const Tree& tree) const;
-  std::string WhyTooMany(size_t deletions, uint64_t lost) const;
-  void PublishHeld(const std::string& why, uint64_t held);
-  Status WriteCanary(const Tree& tree);
-  // source_audit.cc
-  struct Audit {
-    AuditReport report;
-    std::string next;                       // the first file that was not read to its end
-    std::unique_ptr<ContentReader> reader;  // of this file; null: it was not begun
-  };
-  Status AuditTurn(const Tree& tree);
-  Status BeginAudit(const Tree& tree);
-  void AddTrouble(Audit* audit, Trouble trouble);
-  void ReadSlice(const Tree& tree);
-  uint64_t ReadSome(const Tree& tree, const std::string& path, const Known& known);
-  void FinishAudit();
-  Status WriteAudit();
-  int64_t WaitMs() const;
-  void Publish(const char* state, const Status& trouble);
-  void NoteChange(std::string* last, const std::string& now, const char* over) const;
+  class Capture;  // everything that only Run's thread uses
 
-  // Constant.
   const SourceOptions options_;
-  const RecorderOptions recording_;
+  const std::vector<std::string> nodes_;
+  const std::string log_;
   const capture::Mapping mapping_;
-  std::vector<capture::PathPattern> exclude_;
-  // Used by Run's thread only.
-  std::unique_ptr<Watcher> watcher_;  // set under mutex_, for AskAudit
-  std::unique_ptr<Recorder> recorder_;
-  Candidates candidates_;
-  std::map<std::string, int64_t> vanished_;  // path -> when it was noticed, steady ns
-  std::set<std::string> unreadable_;
-  Hints hints_;
-  std::optional<Tree::Id> root_;        // the directory whose deletions are believed
-  std::optional<Tree::Id> reconciled_;  // the directory of the last reconciliation
-  bool other_root_ = false;             // the path leads to a directory other than root_
-  bool unproven_ = true;                // not yet checked whether this tree is an old copy
-  std::set<std::string> unmounted_;     // directories where a file system was mounted before
-  uint64_t lost_lately_ = 0;            // files deleted since a reconciliation, without moved ones
-  std::string too_many_;                // why deletions need an operator; empty: they do not
-  std::optional<FileFacts> spent_;      // the confirmation file that was already used
-  bool confirmed_ = false;              // an operator has created a new confirmation file
-  int64_t reconcile_at_ns_ = 0;         // steady
-  int64_t canary_at_ns_ = 0;
-  int64_t audit_at_ns_ = 0;          // the next audit, or the next slice of the running one
-  std::unique_ptr<Audit> audit_;     // set while an audit runs
-  AuditReport audited_;              // the last audit, without the troubles that were repaired
-  bool audit_unwritten_ = false;     // audited_ is not in the log yet
-  std::set<std::string> differing_;  // found by an audit: recorded even if they look unchanged
-  std::string canary_trouble_;
-  SourceStatus facts_;
+  Watcher watcher_;
   std::atomic<bool> audit_asked_ = false;
   mutable std::mutex mutex_;
-  SourceStatus shown_;  // facts_ as last published; guarded by mutex_
+  SourceStatus shown_;  // guarded by mutex_
 };
 
 }  // namespace kembar::documents

@@ -7,34 +7,54 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <memory>
 
-#include "replicator/base/digest.h"
+#include "node/service/clock.h"
+#include "replicator/base/config_text.h"
+#include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
 
 namespace kembar::documents {
 namespace {
 
-constexpr size_t kDepthMax = 200;  // each level needs an open descriptor
+constexpr int kDepthMax = 200;  // each level needs an open descriptor
 constexpr size_t kShortBytes = 1'000;
 
+// The error that errno names: kNotFound or kIo.
 Status Failed(const std::string& what) {
   const int error = errno;
   const bool gone = error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
   return {gone ? Code::kNotFound : Code::kIo, what + ": " + std::strerror(error)};
 }
 
-int64_t Nanos(const timespec& time) {
-  return int64_t{time.tv_sec} * 1'000'000'000 + int64_t{time.tv_nsec};
+// Replaces control characters, so that a message stays on one line.
+std::string Shown(std::string path) {
+  const auto is_control = [](unsigned char c) { return c < 0x20; };
+  std::ranges::replace_if(path, is_control, '?');
+  return path;
 }
 
-// Replaces control characters, so that a message stays on one line.
-std::string Shown(const std::string& path) {
-  std::string out;
-  for (const char c : path) out += static_cast<unsigned char>(c) < 0x20 ? '?' : c;
-  return out;
+FileFacts FactsOf(const struct stat& stat) {
+  return {.device = stat.st_dev,
+          .inode = stat.st_ino,
+          .size = static_cast<uint64_t>(stat.st_size),
+          .mtime_ns = stat.st_mtim.tv_sec * kSecondNs + stat.st_mtim.tv_nsec,
+          .ctime_ns = stat.st_ctim.tv_sec * kSecondNs + stat.st_ctim.tv_nsec,
+          .mode = stat.st_mode & 07777U};
+}
+
+// The facts of the regular file `name` in the directory `at`, or of `at` itself if `name` is empty.
+Result<FileFacts> StatFile(int at, const std::string& name, const std::string& path) {
+  struct stat facts;
+  if (fstatat(at, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) != 0) {
+    return Failed(Shown(path));
+  }
+  if (!S_ISREG(facts.st_mode)) return Status(Code::kInvalid, Shown(path) + ": not a regular file");
+  return FactsOf(facts);
 }
 
 // Also detects a bind mount of a directory from the same disk.
@@ -44,89 +64,88 @@ bool IsMounted(int directory, const std::string& name) {
          (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-class Walk {
- public:
-  Walk(const Tree::Visitor& visitor, TreeScan* scan) : visitor_(visitor), scan_(scan) {}
-
-  void Enter(const std::string& path, Fd fd) {
-    if (depth_ >= kDepthMax) return Unreadable(path);
-    if (visitor_.entered) visitor_.entered(path, fd.get());
-    const std::unique_ptr<DIR, int (*)(DIR*)> directory(fdopendir(fd.get()), &closedir);
-    if (directory == nullptr) return Unreadable(path);
-    const int at = fd.Release();
-    ++depth_;
-    errno = 0;
-    while (const dirent* entry = readdir(directory.get())) {
-      const std::string name = entry->d_name;
-      if (name != "." && name != "..") Visit(at, name, path.empty() ? name : path + "/" + name);
-      errno = 0;
-    }
-    if (errno != 0) Unreadable(path);
-    --depth_;
-  }
-
- private:
-  void Unreadable(const std::string& path) { scan_->unreadable.push_back(path); }
-
-  // The entry `name` of the open directory `at`.
-  void Visit(int at, const std::string& name, const std::string& path) {
-    if (visitor_.skip && visitor_.skip(path)) return;
-    if (!IsPlainPath(path)) return Unreadable(ShortPath(path));
+// Adds everything below `directory`, which is open as `at`, to `scan`.
+void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, TreeScan* scan) {
+  std::vector<std::string>& unreadable = scan->unreadable;
+  if (std::ranges::count(directory, '/') + 1 >= kDepthMax) return unreadable.push_back(directory);
+  if (visitor.entered) visitor.entered(directory, at);
+  std::vector<std::string> names;
+  if (!ListNames(at, &names)) unreadable.push_back(directory);
+  for (const std::string& name : names) {
+    const std::string path = directory.empty() ? name : directory + "/" + name;
+    if (visitor.skip && visitor.skip(path)) continue;
     struct stat facts;
-    if (fstatat(at, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) {
-      if (errno != ENOENT) Unreadable(path);
-      return;
-    }
-    if (S_ISREG(facts.st_mode)) {
-      scan_->files.insert_or_assign(path, FactsOf(facts));
+    if (!IsPlainPath(path)) {
+      unreadable.push_back(ShortPath(path));
+    } else if (fstatat(at, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) {
+      if (errno != ENOENT) unreadable.push_back(path);
+    } else if (S_ISREG(facts.st_mode)) {
+      scan->files.insert_or_assign(path, FactsOf(facts));
     } else if (S_ISLNK(facts.st_mode)) {
-      ++scan_->symlinks;
-      const bool leads = fstatat(at, name.c_str(), &facts, 0) == 0;
-      if (leads && S_ISDIR(facts.st_mode)) scan_->linked.insert(path);
+      ++scan->symlinks;
+      const bool has_target = fstatat(at, name.c_str(), &facts, 0) == 0;
+      if (has_target && S_ISDIR(facts.st_mode)) scan->linked.insert(path);
     } else if (S_ISDIR(facts.st_mode)) {
-      if (IsMounted(at, name)) scan_->mounts.insert(path);
-      Fd fd(openat(at, name.c_str(), kDirectoryFlags));
-      if (fd.ok()) {
-        Enter(path, std::move(fd));
-      } else if (errno != ENOENT && errno != ENOTDIR && errno != ELOOP) {
-        Unreadable(path);
-      }
+      if (IsMounted(at, name)) scan->mounts.insert(path);
+      const Fd fd(openat(at, name.c_str(), kDirectoryFlags));
+      if (!fd.ok() && Failed(name).code() != Code::kNotFound) unreadable.push_back(path);
+      if (fd.ok()) Walk(path, fd.get(), visitor, scan);
     } else {
-      ++scan_->special;
+      ++scan->special;
     }
   }
-
-  const Tree::Visitor& visitor_;
-  TreeScan* const scan_;
-  size_t depth_ = 0;
-};
+}
 
 }  // namespace
+
+std::string FileName(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+std::string ParentOf(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  return slash == std::string::npos ? "" : path.substr(0, slash);
+}
+
+bool IsBelow(const std::string& path, const std::string& directory) {
+  return directory.empty() || path == directory ||
+         (path.starts_with(directory) && path[directory.size()] == '/');
+}
+
+bool IsOwnFile(const std::string& path) { return FileName(path).starts_with(".kembar-"); }
 
 std::string ShortPath(const std::string& path) {
   return path.substr(0, kShortBytes) + "~" + ToHex(Sha256({path}));
 }
 
-FileFacts FactsOf(const struct stat& stat) {
-  return {.device = stat.st_dev,
-          .inode = stat.st_ino,
-          .size = static_cast<uint64_t>(stat.st_size),
-          .mtime_ns = Nanos(stat.st_mtim),
-          .ctime_ns = Nanos(stat.st_ctim),
-          .mode = stat.st_mode & 07777U};
+Status SystemError(const std::string& doing) {
+  const int error = errno;
+  const bool full = error == ENOSPC || error == EDQUOT;
+  return {full ? Code::kFull : Code::kIo, doing + ": " + std::strerror(error)};
+}
+
+bool ListNames(int directory, std::vector<std::string>* names) {
+  Fd fd(openat(directory, ".", kDirectoryFlags));
+  const std::unique_ptr<DIR, int (*)(DIR*)> entries(fdopendir(fd.get()), &closedir);
+  if (entries == nullptr) return false;
+  fd.Release();
+  while (true) {
+    errno = 0;
+    const dirent* entry = readdir(entries.get());
+    if (entry == nullptr) return errno == 0;
+    const std::string_view name = entry->d_name;
+    if (name != "." && name != "..") names->emplace_back(name);
+  }
 }
 
 Result<Tree> Tree::Open(const std::string& root) {
   // The root itself may be a symbolic link, because the operator chose it.
   Fd fd(open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd.ok()) return Failed("directory " + root);
   struct stat facts;
-  if (fstat(fd.get(), &facts) != 0) return Failed("directory " + root);
+  if (!fd.ok() || fstat(fd.get(), &facts) != 0) return Failed("directory " + root);
   return Tree(std::move(fd), {facts.st_dev, facts.st_ino});
 }
 
-Result<Fd> Tree::OpenParent(const std::string& path, bool create, std::string* name) const {
-  Fd at(openat(root_.get(), ".", kDirectoryFlags));
+Result<Fd> Tree::OpenParent(const std::string& path, bool create) const {
+  Fd at(openat(root(), ".", kDirectoryFlags));
   if (!at.ok()) return Failed("open the root");
   std::string_view rest = path;
   for (size_t slash = rest.find('/'); slash != std::string_view::npos; slash = rest.find('/')) {
@@ -139,38 +158,25 @@ Result<Fd> Tree::OpenParent(const std::string& path, bool create, std::string* n
     at = std::move(next);
     rest.remove_prefix(slash + 1);
   }
-  *name = std::string(rest);
   return at;
 }
 
 Result<Fd> Tree::OpenDirectory(const std::string& path) const {
-  std::string last;
-  ASSIGN_OR_RETURN(Fd parent, OpenParent(path, false, &last));
-  if (path.empty()) return parent;  // the root itself
-  Fd fd(openat(parent.get(), last.c_str(), kDirectoryFlags));
-  if (!fd.ok()) return Failed(Shown(path));
-  return fd;
+  return OpenParent(path.empty() ? path : path + "/");
 }
 
-void Tree::Scan(const std::string& path, const Visitor& visitor, TreeScan* scan) const {
-  if (!path.empty() && !IsPlainPath(path)) {
-    scan->unreadable.push_back(ShortPath(path));
-    return;
-  }
-  Result<Fd> fd = OpenDirectory(path);
-  if (fd.ok()) return Walk(visitor, scan).Enter(path, *std::move(fd));
-  if (fd.status().code() != Code::kNotFound) scan->unreadable.push_back(path);
+TreeScan Tree::Scan(const std::string& path, const Visitor& visitor) const {
+  if (!path.empty() && !IsPlainPath(path)) return {.unreadable = {ShortPath(path)}};
+  TreeScan scan;
+  const Result<Fd> fd = OpenDirectory(path);
+  if (fd.ok()) Walk(path, fd->get(), visitor, &scan);
+  if (fd.status().code() == Code::kIo) scan.unreadable.push_back(path);
+  return scan;
 }
 
 Result<FileFacts> Tree::Stat(const std::string& path) const {
-  std::string last;
-  ASSIGN_OR_RETURN(const Fd parent, OpenParent(path, false, &last));
-  struct stat facts;
-  if (fstatat(parent.get(), last.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) {
-    return Failed(Shown(path));
-  }
-  if (!S_ISREG(facts.st_mode)) return Status(Code::kInvalid, Shown(path) + ": not a regular file");
-  return FactsOf(facts);
+  ASSIGN_OR_RETURN(const Fd parent, OpenParent(path));
+  return StatFile(parent.get(), FileName(path), path);
 }
 
 std::string Tree::LinkOnTheWayTo(const std::string& path) const {
@@ -178,22 +184,72 @@ std::string Tree::LinkOnTheWayTo(const std::string& path) const {
     end = path.find('/', end + 1);
     std::string part = path.substr(0, end);
     struct stat facts;
-    if (fstatat(root_.get(), part.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) return {};
+    if (fstatat(root(), part.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) return {};
     if (S_ISLNK(facts.st_mode)) return part;
   }
   return {};
 }
 
-Result<Fd> Tree::OpenFile(const std::string& path) const {
-  std::string last;
-  ASSIGN_OR_RETURN(const Fd parent, OpenParent(path, false, &last));
+Result<Fd> Tree::OpenFile(const std::string& path, FileFacts* facts) const {
+  ASSIGN_OR_RETURN(const Fd parent, OpenParent(path));
   // O_NONBLOCK: do not hang if a pipe has replaced the file.
-  Fd fd(openat(parent.get(), last.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+  Fd fd(openat(parent.get(), FileName(path).c_str(), flags));
   if (!fd.ok()) return Failed(Shown(path));
-  struct stat facts;
-  if (fstat(fd.get(), &facts) != 0) return Failed(Shown(path));
-  if (!S_ISREG(facts.st_mode)) return Status(Code::kInvalid, Shown(path) + ": not a regular file");
+  ASSIGN_OR_RETURN(const FileFacts found, StatFile(fd.get(), "", path));
+  if (facts != nullptr) *facts = found;
   return fd;
+}
+
+// The kernel refuses a read lease while a process has the file open for writing. We return the
+// lease at once. If a writer comes in between, the kernel sends a signal; it must not be the
+// default SIGIO, which would end this process.
+bool Tree::IsOpenForWriting(const std::string& path) const {
+  const Result<Fd> fd = OpenFile(path);
+  if (!fd.ok() || fcntl(fd->get(), F_SETSIG, SIGURG) != 0) return false;
+  if (fcntl(fd->get(), F_SETLEASE, F_RDLCK) != 0) return errno == EAGAIN;
+  fcntl(fd->get(), F_SETLEASE, F_UNLCK);
+  return false;
+}
+
+Result<std::string> ContentReader::Next() {
+  RETURN_IF_ERROR(fd_.status());
+  if (facts_.size > kDocumentBytesMax) {
+    return Status(Code::kInvalid, "it is larger than " + SizeText(kDocumentBytesMax) +
+                                      ", the most that a document's record can describe");
+  }
+  // One byte more than expected shows that the file has grown.
+  std::string bytes(std::min(kChunkBytesMax, facts_.size - size_ + 1), '\0');
+  size_t got = 0;
+  while (got < bytes.size()) {
+    const ssize_t n = TEMP_FAILURE_RETRY(read(fd_->get(), &bytes[got], bytes.size() - got));
+    if (n < 0) return SystemError("read");
+    if (n == 0) break;
+    got += static_cast<size_t>(n);
+  }
+  bytes.resize(got);
+  size_ += got;
+  whole_.Update(bytes);
+  // A file that grows is not read to its end, because that might never come.
+  if (got > 0 && size_ <= facts_.size) return bytes;
+  ASSIGN_OR_RETURN(const FileFacts now, StatFile(fd_->get(), "", "look at the file"));
+  if (now == facts_ && size_ == facts_.size) return bytes;
+  return Status(Code::kUnavailable, "it changed while it was read");
+}
+
+Status ReadContent(const Tree& tree, const std::string& path, const ChunkFn& each,
+                   Document* document) {
+  ContentReader reader(tree, path);
+  const FileFacts& facts = reader.facts();
+  *document = {.path = path, .size = facts.size, .mode = facts.mode, .mtime_ns = facts.mtime_ns};
+  while (true) {
+    ASSIGN_OR_RETURN(std::string bytes, reader.Next());
+    if (bytes.empty()) break;
+    document->chunks.push_back(Sha256({bytes}));
+    if (each) RETURN_IF_ERROR(each(document->chunks.back(), std::move(bytes)));
+  }
+  document->sha256 = reader.Finish();
+  return {};
 }
 
 }  // namespace kembar::documents

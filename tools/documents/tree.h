@@ -1,29 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
-// tree.h — reads a directory tree without ever leaving it through a symbolic link.
+// tree.h — reads a directory tree and its files, without ever leaving it through a symbolic link.
 //
 // Only regular files are listed. Each name of a hard-linked file is a file of its own. Symbolic
 // links and special files are skipped and counted. Files and directories that cannot be read, or
 // whose path is too long for a record, are listed as unreadable, so that nobody takes them for
-// deleted. A file that vanishes during a scan is no error.
+// deleted. A file that vanishes during a scan is no error. Paths are relative to the root, which
+// is "".
 //
-// Thread-safety: a Tree is constant after Open; its functions may be called from many threads.
+// Thread-safety: all functions may be called from many threads. A ContentReader is used by one.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "node/service/fd.h"
 #include "replicator/base/status.h"
-
-struct stat;
+#include "replicator/schema/document.h"
 
 namespace kembar::documents {
+
+// The last part of a path, and everything before it.
+std::string FileName(const std::string& path);
+std::string ParentOf(const std::string& path);
+// Whether `path` is `directory` or lies somewhere inside it.
+bool IsBelow(const std::string& path, const std::string& directory);
+// Whether the file name begins with ".kembar-", in any directory. These are the agent's own files
+// and the unfinished files of a restore.
+bool IsOwnFile(const std::string& path);
+// Shortens a path that is too long for a record (IsPlainPath), so that it can be reported.
+std::string ShortPath(const std::string& path);
+
+// The error that errno names: kFull or kIo.
+Status SystemError(const std::string& doing);
+// Adds the entries of an open directory to `names`. False: not all of them could be read.
+bool ListNames(int directory, std::vector<std::string>* names);
 
 struct FileFacts {
   uint64_t device = 0;
@@ -34,50 +49,47 @@ struct FileFacts {
   uint32_t mode = 0;  // permission bits
   bool operator==(const FileFacts&) const = default;
 };
-FileFacts FactsOf(const struct stat& stat);
 
 struct TreeScan {
-  std::unordered_map<std::string, FileFacts> files;  // by path relative to the root
+  std::unordered_map<std::string, FileFacts> files;  // by path
   uint64_t symlinks = 0;
   std::set<std::string> linked;  // symbolic links to directories
   uint64_t special = 0;
-  std::vector<std::string> unreadable;  // files and directories, relative; "" is the root
+  std::vector<std::string> unreadable;  // files and directories
   std::set<std::string> mounts;         // directories where a file system is mounted
 };
-
-// Shortens a path that is too long for a record (IsPlainPath), so that it can be reported.
-std::string ShortPath(const std::string& path);
 
 class Tree {
  public:
   // `skip` returns true for files and directories that the scan must ignore. `entered` is called
   // with each open directory before its entries are read. Both may be null.
   struct Visitor {
-    std::function<bool(const std::string& path)> skip;
-    std::function<void(const std::string& path, int fd)> entered;
+    std::function<bool(const std::string& path)> skip = {};
+    std::function<void(const std::string& path, int fd)> entered = {};
   };
 
   // kNotFound, kIo: the root does not exist or is not a directory.
   static Result<Tree> Open(const std::string& root);
 
-  // Device and inode of the root.
+  // The open root directory, and its device and inode.
+  int root() const { return root_.get(); }
   using Id = std::pair<uint64_t, uint64_t>;
   const Id& id() const { return id_; }
 
-  // Adds everything below `path` ("": the whole tree) to `scan`. Adds nothing if `path` does not
-  // exist or is not a directory.
-  void Scan(const std::string& path, const Visitor& visitor, TreeScan* scan) const;
+  // Lists everything below `path`. Finds nothing if `path` does not exist or is not a directory.
+  TreeScan Scan(const std::string& path, const Visitor& visitor) const;
   // kNotFound: the path does not exist. kInvalid: it is not a regular file.
   Result<FileFacts> Stat(const std::string& path) const;
   // The first symbolic link on the way to `path`, or `path` itself if it is one; empty: none.
   std::string LinkOnTheWayTo(const std::string& path) const;
-  // Opens a file for reading. Errors: as Stat.
-  Result<Fd> OpenFile(const std::string& path) const;
-  // Opens the directory that contains `path`, part by part, and never through a symbolic link. Sets
-  // `name` to the last part. `create`: directories that do not exist are created.
-  Result<Fd> OpenParent(const std::string& path, bool create, std::string* name) const;
-  // Opens a directory below the root ("": the root itself).
+  // Opens a file for reading, and sets `facts` (may be null). Errors: as Stat.
+  Result<Fd> OpenFile(const std::string& path, FileFacts* facts = nullptr) const;
+  // Opens the directory that contains `path`, part by part, and never through a symbolic link.
+  // `create`: directories that do not exist are created.
+  Result<Fd> OpenParent(const std::string& path, bool create = false) const;
   Result<Fd> OpenDirectory(const std::string& path) const;
+  // Whether a process has the file open for writing. Also false if the system cannot tell.
+  bool IsOpenForWriting(const std::string& path) const;
 
  private:
   Tree(Fd root, Id id) : root_(std::move(root)), id_(std::move(id)) {}
@@ -85,5 +97,32 @@ class Tree {
   Fd root_;
   Id id_;
 };
+
+// Reads a file from beginning to end, one chunk at a time, and notices if it changes meanwhile.
+class ContentReader {
+ public:
+  ContentReader(const Tree& tree, const std::string& path) : fd_(tree.OpenFile(path, &facts_)) {}
+
+  // The next chunk; empty at the end. Errors: as Tree::OpenFile. kInvalid: the file is larger than
+  // a document may be. kUnavailable: the file has changed; try again later.
+  Result<std::string> Next();
+  // At the end: the SHA-256 of all bytes.
+  Digest Finish() { return whole_.Finish(); }
+  const FileFacts& facts() const { return facts_; }
+
+ private:
+  FileFacts facts_;  // when it was opened
+  const Result<Fd> fd_;
+  uint64_t size_ = 0;  // read so far
+  Hasher whole_;
+};
+
+// Receives the bytes of one chunk and their SHA-256. An error stops the reading. May be null.
+using ChunkFn = std::function<Status(const Digest& digest, std::string bytes)>;
+
+// Reads the whole file. Sets all fields of `document` except the source. Errors: those of
+// ContentReader and `each`.
+Status ReadContent(const Tree& tree, const std::string& path, const ChunkFn& each,
+                   Document* document);
 
 }  // namespace kembar::documents

@@ -9,35 +9,31 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstring>
-#include <vector>
 
-#include "tools/documents/plan.h"
+#include "tools/documents/tree.h"
 
 namespace kembar::documents {
 namespace {
 
-constexpr uint32_t kMask = IN_CLOSE_WRITE | IN_MODIFY | IN_ATTRIB | IN_CREATE | IN_DELETE |
-                           IN_MOVED_FROM | IN_MOVED_TO | IN_DELETE_SELF | IN_MOVE_SELF |
-                           IN_EXCL_UNLINK;
-constexpr size_t kBufferBytes = size_t{64} << 10;
-
-Result<Fd> NewInotify() {
-  Fd fd(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
-  if (!fd.ok()) {
-    return Status(Code::kIo, std::string("inotify: ") + std::strerror(errno),
-                  errno == EMFILE ? "raise fs.inotify.max_user_instances" : "");
-  }
-  return fd;
-}
+constexpr uint32_t kArrives = IN_CREATE | IN_MOVED_TO;
+constexpr uint32_t kLeaves = IN_DELETE | IN_MOVED_FROM;
+constexpr uint32_t kSelfLeaves = IN_DELETE_SELF | IN_MOVE_SELF;
+constexpr uint32_t kMask =
+    IN_CLOSE_WRITE | IN_MODIFY | IN_ATTRIB | kArrives | kLeaves | kSelfLeaves | IN_EXCL_UNLINK;
 
 }  // namespace
 
-Result<std::unique_ptr<Watcher>> Watcher::Make() {
-  ASSIGN_OR_RETURN(Fd inotify, NewInotify());
-  Fd wake = MakeSignal();
-  if (!wake.ok()) return Status(Code::kIo, std::string("eventfd: ") + std::strerror(errno));
-  return std::unique_ptr<Watcher>(new Watcher(std::move(inotify), std::move(wake)));
+Status Watcher::Reset() {
+  if (!wake_.ok()) return {Code::kIo, "the process could not create an eventfd"};
+  Fd fd(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
+  if (!fd.ok()) {
+    const char* const hint = errno == EMFILE ? "raise fs.inotify.max_user_instances" : "";
+    return SystemError("inotify").WithHint(hint);
+  }
+  inotify_ = std::move(fd);
+  paths_.clear();
+  unwatched_ = 0;
+  return {};
 }
 
 void Watcher::Watch(const std::string& path, int fd) {
@@ -51,77 +47,45 @@ void Watcher::Watch(const std::string& path, int fd) {
   }
 }
 
-Status Watcher::Reset() {
-  ASSIGN_OR_RETURN(inotify_, NewInotify());
-  paths_.clear();
-  unwatched_ = 0;
-  return Status::Ok();
-}
-
-void Watcher::Wait(std::chrono::milliseconds wait, Hints* hints) {
+void Watcher::Wait(int64_t wait_ms, Hints* hints) {
   std::array<pollfd, 2> fds = {{{.fd = inotify_.get(), .events = POLLIN, .revents = 0},
                                 {.fd = wake_.get(), .events = POLLIN, .revents = 0}}};
-  const auto most = std::clamp<int64_t>(wait.count(), 0, 3'600'000);
-  poll(fds.data(), fds.size(), static_cast<int>(most));
+  poll(fds.data(), fds.size(), static_cast<int>(std::clamp<int64_t>(wait_ms, 0, 3'600'000)));
   eventfd_t count = 0;
   if (fds[1].revents != 0) eventfd_read(wake_.get(), &count);
-  Take(hints);
-}
-
-void Watcher::Take(Hints* hints) {
-  std::vector<char> buffer(kBufferBytes);
+  alignas(inotify_event) std::array<char, size_t{64} << 10> buffer;
   while (true) {
-    const ssize_t size = read(inotify_.get(), buffer.data(), buffer.size());
-    if (size < 0 && errno == EINTR) continue;
+    const ssize_t size = TEMP_FAILURE_RETRY(read(inotify_.get(), buffer.data(), buffer.size()));
     if (size <= 0) return;
     for (size_t at = 0; at < static_cast<size_t>(size);) {
-      inotify_event event;
-      std::memcpy(&event, buffer.data() + at, sizeof event);
       // The name follows the fixed part, so the event must be used inside the buffer.
-      Handle(*reinterpret_cast<const inotify_event*>(buffer.data() + at), hints);
+      const auto& event = *reinterpret_cast<const inotify_event*>(&buffer[at]);
+      Handle(event, hints);
       at += sizeof event + event.len;
     }
   }
 }
 
 void Watcher::Handle(const inotify_event& event, Hints* hints) {
-  if ((event.mask & IN_Q_OVERFLOW) != 0) {
-    hints->lost = true;
-    return;
-  }
+  const auto is = [&event](uint32_t kinds) { return (event.mask & kinds) != 0; };
+  if (is(IN_Q_OVERFLOW)) hints->lost = true;
+  if (is(IN_IGNORED)) paths_.erase(event.wd);
   const auto at = paths_.find(event.wd);
   if (at == paths_.end()) return;  // the watch was removed
-  const std::string directory = at->second;
-  if ((event.mask & IN_IGNORED) != 0) {
-    paths_.erase(at);
-    return;
-  }
-  constexpr uint32_t kGone = IN_DELETE_SELF | IN_MOVE_SELF | IN_UNMOUNT;
-  if ((event.mask & kGone) != 0) {
-    // Other directories are reported by the watch of their parent.
-    if (directory.empty() || (event.mask & IN_UNMOUNT) != 0) hints->lost = true;
-    return;
-  }
+  const std::string& directory = at->second;
+  // If a directory other than the root leaves, the watch of its parent reports it.
+  if (is(IN_UNMOUNT) || (is(kSelfLeaves) && directory.empty())) hints->lost = true;
   if (event.len == 0) return;
   const std::string path = (directory.empty() ? "" : directory + "/") + std::string(event.name);
-  if ((event.mask & IN_ISDIR) == 0) {
-    hints->files.insert(path);
-    return;
-  }
-  // A directory that was moved keeps its watches under the old name. Remove them.
-  if ((event.mask & (IN_MOVED_FROM | IN_DELETE)) != 0) Forget(path);
-  constexpr uint32_t kScan = IN_CREATE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE;
-  if ((event.mask & kScan) != 0) hints->directories.insert(path);
-}
-
-void Watcher::Forget(const std::string& directory) {
-  for (auto at = paths_.begin(); at != paths_.end();) {
-    if (IsBelow(at->second, directory)) {
-      inotify_rm_watch(inotify_.get(), at->first);
-      at = paths_.erase(at);
-    } else {
-      ++at;
-    }
+  if (!is(IN_ISDIR)) hints->files.insert(path);
+  if (is(IN_ISDIR) && is(kArrives | kLeaves)) hints->directories.insert(path);
+  if (is(IN_ISDIR) && is(kLeaves)) {
+    // A directory that was moved keeps its watches under the old name. Remove them.
+    std::erase_if(paths_, [&](const auto& watch) {
+      const bool left = IsBelow(watch.second, path);
+      if (left) inotify_rm_watch(inotify_.get(), watch.first);
+      return left;
+    });
   }
 }
 

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // watcher.h — watches a directory tree with inotify and lists paths that may have changed.
 //
-// Events are only hints: the caller must check the files itself. If events were lost, `lost` is
-// set, and the caller must scan the whole tree.
-//
-// A scan adds the watches: use Watch as Tree::Visitor::entered. Then each directory is watched
-// before its entries are read, and no change is missed.
+// Events are only hints: the caller must check the files itself. A scan adds the watches: use Watch
+// as Tree::Visitor::entered. Then each directory is watched before its entries are read, and no
+// change is missed.
 //
 // Thread-safety: used by one thread; Wake may be called from any.
 #pragma once
 
-#include <chrono>
-#include <memory>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -33,16 +30,14 @@ struct Hints {
 
 class Watcher {
  public:
+  // Begins again without any watch. Call it before the whole tree is scanned, also the first time.
   // kIo: inotify is not available.
-  static Result<std::unique_ptr<Watcher>> Make();
-
+  Status Reset();
   // Watches the open directory `fd`, whose path is `path`. Failures are counted by unwatched().
   void Watch(const std::string& path, int fd);
-  // Removes all watches. Call it before the whole tree is scanned.
-  Status Reset();
 
-  // Waits up to `wait` for events or Wake, then adds the events to `hints`.
-  void Wait(std::chrono::milliseconds wait, Hints* hints);
+  // Waits up to `wait_ms` for events or Wake, then adds the events to `hints`.
+  void Wait(int64_t wait_ms, Hints* hints);
   void Wake() { Signal(wake_); }
 
   size_t watches() const { return paths_.size(); }
@@ -50,14 +45,10 @@ class Watcher {
   uint64_t unwatched() const { return unwatched_; }
 
  private:
-  Watcher(Fd inotify, Fd wake) : inotify_(std::move(inotify)), wake_(std::move(wake)) {}
-
-  void Take(Hints* hints);
   void Handle(const inotify_event& event, Hints* hints);
-  void Forget(const std::string& directory);
 
   Fd inotify_;
-  Fd wake_;
+  const Fd wake_ = MakeSignal();
   std::unordered_map<int, std::string> paths_;  // watch -> directory
   uint64_t unwatched_ = 0;
 };

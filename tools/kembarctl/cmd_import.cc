@@ -11,7 +11,6 @@
 #include "replicator/schema/percent.h"
 #include "tools/capture/path_pattern.h"
 #include "tools/client/appender.h"
-#include "tools/documents/content.h"
 #include "tools/documents/tree.h"
 #include "tools/documents/upload.h"
 #include "tools/kembarctl/commands.h"

@@ -4,7 +4,7 @@
 #include <fstream>
 #include <set>
 
-#include "tools/documents/claim.h"
+#include "tools/documents/directory_sink.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"

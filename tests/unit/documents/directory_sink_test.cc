@@ -8,7 +8,6 @@
 #include <filesystem>
 #include <fstream>
 
-#include "tools/documents/claim.h"
 #include "tools/documents/directory_sink.h"
 
 namespace kembar::documents {

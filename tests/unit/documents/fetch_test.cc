@@ -11,7 +11,6 @@
 #include <fstream>
 
 #include "tests/unit/documents/fake_node.h"
-#include "tools/documents/content.h"
 
 namespace kembar::documents {
 namespace {

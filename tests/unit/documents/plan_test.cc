@@ -86,7 +86,7 @@ TEST(CandidatesTest, WhatGetsReadyLaterIsTakenFirst) {
   EXPECT_THAT(candidates.Next(9), ElementsAre("new", "Lnew", "old", "older", "Lold"));
   EXPECT_THAT(candidates.Next(1), ElementsAre("new"));
   candidates.Erase("new");
-  candidates.EraseIf([](const std::string& path) { return path == "older"; });
+  candidates.Erase("older");
   EXPECT_THAT(candidates.Next(9), ElementsAre("Lnew", "old", "Lold"));
 }
 

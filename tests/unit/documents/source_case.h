@@ -93,7 +93,6 @@ class SourceCase : public ::testing::Test {
     ASSERT_TRUE(mapping.ok());
     source_ = std::make_unique<DocumentsSource>(options_, std::vector{node_.address()}, "",
                                                 *std::move(mapping));
-    if (prepare_) prepare_(source_.get());
     thread_ = std::jthread([this](const std::stop_token& stop) { source_->Run(stop); });
   }
   void Stop() {
@@ -127,7 +126,6 @@ class SourceCase : public ::testing::Test {
   SourceOptions options_;
   testing::FakeNode node_;
   client::ChannelPool channels_;
-  std::function<void(DocumentsSource*)> prepare_;  // called before it runs
   std::unique_ptr<DocumentsSource> source_;
   std::jthread thread_;
 };

@@ -11,9 +11,11 @@
 #include <gtest/gtest.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <mutex>
@@ -24,6 +26,17 @@
 #include "tools/documents/fetch.h"
 
 namespace kembar::documents {
+namespace {
+std::atomic<bool> g_inotify_exhausted = false;
+}  // namespace
+
+// This replaces the function of the C library, so that a test can use up all inotify instances.
+extern "C" int inotify_init1(int flags) noexcept {
+  if (!g_inotify_exhausted) return static_cast<int>(syscall(SYS_inotify_init1, flags));
+  errno = EMFILE;
+  return -1;
+}
+
 namespace {
 
 namespace fs = std::filesystem;
@@ -297,18 +310,12 @@ TEST_F(StaleTreeTest, AnOldCopyThatTakesItsPlaceIsRefusedToo) {
 
 TEST_F(SourceTest, WithoutEventsItIsToldAndTriedAgain) {
   Write("a", "1");
-  std::atomic<bool> exhausted = true;
-  prepare_ = [&exhausted](DocumentsSource* source) {
-    source->make_watcher = [&exhausted]() -> Result<std::unique_ptr<Watcher>> {
-      if (exhausted) return Status(Code::kIo, "inotify: none left");
-      return Watcher::Make();
-    };
-  };
+  g_inotify_exhausted = true;
   Start();
   ASSERT_TRUE(WaitUntil([&] { return source_->status().state == "waiting"; }));
-  EXPECT_THAT(source_->status().trouble, HasSubstr("none left"));
+  EXPECT_THAT(source_->status().trouble, HasSubstr("max_user_instances"));
   EXPECT_GT(source_->status().started_us, 0);
-  exhausted = false;
+  g_inotify_exhausted = false;
   ASSERT_TRUE(CaughtUp(1));
   Stop();
   EXPECT_EQ(source_->status().state, "stopped");
@@ -462,6 +469,28 @@ TEST_F(SourceTest, DocumentsOfOthersAreLeftAlone) {
   Start();
   ASSERT_TRUE(WaitUntil([&] { return source_->status().caught_up_us > 0; }));
   EXPECT_THAT(node_.Living(), SizeIs(1));
+}
+
+TEST_F(SourceTest, AnAuditFindsWhatChangedUnseenAndRecordsItAgain) {
+  Write("a", std::string(5 * kChunkBytesMax, 'a'));  // more than one slice
+  Write("b", "1");
+  Start();
+  ASSERT_TRUE(CaughtUp(2));
+  const std::string before = node_.Living()["- document/b"];
+  Stop();
+  const auto time = fs::last_write_time(root_ / "b");
+  Write("b", "2");
+  fs::last_write_time(root_ / "b", time);
+  Start();
+  ASSERT_TRUE(CaughtUp(2));
+  EXPECT_EQ(node_.Living()["- document/b"], before);
+  source_->AskAudit();
+  ASSERT_TRUE(WaitUntil([&] {
+    const SourceStatus status = source_->status();
+    return status.audit_repaired == 1 && status.audit_us > 0 && status.audit_differences == 0;
+  }));
+  EXPECT_NE(node_.Living()["- document/b"], before);
+  EXPECT_THAT(node_.Living()["- audit/documents/uji"], HasSubstr(R"("files":2,"equal":true)"));
 }
 
 class RestoreTest : public SourceTest {

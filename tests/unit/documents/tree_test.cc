@@ -16,8 +16,6 @@
 
 #include "replicator/schema/percent.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/documents/content.h"
-#include "tools/documents/fetch.h"
 #include "tools/documents/watcher.h"
 
 namespace kembar::documents {
@@ -71,8 +69,7 @@ TEST_F(TreeTest, FindsFilesAndLeavesOutTheRest) {
   fs::create_symlink("/etc", root_ / "out");
   fs::create_symlink("a", root_ / "link");
   ASSERT_EQ(mkfifo((root_ / "pipe").c_str(), 0600), 0);
-  TreeScan scan;
-  OpenTree().Scan("", {}, &scan);
+  TreeScan scan = OpenTree().Scan("", {});
   EXPECT_THAT(PathsOf(scan), UnorderedElementsAre("a", "d/e/b", "d/\xff\xfe", "d/a2"));
   EXPECT_EQ(scan.symlinks, 2U);
   EXPECT_THAT(scan.linked, ElementsAre("out"));
@@ -93,8 +90,7 @@ TEST_F(TreeTest, NeverFollowsALinkInAnyPartOfAPath) {
   EXPECT_FALSE(tree.OpenDirectory("d").ok());
   EXPECT_EQ(tree.Stat("f").status().code(), Code::kInvalid);
   EXPECT_FALSE(tree.OpenFile("f").ok());
-  TreeScan scan;
-  tree.Scan("d", {}, &scan);
+  TreeScan scan = tree.Scan("d", {});
   EXPECT_THAT(scan.files, IsEmpty());
   EXPECT_THAT(scan.unreadable, IsEmpty());
 }
@@ -112,12 +108,10 @@ TEST_F(TreeTest, TellsGoneFromUnreadable) {
 TEST_F(TreeTest, SkipsWhatItIsTold) {
   Write("tmp/a", "");
   Write("b", "");
-  TreeScan scan;
   std::vector<std::string> entered;
-  OpenTree().Scan("",
-                  {.skip = [](const std::string& path) { return path == "tmp"; },
-                   .entered = [&](const std::string& path, int) { entered.push_back(path); }},
-                  &scan);
+  TreeScan scan = OpenTree().Scan(
+      "", {.skip = [](const std::string& path) { return path == "tmp"; },
+           .entered = [&](const std::string& path, int) { entered.push_back(path); }});
   EXPECT_THAT(PathsOf(scan), ElementsAre("b"));
   EXPECT_THAT(entered, ElementsAre(""));
 }
@@ -126,13 +120,11 @@ TEST_F(TreeTest, WhatNoRecordCanNameIsUnreadable) {
   const std::string longest = MakeTooLongPaths(root_);
   Write("a", "1");
   const Tree tree = OpenTree();
-  TreeScan scan;
-  tree.Scan("", {}, &scan);
+  TreeScan scan = tree.Scan("", {});
   EXPECT_THAT(PathsOf(scan), ElementsAre("a"));
   ASSERT_THAT(scan.unreadable, SizeIs(2)) << "a file and a directory";
   for (const std::string& path : scan.unreadable) EXPECT_TRUE(IsPlainPath(path)) << path;
-  TreeScan below;
-  tree.Scan(longest + "/" + std::string(200, 'l') + "d", {}, &below);
+  TreeScan below = tree.Scan(longest + "/" + std::string(200, 'l') + "d", {});
   ASSERT_THAT(below.unreadable, SizeIs(1));
   EXPECT_TRUE(IsPlainPath(below.unreadable[0]));
 }
@@ -140,9 +132,8 @@ TEST_F(TreeTest, WhatNoRecordCanNameIsUnreadable) {
 TEST_F(TreeTest, ToldWhereAnotherFileSystemBegins) {
   const Result<Tree> tree = Tree::Open("/");
   ASSERT_TRUE(tree.ok());
-  TreeScan scan;
-  tree->Scan("", {.skip = [](const std::string& path) { return path != "proc"; }, .entered = {}},
-             &scan);
+  TreeScan scan = tree->Scan(
+      "", {.skip = [](const std::string& path) { return path != "proc"; }, .entered = {}});
   EXPECT_THAT(scan.mounts, ElementsAre("proc"));
 }
 
@@ -213,26 +204,20 @@ TEST_F(TreeTest, AFileThatChangesWhileItIsReadIsNoticed) {
 TEST_F(TreeTest, KnowsWhoWrites) {
   Write("f", "x");
   const Tree tree = OpenTree();
-  const Result<Fd> fd = tree.OpenFile("f");
-  ASSERT_TRUE(fd.ok());
-  EXPECT_FALSE(IsOpenForWriting(fd->get()));
+  EXPECT_FALSE(tree.IsOpenForWriting("f"));
   const Fd writer(open((root_ / "f").c_str(), O_WRONLY | O_CLOEXEC));
-  EXPECT_TRUE(IsOpenForWriting(fd->get()));
+  EXPECT_TRUE(tree.IsOpenForWriting("f"));
 }
 
 // Watches the tree, does something, and gives the hints.
 template <class Act>
 Hints HintsOf(const Tree& tree, const Act& act) {
-  Result<std::unique_ptr<Watcher>> watcher = Watcher::Make();
-  EXPECT_TRUE(watcher.ok());
-  TreeScan scan;
-  tree.Scan("",
-            {.skip = {},
-             .entered = [&](const std::string& path, int fd) { (*watcher)->Watch(path, fd); }},
-            &scan);
+  Watcher watcher;
+  EXPECT_TRUE(watcher.Reset().ok());
+  tree.Scan("", {.entered = [&](const std::string& path, int fd) { watcher.Watch(path, fd); }});
   act();
   Hints hints;
-  (*watcher)->Wait(std::chrono::seconds(5), &hints);
+  watcher.Wait(5'000, &hints);
   return hints;
 }
 
