@@ -228,12 +228,6 @@ std::string Cluster::NameOf(const std::string& typed) const {
   return node == nullptr ? typed : node->name;
 }
 
-bool Cluster::IsNode(const std::string& address) const {
-  return std::any_of(nodes_.begin(), nodes_.end(), [&address](const NodeView& view) {
-    return view.reachable && view.address == address;
-  });
-}
-
 const NodeView* Cluster::Primary(const std::string& log) const {
   const NodeView* best = BestReader(log);
   return best != nullptr && best->Log(log)->role() == v1::ROLE_PRIMARY ? best : nullptr;

@@ -72,8 +72,6 @@ class Cluster {
   // Refreshes until a primary is found. kUnavailable: the message says what was found instead.
   Result<const NodeView*> WaitForPrimary(const std::string& log, const Deadline& deadline);
 
-  // Whether a node answered at this address, and has the name of its certificate.
-  bool IsNode(const std::string& address) const;
   std::shared_ptr<NodeStubs> Stubs(const std::string& address) { return channels_->Get(address); }
 
  private:

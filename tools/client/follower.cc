@@ -25,20 +25,18 @@ Status CallAndExplain(PrimaryFollower* follower, const PrimaryFollower::CallFn& 
 
 }  // namespace
 
+Status PrimaryFollower::FindLog() {
+  cluster_->LookOnlyFor(log_);
+  RETURN_IF_ERROR(cluster_->Refresh());
+  ASSIGN_OR_RETURN(log_, cluster_->ResolveLog(log_));
+  return {};
+}
+
 Result<std::shared_ptr<NodeStubs>> PrimaryFollower::Get(const Deadline& deadline) {
   if (current_) return current_;
   ASSIGN_OR_RETURN(const NodeView* primary, cluster_->WaitForPrimary(log_, deadline));
-  hinted_ = false;
   current_ = cluster_->Stubs(primary->address);
   return current_;
-}
-
-void PrimaryFollower::Failed(const PrimaryHint& hint) {
-  // Records are sent only to a node whose name was checked. Get asks the others first.
-  const bool follow = !hinted_ && current_ != nullptr && hint.address != current_->address &&
-                      cluster_->IsNode(hint.address);
-  current_ = follow ? cluster_->Stubs(hint.address) : nullptr;
-  hinted_ = follow;
 }
 
 Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Millis attempt,
@@ -58,7 +56,7 @@ Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Milli
     const grpc::Status result = call(**node, &context);
     Status status = FromGrpc(result, context);
     if (status.ok() || !IsRetryable(status.code())) return status;
-    Failed(PrimaryFrom(context));
+    Failed();
     if (last.ok() || !IsUnexplained(result)) last = std::move(status);
   } while (backoff.Wait(deadline));
   return last;
@@ -160,7 +158,7 @@ Status ReadCommitted(PrimaryFollower* follower, const Deadline& deadline,
     ASSIGN_OR_RETURN(const std::shared_ptr<NodeStubs> node, follower->Get(deadline));
     Status status = read(node.get());
     if (status.code() != Code::kGap || !backoff.Wait(deadline)) return status;
-    follower->Failed({});
+    follower->Failed();
   }
 }
 

@@ -18,11 +18,12 @@ class PrimaryFollower {
  public:
   PrimaryFollower(Cluster* cluster, std::string log) : cluster_(cluster), log_(std::move(log)) {}
 
+  // Asks the nodes again, and sets log() to the name that they use (Cluster::ResolveLog).
+  Status FindLog();
   // Returns the last known primary. If none is known, searches for it until the deadline.
   Result<std::shared_ptr<NodeStubs>> Get(const Deadline& deadline);
-  // Reports that a call to the node from Get failed. The next Get uses the node that the hint
-  // names. A second hint in a row is not followed; then Get searches again.
-  void Failed(const PrimaryHint& hint);
+  // Reports that a call to the node from Get failed. The next Get searches again.
+  void Failed() { current_ = nullptr; }
 
   // Calls the primary until it answers, a retry cannot solve the error, or the deadline passes. One
   // attempt takes about `attempt` at most. `stop` is noticed between attempts (kCancelled).
@@ -36,9 +37,8 @@ class PrimaryFollower {
 
  private:
   Cluster* const cluster_;
-  const std::string log_;
+  std::string log_;
   std::shared_ptr<NodeStubs> current_;
-  bool hinted_ = false;  // current_ came from a hint: the next hint is not followed
 };
 
 // Creates one record of a batch. The caller may then set the details of its package.

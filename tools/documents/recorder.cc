@@ -41,25 +41,19 @@ Status ReadDocument(const Tree& tree, const std::string& path, const ChunkFn& ea
 
 Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string source,
                    UploadOptions upload, const capture::Mapping* mapping, std::stop_token stop)
-    : log_(std::move(log)),
-      source_(std::move(source)),
-      upload_(upload),
+    : source_(std::move(source)),
       mapping_(mapping),
       stop_(std::move(stop)),
-      cluster_(std::move(nodes)) {}
+      cluster_(std::move(nodes)),
+      follower_(&cluster_, std::move(log)),
+      uploader_(&follower_, upload, stop_) {}
 
 Status Recorder::Load() {
-  cluster_.LookOnlyFor(log_);
-  RETURN_IF_ERROR(cluster_.Refresh());
-  if (!follower_) {
-    ASSIGN_OR_RETURN(const std::string found, cluster_.ResolveLog(log_));
-    follower_ = std::make_unique<client::PrimaryFollower>(&cluster_, found);
-    uploader_ = std::make_unique<Uploader>(follower_.get(), upload_, stop_);
-  }
-  const std::string& log = follower_->log();
+  RETURN_IF_ERROR(follower_.FindLog());
+  const std::string& log = follower_.log();
   const auto deadline = client::Deadline::After(kPatience);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
-                   client::ReadSourcePosition(follower_.get(), source_, deadline));
+                   client::ReadSourcePosition(&follower_, source_, deadline));
   // Name an index that includes that position, because another node may answer, and may be behind.
   const client::NodeView* best = cluster_.BestReader(log);
   const uint64_t committed = best == nullptr ? 0 : best->Log(log)->commit_index();
@@ -79,8 +73,8 @@ Status Recorder::Load() {
         listed, ListDocuments(node, log, as_of, {.source = source_, .stop = stop_}, &unreadable));
     return client::ForEachLiving(node, log, as_of, kNoPackage, MountsItem(source_), take_mounts);
   };
-  const Status status = client::ReadCommitted(follower_.get(), deadline, list);
-  if (!status.ok()) follower_->Failed({});
+  const Status status = client::ReadCommitted(&follower_, deadline, list);
+  if (!status.ok()) follower_.Failed();
   RETURN_IF_ERROR(status.Prepend("read what the log holds"));
 
   known_.clear();
@@ -122,10 +116,10 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree,
   size_t payload = 0;
   Outcomes outcomes;
   const int64_t until = MonoNs() + kBatchNs;
-  uploader_->Clear();  // a failure may have left chunks there
-  Status uploaded;     // an error of the upload must not be taken for an error of the file
+  uploader_.Clear();  // a failure may have left chunks there
+  Status uploaded;    // an error of the upload must not be taken for an error of the file
   const auto upload = [&](const Digest& digest, std::string chunk) {
-    uploaded = uploader_->Add(digest, std::move(chunk));
+    uploaded = uploader_.Add(digest, std::move(chunk));
     return uploaded;
   };
   for (const std::string& path : paths) {
@@ -143,7 +137,7 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree,
     payload += batch.request.drafts().rbegin()->payload().size();
   }
   if (batch.changes.empty()) return outcomes;
-  RETURN_IF_ERROR(uploader_->Ensure());
+  RETURN_IF_ERROR(uploader_.Ensure());
   RETURN_IF_ERROR(Append(std::move(batch)));
   return outcomes;
 }
@@ -175,13 +169,13 @@ Status Recorder::RecordMounts(std::set<std::string> mounts) {
 }
 
 Status Recorder::Append(Batch batch) {
-  batch.request.set_log(follower_->log());
+  batch.request.set_log(follower_.log());
   batch.request.set_source(source_);
   batch.request.set_position(position_ + 1);
   batch.request.set_after_position(position_);
   Result<v1::AppendResponse> answer = Status(Code::kCancelled, "stopping");
   while (!stop_.stop_requested()) {
-    answer = client::AppendOnce(follower_.get(), batch.request, kPatience);
+    answer = client::AppendOnce(&follower_, batch.request, kPatience);
     if (!IsRetryable(answer.status().code())) break;
     on_waiting(answer.status());
   }

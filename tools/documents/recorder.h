@@ -10,7 +10,6 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <set>
 #include <stop_token>
@@ -56,7 +55,7 @@ class Recorder {
   // Records mounts(), as item mounts/SOURCE.
   Status RecordMounts(std::set<std::string> mounts);
 
-  UploadTotals totals() const { return uploader_ ? uploader_->totals() : UploadTotals(); }
+  const UploadTotals& totals() const { return uploader_.totals(); }
   // Called with the reason while Record or Delete waits for the log, and with OK when it continues.
   // Must be set before that.
   std::function<void(const Status&)> on_waiting;
@@ -70,14 +69,12 @@ class Recorder {
   void Put(const Document& document, Batch* batch) const;
   Status Append(Batch batch);
 
-  const std::string log_;
   const std::string source_;
-  const UploadOptions upload_;
   const capture::Mapping* const mapping_;
   const std::stop_token stop_;
   client::Cluster cluster_;
-  std::unique_ptr<client::PrimaryFollower> follower_;  // null until the log was found
-  std::unique_ptr<Uploader> uploader_;
+  client::PrimaryFollower follower_;
+  Uploader uploader_;
   bool loaded_ = false;
   uint64_t position_ = 0;
   KnownFiles known_;

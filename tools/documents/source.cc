@@ -459,7 +459,7 @@ class DocumentsSource::Capture {
   }
 
   void Publish(const char* state) {
-    const UploadTotals totals = recorder_.totals();
+    const UploadTotals& totals = recorder_.totals();
     facts_.state = state;
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
