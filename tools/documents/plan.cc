@@ -3,6 +3,7 @@
 #include "tools/documents/plan.h"
 
 #include <algorithm>
+#include <set>
 
 #include "node/service/clock.h"
 
@@ -65,7 +66,7 @@ void Candidates::Add(const std::string& path) {
 void Candidates::Touch(const std::string& path) {
   const auto at = ready_.find(path);
   if (at == ready_.end()) return Add(path);
-  turns_.erase({at->second.turn, path});
+  order_.erase(at->second.place);
   settling_.insert(ready_.extract(at));
 }
 
@@ -76,31 +77,29 @@ void Candidates::PutBack(const std::string& path) {
 
 void Candidates::Erase(const std::string& path) {
   settling_.erase(path);
-  const auto at = ready_.find(path);
-  if (at == ready_.end()) return;
-  turns_.erase({at->second.turn, path});
-  ready_.erase(at);
+  if (const auto ready = ready_.extract(path)) order_.erase(ready.mapped().place);
 }
 
 void Candidates::Judge(const JudgeFn& judge) {
-  --round_;
+  std::list<std::string> small;
+  std::list<std::string> large;
   for (auto at = settling_.begin(); at != settling_.end();) {
     const auto entry = at++;
     const Verdict verdict = judge(entry->first, &entry->second.settling);
     if (verdict == Verdict::kDrop) settling_.erase(entry);
     if (verdict == Verdict::kDrop || verdict == Verdict::kWait) continue;
-    const uint64_t round = entry->second.last ? UINT64_MAX : round_;
-    entry->second.turn = {round, verdict == Verdict::kLarge};
-    turns_.emplace(entry->second.turn, entry->first);
+    auto& by_size = verdict == Verdict::kLarge ? large : small;
+    auto& queue = entry->second.last ? order_ : by_size;
+    entry->second.place = queue.insert(queue.end(), entry->first);
     ready_.insert(settling_.extract(entry));
   }
+  order_.splice(order_.begin(), large);
+  order_.splice(order_.begin(), small);
 }
 
 std::vector<std::string> Candidates::Next(size_t most) const {
-  std::vector<std::string> paths;
-  for (auto at = turns_.begin(); at != turns_.end() && paths.size() < most; ++at) {
-    paths.push_back(at->second);
-  }
+  std::vector<std::string> paths(std::min(most, order_.size()));
+  std::copy_n(order_.begin(), paths.size(), paths.begin());
   return paths;
 }
 

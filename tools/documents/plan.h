@@ -4,13 +4,11 @@
 // Thread-safety: pure functions and values.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
-#include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "replicator/schema/document.h"
@@ -103,22 +101,16 @@ class Candidates {
   bool empty() const { return size() == 0; }
 
  private:
-  struct Turn {
-    uint64_t round = 0;  // counts down, so that later rounds come first
-    bool large = false;
-    auto operator<=>(const Turn&) const = default;
-  };
   struct Entry {
     Settling settling;
-    Turn turn = {};  // when ready
-    bool last = false;
+    bool last = false;                            // it was put back
+    std::list<std::string>::iterator place = {};  // in order_, when it is ready
   };
 
   const int64_t settle_ns_;
   std::map<std::string, Entry> settling_;
   std::map<std::string, Entry> ready_;
-  std::set<std::pair<Turn, std::string>> turns_;  // of ready_, the next one first
-  uint64_t round_ = UINT64_MAX;
+  std::list<std::string> order_;  // of ready_, the next one first
 };
 
 }  // namespace kembar::documents
