@@ -4,6 +4,7 @@
 // Value types over the monotonic clock. Not shared between threads.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <stop_token>
 
@@ -18,18 +19,23 @@ using Millis = std::chrono::milliseconds;
 // The time at which a tool stops trying.
 class Deadline {
  public:
-  static Deadline After(Millis wait);
-  static Deadline Never();
+  static Deadline After(Millis wait) {
+    return Deadline(std::chrono::steady_clock::now() + std::min(wait, kYear));
+  }
+  static Deadline Never() { return After(kYear); }
 
   bool expired() const { return remaining() <= Millis(0); }
   // Zero or less after the deadline has passed; a year for Never().
-  Millis remaining() const;
+  Millis remaining() const {
+    return std::chrono::ceil<Millis>(when_ - std::chrono::steady_clock::now());
+  }
   // This deadline, or `wait` from now if that is earlier.
-  Deadline Within(Millis wait) const;
+  Deadline Within(Millis wait) const { return After(std::min(wait, remaining())); }
   std::chrono::steady_clock::time_point when() const { return when_; }
   void ApplyTo(grpc::ClientContext* context) const;
 
  private:
+  static constexpr Millis kYear = std::chrono::years(1);
   explicit Deadline(std::chrono::steady_clock::time_point when) : when_(when) {}
   std::chrono::steady_clock::time_point when_;
 };
@@ -41,7 +47,8 @@ bool WaitUnlessStopped(const std::stop_token& stop, std::chrono::steady_clock::t
 // retry at the same moment.
 class Backoff {
  public:
-  explicit Backoff(Millis first = Millis(20), Millis longest = Millis(500));
+  explicit Backoff(Millis first = Millis(20), Millis longest = Millis(500))
+      : first_(first), longest_(longest), next_(first) {}
 
   // Waits once, but never beyond the deadline. Returns false at once when the deadline has passed.
   bool Wait(const Deadline& deadline);
