@@ -153,7 +153,6 @@ Status Parts::OpenPorts() {
 Status Parts::OpenStore() {
   RocksOptions options;
   options.dir = config.data;
-  options.create_if_missing = true;
   options.node_name = config.name;
   options.now_us = WallUs();
   options.block_cache_bytes = config.cache_bytes;

@@ -2,33 +2,32 @@
 // blob_store.cc — see blob_store.h.
 #include "node/content/blob_store.h"
 
-#include <algorithm>
+#include <rocksdb/metadata.h>
+
+#include <cerrno>
+#include <filesystem>
 #include <utility>
 
-#include "node/content/blob_rocks.h"
 #include "node/service/clock.h"
-#include "node/store/keys.h"
-#include "node/store/rocks_open.h"
-#include "replicator/base/bytes.h"
+#include "node/service/fd.h"
+#include "node/store/database.h"
+#include "node/store/format.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
 namespace {
 
 using blob::ChunkId;
-using blob_rocks::BlobFamily;
 
+constexpr char kBlobFormat[] = "2";
+constexpr char kDamagedHint[] =
+    "if another node holds these documents, move this directory away and start: the chunks are "
+    "fetched again; if this is the only copy, keep it and restore it from a backup";
 constexpr size_t kDamagesMax = 65'536;
 constexpr int64_t kUnnamedUs = 7 * kDayUs;
 constexpr char kUnnamedPrefix[] = "unnamed/";
-
-std::string Name(const Digest& digest) { return "chunk " + ToHex(digest); }
-
-std::string Number(uint64_t value) {
-  std::string bytes;
-  AppendBigEndian64(&bytes, value);
-  return bytes;
-}
+// A key of a ledger has this after its log: a chunk, and the index of a document that refers to it.
+constexpr size_t kReferenceBytes = sizeof(Digest) + sizeof(uint64_t);
 
 std::string Key(const std::string& log, const Digest& digest) {
   return keys::LogPrefix(log).append(AsBytes(digest));
@@ -38,19 +37,76 @@ std::string UnnamedKey(const std::string& log, const Digest& digest) {
   return kUnnamedPrefix + Key(log, digest);
 }
 
-// Reads an entry of the index: a chunk, and its size.
-Result<std::pair<ChunkId, uint64_t>> ParseEntry(const rocksdb::Iterator& index) {
-  const std::string_view key = index.key().ToStringView();
-  const std::string_view size = index.value().ToStringView();
-  keys::Parser parser(key);
-  const std::string log(parser.Log());
-  if (!parser.ok() || key.size() != 1 + log.size() + sizeof(Digest) ||
-      size.size() != sizeof(uint64_t)) {
-    return Status(Code::kCorrupt, "an entry of the index of chunks is malformed",
-                  blob_rocks::kDamagedHint);
+// Reads an entry of family kChunkSizes: a chunk, and its size.
+Result<std::pair<ChunkId, uint64_t>> ParseEntry(const PrefixScan& sizes) {
+  const std::string log = keys::Parser(sizes.key()).Log();
+  if (log.empty() || sizes.key().size() != 1 + log.size() + sizeof(Digest) ||
+      sizes.value().size() != sizeof(uint64_t)) {
+    return Status(Code::kCorrupt, "an entry of the index of chunks is malformed", kDamagedHint);
   }
-  const Digest digest = DigestFromBytes(key.substr(key.size() - sizeof(Digest)));
-  return std::pair(ChunkId{log, digest}, ReadBigEndian64(size));
+  const Digest digest = DigestFromBytes(sizes.key().substr(1 + log.size()));
+  return std::pair(ChunkId{log, digest}, ReadBigEndian64(sizes.value()));
+}
+
+// A value of family kUnnamed: the time since which a chunk waits for its record.
+std::string WaitsFromNow() { return keys::WithNumber({}, static_cast<uint64_t>(WallUs())); }
+bool WaitsFromBefore(std::string_view value, int64_t time_us) {
+  return value.size() == sizeof(uint64_t) && static_cast<int64_t>(ReadBigEndian64(value)) < time_us;
+}
+
+// Names the kind of damage in an error of RocksDB, which distinguishes them only in its texts.
+std::string KindOfDamage(const std::string& error) {
+  const auto has = [&error](const char* word) { return error.find(word) != std::string::npos; };
+  if (has("No such file")) return "missing";
+  if (has("checksum") || has("CRC")) return "altered";
+  // RocksDB looks for the footer at the end of the file, so these words mean a truncated file.
+  for (const char* word : {"alformed", "runcated", "size", "beyond", "short", "footer"}) {
+    if (has(word)) return "truncated";
+  }
+  return "altered";
+}
+
+// The blob files with chunks and with evidence, by their paths.
+std::map<std::string, rocksdb::BlobMetaData> BlobFilesOf(const Database& db) {
+  std::map<std::string, rocksdb::BlobMetaData> files;
+  for (const Family family : {Family::kChunks, Family::kAside}) {
+    rocksdb::ColumnFamilyMetaData now;
+    db.rocks()->GetColumnFamilyMetaData(db.family(family), &now);
+    for (const auto& file : now.blob_files) {
+      const bool slash = file.blob_file_name.starts_with('/');
+      files[db.dir() + (slash ? "" : "/") + file.blob_file_name] = file;
+    }
+  }
+  return files;
+}
+
+// RocksDB never rewrites a blob file, so deleted contents would stay in it until all its contents
+// are deleted. This function cuts them out of the file, which becomes sparse. A blob file begins
+// with a header of 30 bytes. Each blob has a header of 32 bytes, which begins with the sizes of key
+// and content; the key and the content follow. Blobs after a damaged header cannot be found.
+Status EraseBlobs(const std::string& file, const std::string& prefix) {
+  constexpr off_t kFileHeader = 30;
+  constexpr size_t kBlobHeader = 32;
+  const auto failed = [&file] {
+    return FileError("erase documents in " + file, {errno, std::generic_category()});
+  };
+  const Fd fd(open(file.c_str(), O_RDWR | O_CLOEXEC));
+  if (!fd.ok()) return failed();
+  std::string head(kBlobHeader + prefix.size(), '\0');
+  for (off_t at = kFileHeader;
+       pread(fd.get(), head.data(), head.size(), at) == static_cast<ssize_t>(head.size());) {
+    ByteReader reader(head);
+    const auto key = static_cast<off_t>(reader.U64());
+    const auto content = static_cast<off_t>(reader.U64());
+    if (key <= 0 || content <= 0 || content > static_cast<off_t>(kChunkBytesMax)) break;
+    at += static_cast<off_t>(kBlobHeader) + key;
+    if (head.ends_with(prefix) &&
+        fallocate(fd.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, at, content) != 0) {
+      return failed();
+    }
+    at += content;
+  }
+  return fdatasync(fd.get()) == 0 ? Status() : failed();
 }
 
 }  // namespace
@@ -87,42 +143,57 @@ class BlobStore::Reservation {
   const std::set<ChunkId> ids_;
 };
 
-BlobStore::BlobStore(std::unique_ptr<blob_rocks::Database> rocks, const BlobStoreOptions& options)
-    : rocks_(std::move(rocks)),
-      reserve_bytes_(options.reserve_bytes),
-      warn_(options.warn),
-      doubtful_(rocks_->lost_files()) {}
+BlobStore::BlobStore(const BlobStoreOptions& options)
+    : reserve_bytes_(options.reserve_bytes), warn_(options.warn) {}
 
 BlobStore::~BlobStore() = default;
 
 Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& options) {
-  auto rocks = std::make_unique<blob_rocks::Database>();
-  RETURN_IF_ERROR(rocks->Open(options));
-  std::unique_ptr<BlobStore> store(new BlobStore(std::move(rocks), options));
+  const DatabaseOptions database{.dir = options.dir,
+                                 .families = {Family::kUnnamed, Family::kChunkSizes,
+                                              Family::kChunks, Family::kAside, Family::kLedger},
+                                 .damage_hint = kDamagedHint,
+                                 .cache = rocksdb::NewLRUCache(size_t{16} << 20),
+                                 .write_buffer_bytes = options.write_buffer_bytes,
+                                 .open_files_max = 512,
+                                 .warn = options.warn};
+  std::unique_ptr<BlobStore> store(new BlobStore(options));
+  ASSIGN_OR_RETURN(store->db_, Database::Open(database));
+  RETURN_IF_ERROR(store->db_->CheckFormat(Family::kUnnamed, "format", kBlobFormat));
+  // Missing and truncated blob files are reported at once, before `verify` finds them.
+  for (const auto& [path, file] : BlobFilesOf(*store->db_)) {
+    std::error_code error;
+    const uintmax_t bytes = std::filesystem::file_size(path, error);
+    if (!error && bytes >= file.blob_file_size) continue;
+    store->doubtful_ = true;
+    if (!options.warn) continue;
+    options.warn("blob file " + path + (error ? " is missing" : " is cut short") +
+                 ": its chunks are fetched again; kembarctl verify names the documents");
+  }
   RETURN_IF_ERROR(store->CountAll().Prepend("open " + options.dir));
   return store;
 }
 
 // The index is small: some 50 bytes for each chunk.
 Status BlobStore::CountAll() {
-  MutexLock lock(&mutex_);
-  std::unique_ptr<rocksdb::Iterator> index(rocks_->Scan(BlobFamily::kIndex));
-  for (index->SeekToFirst(); index->Valid(); index->Next()) {
-    ASSIGN_OR_RETURN(const auto entry, ParseEntry(*index));
+  const MutexLock lock(&mutex_);
+  PrefixScan sizes(*db_, Family::kChunkSizes, "");
+  for (sizes.SeekToFirst(); sizes.Valid(); sizes.Next()) {
+    ASSIGN_OR_RETURN(const auto entry, ParseEntry(sizes));
     BlobStats::Log& log = stats_.logs[entry.first.log];
     ++log.chunks;
     log.bytes += entry.second;
   }
-  RETURN_IF_ERROR(blob_rocks::Map(index->status(), "scan the index of chunks"));
-  std::unique_ptr<rocksdb::Iterator> aside(rocks_->Scan(BlobFamily::kAside));
-  for (aside->SeekToFirst(); aside->Valid(); aside->Next()) ++stats_.aside;
-  if (blob_rocks::IsDamage(aside->status())) return {};  // the node works without these chunks
-  return blob_rocks::Map(aside->status(), "scan the damaged chunks");
+  RETURN_IF_ERROR(sizes.status());
+  PrefixScan aside(*db_, Family::kAside, "");
+  for (aside.SeekToFirst(); aside.Valid(); aside.Next()) ++stats_.aside;
+  if (aside.status().code() == Code::kCorrupt) return {};  // the node works without these chunks
+  return aside.status();
 }
 
 // Needs twice the bytes: they go to the write-ahead log first, and then to a blob file.
 Result<bool> BlobStore::HasRoom(uint64_t bytes) const {
-  ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(rocks_->dir()));
+  ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(db_->dir()));
   return free >= reserve_bytes_ + 2 * bytes;
 }
 
@@ -163,10 +234,9 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
     if (wanted.erase(digests[i]) == 0) continue;
     const std::string key = Key(log, digests[i]);
     bytes += chunks[i].size();
-    batch.Put(rocks_->family(BlobFamily::kChunks), key, rocksdb::Slice(chunks[i]));
-    batch.Put(rocks_->family(BlobFamily::kIndex), key, Number(chunks[i].size()));
-    batch.Put(rocks_->family(BlobFamily::kDefault), UnnamedKey(log, digests[i]),
-              Number(static_cast<uint64_t>(WallUs())));
+    batch.Put(db_->family(Family::kChunks), key, chunks[i]);
+    batch.Put(db_->family(Family::kChunkSizes), key, keys::WithNumber({}, chunks[i].size()));
+    batch.Put(db_->family(Family::kUnnamed), UnnamedKey(log, digests[i]), WaitsFromNow());
   }
   if (!missing.empty()) {
     if (const std::string why = WhyRefused(log); !why.empty()) {
@@ -179,9 +249,9 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
       return Status(Code::kFull,
                     "contents of documents are refused: the disk is nearly full, less than " +
                         std::to_string(reserve_bytes_ + 2 * bytes) + " bytes are free",
-                    "free some space where " + rocks_->dir() + " is");
+                    "free some space where " + db_->dir() + " is");
     }
-    RETURN_IF_ERROR(Fail(rocks_->Write(&batch)));
+    RETURN_IF_ERROR(Write(&batch));
   }
   {
     MutexLock lock(&mutex_);
@@ -198,11 +268,27 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
   return digests;
 }
 
-Status BlobStore::Fail(const Status& status) {
+Status BlobStore::Write(rocksdb::WriteBatch* batch) {
+  RETURN_IF_ERROR(failure());
+  const Status status = db_->Write(batch);
   if (status.ok()) return status;
-  MutexLock lock(&mutex_);
+  const MutexLock lock(&mutex_);
   if (failed_.ok()) failed_ = status.Prepend("the store of chunks is closed after a failed write");
   return failed_;
+}
+
+Status BlobStore::WriteAndDelete(const std::string& log, const Digest& digest,
+                                 rocksdb::WriteBatch* batch) {
+  const std::string key = Key(log, digest);
+  ASSIGN_OR_RETURN(const auto size, db_->Get(Family::kChunkSizes, key));
+  if (!size) return Write(batch);
+  batch->Delete(db_->family(Family::kChunks), key);
+  batch->Delete(db_->family(Family::kChunkSizes), key);
+  RETURN_IF_ERROR(Write(batch));
+  const MutexLock lock(&mutex_);
+  --stats_.logs[log].chunks;
+  if (size->size() == sizeof(uint64_t)) stats_.logs[log].bytes -= ReadBigEndian64(*size);
+  return {};
 }
 
 Status BlobStore::failure() const {
@@ -212,23 +298,26 @@ Status BlobStore::failure() const {
 
 Status BlobStore::Read(const std::string& log, const Digest& digest, std::string* chunk) const {
   const std::string key = Key(log, digest);
-  rocksdb::Status read = rocks_->Get(BlobFamily::kChunks, key, chunk);
-  if (read.ok() && Sha256({*chunk}) == digest) return {};
-  // A Put may have come in between, so chunk and index are read again, both at one moment.
-  rocksdb::ManagedSnapshot moment = rocks_->Moment();
-  read = rocks_->Get(BlobFamily::kChunks, key, chunk, &moment);
-  if (read.ok() && Sha256({*chunk}) == digest) return {};
-  if (!read.ok()) chunk->clear();  // RocksDB may leave other bytes in it
-  std::string size;
-  const rocksdb::Status known = rocks_->Get(BlobFamily::kIndex, key, &size, &moment);
-  if (known.IsNotFound()) return {Code::kNotFound, Name(digest) + " is not held here"};
-  RETURN_IF_ERROR(blob_rocks::Map(known, "look up " + Name(digest)));
-  if (read.ok() || read.IsNotFound() || blob_rocks::IsDamage(read)) {
-    return {Code::kCorrupt, Name(digest) + " is " +
-                                (read.ok() ? "altered: its content does not match its name"
-                                           : blob_rocks::DamageText(read))};
-  }
-  return blob_rocks::Map(read, "read " + Name(digest));
+  auto read = db_->Get(Family::kChunks, key);
+  const auto take = [&] {
+    *chunk = read.ok() ? std::move(*read).value_or("") : "";
+    return !chunk->empty() && Sha256({*chunk}) == digest;
+  };
+  if (take()) return {};
+  // A Put may have come in between, so chunk and index are read again, both at one moment. The
+  // first read needs no View, which would keep Remove from erasing contents.
+  const View view(*db_);
+  read = view.Get(Family::kChunks, key);
+  if (take()) return {};
+  const Status error = read.status();
+  const std::string name = "chunk " + ToHex(digest);
+  ASSIGN_OR_RETURN(const auto size, view.Get(Family::kChunkSizes, key).Prepend("look up " + name));
+  if (!size) return {Code::kNotFound, name + " is not held here"};
+  if (!chunk->empty())
+    return {Code::kCorrupt, name + " is altered: its content does not match its name"};
+  if (error.ok()) return {Code::kCorrupt, name + " is missing: only the index lists it"};
+  if (error.code() != Code::kCorrupt) return error.Prepend(name);
+  return {Code::kCorrupt, name + " is " + KindOfDamage(error.message()) + ": " + error.message()};
 }
 
 Result<std::string> BlobStore::Get(const std::string& log, const Digest& digest) {
@@ -241,24 +330,12 @@ Result<std::string> BlobStore::Get(const std::string& log, const Digest& digest)
 
 Result<std::vector<Digest>> BlobStore::Missing(const std::string& log,
                                                std::span<const Digest> digests) const {
-  std::vector<Digest> asked;
+  std::vector<Digest> missing;
   std::set<Digest> seen;
   for (const Digest& digest : digests) {
-    if (seen.insert(digest).second) asked.push_back(digest);
-  }
-  std::vector<std::string> keys;
-  keys.reserve(asked.size());
-  for (const Digest& digest : asked) keys.push_back(Key(log, digest));
-  std::vector<rocksdb::PinnableSlice> sizes(asked.size());
-  std::vector<rocksdb::Status> found(asked.size());
-  rocks_->MultiGet(BlobFamily::kIndex, {keys.begin(), keys.end()}, &sizes, &found);
-  std::vector<Digest> missing;
-  for (size_t i = 0; i < asked.size(); ++i) {
-    if (found[i].IsNotFound()) {
-      missing.push_back(asked[i]);
-    } else {
-      RETURN_IF_ERROR(blob_rocks::Map(found[i], "look up " + Name(asked[i])));
-    }
+    if (!seen.insert(digest).second) continue;
+    ASSIGN_OR_RETURN(const auto size, db_->Get(Family::kChunkSizes, Key(log, digest)));
+    if (!size) missing.push_back(digest);
   }
   return missing;
 }
@@ -271,21 +348,13 @@ Status BlobStore::SetAside(const std::string& log, const Digest& digest, std::st
   if (status.code() != Code::kCorrupt) return status;
   if (chunk->empty()) *chunk = status.message();  // there is nothing else to keep
   const std::string key = Key(log, digest);
-  std::string size, before;
-  const rocksdb::Status known = rocks_->Get(BlobFamily::kIndex, key, &size);
-  RETURN_IF_ERROR(blob_rocks::Map(known, "look up " + Name(digest)));
-  const rocksdb::Status kept = rocks_->Get(BlobFamily::kAside, key, &before);
+  const auto before = db_->Get(Family::kAside, key);  // the first evidence stays, if it is readable
   rocksdb::WriteBatch batch;
-  if (!kept.ok()) batch.Put(rocks_->family(BlobFamily::kAside), key, *chunk);
-  batch.Delete(rocks_->family(BlobFamily::kChunks), key);
-  batch.Delete(rocks_->family(BlobFamily::kIndex), key);
-  RETURN_IF_ERROR(Fail(rocks_->Write(&batch)));
+  if (!before.ok() || !*before) batch.Put(db_->family(Family::kAside), key, *chunk);
+  RETURN_IF_ERROR(WriteAndDelete(log, digest, &batch));
   {
     MutexLock lock(&mutex_);
-    BlobStats::Log& held = stats_.logs[log];
-    --held.chunks;
-    if (size.size() == sizeof(uint64_t)) held.bytes -= ReadBigEndian64(size);
-    if (kept.IsNotFound()) ++stats_.aside;
+    if (before.ok() && !*before) ++stats_.aside;
     ++stats_.failed_checks;
     if (damages_.size() < kDamagesMax) damages_[{log, digest}] = status.message();
   }
@@ -302,15 +371,15 @@ std::string BlobStore::TakeDamage(const std::string& log, const Digest& digest) 
 
 Status BlobStore::CheckAll(const std::function<bool()>& go_on) {
   Status trouble;
-  std::unique_ptr<rocksdb::Iterator> index(rocks_->Scan(BlobFamily::kIndex));
-  for (index->SeekToFirst(); index->Valid(); index->Next()) {
-    ASSIGN_OR_RETURN(const auto entry, ParseEntry(*index));
+  PrefixScan sizes(*db_, Family::kChunkSizes, "");
+  for (sizes.SeekToFirst(); sizes.Valid(); sizes.Next()) {
+    ASSIGN_OR_RETURN(const auto entry, ParseEntry(sizes));
     const Status status = Get(entry.first.log, entry.first.digest).status();
     const bool is_known = status.code() == Code::kCorrupt || status.code() == Code::kNotFound;
     if (trouble.ok() && !is_known) trouble = status;
     if (!go_on()) return {Code::kCancelled, "not all chunks were checked"};
   }
-  RETURN_IF_ERROR(blob_rocks::Map(index->status(), "scan the index of chunks"));
+  RETURN_IF_ERROR(sizes.status());
   if (trouble.ok()) doubtful_ = false;
   return trouble;
 }
@@ -318,73 +387,49 @@ Status BlobStore::CheckAll(const std::function<bool()>& go_on) {
 // ---- Chunks that no record names ----------------------------------------------------------------
 
 Status BlobStore::Renew(const std::string& log, std::span<const Digest> digests) {
-  const auto now_us = static_cast<uint64_t>(WallUs());
   std::set<ChunkId> old;
+  rocksdb::WriteBatch batch;
   for (const Digest& digest : digests) {
-    std::string since;
-    const rocksdb::Status read = rocks_->Get(BlobFamily::kDefault, UnnamedKey(log, digest), &since);
-    if (read.ok() && ReadBigEndian64(since) + kDayUs < now_us) old.insert({log, digest});
+    const auto since = db_->Get(Family::kUnnamed, UnnamedKey(log, digest));
+    if (!since.ok() || !WaitsFromBefore(since->value_or(""), WallUs() - kDayUs)) continue;
+    old.insert({log, digest});
+    batch.Put(db_->family(Family::kUnnamed), UnnamedKey(log, digest), WaitsFromNow());
   }
   if (old.empty()) return {};
-  const Reservation reserved(this, old);
-  rocksdb::WriteBatch batch;
-  for (const ChunkId& id : old) {
-    batch.Put(rocks_->family(BlobFamily::kDefault), UnnamedKey(log, id.digest), Number(now_us));
-  }
-  RETURN_IF_ERROR(failure());
-  return Fail(rocks_->Write(&batch));
+  const Reservation reserved(this, std::move(old));
+  return Write(&batch);
 }
 
 Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us) {
-  const std::string prefix = kUnnamedPrefix + keys::LogPrefix(log);
   const int64_t since_us = now_us - kUnnamedUs;
   std::vector<Digest> old;
-  std::unique_ptr<rocksdb::Iterator> unnamed(rocks_->Scan(BlobFamily::kDefault));
-  for (unnamed->Seek(prefix); unnamed->Valid() && unnamed->key().starts_with(prefix);
-       unnamed->Next()) {
-    const std::string_view digest = unnamed->key().ToStringView().substr(prefix.size());
-    if (digest.size() != sizeof(Digest) || unnamed->value().size() != sizeof(uint64_t)) continue;
-    const uint64_t put_us = ReadBigEndian64(unnamed->value().ToStringView());
-    if (static_cast<int64_t>(put_us) < since_us) old.push_back(DigestFromBytes(digest));
+  PrefixScan scan(*db_, Family::kUnnamed, kUnnamedPrefix + keys::LogPrefix(log));
+  for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
+    if (scan.rest().size() != sizeof(Digest) || !WaitsFromBefore(scan.value(), since_us)) continue;
+    old.push_back(DigestFromBytes(scan.rest()));
   }
-  RETURN_IF_ERROR(blob_rocks::Map(unnamed->status(), "look for chunks without a record"));
-  for (const Digest& digest : old) RETURN_IF_ERROR(Collect(log, digest, since_us));
-  if (old.empty()) return {};
-  const std::string begin = keys::LogPrefix(log);
-  return rocks_->Compact(BlobFamily::kChunks, begin, keys::PrefixEnd(begin));
-}
-
-Status BlobStore::Collect(const std::string& log, const Digest& digest, int64_t since_us) {
-  const Reservation reserved(this, {{log, digest}});
-  RETURN_IF_ERROR(failure());
-  const std::string key = Key(log, digest);
-  std::string put, size;
-  // Somebody may have asked for it meanwhile.
-  const rocksdb::Status found = rocks_->Get(BlobFamily::kDefault, UnnamedKey(log, digest), &put);
-  if (!found.ok() || static_cast<int64_t>(ReadBigEndian64(put)) >= since_us) return {};
-  ASSIGN_OR_RETURN(const std::vector<uint64_t> documents, DocumentsWith(log, digest));
-  rocksdb::WriteBatch batch;
-  batch.Delete(rocks_->family(BlobFamily::kDefault), UnnamedKey(log, digest));
-  const bool held = documents.empty() && rocks_->Get(BlobFamily::kIndex, key, &size).ok();
-  if (held) {
-    batch.Delete(rocks_->family(BlobFamily::kChunks), key);
-    batch.Delete(rocks_->family(BlobFamily::kIndex), key);
+  RETURN_IF_ERROR(scan.status());
+  for (const Digest& digest : old) {
+    const Reservation reserved(this, {{log, digest}});
+    // Somebody may have asked for it meanwhile.
+    const auto since = db_->Get(Family::kUnnamed, UnnamedKey(log, digest));
+    if (!since.ok() || !WaitsFromBefore(since->value_or(""), since_us)) continue;
+    ASSIGN_OR_RETURN(const std::vector<uint64_t> documents, DocumentsWith(log, digest));
+    rocksdb::WriteBatch batch;
+    batch.Delete(db_->family(Family::kUnnamed), UnnamedKey(log, digest));
+    RETURN_IF_ERROR(documents.empty() ? WriteAndDelete(log, digest, &batch) : Write(&batch));
   }
-  RETURN_IF_ERROR(Fail(rocks_->Write(&batch)));
-  if (!held) return {};
-  MutexLock lock(&mutex_);
-  --stats_.logs[log].chunks;
-  stats_.logs[log].bytes -= ReadBigEndian64(size);
-  return {};
+  return old.empty() ? Status() : db_->Compact(Family::kChunks, keys::LogPrefix(log));
 }
 
 Status BlobStore::Remove(const std::string& log) {
   RETURN_IF_ERROR(failure());
   const std::string prefix = keys::LogPrefix(log);
-  RETURN_IF_ERROR(rocks_->Drop(BlobFamily::kDefault, kUnnamedPrefix + prefix));
-  for (const BlobFamily family :
-       {BlobFamily::kIndex, BlobFamily::kChunks, BlobFamily::kAside, BlobFamily::kLedger}) {
-    RETURN_IF_ERROR(rocks_->Drop(family, prefix));
+  RETURN_IF_ERROR(db_->Drop({Family::kUnnamed}, kUnnamedPrefix + prefix));
+  RETURN_IF_ERROR(
+      db_->Drop({Family::kChunkSizes, Family::kChunks, Family::kAside, Family::kLedger}, prefix));
+  for (const auto& [path, file] : BlobFilesOf(*db_)) {
+    if (file.garbage_blob_count > 0) RETURN_IF_ERROR(EraseBlobs(path, prefix));
   }
   const MutexLock lock(&mutex_);
   stats_.logs.erase(log);
@@ -395,56 +440,49 @@ Status BlobStore::Remove(const std::string& log) {
 
 Status BlobStore::SaveLedger(const std::string& log, const LedgerStep& step) {
   const std::string prefix = keys::LogPrefix(log);
-  rocksdb::ColumnFamilyHandle* const family = rocks_->family(BlobFamily::kLedger);
-  RETURN_IF_ERROR(failure());
+  rocksdb::ColumnFamilyHandle* const family = db_->family(Family::kLedger);
   rocksdb::WriteBatch batch;
   if (step.cut) {
-    std::unique_ptr<rocksdb::Iterator> saved(rocks_->Scan(BlobFamily::kLedger));
-    for (saved->Seek(prefix); saved->Valid() && saved->key().starts_with(prefix); saved->Next()) {
-      const std::string_view key = saved->key().ToStringView();
-      const std::string_view index =
-          key.substr(key.size() - std::min(key.size(), sizeof(uint64_t)));
-      if (key != prefix && ReadBigEndian64(index) > step.position.index) {
-        batch.Delete(family, saved->key());
+    PrefixScan saved(*db_, Family::kLedger, prefix);
+    for (saved.SeekToFirst(); saved.Valid(); saved.Next()) {
+      if (saved.rest().size() == kReferenceBytes && saved.Number() > step.position.index) {
+        batch.Delete(family, saved.key());
       }
     }
-    RETURN_IF_ERROR(blob_rocks::Map(saved->status(), "read a ledger of documents"));
+    RETURN_IF_ERROR(saved.status());
   }
   for (const DocumentChunks& document : step.documents) {
     for (const Digest& digest : document.chunks) {
-      batch.Put(family, Key(log, digest) + Number(document.index), {});
-      batch.Delete(rocks_->family(BlobFamily::kDefault), UnnamedKey(log, digest));
+      batch.Put(family, keys::WithNumber(Key(log, digest), document.index), {});
+      batch.Delete(db_->family(Family::kUnnamed), UnnamedKey(log, digest));
     }
   }
   batch.Put(family, prefix, EncodeLedgerPosition(step.position));
-  return Fail(rocks_->Write(&batch));
+  return Write(&batch);
 }
 
 // References and index are in the same order, so one pass over both finds the missing chunks.
 Result<LedgerStep> BlobStore::LoadLedger(const std::string& log) const {
-  const std::string prefix = keys::LogPrefix(log);
   LedgerStep ledger;
   std::map<uint64_t, std::vector<Digest>> missing;
-  std::unique_ptr<rocksdb::Iterator> saved(rocks_->Scan(BlobFamily::kLedger));
-  std::unique_ptr<rocksdb::Iterator> index(rocks_->Scan(BlobFamily::kIndex));
-  index->Seek(prefix);
-  for (saved->Seek(prefix); saved->Valid() && saved->key().starts_with(prefix); saved->Next()) {
-    std::string_view key = saved->key().ToStringView();
-    if (key == prefix) {
-      ASSIGN_OR_RETURN(ledger.position, DecodeLedgerPosition(saved->value().ToStringView()));
+  PrefixScan saved(*db_, Family::kLedger, keys::LogPrefix(log));
+  PrefixScan held(*db_, Family::kChunkSizes, keys::LogPrefix(log));
+  held.SeekToFirst();
+  for (saved.SeekToFirst(); saved.Valid(); saved.Next()) {
+    if (saved.rest().empty()) {
+      ASSIGN_OR_RETURN(ledger.position, DecodeLedgerPosition(saved.value()));
       continue;
     }
-    if (key.size() != prefix.size() + sizeof(Digest) + sizeof(uint64_t)) {
-      return Status(Code::kCorrupt, "a ledger of documents is malformed", blob_rocks::kDamagedHint);
+    if (saved.rest().size() != kReferenceBytes) {
+      return Status(Code::kCorrupt, "a ledger of documents is malformed", kDamagedHint);
     }
-    const uint64_t document = ReadBigEndian64(key.substr(key.size() - sizeof(uint64_t)));
-    key.remove_suffix(sizeof(uint64_t));
-    while (index->Valid() && index->key().ToStringView() < key) index->Next();
-    if (index->Valid() && index->key().ToStringView() == key) continue;
-    missing[document].push_back(DigestFromBytes(key.substr(prefix.size())));
+    const std::string_view digest = saved.rest().substr(0, sizeof(Digest));
+    while (held.Valid() && held.rest() < digest) held.Next();
+    if (held.Valid() && held.rest() == digest) continue;
+    missing[saved.Number()].push_back(DigestFromBytes(digest));
   }
-  RETURN_IF_ERROR(blob_rocks::Map(saved->status(), "read a ledger of documents"));
-  RETURN_IF_ERROR(blob_rocks::Map(index->status(), "scan the index of chunks"));
+  RETURN_IF_ERROR(saved.status());
+  RETURN_IF_ERROR(held.status());
   for (auto& [document, chunks] : missing) {
     ledger.documents.push_back({document, std::move(chunks)});
   }
@@ -454,28 +492,22 @@ Result<LedgerStep> BlobStore::LoadLedger(const std::string& log) const {
 Result<BlobStore::Named> BlobStore::NamedChunk(const std::string& log,
                                                std::string_view from) const {
   const std::string prefix = keys::LogPrefix(log);
-  std::unique_ptr<rocksdb::Iterator> saved(rocks_->Scan(BlobFamily::kLedger));
+  PrefixScan saved(*db_, Family::kLedger, prefix);
   for (const std::string& start : {prefix + std::string(from), prefix + '\0'}) {
-    saved->Seek(start);
-    RETURN_IF_ERROR(blob_rocks::Map(saved->status(), "read a ledger of documents"));
-    if (!saved->Valid() || !saved->key().starts_with(prefix)) continue;
-    const std::string_view rest = saved->key().ToStringView().substr(prefix.size());
-    if (rest.size() != sizeof(Digest) + sizeof(uint64_t)) continue;
-    return Named{DigestFromBytes(rest.substr(0, sizeof(Digest))),
-                 ReadBigEndian64(rest.substr(sizeof(Digest)))};
+    saved.Seek(start);
+    RETURN_IF_ERROR(saved.status());
+    if (!saved.Valid() || saved.rest().size() != kReferenceBytes) continue;
+    return Named{DigestFromBytes(saved.rest().substr(0, sizeof(Digest))), saved.Number()};
   }
   return Status(Code::kNotFound, "log " + log + " names no documents");
 }
 
 Result<std::vector<uint64_t>> BlobStore::DocumentsWith(const std::string& log,
                                                        const Digest& digest) const {
-  const std::string prefix = Key(log, digest);
   std::vector<uint64_t> documents;
-  std::unique_ptr<rocksdb::Iterator> saved(rocks_->Scan(BlobFamily::kLedger));
-  for (saved->Seek(prefix); saved->Valid() && saved->key().starts_with(prefix); saved->Next()) {
-    documents.push_back(ReadBigEndian64(saved->key().ToStringView().substr(prefix.size())));
-  }
-  RETURN_IF_ERROR(blob_rocks::Map(saved->status(), "read a ledger of documents"));
+  PrefixScan saved(*db_, Family::kLedger, Key(log, digest));
+  for (saved.SeekToFirst(); saved.Valid(); saved.Next()) documents.push_back(saved.Number());
+  RETURN_IF_ERROR(saved.status());
   return documents;
 }
 
@@ -496,6 +528,6 @@ BlobStats BlobStore::Stats() const {
   return stats;
 }
 
-uint64_t BlobStore::DiskBytes() const { return DiskBytesAt(rocks_->dir()); }
+uint64_t BlobStore::DiskBytes() const { return DiskBytesAt(db_->dir()); }
 
 }  // namespace kembar

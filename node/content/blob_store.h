@@ -6,7 +6,7 @@
 // It is a RocksDB database of its own in DATA/blobs, so that large contents enlarge neither the
 // log's write-ahead log nor its compactions. Contents go to blob files, which compaction never
 // rewrites. A small index lists the chunks that are held. A chunk that a record has named is
-// never deleted, so every version of a document stays readable.
+// never deleted, so every version of a document stays readable. docs/FORMAT.md lists the keys.
 //
 // Crash contract: when Put returns OK, its chunks are durable. After a crash, a Put that did not
 // return has stored all its chunks or none. After a failed write the store is closed for writing,
@@ -38,15 +38,16 @@
 #include "replicator/content/message.h"
 #include "replicator/schema/limits.h"
 
+namespace rocksdb {
+class WriteBatch;
+}
+
 namespace kembar {
 
-namespace blob_rocks {
 class Database;
-}
 
 struct BlobStoreOptions {
   std::string dir;
-  size_t block_cache_bytes = size_t{16} << 20;
   size_t write_buffer_bytes = size_t{32} << 20;
   uint64_t reserve_bytes = 0;  // a Put that would leave less free on the disk is refused
   // Receives warnings (RocksDB's, and damaged blob files), one line at a time, from any thread.
@@ -144,19 +145,20 @@ class BlobStore {
 
  private:
   class Reservation;
-  BlobStore(std::unique_ptr<blob_rocks::Database> rocks, const BlobStoreOptions& options);
+  explicit BlobStore(const BlobStoreOptions& options);
   Result<bool> HasRoom(uint64_t bytes) const;
   // kCorrupt: `*chunk` is what can still be read.
   Status Read(const std::string& log, const Digest& digest, std::string* chunk) const;
   Status SetAside(const std::string& log, const Digest& digest, std::string* chunk);
   Status CountAll();
-  Status Collect(const std::string& log, const Digest& digest, int64_t since_us);
-  Status Fail(const Status& status);
+  Status Write(rocksdb::WriteBatch* batch);  // a failure closes the store
+  // The same write also deletes this chunk, if it is held. The caller must have reserved it.
+  Status WriteAndDelete(const std::string& log, const Digest& digest, rocksdb::WriteBatch* batch);
 
-  const std::unique_ptr<blob_rocks::Database> rocks_;
+  std::unique_ptr<Database> db_;
   std::atomic<uint64_t> reserve_bytes_;
   const std::function<void(std::string_view)> warn_;
-  std::atomic<bool> doubtful_;
+  std::atomic<bool> doubtful_ = false;
   OnStoredFn on_stored_;
   OnDamageFn on_damage_;
 

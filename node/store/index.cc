@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// index.cc — see index.h.
+// index.cc — see index.h. Also the methods of RocksStore that open and read the index.
 #include "node/store/index.h"
 
-#include <rocksdb/options.h>
-#include <rocksdb/perf_level.h>
 #include <rocksdb/sst_file_writer.h>
 
 #include <algorithm>
+#include <optional>
+#include <vector>
 
-#include "node/store/keys.h"
-#include "replicator/base/bytes.h"
-#include "replicator/log/item_index.h"
+#include "node/store/log_scan.h"
+#include "node/store/rocks_store.h"
 
 namespace kembar {
 namespace {
@@ -19,14 +18,14 @@ constexpr size_t kUnstoredBytesMax = size_t{8} << 20;
 // With at least this many entries, a file costs less than single writes.
 constexpr size_t kFileEntriesMin = 10'000;
 constexpr size_t kNewestBytes = 8 + kBriefVersionBytes;
+constexpr size_t kRebuildBytes = size_t{4} << 20;  // of records, in one write
+constexpr uint64_t kRecordsBetweenReports = 1'000'000;
+// If this changes, the index is rebuilt from the log.
+constexpr char kIndexFormat[] = "5";
+// The index gets 1/kIndexPart of the memory for writes.
+constexpr size_t kIndexPart = 4;
 
-rocksdb::Slice SliceOf(std::string_view text) { return {text.data(), text.size()}; }
-
-std::string IndexValue(uint64_t index) {
-  std::string value;
-  AppendBigEndian64(&value, index);
-  return value;
-}
+using IndexEntry = std::pair<std::string_view, std::string_view>;  // key, value
 
 // Adds the value for family `newest` to `out`, from the entry of an item's newest version.
 void AppendNewest(std::string_view version_key, std::string_view value, std::string* out) {
@@ -51,125 +50,73 @@ std::vector<IndexEntry> EntriesOf(std::string_view list) {
   return entries;
 }
 
-}  // namespace
-
-ItemScan::ItemScan(const View& view, Family some, Family many, const std::string& prefix)
-    : some_(view, some, prefix), many_(view, many, prefix) {
-  Seek(prefix);
-}
-
-void ItemScan::Seek(const std::string& target) {
-  some_.Seek(target);
-  many_.Seek(target);
-  Choose();
-}
-
-void ItemScan::SkipTo(const std::string& target) {
-  some_.SkipTo(target);
-  many_.SkipTo(target);
-  Choose();
-}
-
-void ItemScan::Next() {
-  PrefixScan& other = at_ == &some_ ? many_ : some_;
-  if (other.Valid() && other.key() == at_->key()) other.Next();
-  at_->Next();
-  Choose();
-}
-
-// Both families may have an item's newest version. Then the higher index is right, which has the
-// lower value. After a crash, both may have the same version.
-void ItemScan::Choose() {
-  at_ = &some_;
-  if (!many_.Valid()) return;
-  const int order = some_.Valid() ? many_.key().compare(some_.key()) : -1;
-  if (order < 0 || (order == 0 && many_.value() < some_.value())) at_ = &many_;
-}
-
-Status ItemScan::status() const {
-  RETURN_IF_ERROR(some_.status());
-  return many_.status();
-}
-
-void IndexEntries::Add(const std::string& log, std::span<const RecordView> records,
-                       const LogEnd& end) {
-  std::string key = keys::ItemsPrefix(log);
-  const size_t names_at = key.size();
-  std::string value;
-  for (const RecordView& record : records) {
-    if (IsItem(record.kind)) {
-      EncodeItemVersion(record, &value);
-      ForIndexedNames(record, [&](std::string_view name) {
-        key.resize(names_at);
-        key = keys::VersionKey(keys::WithItem(std::move(key), record.package, name), record.index);
-        bytes += AddEntry(key, value, &versions[key.size()]);
-      });
-    }
-    // All records of a source's batch share one position, which is written once.
-    const RecordView* const next = &record == &records.back() ? nullptr : &record + 1;
-    if (!record.source.empty() &&
-        (next == nullptr || next->source != record.source || next->position != record.position)) {
-      bytes += AddEntry(keys::PositionKey(log, record.source, record.position),
-                        IndexValue(record.index), &positions);
-    }
+// Walks the entries of items in order, whichever of two families holds them.
+class ItemScan {
+ public:
+  // Scans the entries whose keys begin with `prefix`, starting at the first.
+  ItemScan(const View& view, Family some, Family many, const std::string& prefix)
+      : some_(view, some, prefix), many_(view, many, prefix) {
+    Seek(prefix);
   }
-  ends[log] = end;
+  void Seek(const std::string& target) {
+    some_.Seek(target);
+    many_.Seek(target);
+    Choose();
+  }
+
+  void SkipTo(const std::string& target) {
+    some_.SkipTo(target);
+    many_.SkipTo(target);
+    Choose();
+  }
+
+  void Next() {
+    PrefixScan& other = at_ == &some_ ? many_ : some_;
+    if (other.Valid() && other.key() == at_->key()) other.Next();
+    at_->Next();
+    Choose();
+  }
+
+  bool Valid() const { return at_->Valid(); }
+  std::string_view key() const { return at_->key(); }
+  std::string_view value() const { return at_->value(); }
+  Status status() const { return some_.status().ok() ? many_.status() : some_.status(); }
+
+ private:
+  // Both families may have an item's newest version. Then the higher index is right, which has the
+  // lower value. After a crash, both may have the same version.
+  void Choose() {
+    at_ = &some_;
+    if (!many_.Valid()) return;
+    const int order = some_.Valid() ? many_.key().compare(some_.key()) : -1;
+    if (order < 0 || (order == 0 && many_.value() < some_.value())) at_ = &many_;
+  }
+
+  PrefixScan some_;
+  PrefixScan many_;
+  PrefixScan* at_ = nullptr;
+};
+
+// Puts sorted entries into `batch`, for family `some`. Many become a file of family `many`.
+Status StoreSorted(const Database& db, Family some, Family many,
+                   std::span<const IndexEntry> entries, rocksdb::WriteBatch* batch) {
+  if (entries.size() < kFileEntriesMin) {
+    for (const auto& [key, value] : entries) batch->Put(db.family(some), key, value);
+    return {};
+  }
+  const std::string path = db.dir() + "/new";  // overwrites one left by a crash
+  rocksdb::ColumnFamilyHandle* const family = db.family(many);
+  rocksdb::SstFileWriter file(rocksdb::EnvOptions(), db.rocks()->GetOptions(family), family);
+  RETURN_IF_ERROR(db.Map(file.Open(path), "write"));
+  for (const auto& [key, value] : entries) RETURN_IF_ERROR(db.Map(file.Put(key, value), "write"));
+  RETURN_IF_ERROR(db.Map(file.Finish(), "write"));
+  rocksdb::IngestExternalFileOptions options;
+  options.move_files = true;
+  options.write_global_seqno = false;
+  return db.Map(db.rocks()->IngestExternalFile(family, {path}, options), "write");
 }
 
-void IndexEntries::Add(const IndexEntries& later) {
-  for (const auto& [size, more] : later.versions) versions[size] += more;
-  positions += later.positions;
-  for (const auto& [log, end] : later.ends) ends[log] = end;
-  bytes += later.bytes;
-}
-
-Status IndexWriter::Add(const IndexEntries& entries) {
-  MutexLock lock(&mutex_);
-  RETURN_IF_ERROR(failed_);
-  const bool were_few = waiting_.bytes < kUnstoredBytesMax;
-  waiting_.Add(entries);
-  const bool are_few = waiting_.bytes < kUnstoredBytesMax;
-  const bool too_many = waiting_.bytes >= kUnstoredBytesMax * 3 / 2;
-  lock.Unlock();
-  if (too_many) return Store();
-  if (were_few && !are_few)
-    worker_.Run([this] { Store().IgnoreError(); });  // the next call returns it
-  return {};
-}
-
-Status IndexWriter::Store() {
-  const MutexLock storing(&storing_);
-  return StoreWaiting();
-}
-
-Status IndexWriter::Rewind(rocksdb::WriteBatch* changes) {
-  const MutexLock storing(&storing_);
-  RETURN_IF_ERROR(StoreWaiting());
-  RETURN_IF_ERROR(Remember(Write(changes)));
-  return Remember(engine_.FlushIndex());
-}
-
-void IndexWriter::Forget() {
-  const MutexLock storing(&storing_);
-  const MutexLock lock(&mutex_);
-  waiting_ = {};
-  failed_ = {};
-}
-
-Status IndexWriter::StoreWaiting() {
-  MutexLock lock(&mutex_);
-  if (!failed_.ok() || waiting_.ends.empty()) return failed_;
-  const IndexEntries entries = std::exchange(waiting_, {});
-  lock.Unlock();
-  return Remember(Store(entries));
-}
-
-Status IndexWriter::Remember(const Status& status) {
-  const MutexLock lock(&mutex_);
-  return failed_ = status;
-}
-
-Status IndexWriter::Store(const IndexEntries& entries) const {
+Status StoreEntries(const IndexEntries& entries, Database* db) {
   rocksdb::WriteBatch batch;
   // The rows of a table are often numbered, and are copied in that order. Numbers of equal length
   // sort as texts, so the files of a table do not overlap, and RocksDB never has to merge them.
@@ -188,86 +135,363 @@ Status IndexWriter::Store(const IndexEntries& entries) const {
       AppendNewest(key, value, &values);
       newest.emplace_back(item, std::string_view(values).substr(values.size() - kNewestBytes));
     }
-    RETURN_IF_ERROR(StoreEntries(Family::kItems, Family::kManyItems, versions, &batch));
-    RETURN_IF_ERROR(StoreEntries(Family::kNewest, Family::kManyNewest, newest, &batch));
+    RETURN_IF_ERROR(StoreSorted(*db, Family::kItems, Family::kManyItems, versions, &batch));
+    RETURN_IF_ERROR(StoreSorted(*db, Family::kNewest, Family::kManyNewest, newest, &batch));
   }
   for (const auto& [key, value] : EntriesOf(entries.positions)) {
-    batch.Put(engine_.family(Family::kPositions), SliceOf(key), SliceOf(value));
+    batch.Put(db->family(Family::kPositions), key, value);
   }
   for (const auto& [log, end] : entries.ends) {
-    batch.Put(engine_.family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
+    batch.Put(db->family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
   }
-  return Write(&batch);
+  return db->Write(&batch);
 }
 
-Status IndexWriter::StoreEntries(Family some, Family many, std::span<const IndexEntry> entries,
-                                 rocksdb::WriteBatch* batch) const {
-  if (entries.size() < kFileEntriesMin) {
-    for (const auto& [key, value] : entries) {
-      batch->Put(engine_.family(some), SliceOf(key), SliceOf(value));
-    }
-    return {};
-  }
-  rocksdb::DB* const db = engine_.db(many);
-  rocksdb::ColumnFamilyHandle* const family = engine_.family(many);
-  const std::string path = engine_.index_dir() + "/new";  // overwrites one left by a crash
-  rocksdb::SstFileWriter file(rocksdb::EnvOptions(), db->GetOptions(family), family);
-  rocksdb::Status status = file.Open(path);
-  for (auto it = entries.begin(); status.ok() && it != entries.end(); ++it) {
-    status = file.Put(SliceOf(it->first), SliceOf(it->second));
-  }
-  if (status.ok()) status = file.Finish();
-  rocksdb::IngestExternalFileOptions options;
-  options.move_files = true;
-  options.write_global_seqno = false;
-  if (status.ok()) status = db->IngestExternalFile(family, {path}, options);
-  return RocksEngine::Map(status, "write " + path);
-}
-
-Status IndexWriter::Write(rocksdb::WriteBatch* batch) const {
-  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);  // see RocksWriter::Commit
-  return RocksEngine::Map(engine_.db(Family::kItems)->Write(Unlogged(), batch),
-                          "write " + engine_.index_dir());
-}
-
-void RemoveFromIndex(const RocksEngine& engine, const std::string& log,
-                     rocksdb::WriteBatch* changes) {
-  const std::string begin = keys::LogPrefix(log);
-  for (const Family family : kIndexFamilies) {
-    changes->DeleteRange(engine.family(family), begin, keys::PrefixEnd(begin));
-  }
-}
-
-Status RemoveFromIndex(const RocksEngine& engine, const std::string& log, const RecordView& record,
-                       uint64_t after, ItemScan* versions, rocksdb::WriteBatch* changes) {
+// Removes the entries of `record`, for a truncation after record `after`. `versions` is a scan of
+// all versions in the log.
+Status RemoveEntries(const Database& db, const std::string& log, const RecordView& record,
+                     uint64_t after, ItemScan* versions, rocksdb::WriteBatch* changes) {
   if (!record.source.empty()) {
-    changes->Delete(engine.family(Family::kPositions),
+    changes->Delete(db.family(Family::kPositions),
                     keys::PositionKey(log, record.source, record.position));
   }
   if (!IsItem(record.kind)) return {};
   ForIndexedNames(record, [&](std::string_view name) {
     const std::string item = keys::ItemKey(log, record.package, name);
     for (const Family family : {Family::kItems, Family::kManyItems}) {
-      changes->Delete(engine.family(family), keys::VersionKey(item, record.index));
+      changes->Delete(db.family(family), keys::VersionKey(item, record.index));
     }
-    changes->Delete(engine.family(Family::kManyNewest), item);
+    changes->Delete(db.family(Family::kManyNewest), item);
     versions->Seek(keys::VersionKey(item, after));
     if (versions->Valid() && versions->key().starts_with(item)) {
       std::string newest;
       AppendNewest(versions->key(), versions->value(), &newest);
-      changes->Put(engine.family(Family::kNewest), item, newest);
+      changes->Put(db.family(Family::kNewest), item, newest);
     } else {
-      changes->Delete(engine.family(Family::kNewest), item);
+      changes->Delete(db.family(Family::kNewest), item);
     }
   });
   return versions->status();
 }
 
-void EndPositionAt(const RocksEngine& engine, const std::string& log, const RecordView& record,
-                   rocksdb::WriteBatch* changes) {
-  if (record.source.empty()) return;
-  changes->Put(engine.family(Family::kPositions),
-               keys::PositionKey(log, record.source, record.position), IndexValue(record.index));
+Status Malformed(const std::string& log, std::string_view what) {
+  return {Code::kCorrupt, "log " + log + ": the index holds " + std::string(what), kRebuildHint};
+}
+
+// The last index of a source's batch, as it is stored under the batch's position.
+Result<uint64_t> LastIndexIn(const std::string& log, std::string_view value) {
+  if (value.size() != 8) return Malformed(log, "a malformed position");
+  return ReadBigEndian64(value);
+}
+
+// The record index at the end of a version's key (keys::VersionKey).
+uint64_t VersionIndex(std::string_view key) { return ~ReadBigEndian64(key.substr(key.size() - 8)); }
+
+// Decodes the stored value into `version`, and keeps the names in it.
+Status DecodeInto(const std::string& log, uint64_t index, std::string_view value,
+                  ItemVersion* version) {
+  const bool brief = value.size() == kBriefVersionBytes;
+  Result<ItemVersion> decoded = brief ? DecodeBriefVersion(value) : DecodeItemVersion(value);
+  if (!decoded.ok()) return CorruptAt(log, index, decoded.status().message());
+  decoded->package = std::move(version->package);
+  decoded->item = std::move(version->item);
+  decoded->index = index;
+  *version = *std::move(decoded);
+  return {};
+}
+
+// Visits the versions of one item, from record `from` to the oldest. `item` is the item's key, and
+// `version` has its names.
+Result<Visit> VisitVersions(const std::string& log, const std::string& item, uint64_t from,
+                            const ItemIndex::ItemVisitor& each, ItemScan* versions,
+                            ItemVersion* version) {
+  versions->SkipTo(keys::VersionKey(item, from));
+  for (; versions->Valid() && versions->key().starts_with(item); versions->Next()) {
+    RETURN_IF_ERROR(DecodeInto(log, VersionIndex(versions->key()), versions->value(), version));
+    const Visit next = each(*version);
+    if (next != Visit::kNext) return next;
+  }
+  return Visit::kNextItem;
+}
+
+}  // namespace
+
+// ---- Writing -----------------------------------------------------------------------------------
+
+void IndexEntries::Add(const std::string& log, std::span<const RecordView> records,
+                       const LogEnd& end) {
+  std::string key = keys::ItemsPrefix(log);  // its memory is used again for each entry
+  const size_t names_at = key.size();
+  std::string value;
+  for (const RecordView& record : records) {
+    if (IsItem(record.kind)) {
+      EncodeItemVersion(record, &value);
+      ForIndexedNames(record, [&](std::string_view name) {
+        key.resize(names_at);
+        key = keys::WithText(std::move(key), record.package);
+        key = keys::VersionKey(keys::WithText(std::move(key), name), record.index);
+        bytes += AddEntry(key, value, &versions[key.size()]);
+      });
+    }
+    // All records of a source's batch share one position, which is written once.
+    const RecordView* const next = &record == &records.back() ? nullptr : &record + 1;
+    if (!record.source.empty() &&
+        (next == nullptr || next->source != record.source || next->position != record.position)) {
+      bytes += AddEntry(keys::PositionKey(log, record.source, record.position),
+                        keys::WithNumber({}, record.index), &positions);
+    }
+  }
+  ends[log] = end;
+}
+
+Status IndexWriter::Add(const IndexEntries& entries) {
+  MutexLock lock(&mutex_);
+  RETURN_IF_ERROR(failed_);
+  const bool were_few = waiting_.bytes < kUnstoredBytesMax;
+  for (const auto& [size, more] : entries.versions) waiting_.versions[size] += more;
+  waiting_.positions += entries.positions;
+  for (const auto& [log, end] : entries.ends) waiting_.ends[log] = end;
+  waiting_.bytes += entries.bytes;
+  const bool are_few = waiting_.bytes < kUnstoredBytesMax;
+  const bool too_many = waiting_.bytes >= kUnstoredBytesMax * 3 / 2;
+  lock.Unlock();
+  if (too_many) return Store();
+  if (were_few && !are_few)
+    worker_.Run([this] { Store().IgnoreError(); });  // the next call returns it
+  return {};
+}
+
+Status IndexWriter::Store() {
+  const MutexLock storing(&storing_);
+  return StoreWaiting();
+}
+
+Status IndexWriter::StoreWaiting() {
+  MutexLock lock(&mutex_);
+  if (!failed_.ok() || waiting_.ends.empty()) return failed_;
+  const IndexEntries entries = std::exchange(waiting_, {});
+  lock.Unlock();
+  return Remember(StoreEntries(entries, db_.get()));
+}
+
+Status IndexWriter::Remember(const Status& status) {
+  const MutexLock lock(&mutex_);
+  return failed_ = status;
+}
+
+Status IndexWriter::Change(rocksdb::WriteBatch* changes) {
+  const MutexLock storing(&storing_);
+  RETURN_IF_ERROR(StoreWaiting());
+  RETURN_IF_ERROR(Remember(db_->Write(changes)));
+  return Remember(db_->Flush());
+}
+
+Status IndexWriter::Remove(const std::string& log) {
+  const std::string begin = keys::LogPrefix(log);
+  rocksdb::WriteBatch changes;
+  for (const Family family : kIndexFamilies) {
+    changes.DeleteRange(db_->family(family), begin, keys::PrefixEnd(begin));
+  }
+  return Change(&changes);
+}
+
+Status IndexWriter::Truncate(const View& records, const std::string& log, const LogEnd& end,
+                             uint64_t last_index) {
+  RETURN_IF_ERROR(Store());
+  const View view(*db_);
+  ItemScan versions(view, Family::kItems, Family::kManyItems, keys::ItemsPrefix(log));
+  rocksdb::WriteBatch changes;
+  LogScan scan(records, log);
+  const uint64_t after = end.last_index;
+  for (uint64_t index = after + 1; index <= last_index; ++index) {
+    scan.Seek(index);
+    ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
+    RETURN_IF_ERROR(RemoveEntries(*db_, log, record, after, &versions, &changes));
+  }
+  if (after > 0) {
+    // The truncation may cut a source's batch in two. What remains of it ends here.
+    scan.Seek(after);
+    ASSIGN_OR_RETURN(const RecordView last, scan.Decode(after));
+    if (!last.source.empty()) {
+      changes.Put(db_->family(Family::kPositions),
+                  keys::PositionKey(log, last.source, last.position), keys::WithNumber({}, after));
+    }
+  }
+  changes.Put(db_->family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
+  return Change(&changes);
+}
+
+// ---- Opening and reading -----------------------------------------------------------------------
+
+Status RocksStore::OpenIndex(DatabaseOptions options, const IndexProgress& progress) {
+  options.dir += "/index";
+  options.families = kIndexFamilies;
+  options.write_buffer_bytes /= kIndexPart;
+  options.logged = false;
+  ASSIGN_OR_RETURN(std::unique_ptr<Database> db, Database::Open(std::move(options)));
+  RETURN_IF_ERROR(db->CheckFormat(Family::kPositions, keys::NodeKey("format"), kIndexFormat));
+  index_ = std::make_unique<IndexWriter>(std::move(db));
+  ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
+  for (const std::string& log : logs) RETURN_IF_ERROR(BringIndexUp(log, progress));
+  return index_->Store();
+}
+
+// Continues from the record that the index has reached, if that record is still a part of this log.
+// Otherwise it starts from the beginning.
+Status RocksStore::BringIndexUp(const std::string& log, const IndexProgress& progress) {
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+  ASSIGN_OR_RETURN(LogEnd applied,
+                   ReadEnd(View(index_->db()), Family::kPositions, keys::AppliedKey(log)));
+  // A replica can't start without these. They are read now, while the index can still be rebuilt.
+  RETURN_IF_ERROR(LastPositions(log).status());
+  if (applied == end) return {};
+  const Result<Digest> root = RootAt(log, applied.last_index);
+  if (!root.ok() || *root != applied.root) {
+    applied = {.last_index = 0, .root = merkle::EmptyRoot()};
+    RETURN_IF_ERROR(index_->Remove(log));
+  }
+  uint64_t reported = 0;
+  while (applied.last_index < end.last_index) {
+    ASSIGN_OR_RETURN(const FrameBatch frames,
+                     Read(log, applied.last_index + 1, end.last_index, kRebuildBytes));
+    ASSIGN_OR_RETURN(const auto records, ViewRecords(frames).Prepend("log " + log));
+    applied = {.last_index = frames.last_index(), .root = frames.root};
+    IndexEntries entries;
+    entries.Add(log, records, applied);
+    RETURN_IF_ERROR(index_->Add(entries));
+    const bool done = applied.last_index == end.last_index;
+    if (!progress || (!done && applied.last_index < reported + kRecordsBetweenReports)) continue;
+    reported = applied.last_index;
+    progress(log, reported, end.last_index);
+  }
+  return {};
+}
+
+// Two seeks for each source: to its last position, then past it.
+Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) const {
+  RETURN_IF_ERROR(index_->Store());
+  const View view(index_->db());
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kPositions, keys::AppliedKey(log)));
+  Positions positions;
+  PrefixScan scan(view, Family::kPositions, keys::PositionsPrefix(log));
+  scan.SeekToFirst();
+  while (scan.Valid()) {
+    keys::Parser first(scan.rest());
+    const std::string source = first.Str();
+    if (!first.ok()) return Malformed(log, "a malformed position");
+    scan.SeekForPrev(keys::PositionKey(log, source, UINT64_MAX));
+    RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+    if (!scan.Valid()) return Malformed(log, "a malformed position");
+    const uint64_t position = scan.Number();
+    ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
+    if (index > end.last_index) {
+      return CorruptAt(log, index, "a position of source " + source + " beyond the log's end");
+    }
+    positions[source] = {position, index};
+    scan.Seek(keys::PrefixEnd(keys::WithText(keys::PositionsPrefix(log), source)));
+  }
+  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+  return positions;
+}
+
+Status RocksStore::MarkStale() {
+  rocksdb::WriteBatch changes;
+  changes.Delete(index_->db().family(Family::kPositions), keys::NodeKey("format"));
+  return index_->Change(&changes).Prepend("mark the index as stale");
+}
+
+Status RocksStore::VisitPositions(const std::string& log, const PositionVisitor& each) const {
+  RETURN_IF_ERROR(index_->Store());
+  PrefixScan scan(index_->db(), Family::kPositions, keys::PositionsPrefix(log));
+  for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
+    keys::Parser key(scan.rest());
+    const std::string source = key.Str();
+    const uint64_t position = key.Number();
+    if (!key.AtEnd()) return Malformed(log, "a malformed position");
+    ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
+    each(source, {position, index});
+  }
+  return scan.status().Prepend("log " + log);
+}
+
+Result<uint64_t> RocksStore::FindPosition(const std::string& log, const std::string& source,
+                                          uint64_t position) const {
+  RETURN_IF_ERROR(index_->Store());
+  const std::string key = keys::PositionKey(log, source, position);
+  ASSIGN_OR_RETURN(const auto value, index_->db().Get(Family::kPositions, key));
+  return value ? LastIndexIn(log, *value) : uint64_t{0};
+}
+
+// Sources append often, so the wanted batch is usually near the last one.
+Result<SourcePosition> RocksStore::LastPosition(const std::string& log, const std::string& source,
+                                                uint64_t as_of) const {
+  RETURN_IF_ERROR(index_->Store());
+  PrefixScan scan(index_->db(), Family::kPositions,
+                  keys::WithText(keys::PositionsPrefix(log), source));
+  for (scan.SeekToLast(); scan.Valid(); scan.Prev()) {
+    ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
+    if (index <= as_of) return SourcePosition{scan.Number(), index};
+  }
+  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+  return SourcePosition();
+}
+
+Status RocksStore::VisitItems(const std::string& log, const ItemRange& range,
+                              const ItemVisitor& each) const {
+  RETURN_IF_ERROR(index_->Store());
+  const View view(index_->db());
+  const std::string& wanted = range.item_prefix;
+  const std::string all = keys::ItemsPrefix(log);
+  const auto first_of = [&](const std::string& package) {
+    return keys::WithTextPrefix(keys::WithText(all, package), wanted);
+  };
+  const auto after = [&](const std::string& package) {
+    return keys::PrefixEnd(keys::WithText(all, package));
+  };
+  const std::string prefix = range.package.empty() ? all : first_of(range.package);
+  ItemScan versions(view, Family::kItems, Family::kManyItems, prefix);
+  std::optional<ItemScan> newest;
+  if (range.brief) newest.emplace(view, Family::kNewest, Family::kManyNewest, prefix);
+  ItemScan& items = newest ? *newest : versions;
+  while (items.Valid()) {
+    const std::string item(newest ? items.key() : keys::ItemKeyOf(items.key()));
+    keys::Parser key(std::string_view(item).substr(all.size()));
+    ItemVersion version;
+    version.package = key.Str();
+    version.item = key.Str();
+    if (!key.AtEnd() || items.value().size() < kNewestBytes) {
+      return Malformed(log, "a malformed item");
+    }
+    if (!range.statements && version.item.starts_with(kStatement)) {
+      items.SkipTo(keys::PrefixEnd(item));
+      continue;
+    }
+    if (!version.item.starts_with(wanted)) {
+      items.SkipTo(version.item < wanted ? first_of(version.package) : after(version.package));
+      continue;
+    }
+    Visit next = Visit::kWhole;
+    uint64_t from = range.as_of;
+    const uint64_t index = newest ? VersionIndex(items.value().substr(0, 8)) : 0;
+    if (index > 0 && index <= range.as_of) {
+      RETURN_IF_ERROR(DecodeInto(log, index, items.value().substr(8), &version));
+      next = each(version);
+      from = next == Visit::kNext ? index - 1 : index;
+    }
+    if (next == Visit::kNext || next == Visit::kWhole) {
+      ASSIGN_OR_RETURN(next, VisitVersions(log, item, from, each, &versions, &version));
+    }
+    if (next == Visit::kStop) return {};
+    if (next == Visit::kNextPackage) {
+      items.SkipTo(after(version.package));
+    } else if (newest) {
+      items.Next();
+    } else {
+      items.SkipTo(keys::PrefixEnd(item));
+    }
+  }
+  RETURN_IF_ERROR(versions.status());
+  return items.status();
 }
 
 }  // namespace kembar

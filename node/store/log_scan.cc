@@ -7,18 +7,38 @@
 #include <memory>
 
 #include "node/service/compression.h"
-#include "node/store/keys.h"
-#include "node/store/view.h"
+#include "node/store/rocks_store.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
-
 namespace {
 
 // RocksDB compresses smaller blocks together with their neighbours.
 constexpr size_t kSmallBlockBytes = 4'096;
 
+std::string PlaceOfRecord(const std::string& log, uint64_t index) {
+  return "log " + log + " index " + std::to_string(index);
+}
+
 }  // namespace
+
+Status CorruptAt(const std::string& log, uint64_t index, std::string_view what) {
+  return {Code::kCorrupt, PlaceOfRecord(log, index) + ": " + std::string(what), kRebuildHint};
+}
+
+Result<RecordView> CheckFrame(const std::string& log, uint64_t index, std::string_view frame) {
+  Result<RecordView> record = ViewRecord(frame);
+  if (!record.ok()) return record.status().Prepend(PlaceOfRecord(log, index));
+  if (record->index == index) return record;
+  return CorruptAt(log, index,
+                   "the record stored there says index " + std::to_string(record->index));
+}
+
+Result<LogEnd> ReadEnd(const View& view, Family family, const std::string& key) {
+  ASSIGN_OR_RETURN(const auto value, view.Get(family, key));
+  if (!value) return LogEnd{.last_index = 0, .root = merkle::EmptyRoot()};
+  return DecodeLogEnd(*value).Prepend("log " + keys::Parser(key).Log());
+}
 
 void BlockWriter::Add(std::string_view hashes, std::string_view frame) {
   ++records_;
@@ -65,12 +85,6 @@ void LogScan::SeekToLast() {
   if (Valid()) at_ = records_.size() - 1;
 }
 
-void LogScan::Next() {
-  if (++at_ < records_.size()) return;
-  scan_.Next();
-  Load();
-}
-
 void LogScan::Prev() {
   if (at_-- > 0) return;
   scan_.Prev();
@@ -112,23 +126,29 @@ std::string LogScan::BlockToHere() const {
   return block.Take();
 }
 
-Status LogScan::status() const {
-  RETURN_IF_ERROR(damaged_);
-  return scan_.status();
+Status LogScan::Expect(uint64_t wanted) const {
+  if (Valid() && index() == wanted) return {};
+  RETURN_IF_ERROR(status().Prepend(PlaceOfRecord(log_, wanted)));
+  return CorruptAt(log_, wanted, "the record is missing");
 }
 
-merkle::NodeReader TreeReader(const View& view, const std::string& log, const LogEnd& end) {
+Result<RecordView> LogScan::Decode(uint64_t wanted) const {
+  RETURN_IF_ERROR(Expect(wanted));
+  return CheckFrame(log_, wanted, frame());
+}
+
+merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index) {
   const auto scan = std::make_shared<LogScan>(view, log, /*with_frames=*/false);
-  return [scan, &log, &end](uint8_t level, uint64_t offset) -> Result<Digest> {
+  return [scan, &log, last_index](uint8_t level, uint64_t offset) -> Result<Digest> {
     const std::string place = "log " + log + " tree node at level " + std::to_string(level) +
                               " offset " + std::to_string(offset);
-    if (level > 63 || offset >= (end.last_index >> level)) {
+    if (level > 63 || offset >= (last_index >> level)) {
       return Status(Code::kNotFound, place + ": the log ends before it");
     }
     const uint64_t last_leaf = (offset + 1) << level;
     scan->Seek(last_leaf);
     RETURN_IF_ERROR(scan->status().Prepend(place));
-    if (!scan->Valid() || scan->index() != last_leaf || scan->hashes().empty()) {
+    if (!scan->Valid() || scan->index() != last_leaf) {
       return Status(Code::kCorrupt, place + " is missing", kRebuildHint);
     }
     return DigestFromBytes(scan->hashes().substr(level * sizeof(Digest), sizeof(Digest)));

@@ -14,21 +14,26 @@
 #include <string_view>
 #include <vector>
 
-#include "node/store/codec.h"
-#include "node/store/rocks_engine.h"
+#include "node/store/database.h"
+#include "node/store/format.h"
 #include "replicator/log/merkle.h"
 
 namespace kembar {
 
-// A block is complete when it has this many bytes. Reading one record costs one block.
-inline constexpr size_t kLogBlockBytes = size_t{16} << 10;
+// A kCorrupt that names log and index.
+Status CorruptAt(const std::string& log, uint64_t index, std::string_view what);
+// The record in `frame`. kCorrupt, naming log and index, unless it is the one with that index.
+Result<RecordView> CheckFrame(const std::string& log, uint64_t index, std::string_view frame);
+// The end that is stored under `key`; that of an empty log if there is none.
+Result<LogEnd> ReadEnd(const View& view, Family family, const std::string& key);
 
 // Builds a block of consecutive records.
 class BlockWriter {
  public:
   // `hashes` are those that the record completes.
   void Add(std::string_view hashes, std::string_view frame);
-  bool full() const { return frames_.size() >= kLogBlockBytes; }
+  // Blocks are small, because reading one record costs one block.
+  bool full() const { return frames_.size() >= size_t{16} << 10; }
   // Returns the block, and begins the next one.
   std::string Take();
 
@@ -40,20 +45,17 @@ class BlockWriter {
 // How many hashes the record with this index completes.
 size_t HashesOf(uint64_t index);
 
-// Walks the records of one log, in a View that must outlive it.
-//
-//   for (scan.Seek(from); scan.Valid(); scan.Next()) …
-//   RETURN_IF_ERROR(scan.status());
+// Walks the records of one log, in a View that must outlive it. After each move, Expect or status
+// says whether it has failed.
 class LogScan {
  public:
   // Without frames, it reads only the hashes, and keeps them in the cache: the same nodes of the
   // tree are read again and again.
   LogScan(const View& view, const std::string& log, bool with_frames = true);
 
-  // Moves to this record or, if it is missing, to the next one.
+  // Moves to this record or, if it is missing, to the next one. Short steps forward are cheap.
   void Seek(uint64_t index);
   void SeekToLast();
-  void Next();
   void Prev();
   bool Valid() const { return at_ < records_.size(); }
   uint64_t index() const { return first_ + at_; }
@@ -62,7 +64,11 @@ class LogScan {
   std::string_view frame() const { return records_[at_].frame; }
   // The block of this record, without the records after it.
   std::string BlockToHere() const;
-  Status status() const;
+  Status status() const { return damaged_.ok() ? scan_.status() : damaged_; }
+  // OK if the scan stands at the record with this index. An error names log and index.
+  Status Expect(uint64_t wanted) const;
+  // Like Expect; it also decodes the record, and checks that it states this index.
+  Result<RecordView> Decode(uint64_t wanted) const;
 
  private:
   struct Stored {
@@ -82,8 +88,8 @@ class LogScan {
   Status damaged_;
 };
 
-// For merkle's functions. kNotFound beyond the log's end, kCorrupt if a node is missing or damaged.
-// `view`, `log` and `end` must outlive it.
-merkle::NodeReader TreeReader(const View& view, const std::string& log, const LogEnd& end);
+// For merkle's functions, on a log that ends at `last_index`. kNotFound beyond that end, kCorrupt
+// if a node is missing or damaged. `view` and `log` must outlive it.
+merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index);
 
 }  // namespace kembar

@@ -3,15 +3,11 @@
 #include "node/store/rocks_store.h"
 
 #include <algorithm>
+#include <filesystem>
 
-#include "node/store/codec.h"
+#include "node/service/random.h"
 #include "node/store/index.h"
-#include "node/store/keys.h"
 #include "node/store/log_scan.h"
-#include "node/store/rocks_engine.h"
-#include "node/store/rocks_open.h"
-#include "node/store/view.h"
-#include "node/store/writer.h"
 #include "replicator/base/decimal.h"
 
 namespace kembar {
@@ -19,67 +15,178 @@ namespace {
 
 const std::string kPeerPrefix = "peer:";
 
-// The families in which a log takes up space: all except kMeta, which is the first.
-constexpr std::span kLargeFamilies = std::span(kFamilies).subspan(1);
+// This is raised when older programs could no longer read the directory correctly.
+constexpr char kLogFormat[] = "5";
 
-// Checks the frame at `index`, to which the scan must point. It must be the record of that index,
-// and its hash must be the one that was stored with it.
-Status CheckStored(const std::string& log, uint64_t index, const LogScan& scan) {
-  if (!scan.Valid() || scan.index() != index) {
-    RETURN_IF_ERROR(scan.status().Prepend("log " + log + " index " + std::to_string(index)));
-    return CorruptAt(log, index, "the record is missing");
-  }
-  RETURN_IF_ERROR(CheckFrame(log, index, scan.frame()).status());
-  if (scan.hashes().starts_with(AsBytes(merkle::HashLeaf(scan.frame())))) return Status::Ok();
+// The families of the log's database in which a log takes up space.
+const Families kRecordFamilies = {Family::kLog, Family::kQuarantine};
+
+// The index of the log's last record. kNotFound if that is below `needed`.
+Result<uint64_t> LastIndexFrom(const View& view, const std::string& log, uint64_t needed) {
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
+  if (needed <= end.last_index) return end.last_index;
+  return Status(Code::kNotFound, "log " + log + " has no index " + std::to_string(needed));
+}
+
+// Moves the scan to the record with this index, whose hash must be the one that was stored with it.
+Status SeekChecked(const std::string& log, uint64_t index, LogScan* scan) {
+  scan->Seek(index);
+  RETURN_IF_ERROR(scan->Decode(index).status());
+  if (scan->hashes().starts_with(AsBytes(merkle::HashLeaf(scan->frame())))) return {};
   return CorruptAt(log, index, "frame differs from its leaf hash");
+}
+
+// Finds the end of a log. Its last record, the stored end and the Merkle tree must agree.
+Status RecoverEnd(const View& view, const std::string& log, Recovered* out) {
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
+  LogScan scan(view, log);
+  scan.SeekToLast();
+  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+  const uint64_t stored = scan.Valid() ? scan.index() : 0;
+  if (stored != end.last_index) {
+    return CorruptAt(log, stored,
+                     "the last record that is stored, but the log should end at index " +
+                         std::to_string(end.last_index));
+  }
+  out->last_index = stored;
+  // Goes back over the records of a last batch that is incomplete.
+  for (uint64_t index = stored; index > 0 && out->last_batch_end == 0; --index, scan.Prev()) {
+    ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
+    if (record.batch_end) out->last_batch_end = index;
+    if (index == stored) out->last_time_us = record.time_us;
+  }
+  ASSIGN_OR_RETURN(out->frontier, merkle::LoadFrontier(stored, TreeReader(view, log, stored)));
+  if (out->frontier.Root() != end.root) {
+    return CorruptAt(log, stored, "the Merkle root over the log is not the one that was stored");
+  }
+  return {};
+}
+
+Status RecoverControl(const View& view, const std::string& log, Recovered* out) {
+  std::vector<EpochEntry> epochs;
+  PrefixScan scan(view, Family::kMeta, keys::ControlPrefix(log));
+  for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
+    keys::Parser key(scan.rest());
+    const uint64_t index = key.Number();
+    if (!key.AtEnd() || index > out->last_index) {
+      return CorruptAt(log, index, "a control record beyond the log's end");
+    }
+    ASSIGN_OR_RETURN(const RecordView record, CheckFrame(log, index, scan.value()));
+    const std::string place = "log " + log + " index " + std::to_string(index);
+    ASSIGN_OR_RETURN(out->control, DecodeControl(record.payload).Prepend(place));
+    out->control_index = index;
+    epochs.push_back(EntryOf(record.epoch, index, out->control));
+  }
+  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+  if (!EpochHistory::WellFormed(epochs)) {
+    return CorruptAt(log, out->control_index, "the epochs in the log do not grow");
+  }
+  out->history = EpochHistory(std::move(epochs));
+  out->log_uuid = out->control.log_uuid;
+  return {};
 }
 
 }  // namespace
 
-RocksStore::RocksStore(std::unique_ptr<RocksEngine> engine, size_t quarantine_chunk_bytes)
-    : engine_(std::move(engine)),
-      index_(std::make_unique<IndexWriter>(*engine_)),
-      writer_(std::make_unique<RocksWriter>(*engine_, index_.get(), quarantine_chunk_bytes)) {}
+// ---- The directory -----------------------------------------------------------------------------
 
-// If the index can't be stored, the next start reads the log again.
-RocksStore::~RocksStore() { index_->Store().IgnoreError(); }
+RocksStore::RocksStore(size_t quarantine_chunk_bytes)
+    : quarantine_chunk_bytes_(quarantine_chunk_bytes) {}
+
+RocksStore::~RocksStore() = default;
 
 Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options) {
-  ASSIGN_OR_RETURN(auto engine, RocksEngine::Open(options));
-  std::unique_ptr<RocksStore> store(
-      new RocksStore(std::move(engine), options.quarantine_chunk_bytes));
-  Status indexed = store->OpenIndex(options);
-  if (indexed.code() == Code::kCorrupt || indexed.code() == Code::kIo) {
-    // If only the index is damaged, it can be rebuilt. If the log is damaged, this fails again.
-    store->index_->Forget();
-    RETURN_IF_ERROR(store->engine_->DeleteIndex());
-    indexed = store->OpenIndex(options);
+  const DatabaseOptions common{.dir = options.dir,
+                               .damage_hint = kRebuildHint,
+                               .cache = rocksdb::NewLRUCache(options.block_cache_bytes),
+                               .write_buffer_bytes = options.write_buffer_bytes,
+                               .warn = options.warn};
+  DatabaseOptions of_log = common;
+  of_log.families = {Family::kMeta, Family::kLog, Family::kQuarantine};
+  of_log.env = ZeroAheadEnv();
+  std::unique_ptr<RocksStore> store(new RocksStore(options.quarantine_chunk_bytes));
+  ASSIGN_OR_RETURN(store->db_, Database::Open(std::move(of_log)));
+  RETURN_IF_ERROR(store->CheckIdentity(options));
+  Status indexed = store->OpenIndex(common, options.index_progress);
+  if (const Code code = indexed.code();
+      code == Code::kCorrupt || code == Code::kIo || code == Code::kInvalid) {
+    // An index that is damaged, stale or in another format is rebuilt. If the log is damaged, this
+    // fails again.
+    store->index_.reset();
+    std::error_code error;
+    std::filesystem::remove_all(options.dir + "/index", error);
+    if (error) return FileError("delete " + options.dir + "/index", error);
+    indexed = store->OpenIndex(common, options.index_progress);
   }
   RETURN_IF_ERROR(indexed.Prepend("create the index of " + options.dir));
   return store;
 }
 
-const std::string& RocksStore::node_uuid() const { return engine_->node_uuid(); }
-
-int64_t RocksStore::born_us() const { return engine_->born_us(); }
-
-Status RocksStore::CheckFiles() const {
-  rocksdb::ReadOptions options;
-  options.fill_cache = false;
-  options.readahead_size = size_t{1} << 20;
-  for (const Family family : {Family::kLog, Family::kItems}) {
-    RETURN_IF_ERROR(RocksEngine::Map(engine_->db(family)->VerifyChecksum(options),
-                                     "check the files of " + engine_->dir()));
+// A new directory gets its identity together with its format.
+Status RocksStore::CheckIdentity(const RocksOptions& options) {
+  rocksdb::WriteBatch identity;
+  rocksdb::ColumnFamilyHandle* const meta = db_->family(Family::kMeta);
+  identity.Put(meta, keys::NodeKey("node_uuid"), RandomUuid());
+  identity.Put(meta, keys::NodeKey("born_us"), std::to_string(options.now_us));
+  identity.Put(meta, keys::NodeKey("node_name"), options.node_name);
+  RETURN_IF_ERROR(db_->CheckFormat(Family::kMeta, keys::NodeKey("format"), kLogFormat, identity));
+  ASSIGN_OR_RETURN(const auto uuid, db_->Get(Family::kMeta, keys::NodeKey("node_uuid")));
+  ASSIGN_OR_RETURN(const auto created, db_->Get(Family::kMeta, keys::NodeKey("born_us")));
+  ASSIGN_OR_RETURN(const auto name, db_->Get(Family::kMeta, keys::NodeKey("node_name")));
+  if (!uuid || !created) {
+    return {Code::kCorrupt,
+            "data directory " + options.dir + " holds data but not a store's identity",
+            "it belongs to another program, or files are missing"};
   }
-  return {};
+  node_uuid_ = *uuid;
+  if (!ReadNumber(*created, &born_us_)) born_us_ = 0;
+  if (options.node_name.empty() || name == options.node_name) return {};
+  return {Code::kPrecondition,
+          "data directory " + options.dir + " belongs to node " + name.value_or("") + ", not to " +
+              options.node_name,
+          "set node.data to the directory of " + options.node_name +
+              ", or to an empty one; a node's name does not change"};
 }
 
-std::string RocksStore::BackgroundError() const { return engine_->BackgroundError(); }
+// The lock is held during the renaming, so that nobody opens the directory meanwhile.
+Status RocksStore::MoveAside(const std::string& dir, const std::string& to) {
+  std::error_code error;
+  if (std::filesystem::is_symlink(dir, error)) {
+    return {Code::kInvalid, "data directory " + dir + " is a symbolic link",
+            "name the directory itself in node.data"};
+  }
+  if (!std::filesystem::is_directory(dir, error)) {
+    return {Code::kNotFound, "data directory " + dir + " does not exist",
+            "there is nothing to rebuild; without --rebuild the node starts as an empty mirror"};
+  }
+  if (std::filesystem::exists(to, error))
+    return {Code::kExists, to + " exists already", "try again"};
+  RETURN_IF_ERROR(CheckDirectoryFree(dir));
+  rocksdb::Env* env = rocksdb::Env::Default();
+  rocksdb::FileLock* lock = nullptr;
+  if (const rocksdb::Status locked = env->LockFile(dir + "/LOCK", &lock); !locked.ok()) {
+    return {Code::kIo, "lock " + dir + ": " + locked.ToString()};
+  }
+  std::filesystem::rename(dir, to, error);
+  env->UnlockFile(lock).PermitUncheckedError();  // it closes the file in any case
+  if (error) return FileError("rename " + dir + " to " + to, error);
+  return SyncParentDirectory(to);
+}
+
+Status RocksStore::CheckFiles() const {
+  RETURN_IF_ERROR(db_->CheckFiles());
+  return index_->db().CheckFiles();
+}
+
+std::string RocksStore::BackgroundError() const {
+  Status error = db_->BackgroundError();
+  if (error.ok()) error = index_->db().BackgroundError();
+  return error.ok() ? "" : error.ToString();
+}
 
 Result<std::map<std::string, PeerIdentity>> RocksStore::Peers() const {
   std::map<std::string, PeerIdentity> peers;
-  const View view(*engine_);
-  PrefixScan scan(view, Family::kMeta, keys::NodeKey(kPeerPrefix));
+  PrefixScan scan(*db_, Family::kMeta, keys::NodeKey(kPeerPrefix));
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
     const std::string_view value = scan.value();
     const size_t blank = value.find(' ');
@@ -98,19 +205,30 @@ Result<std::map<std::string, PeerIdentity>> RocksStore::Peers() const {
 }
 
 Status RocksStore::SavePeer(const std::string& name, const PeerIdentity& identity) {
-  return RocksEngine::Map(
-      engine_->db()->Put(
-          Synced(), engine_->family(Family::kMeta), keys::NodeKey(kPeerPrefix + name),
-          std::to_string(identity.born_us) + " " + identity.uuid + " " + identity.institution),
-      "write the identity of peer " + name);
+  rocksdb::WriteBatch batch;
+  batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerPrefix + name),
+            std::to_string(identity.born_us) + " " + identity.uuid + " " + identity.institution);
+  return db_->Write(&batch).Prepend("write the identity of peer " + name);
 }
 
-Status RocksStore::Write(std::span<const LogWrite> writes) { return writer_->Write(writes); }
+// ---- Logs --------------------------------------------------------------------------------------
+
+Result<Recovered> RocksStore::Recover(const std::string& log) const {
+  Recovered out;
+  ASSIGN_OR_RETURN(out.positions, LastPositions(log));
+  const View view(*db_);
+  ASSIGN_OR_RETURN(const auto hard, view.Get(Family::kMeta, keys::HardStateKey(log)));
+  if (hard) {
+    ASSIGN_OR_RETURN(out.hard, DecodeHardState(*hard).Prepend("log " + log + " hard state"));
+  }
+  RETURN_IF_ERROR(RecoverEnd(view, log, &out));
+  RETURN_IF_ERROR(RecoverControl(view, log, &out));
+  return out;
+}
 
 Result<std::vector<std::string>> RocksStore::Logs() const {
   std::vector<std::string> logs;
-  const View view(*engine_);
-  PrefixScan scan(view, Family::kMeta, "");
+  PrefixScan scan(*db_, Family::kMeta, "");
   // One seek per log: from any of its keys to the first key after them.
   for (scan.Seek("\x01"); scan.Valid(); scan.Seek(keys::PrefixEnd(keys::LogPrefix(logs.back())))) {
     keys::Parser parser(scan.key());
@@ -125,19 +243,13 @@ Result<std::vector<std::string>> RocksStore::Logs() const {
 Result<FrameBatch> RocksStore::Read(const std::string& log, uint64_t from, uint64_t to,
                                     size_t bytes_max) const {
   if (from == 0 || to < from) return Status(Code::kInvalid, "read of an empty range");
-  const View view(*engine_);
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, log));
-  if (from > end.last_index) {
-    return Status(Code::kNotFound, "log " + log + " has no index " + std::to_string(from));
-  }
-  to = std::min(to, end.last_index);
-  ASSIGN_OR_RETURN(merkle::Frontier frontier,
-                   merkle::LoadFrontier(from - 1, TreeReader(view, log, end)));
+  const View view(*db_);
+  ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, from));
+  ASSIGN_OR_RETURN(auto frontier, merkle::LoadFrontier(from - 1, TreeReader(view, log, last)));
   FrameBatch batch{.first_index = from, .prev_root = frontier.Root()};
   LogScan scan(view, log);
-  scan.Seek(from);
-  for (uint64_t index = from; index <= to; ++index, scan.Next()) {
-    RETURN_IF_ERROR(CheckStored(log, index, scan));
+  for (uint64_t index = from; index <= std::min(to, last); ++index) {
+    RETURN_IF_ERROR(SeekChecked(log, index, &scan));
     frontier.AppendKnown(
         DigestFromBytes(scan.hashes().substr(scan.hashes().size() - sizeof(Digest))));
     batch.frames.emplace_back(scan.frame());
@@ -150,47 +262,37 @@ Result<FrameBatch> RocksStore::Read(const std::string& log, uint64_t from, uint6
 
 Status RocksStore::Pick(const std::string& log, std::span<const uint64_t> indices,
                         const FrameVisitor& each) const {
-  if (indices.empty()) return Status::Ok();
-  const View view(*engine_);
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, log));
+  if (indices.empty()) return {};
   if (indices.front() == 0) return {Code::kInvalid, "there is no record 0"};
-  if (indices.back() > end.last_index) {
-    return {Code::kNotFound, "log " + log + " has no index " + std::to_string(indices.back())};
-  }
+  const View view(*db_);
+  RETURN_IF_ERROR(LastIndexFrom(view, log, indices.back()).status());
   LogScan scan(view, log);
   for (const uint64_t index : indices) {
-    scan.Seek(index);
-    RETURN_IF_ERROR(CheckStored(log, index, scan));
+    RETURN_IF_ERROR(SeekChecked(log, index, &scan));
     if (!each(index, scan.frame())) break;
   }
-  return Status::Ok();
+  return {};
 }
 
 Result<Digest> RocksStore::RootAt(const std::string& log, uint64_t size) const {
-  const View view(*engine_);
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, log));
-  if (size > end.last_index) {
-    return Status(Code::kNotFound, "log " + log + " has no index " + std::to_string(size));
-  }
-  return merkle::RootAt(size, TreeReader(view, log, end));
+  const View view(*db_);
+  ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, size));
+  return merkle::RootAt(size, TreeReader(view, log, last));
 }
 
 Result<Digest> RocksStore::TreeNode(const std::string& log, uint8_t level, uint64_t offset) const {
-  const View view(*engine_);
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, log));
-  return TreeReader(view, log, end)(level, offset);
+  const View view(*db_);
+  ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, 0));
+  return TreeReader(view, log, last)(level, offset);
 }
 
 Status RocksStore::VisitStored(const std::string& log, uint64_t from, uint64_t to,
                                const StoredVisitor& each) const {
-  const View view(*engine_);
+  const View view(*db_);
   LogScan scan(view, log);
-  scan.Seek(from);
-  for (uint64_t index = from; index <= to; ++index, scan.Next()) {
-    RETURN_IF_ERROR(scan.status().Prepend("log " + log));
-    if (!scan.Valid() || scan.index() != index || scan.hashes().empty()) {
-      return CorruptAt(log, index, "the record is missing");
-    }
+  for (uint64_t index = from; index <= to; ++index) {
+    scan.Seek(index);
+    RETURN_IF_ERROR(scan.Expect(index));
     if (!each(scan.frame(), scan.hashes())) break;
   }
   return {};
@@ -198,8 +300,7 @@ Status RocksStore::VisitStored(const std::string& log, uint64_t from, uint64_t t
 
 Result<std::vector<QuarantineInfo>> RocksStore::Quarantines(const std::string& log) const {
   std::vector<QuarantineInfo> infos;
-  const View view(*engine_);
-  PrefixScan scan(view, Family::kMeta, keys::QuarantineInfoPrefix(log));
+  PrefixScan scan(*db_, Family::kMeta, keys::QuarantineInfoPrefix(log));
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
     keys::Parser id(scan.rest());
     ASSIGN_OR_RETURN(QuarantineInfo info, DecodeQuarantineInfo(scan.value()));
@@ -217,8 +318,9 @@ Result<std::vector<std::string>> RocksStore::QuarantinedFrames(const std::string
                                                                uint64_t from,
                                                                size_t bytes_max) const {
   const std::string name = "quarantine " + std::to_string(id) + " of log " + log;
-  const View view(*engine_);
-  ASSIGN_OR_RETURN(const auto value, view.Get(Family::kMeta, keys::QuarantineInfoKey(log, id)));
+  const View view(*db_);
+  const std::string key = keys::WithNumber(keys::QuarantineInfoPrefix(log), id);
+  ASSIGN_OR_RETURN(const auto value, view.Get(Family::kMeta, key));
   if (!value) return Status(Code::kNotFound, "no " + name);
   ASSIGN_OR_RETURN(const QuarantineInfo info, DecodeQuarantineInfo(*value));
   if (from > info.last_index) {
@@ -226,7 +328,7 @@ Result<std::vector<std::string>> RocksStore::QuarantinedFrames(const std::string
   }
   std::vector<std::string> frames;
   size_t bytes = 0;
-  PrefixScan scan(view, Family::kQuarantine, keys::QuarantinePrefix(log, id));
+  PrefixScan scan(view, Family::kQuarantine, keys::LogPrefix(log));
   uint64_t index = std::max(from, info.first_index);
   for (scan.Seek(keys::QuarantineKey(log, id, index)); index <= info.last_index; ++index) {
     if (!scan.Valid() || scan.key() != keys::QuarantineKey(log, id, index)) {
@@ -244,52 +346,35 @@ Result<std::vector<std::string>> RocksStore::QuarantinedFrames(const std::string
 
 Result<std::vector<std::string>> RocksStore::Removed() const {
   std::vector<std::string> logs;
-  const View view(*engine_);
-  PrefixScan scan(view, Family::kMeta, keys::RemovedKey(""));
+  PrefixScan scan(*db_, Family::kMeta, keys::RemovedKey(""));
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) logs.emplace_back(scan.rest());
   RETURN_IF_ERROR(scan.status());
   return logs;
 }
 
 Status RocksStore::FinishRemoval(const std::string& log) {
-  for (const Family family : kLargeFamilies) {
-    RETURN_IF_ERROR(RocksEngine::Map(
-        DropKeys(engine_->db(family), engine_->family(family), keys::LogPrefix(log),
-                 family >= Family::kItems ? Unlogged() : Synced()),
-        "free the space of log " + log));
-  }
-  return RocksEngine::Map(
-      engine_->db()->Delete(Synced(), engine_->family(Family::kMeta), keys::RemovedKey(log)),
-      "finish the removal of log " + log);
+  const std::string doing = "finish the removal of log " + log;
+  RETURN_IF_ERROR(db_->Drop(kRecordFamilies, keys::LogPrefix(log)).Prepend(doing));
+  RETURN_IF_ERROR(index_->db().Drop(kIndexFamilies, keys::LogPrefix(log)).Prepend(doing));
+  rocksdb::WriteBatch batch;
+  batch.Delete(db_->family(Family::kMeta), keys::RemovedKey(log));
+  return db_->Write(&batch).Prepend(doing);
 }
 
-Result<uint64_t> RocksStore::FreeBytes() const { return FreeBytesAt(engine_->dir()); }
+Result<uint64_t> RocksStore::FreeBytes() const { return FreeBytesAt(db_->dir()); }
 
 uint64_t RocksStore::DiskBytes() const {
-  return DiskBytesAt(engine_->dir()) + DiskBytesAt(engine_->index_dir());
+  return DiskBytesAt(db_->dir()) + DiskBytesAt(index_->db().dir());
 }
 
 Result<std::map<std::string, uint64_t>> RocksStore::LogBytes() const {
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
-  std::vector<std::pair<std::string, std::string>> keys;
-  std::vector<rocksdb::Range> ranges;
-  keys.reserve(logs.size());
-  ranges.reserve(logs.size());
+  std::map<std::string, uint64_t> sizes;
   for (const std::string& log : logs) {
     const std::string prefix = keys::LogPrefix(log);
-    keys.emplace_back(prefix, keys::PrefixEnd(prefix));
-  }
-  for (const auto& [begin, end] : keys) ranges.emplace_back(begin, end);
-  rocksdb::SizeApproximationOptions options;
-  options.include_memtables = true;
-  std::map<std::string, uint64_t> sizes;
-  std::vector<uint64_t> found(logs.size());
-  for (const Family family : kLargeFamilies) {
-    RETURN_IF_ERROR(RocksEngine::Map(
-        engine_->db(family)->GetApproximateSizes(options, engine_->family(family), ranges.data(),
-                                                 static_cast<int>(ranges.size()), found.data()),
-        "measure the logs"));
-    for (size_t i = 0; i < logs.size(); ++i) sizes[logs[i]] += found[i];
+    ASSIGN_OR_RETURN(const uint64_t records, db_->BytesOf(kRecordFamilies, prefix));
+    ASSIGN_OR_RETURN(const uint64_t index, index_->db().BytesOf(kIndexFamilies, prefix));
+    sizes[log] = records + index;
   }
   return sizes;
 }

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "node/service/peer.h"
+#include "node/store/format.h"
 #include "replicator/log/store.h"
 
 namespace kembar {
@@ -35,27 +36,26 @@ using IndexProgress = std::function<void(const std::string& log, uint64_t done, 
 
 struct RocksOptions {
   std::string dir;
-  bool create_if_missing = false;
   // The node that owns the directory. The name is stored at creation, and other nodes are refused.
   std::string node_name;  // empty: not checked
   int64_t now_us = 0;     // wall clock, for born_us of a new directory
   size_t block_cache_bytes = size_t{64} << 20;
   size_t write_buffer_bytes = size_t{128} << 20;  // over all logs together
-  // A truncation that quarantines more than this copies the records first, in pieces of this size.
+  // A truncation copies records to quarantine in pieces of this size.
   size_t quarantine_chunk_bytes = size_t{4} << 20;
   // Receives RocksDB's warnings, one line at a time, from any thread; may be null.
   std::function<void(std::string_view line)> warn = nullptr;
   IndexProgress index_progress = nullptr;  // called by Open; may be null
 };
 
+class Database;
+struct DatabaseOptions;
 class IndexWriter;
-class RocksEngine;
-class RocksWriter;
 
 class RocksStore final : public Store {
  public:
-  // kNotFound: there is no store, and none may be created. kUnavailable: it is in use. kCorrupt:
-  // see above. kInvalid: it has a newer format. kPrecondition: it belongs to another node.
+  // Creates the store if there is none. kUnavailable: it is in use. kCorrupt: see above. kInvalid:
+  // it has a newer format. kPrecondition: it belongs to another node.
   static Result<std::unique_ptr<RocksStore>> Open(const RocksOptions& options);
   ~RocksStore() override;
 
@@ -76,8 +76,8 @@ class RocksStore final : public Store {
                                                      size_t bytes_max) const override;
   Result<std::vector<std::string>> Removed() const override;
   Status FinishRemoval(const std::string& log) override;  // also frees its space on the disk
-  const std::string& node_uuid() const override;
-  int64_t born_us() const;  // wall clock when the directory was created
+  const std::string& node_uuid() const override { return node_uuid_; }
+  int64_t born_us() const { return born_us_; }  // wall clock when the directory was created
 
   Status VisitItems(const std::string& log, const ItemRange& range,
                     const ItemVisitor& each) const override;
@@ -109,13 +109,26 @@ class RocksStore final : public Store {
   Result<std::map<std::string, uint64_t>> LogBytes() const;
 
  private:
-  explicit RocksStore(std::unique_ptr<RocksEngine> engine, size_t quarantine_chunk_bytes);
-  Status OpenIndex(const RocksOptions& options);
-  Status BringIndexUp(const std::string& log, const IndexProgress& progress);
+  class WriteGroup;
+  using Positions = decltype(Recovered::positions);
 
-  const std::unique_ptr<RocksEngine> engine_;
-  const std::unique_ptr<IndexWriter> index_;
-  const std::unique_ptr<RocksWriter> writer_;  // used by the thread that calls Write
+  explicit RocksStore(size_t quarantine_chunk_bytes);
+  Status CheckIdentity(const RocksOptions& options);
+  // `options` are those of the log's database.
+  Status OpenIndex(DatabaseOptions options, const IndexProgress& progress);
+  Status BringIndexUp(const std::string& log, const IndexProgress& progress);
+  Result<Positions> LastPositions(const std::string& log) const;
+
+  // Constant after Open.
+  const size_t quarantine_chunk_bytes_;
+  std::unique_ptr<Database> db_;
+  std::unique_ptr<IndexWriter> index_;
+  std::string node_uuid_;
+  int64_t born_us_ = 0;
+
+  // Of the thread that calls Write.
+  std::map<std::string, LogEnd> ends_;  // of logs written so far, so that an append reads nothing
+  Status failed_;                       // once set, every Write returns it
 };
 
 }  // namespace kembar

@@ -1,86 +1,94 @@
 // SPDX-License-Identifier: Apache-2.0
-// writer.cc — see writer.h.
-#include "node/store/writer.h"
-
-#include <rocksdb/perf_level.h>
+// writer.cc — RocksStore::Write: turns LogWrites into one batch of RocksDB, and writes it.
+#include <set>
 
 #include "node/store/index.h"
-#include "node/store/keys.h"
 #include "node/store/log_scan.h"
-#include "node/store/view.h"
+#include "node/store/rocks_store.h"
 #include "replicator/base/check.h"
 
 namespace kembar {
 
-Status RocksWriter::Write(std::span<const LogWrite> writes) {
-  if (!failed_.ok()) return failed_;
-  failed_ = WriteGroup(writes);
+// What one Write has gathered so far. It changes the store's `ends_` before anything is written.
+// That does no harm, because no Write follows a failed one.
+class RocksStore::WriteGroup {
+ public:
+  explicit WriteGroup(RocksStore* store) : store_(store), db_(store->db_.get()) {}
+  Status Write(std::span<const LogWrite> writes);
+
+ private:
+  Status Add(const LogWrite& write);
+  Status Remove(const std::string& log);
+  Status Append(const std::string& log, const FrameBatch& batch,
+                const std::vector<merkle::Node>& nodes, LogEnd* end);
+  Status Truncate(const std::string& log, const Truncation& truncation, LogEnd* end);
+  Status Quarantine(const View& view, const std::string& log, const QuarantineInfo& info);
+
+  RocksStore* const store_;
+  Database* const db_;
+  rocksdb::WriteBatch batch_;
+  std::set<std::string> changed_;  // logs whose records change
+  IndexEntries index_entries_;     // of the appended records
+};
+
+Status RocksStore::Write(std::span<const LogWrite> writes) {
+  if (failed_.ok()) failed_ = WriteGroup(this).Write(writes);
   return failed_;
 }
 
-Status RocksWriter::WriteGroup(std::span<const LogWrite> writes) {
-  Group group;
-  for (const LogWrite& write : writes) {
-    RETURN_IF_ERROR(Add(write, &group).Prepend("write log " + write.log));
+Status RocksStore::WriteGroup::Write(std::span<const LogWrite> writes) {
+  for (const LogWrite& write : writes)
+    RETURN_IF_ERROR(Add(write).Prepend("write log " + write.log));
+  for (const std::string& log : changed_) {
+    batch_.Put(db_->family(Family::kMeta), keys::EndKey(log), EncodeLogEnd(store_->ends_.at(log)));
   }
-  for (const auto& [log, end] : group.ends) {
-    group.batch.Put(family(Family::kMeta), keys::EndKey(log), EncodeLogEnd(end));
-  }
-  if (group.batch.Count() == 0) return {};
-  if (group.index_changes.Count() > 0) RETURN_IF_ERROR(index_->Rewind(&group.index_changes));
-  RETURN_IF_ERROR(Commit(&group.batch, /*sync=*/true));
-  for (auto& [log, end] : group.ends) ends_[log] = end;
-  return index_->Add(group.index_entries);
+  if (batch_.Count() == 0) return {};
+  RETURN_IF_ERROR(db_->Write(&batch_));
+  return store_->index_->Add(index_entries_);
 }
 
-Status RocksWriter::Add(const LogWrite& write, Group* group) {
-  CHECK_MSG(keys::IsLogId(write.log), "a log id is short and not empty");
+Status RocksStore::WriteGroup::Add(const LogWrite& write) {
+  const std::string& log = write.log;
+  CHECK_MSG(keys::IsLogId(log), "a log id is short and not empty");
   CHECK_MSG(write.batch != nullptr || write.nodes.empty(), "tree nodes come with their batch");
   if (write.remove) {
     CHECK_MSG(!write.truncate && write.batch == nullptr && !write.hard, "nothing comes with it");
-    Remove(write.log, group);
-    return {};
+    return Remove(log);
   }
   if (write.truncate || write.batch != nullptr) {
-    ASSIGN_OR_RETURN(LogEnd end, EndOf(write.log, *group));
+    if (!store_->ends_.contains(log)) {
+      ASSIGN_OR_RETURN(store_->ends_[log], ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+    }
+    LogEnd* const end = &store_->ends_[log];
+    const bool is_first = changed_.insert(log).second;
     if (write.truncate) {
       // What this Write appends cannot be read yet, so it can't be truncated either.
-      CHECK_MSG(!group->ends.contains(write.log), "a truncation comes first in a Write");
-      RETURN_IF_ERROR(Truncate(write.log, *write.truncate, &end, group));
+      CHECK_MSG(is_first, "a truncation comes first in a Write");
+      RETURN_IF_ERROR(Truncate(log, *write.truncate, end));
     }
-    if (write.batch != nullptr) {
-      RETURN_IF_ERROR(Append(write.log, *write.batch, write.nodes, &end, group));
-    }
-    group->ends[write.log] = end;
+    if (write.batch != nullptr) RETURN_IF_ERROR(Append(log, *write.batch, write.nodes, end));
   }
   if (write.hard) {
-    group->batch.Put(family(Family::kMeta), keys::HardStateKey(write.log),
-                     EncodeHardState(*write.hard));
+    batch_.Put(db_->family(Family::kMeta), keys::HardStateKey(log), EncodeHardState(*write.hard));
   }
   return {};
 }
 
 // The records become unreadable here; FinishRemoval frees their space. The mark is in the same
 // batch, so a crash cannot separate the two.
-void RocksWriter::Remove(const std::string& log, Group* group) {
-  CHECK_MSG(!group->ends.contains(log), "a log is not removed while it is written");
+Status RocksStore::WriteGroup::Remove(const std::string& log) {
+  CHECK_MSG(!changed_.contains(log), "a log is not removed while it is written");
   const std::string begin = keys::LogPrefix(log);
-  for (const Family each : {Family::kMeta, Family::kLog, Family::kQuarantine}) {
-    group->batch.DeleteRange(family(each), begin, keys::PrefixEnd(begin));
+  for (const Family family : {Family::kMeta, Family::kLog, Family::kQuarantine}) {
+    batch_.DeleteRange(db_->family(family), begin, keys::PrefixEnd(begin));
   }
-  RemoveFromIndex(engine_, log, &group->index_changes);
-  group->batch.Put(family(Family::kMeta), keys::RemovedKey(log), rocksdb::Slice());
-  ends_.erase(log);
+  batch_.Put(db_->family(Family::kMeta), keys::RemovedKey(log), rocksdb::Slice());
+  store_->ends_.erase(log);
+  return store_->index_->Remove(log);
 }
 
-Result<LogEnd> RocksWriter::EndOf(const std::string& log, const Group& group) {
-  if (auto it = group.ends.find(log); it != group.ends.end()) return it->second;
-  if (auto it = ends_.find(log); it != ends_.end()) return it->second;
-  return ReadEnd(View(engine_), log);
-}
-
-Status RocksWriter::Append(const std::string& log, const FrameBatch& batch,
-                           const std::vector<merkle::Node>& nodes, LogEnd* end, Group* group) {
+Status RocksStore::WriteGroup::Append(const std::string& log, const FrameBatch& batch,
+                                      const std::vector<merkle::Node>& nodes, LogEnd* end) {
   CHECK(!batch.frames.empty());
   CHECK_MSG(batch.first_index == end->last_index + 1, "a batch continues its log");
   CHECK_MSG(batch.prev_root == end->root, "a batch continues its log's history");
@@ -102,25 +110,72 @@ Status RocksWriter::Append(const std::string& log, const FrameBatch& batch,
     }
     block.Add(hashes, frame);
     if (block.full() || i + 1 == records.size()) {
-      group->batch.Put(family(Family::kLog), keys::LogKey(log, record.index), block.Take());
+      batch_.Put(db_->family(Family::kLog), keys::LogKey(log, record.index), block.Take());
     }
     if (IsControl(record.kind)) {
-      group->batch.Put(family(Family::kMeta), keys::ControlKey(log, record.index), frame);
+      batch_.Put(db_->family(Family::kMeta),
+                 keys::WithNumber(keys::ControlPrefix(log), record.index), frame);
     }
   }
   CHECK_MSG(node == nodes.end(), "a batch comes with no other tree nodes");
   end->root = batch.root;
-  group->index_entries.Add(log, records, *end);
+  index_entries_.Add(log, records, *end);
   return {};
 }
 
-Status RocksWriter::Commit(rocksdb::WriteBatch* batch, bool sync) {
-  // RocksDB counts each comparison of keys for a profile that nobody reads. The setting is this
-  // thread's, and costs nothing.
-  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
-  rocksdb::WriteOptions options;
-  options.sync = sync;
-  return RocksEngine::Map(engine_.db()->Write(options, batch), "write " + engine_.dir());
+Status RocksStore::WriteGroup::Truncate(const std::string& log, const Truncation& truncation,
+                                        LogEnd* end) {
+  const uint64_t after = truncation.after;
+  const uint64_t last = end->last_index;
+  CHECK_MSG(after <= last, "a truncation keeps records that are there");
+  if (after == last) return {};
+  const View view(*db_);
+  // Before anything is removed, this checks that the remaining history is whole.
+  ASSIGN_OR_RETURN(const Digest root, merkle::RootAt(after, TreeReader(view, log, last)));
+  ASSIGN_OR_RETURN(const std::vector<QuarantineInfo> earlier, store_->Quarantines(log));
+  RETURN_IF_ERROR(Quarantine(view, log,
+                             {.id = earlier.empty() ? 1 : earlier.back().id + 1,
+                              .origin = truncation.origin,
+                              .time_us = truncation.time_us,
+                              .first_index = after + 1,
+                              .last_index = last,
+                              .acknowledged_to = truncation.acknowledged_to}));
+  batch_.DeleteRange(db_->family(Family::kLog), keys::LogKey(log, after + 1),
+                     keys::LogKey(log, last + 1));
+  if (after > 0) {
+    // The truncation may cut a block in two. What remains of it ends here.
+    LogScan scan(view, log);
+    scan.Seek(after);
+    RETURN_IF_ERROR(scan.Expect(after));
+    batch_.Put(db_->family(Family::kLog), keys::LogKey(log, after), scan.BlockToHere());
+  }
+  *end = {.last_index = after, .root = root};
+  return store_->index_->Truncate(view, log, *end, last);
+}
+
+// The records are copied first, in pieces, under an id that nothing refers to yet. The batch that
+// removes them also makes the id known. If the node crashes in between, nobody sees the copies, and
+// the next truncation overwrites them.
+Status RocksStore::WriteGroup::Quarantine(const View& view, const std::string& log,
+                                          const QuarantineInfo& info) {
+  rocksdb::WriteBatch copies;
+  LogScan scan(view, log);
+  for (uint64_t index = info.first_index; index <= info.last_index; ++index) {
+    scan.Seek(index);
+    ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
+    if (IsControl(record.kind)) {
+      batch_.Delete(db_->family(Family::kMeta), keys::WithNumber(keys::ControlPrefix(log), index));
+    }
+    copies.Put(db_->family(Family::kQuarantine), keys::QuarantineKey(log, info.id, index),
+               scan.frame());
+    if (index == info.last_index || copies.GetDataSize() > store_->quarantine_chunk_bytes_) {
+      RETURN_IF_ERROR(db_->Write(&copies));
+      copies.Clear();
+    }
+  }
+  batch_.Put(db_->family(Family::kMeta), keys::WithNumber(keys::QuarantineInfoPrefix(log), info.id),
+             EncodeQuarantineInfo(info));
+  return {};
 }
 
 }  // namespace kembar

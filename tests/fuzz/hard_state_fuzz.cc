@@ -5,8 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "node/store/codec.h"
-#include "node/store/keys.h"
+#include "node/store/format.h"
 #include "replicator/base/check.h"
 #include "replicator/log/store.h"
 

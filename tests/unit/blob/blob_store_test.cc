@@ -17,7 +17,7 @@
 #include <thread>
 
 #include "node/service/clock.h"
-#include "node/store/keys.h"
+#include "node/store/format.h"
 #include "replicator/base/bytes.h"
 #include "tests/unit/blob/damage.h"
 #include "tests/unit/blob/noise.h"

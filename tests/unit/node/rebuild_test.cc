@@ -28,8 +28,7 @@ class RebuildTest : public ::testing::Test {
   }
   ~RebuildTest() override { fs::remove_all(dir_); }
   Result<std::unique_ptr<RocksStore>> Open() const {
-    return RocksStore::Open(
-        {.dir = config_.data, .create_if_missing = true, .node_name = "tebo", .now_us = 1});
+    return RocksStore::Open({.dir = config_.data, .node_name = "tebo", .now_us = 1});
   }
 
   std::string dir_;

@@ -7,8 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/store/codec.h"
-#include "node/store/keys.h"
+#include "node/store/format.h"
 #include "tests/memory_store.h"
 #include "tests/unit/store/open_store.h"
 #include "tests/unit/store/rocks_test_util.h"

@@ -15,10 +15,7 @@
 namespace kembar {
 
 inline RocksOptions Options(const std::string& dir) {
-  return {.dir = dir + "/data",
-          .create_if_missing = true,
-          .block_cache_bytes = 1 << 20,
-          .write_buffer_bytes = 1 << 20};
+  return {.dir = dir + "/data", .block_cache_bytes = 1 << 20, .write_buffer_bytes = 1 << 20};
 }
 
 inline std::unique_ptr<RocksStore> MustOpen(const RocksOptions& options) {

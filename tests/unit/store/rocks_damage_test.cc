@@ -9,7 +9,7 @@
 #include <chrono>
 #include <map>
 
-#include "node/store/rocks_open.h"
+#include "node/store/database.h"
 #include "node/store/rocks_store.h"
 #include "tests/unit/blob/noise.h"
 #include "tests/unit/store/rocks_test_util.h"
@@ -24,7 +24,7 @@ namespace fs = std::filesystem;
 constexpr size_t kFooterBytes = 53;
 
 RocksOptions DamageOptions(const std::string& dir) {
-  return {.dir = dir, .create_if_missing = true, .block_cache_bytes = size_t{1} << 20};
+  return {.dir = dir, .block_cache_bytes = size_t{1} << 20};
 }
 
 Status WriteOne(RocksStore& store, const LogWrite& write) { return store.Write({&write, 1}); }

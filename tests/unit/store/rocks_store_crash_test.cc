@@ -13,7 +13,6 @@
 #include <random>
 
 #include "node/store/rocks_store.h"
-#include "node/store/wal_check.h"
 #include "tests/unit/blob/noise.h"
 #include "tests/unit/store/crash_child.h"
 #include "tests/unit/store/rocks_test_util.h"
@@ -43,7 +42,6 @@ using ::testing::HasSubstr;
 
 RocksOptions CrashOptions(const std::string& dir) {
   return {.dir = dir,
-          .create_if_missing = true,
           .block_cache_bytes = 1 << 20,
           .write_buffer_bytes = 4 << 20,
           .quarantine_chunk_bytes = 2000};
@@ -272,6 +270,20 @@ TEST(RocksStoreCrashTest, EveryWriteIsSyncedBeforeItReturns) {
     ASSERT_OK(WriteOne(**store, i % 2 == 0 ? log.Append(Puts(2)) : HardWrite("tebo", {})));
     EXPECT_EQ(syncs, before + 1);
   }
+}
+
+// A power failure may tear every write that is not synced yet, and Open accepts only one torn
+// write.
+TEST(RocksStoreCrashTest, EachPieceOfAQuarantineIsSyncedBeforeTheNext) {
+  TempDir dir;
+  auto store = RocksStore::Open(CrashOptions(dir.path() + "/db"));
+  ASSERT_TRUE(store.ok());
+  TestLog log("tebo");
+  constexpr int kPieces = 100;  // each record is larger than a piece
+  ASSERT_OK(WriteOne(**store, log.Append(Puts(kPieces, std::string(2'500, 'q')))));
+  const int before = syncs;
+  ASSERT_OK(WriteOne(**store, log.Truncate(0)));
+  EXPECT_GT(syncs, before + kPieces);
 }
 
 TEST(RocksStoreCrashTest, AFailedSyncClosesTheStore) {

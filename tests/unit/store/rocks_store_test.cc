@@ -13,8 +13,7 @@
 #include <sstream>
 #include <thread>
 
-#include "node/store/codec.h"
-#include "node/store/keys.h"
+#include "node/store/format.h"
 #include "node/store/log_scan.h"
 #include "replicator/base/bytes.h"
 #include "tests/memory_store.h"
@@ -232,14 +231,10 @@ TEST(RocksStoreTest, OneDirectoryServesOneStore) {
   EXPECT_NE(MustOpen(Options(dir.path())), nullptr);
 }
 
-TEST(RocksStoreTest, CreatesOnlyWhenAsked) {
+TEST(RocksStoreTest, EachDirectoryKeepsAnIdentityOfItsOwn) {
   TempDir dir;
-  RocksOptions options = Options(dir.path());
-  options.create_if_missing = false;
-  EXPECT_EQ(RocksStore::Open(options).status().code(), Code::kNotFound);
-  EXPECT_FALSE(std::filesystem::exists(options.dir));
   const std::string uuid = MustOpen(Options(dir.path()))->node_uuid();
-  EXPECT_EQ(MustOpen(options)->node_uuid(), uuid);
+  EXPECT_EQ(MustOpen(Options(dir.path()))->node_uuid(), uuid);
   TempDir other;
   EXPECT_NE(MustOpen(Options(other.path()))->node_uuid(), uuid);
   EXPECT_EQ(uuid.size(), 36u);

@@ -144,7 +144,7 @@ TEST_F(WalRecovery, TolerateRefusesATornWriteWhosePagesCameOutOfOrder) {
   Fill({100, 100, 40000});
   std::string torn = wal_;
   torn.replace((start_[2] / 4096 + 1) * 4096, 4096, 4096, '\0');
-  // Why wal_check.h tells such a write apart, and opens with the other mode.
+  // Why CheckWals tells such a write apart, and opens with the other mode.
   EXPECT_EQ(Tolerate(torn), "corrupt");
   EXPECT_EQ(PointInTime(torn), "ab");
 }
@@ -153,7 +153,7 @@ TEST_F(WalRecovery, TolerateTakesAWrongLengthInTheLastBlockForTheEnd) {
   Fill({100, 100, 100});
   std::string damaged = wal_;
   damaged[start_[1] + 5] ^= 0x40;  // the high byte of the length
-  // Why wal_check.h looks at logs that RocksDB would accept: "b" and "c" were acknowledged.
+  // Why CheckWals looks at logs that RocksDB would accept: "b" and "c" were acknowledged.
   EXPECT_EQ(Tolerate(damaged), "a");
 }
 

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// wal_check.cc — see wal_check.h.
-#include "node/store/wal_check.h"
+// wal.cc — see wal.h.
+#include "node/store/wal.h"
+
+#include <rocksdb/file_system.h>
+#include <rocksdb/write_batch.h>
 
 #include <algorithm>
 #include <array>
 #include <filesystem>
 #include <fstream>
-#include <map>
-#include <string_view>
-#include <system_error>
+#include <set>
+#include <utility>
 
-#include "node/store/rocks_store.h"
+#include "node/service/fd.h"
 #include "replicator/base/bytes.h"
 
 namespace kembar {
@@ -72,12 +74,11 @@ class Scanner {
     offset_ += block.size();
   }
 
-  bool damaged() const { return damaged_ || in_write_; }
+  // Whether the file has only whole writes. Zeros may follow: space that was allocated in advance.
+  bool whole() const { return !in_write_ && zeros_; }
   uint64_t damaged_at() const { return damaged_ ? damaged_at_ : write_at_; }
   // Nothing valid follows, and pages are missing or the file ends early.
   bool torn() const { return !follows_ && (!damaged_ || missing_); }
-  // Only zeros follow the last write: space that was allocated in advance.
-  bool only_zeros() const { return damaged_ && !in_write_ && zeros_; }
 
  private:
   // Reads one fragment and returns where the next begins.
@@ -100,7 +101,7 @@ class Scanner {
   }
 
   // Whether a part of the fragment at `at` has not reached the disk. Zeros after the fragment prove
-  // nothing, because they are written in advance (wal_file.h).
+  // nothing, because they are written in advance (ZeroAheadEnv).
   static bool LacksSector(std::string_view block, size_t at) {
     ByteReader header(block.substr(at));
     header.U32();
@@ -130,14 +131,12 @@ class Scanner {
   uint64_t write_at_ = 0;  // where it began
   bool damaged_ = false;
   uint64_t damaged_at_ = 0;
-  bool missing_ = false;
-  bool follows_ = false;
-  bool zeros_ = true;
+  bool missing_ = false;  // a sector of the damaged fragment
+  bool follows_ = false;  // another write, after the damage
+  bool zeros_ = true;     // there is no damage, or only zeros from there on
 };
 
-}  // namespace
-
-Result<WalState> CheckWal(const std::string& path, bool is_last) {
+Result<Scanner> ScanWal(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   if (!file) return Status(Code::kIo, "open " + path + " failed");
   Scanner scanner;
@@ -147,29 +146,106 @@ Result<WalState> CheckWal(const std::string& path, bool is_last) {
     scanner.Block(std::string_view(block).substr(0, static_cast<size_t>(file.gcount())));
   }
   if (file.bad()) return Status(Code::kIo, "read " + path + " failed");
-  if (!scanner.damaged() || scanner.only_zeros()) return WalState::kClean;
-  if (is_last && scanner.torn()) return WalState::kTorn;
-  return Status(Code::kCorrupt,
-                "write-ahead log " + path + " is damaged at byte " +
-                    std::to_string(scanner.damaged_at()) +
-                    ", and not as a torn last write would be",
-                std::string("check the disk, then ") + kRebuildHint);
+  return scanner;
 }
 
-Result<WalState> CheckWals(const std::string& dir) {
-  std::map<std::string, std::string> by_number;  // numbers are zero-padded to six digits or more
+using rocksdb::IODebugContext;
+using rocksdb::IOOptions;
+using rocksdb::IOStatus;
+
+constexpr uint64_t kZerosAheadBytes = uint64_t{256} << 10;
+// For larger writes, the zeros would cost more than they save.
+constexpr size_t kSmallWriteBytes = size_t{16} << 10;
+
+// RocksDB cuts the remaining zeros off when it closes the file.
+class ZeroAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  ZeroAheadFile(std::unique_ptr<FSWritableFile> file, const std::string& path)
+      : FSWritableFileOwnerWrapper(std::move(file)),
+        fd_(::open(path.c_str(), O_WRONLY | O_CLOEXEC)) {}
+
+  using FSWritableFileOwnerWrapper::Append;
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  IODebugContext* debug) override {
+    IOStatus status = target()->Append(data, options, debug);
+    const uint64_t end = GetFileSize(options, debug);
+    if (status.ok() && data.size() <= kSmallWriteBytes && end >= zeros_to_) WriteZeros(end);
+    return status;
+  }
+
+ private:
+  // If this fails, the log is only slower. One page is written at a time: otherwise the kernel
+  // would cache the zeros in large units, and each sync would have to walk a whole unit.
+  void WriteZeros(uint64_t from) {
+    static constexpr std::array<char, 4096> kPage{};
+    for (zeros_to_ = from; zeros_to_ < from + kZerosAheadBytes;) {
+      const size_t size = kPage.size() - zeros_to_ % kPage.size();
+      if (::pwrite(fd_.get(), kPage.data(), size, static_cast<off_t>(zeros_to_)) < 0) return;
+      zeros_to_ += size;
+    }
+  }
+
+  const Fd fd_;
+  uint64_t zeros_to_ = 0;
+};
+
+class ZeroAheadFiles final : public rocksdb::FileSystemWrapper {
+ public:
+  ZeroAheadFiles() : FileSystemWrapper(Default()) {}
+  const char* Name() const override { return "kembar.ZeroAhead"; }
+
+  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                           std::unique_ptr<rocksdb::FSWritableFile>* file,
+                           IODebugContext* debug) override {
+    IOStatus status = target()->NewWritableFile(path, options, file, debug);
+    if (status.ok() && path.ends_with(".log"))
+      *file = std::make_unique<ZeroAheadFile>(std::move(*file), path);
+    return status;
+  }
+};
+
+}  // namespace
+
+Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir) {
+  std::set<std::pair<size_t, std::string>> files;  // by length first, because names are numbers
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(dir, error)) {
     if (entry.path().extension() != ".log" || entry.file_size(error) == 0) continue;
-    std::string stem = entry.path().stem().string();
-    by_number[std::string(20 - std::min<size_t>(20, stem.size()), '0') + stem] = entry.path();
+    files.emplace(entry.path().native().size(), entry.path());
   }
   if (error) return Status(Code::kIo, "list " + dir + ": " + error.message());
-  WalState state = WalState::kClean;
-  for (const auto& [number, path] : by_number) {
-    ASSIGN_OR_RETURN(state, CheckWal(path, number == by_number.rbegin()->first));
+  for (const auto& [length, path] : files) {
+    ASSIGN_OR_RETURN(const Scanner file, ScanWal(path));
+    if (file.whole()) continue;
+    const bool is_last = path == files.rbegin()->second;
+    if (is_last && file.torn()) return rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+    return Status(Code::kCorrupt, "write-ahead log " + path + " is damaged at byte " +
+                                      std::to_string(file.damaged_at()) +
+                                      ", and not as a torn last write would be");
   }
-  return state;
+  return rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+}
+
+rocksdb::WalFilter::WalProcessingOption WalContinuity::LogRecordFound(
+    unsigned long long /*log_number*/, const std::string& file, const rocksdb::WriteBatch& batch,
+    rocksdb::WriteBatch* /*new_batch*/, bool* /*batch_changed*/) {
+  // A batch begins with the sequence number of its first operation, little-endian.
+  const uint64_t sequence = ByteReader(batch.Data()).U64();
+  if (next_sequence_ != 0 && sequence != next_sequence_) {
+    if (hole_.empty()) {
+      hole_ = "write-ahead log " + file + " continues at operation " + std::to_string(sequence) +
+              ", but " + std::to_string(next_sequence_) + " was expected";
+    }
+    return WalProcessingOption::kCorruptedRecord;
+  }
+  next_sequence_ = sequence + batch.Count();
+  return WalProcessingOption::kContinueProcessing;
+}
+
+rocksdb::Env* ZeroAheadEnv() {
+  static rocksdb::Env* const kEnv =
+      rocksdb::NewCompositeEnv(std::make_shared<ZeroAheadFiles>()).release();
+  return kEnv;
 }
 
 }  // namespace kembar

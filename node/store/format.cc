@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// codec.cc — see codec.h.
-#include "node/store/codec.h"
+// format.cc — see format.h.
+#include "node/store/format.h"
 
-#include "replicator/base/bytes.h"
+#include <utility>
+
 #include "replicator/base/check.h"
+#include "replicator/schema/limits.h"
 
 namespace kembar {
 namespace {
 
+constexpr char kZero = '\0';
+constexpr char kEscapedZero = '\xff';
+constexpr char kEndOfString = '\x01';
 constexpr uint8_t kVersion = 1;
 
 // Ends a decoding: the value must have been read to its last byte.
@@ -36,6 +41,96 @@ Digest ReadDigest(ByteReader* reader) {
 }
 
 }  // namespace
+
+namespace keys {
+
+bool IsLogId(std::string_view log) { return !log.empty() && log.size() <= kLogIdBytesMax; }
+
+std::string LogPrefix(std::string_view log) {
+  // Ids come from outside. An impossible id must read as an unknown log: no key begins with this.
+  if (!IsLogId(log)) return std::string(2, kZero);
+  std::string key(1, static_cast<char>(log.size()));
+  key.reserve(1 + log.size() + 24);
+  key.append(log);
+  return key;
+}
+
+std::string PrefixEnd(std::string_view prefix) {
+  std::string end(prefix);
+  while (!end.empty() && end.back() == '\xff') end.pop_back();
+  CHECK(!end.empty());
+  end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+  return end;
+}
+
+std::string WithNumber(std::string key, uint64_t number) {
+  AppendBigEndian64(&key, number);
+  return key;
+}
+
+std::string WithText(std::string key, std::string_view text) {
+  return WithTextPrefix(std::move(key), text) + kZero + kEndOfString;
+}
+
+std::string WithTextPrefix(std::string key, std::string_view text) {
+  for (size_t zero = text.find(kZero); zero != text.npos; zero = text.find(kZero)) {
+    key.append(text.substr(0, zero + 1));
+    key.push_back(kEscapedZero);
+    text.remove_prefix(zero + 1);
+  }
+  key.append(text);
+  return key;
+}
+
+std::string LogKey(std::string_view log, uint64_t index) {
+  return WithNumber(LogPrefix(log), index);
+}
+
+std::string QuarantineKey(std::string_view log, uint64_t id, uint64_t index) {
+  return WithNumber(WithNumber(LogPrefix(log), id), index);
+}
+
+std::string PositionKey(std::string_view log, std::string_view source, uint64_t position) {
+  return WithNumber(WithText(PositionsPrefix(log), source), position);
+}
+
+std::string ItemKey(std::string_view log, std::string_view package, std::string_view item) {
+  return WithText(WithText(ItemsPrefix(log), package), item);
+}
+
+std::string VersionKey(std::string item_key, uint64_t index) {
+  return WithNumber(std::move(item_key), ~index);
+}
+
+std::string_view ItemKeyOf(std::string_view version_key) {
+  return version_key.substr(0, version_key.size() - 8);
+}
+
+std::string Parser::Log() {
+  const uint8_t size = in_.U8();
+  if (size == 0) in_.Fail();
+  return std::string(in_.Raw(size));
+}
+
+std::string Parser::Str() {
+  std::string text;
+  while (true) {
+    text.append(in_.Raw(in_.rest().find(kZero)));  // fails if there is no zero
+    const std::string_view mark = in_.Raw(2);
+    if (mark.ends_with(kEndOfString)) return text;
+    if (!mark.ends_with(kEscapedZero)) break;
+    text.push_back(kZero);
+  }
+  in_.Fail();
+  return {};
+}
+
+uint64_t Parser::Number() {
+  const std::string_view number = in_.Raw(8);
+  return in_.ok() ? ReadBigEndian64(number) : 0;
+}
+
+}  // namespace keys
 
 std::string EncodeLogEnd(const LogEnd& end) {
   std::string out;

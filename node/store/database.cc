@@ -1,0 +1,415 @@
+// SPDX-License-Identifier: Apache-2.0
+// database.cc — see database.h.
+#include "node/store/database.h"
+
+#include <rocksdb/convenience.h>
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/listener.h>
+#include <rocksdb/perf_level.h>
+#include <rocksdb/table.h>
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdarg>
+#include <cstdio>
+#include <filesystem>
+
+#include "node/service/checks.h"
+#include "node/service/fd.h"
+#include "node/service/mutex.h"
+#include "node/store/format.h"
+
+namespace kembar {
+namespace {
+
+namespace fs = std::filesystem;
+
+// In the order of Family.
+constexpr std::array kFamilyNames = {"meta",   "log",         "quarantine", "items",   "many_items",
+                                     "newest", "many_newest", "positions",  "default", "index",
+                                     "chunks", "aside",       "ledger"};
+
+// This many steps are tried before a seek, which costs about as much.
+constexpr int kStepsBeforeSeek = 8;
+
+// Replaces RocksDB's log file. That file is in the data directory, and Debian's RocksDB, which is
+// built with its assertions, aborts when it writes to the file on a full disk.
+class WarningLogger : public rocksdb::Logger {
+ public:
+  explicit WarningLogger(std::function<void(std::string_view)> warn)
+      : Logger(rocksdb::WARN_LEVEL), warn_(std::move(warn)) {}
+  using Logger::Logv;
+  void Logv(const char* format, va_list arguments) override {
+    if (!warn_) return;
+    std::array<char, 1000> line;
+    const int size = std::vsnprintf(line.data(), line.size(), format, arguments);
+    if (size < 0) return;
+    warn_(std::string_view(line.data(), std::min(static_cast<size_t>(size), line.size() - 1)));
+  }
+
+ private:
+  const std::function<void(std::string_view)> warn_;
+};
+
+// Creates the directory if it is missing. Refuses data without the file CURRENT, because RocksDB
+// would create a new database beside the data.
+Status PrepareDirectory(const std::string& dir, const std::string& hint) {
+  RETURN_IF_ERROR(CheckDirectoryFree(dir));
+  std::error_code error;
+  if (fs::exists(dir + "/CURRENT", error)) return {};
+  fs::create_directories(dir, error);
+  if (error) return FileError("create " + dir, error);
+  for (const auto& entry : fs::directory_iterator(dir, error)) {
+    const auto extension = entry.path().extension();
+    if (extension == ".sst" || extension == ".log" || extension == ".blob") {
+      return {Code::kCorrupt,
+              "data directory " + dir + " holds data but its file CURRENT is missing",
+              "only a part of it was copied or restored; restore all of it, or " + hint};
+    }
+  }
+  return error ? FileError("list " + dir, error) : SyncParentDirectory(dir);
+}
+
+// Fail-stop, a strict recovery, bounded memory and a bounded replay.
+rocksdb::DBOptions OptionsOf(const DatabaseOptions& options) {
+  rocksdb::DBOptions db;
+  db.env = options.env;
+  db.create_if_missing = true;
+  db.create_missing_column_families = true;  // a creation may have been interrupted
+  db.paranoid_checks = true;
+  db.track_and_verify_wals_in_manifest = true;
+  // Recycled files do not allow a strict recovery: after the new writes they contain old ones.
+  db.recycle_log_file_num = 0;
+  // After a failure the store stays closed. RocksDB must not resume by itself.
+  db.max_bgerror_resume_count = 0;
+  // All logs of a node share these buffers, whether it has one log or a thousand.
+  db.db_write_buffer_size = options.write_buffer_bytes;
+  db.max_total_wal_size = 2 * options.write_buffer_bytes;  // bounds the replay on start
+  db.max_background_jobs = 2;
+  // Write back early and evenly, so that a flush does not delay the fsync of the write-ahead log.
+  db.bytes_per_sync = 1 << 20;
+  db.info_log = std::make_shared<WarningLogger>(options.warn);
+  db.stats_dump_period_sec = 0;
+  db.stats_persist_period_sec = 0;
+  db.max_open_files = options.open_files_max;
+  if (!options.logged) {
+    db.atomic_flush = true;  // so that the index's saved progress is never ahead of its entries
+    db.verify_sst_unique_id_in_manifest = false;  // files of many items have none
+  }
+  return db;
+}
+
+rocksdb::ColumnFamilyOptions OptionsOf(Family which, const DatabaseOptions& options) {
+  rocksdb::ColumnFamilyOptions family;
+  family.write_buffer_size = options.write_buffer_bytes / 2;
+  family.level_compaction_dynamic_level_bytes = true;
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache = options.cache;
+  table.cache_index_and_filter_blocks = true;  // so that their memory is bounded too
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
+  if (which >= Family::kUnnamed) {
+    // Digests do not compress, and most documents are compressed already.
+    family.compression = rocksdb::kNoCompression;
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  } else {
+    // All levels use the same compression. Then RocksDB moves a file to the next level without
+    // rewriting it, if no keys overlap. The keys of a log never do.
+    family.compression = rocksdb::kLZ4Compression;
+    // Indexes of tables are stored in small parts, and the cache holds the parts in use. If they
+    // were whole, those of a large log would push each other out of the cache.
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+    // There are no filters, because nearly everything that is looked up exists.
+    table.block_size = size_t{16} << 10;
+  }
+  if (which == Family::kManyItems || which == Family::kManyNewest) {
+    // These families hold only sorted files of many items. With all levels in use, a file usually
+    // finds a level where it overlaps no other file, and is never merged. The rows of a large table
+    // need one level for each length of their numbers (index.cc).
+    family.level_compaction_dynamic_level_bytes = false;
+    family.num_levels = 6;
+  }
+  if (which == Family::kManyItems) {
+    // All versions of an item are rarely read, so more files may accumulate before a merge.
+    family.level0_file_num_compaction_trigger = 10;
+    family.compaction_style = rocksdb::kCompactionStyleUniversal;
+    family.compaction_options_universal.allow_trivial_move = true;
+  }
+  if (which == Family::kChunks || which == Family::kAside) {
+    family.enable_blob_files = true;
+    // Small contents go to blob files too. A flipped bit in a blob file damages one chunk. In a
+    // table it would stop the next compaction, and with it the node.
+    family.min_blob_size = 0;
+    family.blob_file_size = uint64_t{128} << 20;
+    family.enable_blob_garbage_collection = false;  // blob files are never rewritten
+  }
+  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return family;
+}
+
+Code CodeOfRocks(const rocksdb::Status& status) {
+  const bool file_is_gone =
+      status.IsIOError() && status.ToString().find("No such file") != std::string::npos;
+  if (status.IsNoSpace()) return Code::kFull;
+  if (status.IsCorruption() || status.IsPathNotFound() || file_is_gone) return Code::kCorrupt;
+  if (status.IsBusy() || status.IsTryAgain()) return Code::kUnavailable;
+  if (status.IsNotFound()) return Code::kNotFound;
+  if (status.IsInvalidArgument() || status.IsNotSupported()) return Code::kInternal;
+  return Code::kIo;
+}
+
+}  // namespace
+
+// ---- Directories -------------------------------------------------------------------------------
+
+Status FileError(const std::string& doing, const std::error_code& error) {
+  const Code code = error == std::errc::no_space_on_device ? Code::kFull : Code::kIo;
+  return {code, doing + ": " + error.message()};
+}
+
+Status SyncParentDirectory(const std::string& dir) {
+  std::error_code error;
+  const fs::path parent = fs::absolute(dir, error).lexically_normal().parent_path();
+  const Fd fd(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!fd.ok()) return FileError("open " + parent.string(), {errno, std::generic_category()});
+  if (::fsync(fd.get()) == 0) return {};
+  return FileError("fsync " + parent.string(), {errno, std::generic_category()});
+}
+
+Status CheckDirectoryOwner(const std::string& dir) {
+  for (const std::string& path : {dir, dir + "/LOCK"}) {
+    if (::access(path.c_str(), R_OK | W_OK) == 0 || errno != EACCES) continue;
+    return {Code::kIo, UserName() + " may not write to " + path,
+            "sudo chown -R " + UserName() + " " + dir};
+  }
+  return {};
+}
+
+Status CheckDirectoryFree(const std::string& dir) {
+  RETURN_IF_ERROR(CheckDirectoryOwner(dir));
+  rocksdb::Env* env = rocksdb::Env::Default();
+  rocksdb::FileLock* lock = nullptr;
+  const std::string path = dir + "/LOCK";
+  if (!env->FileExists(path).ok()) return {};
+  if (!env->LockFile(path, &lock).ok()) {
+    return {
+        Code::kUnavailable, "data directory " + dir + " is in use by another node",
+        "one directory serves one kembard at a time; stop the other or choose another directory"};
+  }
+  return env->UnlockFile(lock).ok() ? Status() : Status(Code::kIo, "cannot unlock " + path);
+}
+
+Result<uint64_t> FreeBytesAt(const std::string& dir) {
+  struct statvfs space {};
+  if (::statvfs(dir.c_str(), &space) != 0) {
+    return FileError("statvfs " + dir, {errno, std::generic_category()});
+  }
+  return uint64_t{space.f_bavail} * space.f_frsize;
+}
+
+uint64_t DiskBytesAt(const std::string& dir) {
+  uint64_t sum = 0;
+  std::error_code error;
+  for (const auto& entry : fs::directory_iterator(dir, error)) {
+    const uintmax_t bytes = entry.file_size(error);
+    if (!error) sum += bytes;
+  }
+  return sum;
+}
+
+// ---- Database ----------------------------------------------------------------------------------
+
+struct Database::Errors : rocksdb::EventListener {
+  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
+    const MutexLock lock(&mutex);
+    if (first.ok()) first = *error;
+  }
+  Mutex mutex;
+  rocksdb::Status first GUARDED_BY(mutex);
+};
+
+Result<std::unique_ptr<Database>> Database::Open(DatabaseOptions options) {
+  RETURN_IF_ERROR(PrepareDirectory(options.dir, options.damage_hint));
+  std::unique_ptr<Database> db(new Database(std::move(options)));
+  RETURN_IF_ERROR(db->OpenFiles());
+  return db;
+}
+
+Status Database::OpenFiles() {
+  const std::string doing = "open data directory";
+  const Result<rocksdb::WALRecoveryMode> mode = CheckWals(dir()).Prepend(doing + " " + dir());
+  if (mode.status().code() == Code::kCorrupt) {
+    return mode.status().WithHint("check the disk, then " + options_.damage_hint);
+  }
+  rocksdb::DBOptions options = OptionsOf(options_);
+  ASSIGN_OR_RETURN(options.wal_recovery_mode, mode);
+  options.wal_filter = &continuity_;
+  errors_ = std::make_shared<Errors>();
+  options.listeners.push_back(errors_);
+
+  // Families of a newer format must be opened too, because only then the format can be read.
+  std::vector<std::string> others = {rocksdb::kDefaultColumnFamilyName};
+  if (options.env->FileExists(dir() + "/CURRENT").ok()) {
+    RETURN_IF_ERROR(Map(rocksdb::DB::ListColumnFamilies(options, dir(), &others), doing));
+  }
+  std::vector<rocksdb::ColumnFamilyDescriptor> all;
+  for (const Family which : options_.families) {
+    all.emplace_back(kFamilyNames[static_cast<size_t>(which)], OptionsOf(which, options_));
+    std::erase(others, all.back().name);
+  }
+  for (const std::string& name : others) all.emplace_back(name, rocksdb::ColumnFamilyOptions());
+
+  rocksdb::DB* opened = nullptr;
+  const rocksdb::Status status = rocksdb::DB::Open(options, dir(), all, &handles_, &opened);
+  rocks_.reset(opened);
+  if (const std::string& hole = continuity_.hole(); !hole.empty()) {
+    return {Code::kCorrupt,
+            doing + " " + dir() + ": " + hole +
+                ": a write-ahead log file is missing or was restored from elsewhere",
+            options_.damage_hint};
+  }
+  RETURN_IF_ERROR(Map(status, doing));
+  for (size_t i = 0; i < options_.families.size(); ++i)
+    families_[options_.families[i]] = handles_[i];
+  return {};
+}
+
+Database::~Database() {
+  if (rocks_ == nullptr) return;
+  for (auto* handle : handles_) rocks_->DestroyColumnFamilyHandle(handle);
+  // Every write was synced or can be made again, so nothing is lost if closing fails.
+  rocks_->Close().PermitUncheckedError();
+}
+
+Status Database::CheckFormat(Family in, const std::string& key, const std::string& format,
+                             rocksdb::WriteBatch first) {
+  ASSIGN_OR_RETURN(const auto found, Get(in, key));
+  if (found == format) return {};
+  if (found) {
+    return {
+        Code::kInvalid,
+        "data directory " + dir() + " has format " + *found + ", this program knows format " +
+            format,
+        "another version of kembard wrote it: install that one again, or " + options_.damage_hint};
+  }
+  // An interrupted creation leaves an empty database, because the format is its first write.
+  if (rocks_->GetLatestSequenceNumber() != 0) {
+    return {Code::kCorrupt, "data directory " + dir() + " holds data but no format number",
+            "it belongs to another program, or files are missing"};
+  }
+  first.Put(family(in), key, format);
+  RETURN_IF_ERROR(Write(&first));
+  return options_.logged ? Status() : Flush();
+}
+
+Status Database::Map(const rocksdb::Status& status, std::string_view doing) const {
+  if (status.ok()) return {};
+  const Code code = CodeOfRocks(status);
+  return {code, std::string(doing) + " " + dir() + ": " + status.ToString(),
+          code == Code::kCorrupt ? options_.damage_hint : ""};
+}
+
+Status Database::BackgroundError() const {
+  const MutexLock lock(&errors_->mutex);
+  return Map(errors_->first, "RocksDB in the background of");
+}
+
+Result<std::optional<std::string>> Database::Get(Family in, const std::string& key,
+                                                 const rocksdb::Snapshot* moment) const {
+  rocksdb::ReadOptions options;
+  options.snapshot = moment;
+  std::string value;
+  const rocksdb::Status status = rocks_->Get(options, family(in), key, &value);
+  if (status.IsNotFound()) return std::optional<std::string>();
+  RETURN_IF_ERROR(Map(status, "read"));
+  return std::optional(std::move(value));
+}
+
+// Writes of several threads reach the write-ahead log as one write, so at most one can be torn.
+Status Database::Write(rocksdb::WriteBatch* batch) {
+  // RocksDB counts each comparison of keys for a profile that nobody reads. The setting is this
+  // thread's, and costs nothing.
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+  rocksdb::WriteOptions options;
+  options.sync = options_.logged;
+  options.disableWAL = !options_.logged;
+  return Map(rocks_->Write(options, batch), "write");
+}
+
+Status Database::Flush() { return Map(rocks_->Flush({}, handles_), "flush"); }
+
+Status Database::Compact(Family in, const std::string& prefix) {
+  const std::string after = keys::PrefixEnd(prefix);
+  const rocksdb::Slice begin = prefix, end = after;
+  rocksdb::CompactRangeOptions options;
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  return Map(rocks_->CompactRange(options, family(in), &begin, &end), "compact");
+}
+
+// Whole files are deleted first, so that the compaction has little to read. That may uncover older
+// versions of the keys, so the keys are deleted afterwards.
+Status Database::Drop(const Families& families, const std::string& prefix) {
+  const std::string after = keys::PrefixEnd(prefix);
+  const rocksdb::Slice begin = prefix, end = after;
+  for (const Family in : families) {
+    RETURN_IF_ERROR(
+        Map(rocksdb::DeleteFilesInRange(rocks(), family(in), &begin, &end, false), "clear"));
+    rocksdb::WriteBatch batch;
+    batch.DeleteRange(family(in), begin, end);
+    RETURN_IF_ERROR(Write(&batch));
+    RETURN_IF_ERROR(Compact(in, prefix));
+  }
+  return {};
+}
+
+Result<uint64_t> Database::BytesOf(const Families& families, const std::string& prefix) const {
+  const std::string after = keys::PrefixEnd(prefix);
+  const rocksdb::Range range(prefix, after);
+  rocksdb::SizeApproximationOptions options;
+  options.include_memtables = true;
+  uint64_t sum = 0;
+  for (const Family in : families) {
+    uint64_t bytes = 0;
+    RETURN_IF_ERROR(
+        Map(rocks_->GetApproximateSizes(options, family(in), &range, 1, &bytes), "measure"));
+    sum += bytes;
+  }
+  return sum;
+}
+
+Status Database::CheckFiles() const {
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;
+  options.readahead_size = size_t{1} << 20;
+  return Map(rocks_->VerifyChecksum(options), "check the files of");
+}
+
+// ---- PrefixScan --------------------------------------------------------------------------------
+
+PrefixScan::PrefixScan(const Database& db, Family family, std::string prefix,
+                       const rocksdb::Snapshot* moment, bool cache)
+    : db_(db),
+      prefix_(std::move(prefix)),
+      end_(prefix_.empty() ? std::string() : keys::PrefixEnd(prefix_)) {
+  rocksdb::ReadOptions options;
+  options.snapshot = moment;
+  // Most scans read each block once. In the cache, such blocks would push out those in daily use.
+  options.fill_cache = cache;
+  options.iterate_lower_bound = &lower_;
+  if (!end_.empty()) options.iterate_upper_bound = &upper_;
+  iterator_.reset(db_.rocks()->NewIterator(options, db_.family(family)));
+}
+
+void PrefixScan::SkipTo(const std::string& target) {
+  // If the last target was far away, this one probably is too.
+  const int steps_max = far_ ? 1 : kStepsBeforeSeek;
+  int steps = 0;
+  while (Valid() && key() < target && steps++ < steps_max) Next();
+  far_ = steps > steps_max;
+  if (far_) Seek(target);
+}
+
+}  // namespace kembar

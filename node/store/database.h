@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+// database.h — one RocksDB database. A node has three: the log, the index of the log, and the
+// contents of documents. All their options are chosen here, and RocksDB's errors become a Status.
+// rocksdb_assumption_test.cc tests what this file assumes of RocksDB.
+//
+// Thread-safety: any thread may call any function, and any method of Database and View.
+#pragma once
+
+#include <rocksdb/cache.h>
+#include <rocksdb/db.h>
+#include <rocksdb/snapshot.h>
+#include <rocksdb/write_batch.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <vector>
+
+#include "node/store/wal.h"
+#include "replicator/base/bytes.h"
+#include "replicator/base/status.h"
+
+namespace kembar {
+
+// Converts an error of the file system. `doing` says what was being done.
+Status FileError(const std::string& doing, const std::error_code& error);
+
+// Makes the entry of `dir` in its parent directory durable.
+Status SyncParentDirectory(const std::string& dir);
+
+// Returns kIo, with a helpful command, if this user may not write to the directory or its contents,
+// for example because root has started a repair. A directory that is missing is fine.
+Status CheckDirectoryOwner(const std::string& dir);
+
+// Like CheckDirectoryOwner; also kUnavailable when this or another process already uses the
+// directory. RocksDB takes the same lock when it opens. This check comes first, so that no files
+// are read while somebody writes them.
+Status CheckDirectoryFree(const std::string& dir);
+
+// The free disk space for `dir`, without the part that is reserved for root.
+Result<uint64_t> FreeBytesAt(const std::string& dir);
+// The approximate size of all files in `dir`, because files come and go meanwhile.
+uint64_t DiskBytesAt(const std::string& dir);
+
+// The column families of all three databases. docs/FORMAT.md lists their keys and values.
+enum class Family : uint8_t {
+  kMeta,  // the log's database
+  kLog,
+  kQuarantine,
+  kItems,  // the index
+  kManyItems,
+  kNewest,
+  kManyNewest,
+  kPositions,
+  kUnnamed,  // the contents of documents
+  kChunkSizes,
+  kChunks,
+  kAside,
+  kLedger
+};
+using Families = std::vector<Family>;
+
+struct DatabaseOptions {
+  std::string dir;
+  Families families;
+  std::string damage_hint;  // of every kCorrupt: what the operator can do
+  std::shared_ptr<rocksdb::Cache> cache;
+  size_t write_buffer_bytes = 0;  // all families share them
+  int open_files_max = 1024;
+  bool logged = true;  // false: there is no write-ahead log, and only Flush makes writes durable
+  rocksdb::Env* env = rocksdb::Env::Default();
+  // Receives RocksDB's warnings, one line at a time, from any thread; may be null.
+  std::function<void(std::string_view)> warn = nullptr;
+};
+
+class Database {
+ public:
+  // Creates the database if the directory never held one. kUnavailable: it is in use. kCorrupt: a
+  // file is missing, or the write-ahead log is damaged.
+  static Result<std::unique_ptr<Database>> Open(DatabaseOptions options);
+  ~Database();
+
+  // Checks that `key` has the value `format`; kInvalid if it has another one. A database that is
+  // still empty gets this value, together with what `first` writes.
+  Status CheckFormat(Family in, const std::string& key, const std::string& format,
+                     rocksdb::WriteBatch first = rocksdb::WriteBatch());
+
+  rocksdb::DB* rocks() const { return rocks_.get(); }
+  rocksdb::ColumnFamilyHandle* family(Family which) const { return families_.at(which); }
+  const std::string& dir() const { return options_.dir; }
+  // Converts a status of RocksDB. The message begins with `doing` and the directory.
+  Status Map(const rocksdb::Status& status, std::string_view doing) const;
+  // The first error of RocksDB's background work, where nobody waits for an answer.
+  Status BackgroundError() const;
+
+  // No value when there is no such key.
+  Result<std::optional<std::string>> Get(Family in, const std::string& key,
+                                         const rocksdb::Snapshot* moment = nullptr) const;
+  // Atomic. With a write-ahead log, it is durable when it returns.
+  Status Write(rocksdb::WriteBatch* batch);
+  Status Flush();
+  // Frees the disk space of deleted keys that begin with `prefix`.
+  Status Compact(Family in, const std::string& prefix);
+  // Deletes all keys that begin with `prefix`, and frees their space at once. It is not atomic:
+  // after a crash, some keys may be back. So it must be repeated until it has returned OK.
+  Status Drop(const Families& families, const std::string& prefix);
+  // Approximately how many bytes the keys with this prefix and their values take.
+  Result<uint64_t> BytesOf(const Families& families, const std::string& prefix) const;
+  // Compares every file with its checksum.
+  Status CheckFiles() const;
+
+ private:
+  struct Errors;
+  explicit Database(DatabaseOptions options) : options_(std::move(options)) {}
+  Status OpenFiles();
+
+  const DatabaseOptions options_;
+  std::shared_ptr<Errors> errors_;
+  WalContinuity continuity_;  // outlives rocks_
+  std::unique_ptr<rocksdb::DB> rocks_;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles_;  // also of families that are not used
+  std::map<Family, rocksdb::ColumnFamilyHandle*> families_;
+};
+
+// A database at one moment. Everything that is read through a View is of that moment.
+class View {
+ public:
+  explicit View(const Database& db) : db_(db), moment_(db.rocks()) {}
+  View(const View&) = delete;
+
+  const Database& db() const { return db_; }
+  const rocksdb::Snapshot* moment() const { return moment_.snapshot(); }
+  auto Get(Family in, const std::string& key) const { return db_.Get(in, key, moment()); }
+
+ private:
+  const Database& db_;
+  mutable rocksdb::ManagedSnapshot moment_;
+};
+
+// Walks the keys of one family that begin with a prefix, in order.
+//
+//   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) …
+//   RETURN_IF_ERROR(scan.status());
+class PrefixScan {
+ public:
+  // It sees the database at `moment`, or else as it is now. `cache`: put the blocks into the cache,
+  // because they will be read again.
+  PrefixScan(const Database& db, Family family, std::string prefix,
+             const rocksdb::Snapshot* moment = nullptr, bool cache = false);
+  PrefixScan(const View& view, Family family, std::string prefix, bool cache = false)
+      : PrefixScan(view.db(), family, std::move(prefix), view.moment(), cache) {}
+
+  void SeekToFirst() { Seek(prefix_); }
+  void SeekToLast() { iterator_->SeekToLast(); }
+  void Seek(const std::string& key) { iterator_->Seek(key); }
+  void SeekForPrev(const std::string& key) { iterator_->SeekForPrev(key); }
+  // Moves forward to the first key that is not before `target`.
+  void SkipTo(const std::string& target);
+  void Next() { iterator_->Next(); }
+  void Prev() { iterator_->Prev(); }
+  bool Valid() const { return iterator_->Valid(); }
+  std::string_view key() const { return iterator_->key().ToStringView(); }
+  // The key without the prefix.
+  std::string_view rest() const { return key().substr(prefix_.size()); }
+  // The number with which the key ends, as the keys of records and positions do.
+  uint64_t Number() const { return ReadBigEndian64(key().substr(key().size() - 8)); }
+  std::string_view value() const { return iterator_->value().ToStringView(); }
+  Status status() const { return db_.Map(iterator_->status(), "scan"); }
+
+ private:
+  const Database& db_;
+  const std::string prefix_;
+  const std::string end_;
+  const rocksdb::Slice lower_{prefix_};
+  const rocksdb::Slice upper_{end_};
+  std::unique_ptr<rocksdb::Iterator> iterator_;
+  bool far_ = false;  // the last SkipTo needed a seek
+};
+
+}  // namespace kembar

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+// format.h — the keys of RocksStore, and the values that it writes beside frames. docs/FORMAT.md
+// lists which key has which value, in which column family.
+//
+// Numbers in keys are big-endian, so that key order is number order. Every key of a log begins with
+// one byte with the length of the log's id, then the id. So the keys of two logs never mix. Keys of
+// the whole node begin with a zero byte, which is not the length of any log id.
+//
+// Each value begins with a version byte, 1. Any other version is kCorrupt.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "replicator/base/bytes.h"
+#include "replicator/log/store.h"
+
+namespace kembar {
+namespace keys {
+
+// A log id has 1 to kLogIdBytesMax bytes. Nothing is ever stored under keys of other ids.
+bool IsLogId(std::string_view log);
+// Every key of `log`, in every family, begins with this.
+std::string LogPrefix(std::string_view log);
+// The first key after all keys that begin with `prefix`, which must contain a byte below 0xff.
+std::string PrefixEnd(std::string_view prefix);
+
+// Each of these adds one part to `key`. In a text, 0x00 is written as 0x00 0xff, and 0x00 0x01 ends
+// it. That keeps the order of texts, and "a" is not a prefix of "ab".
+std::string WithNumber(std::string key, uint64_t number);
+std::string WithText(std::string key, std::string_view text);
+std::string WithTextPrefix(std::string key, std::string_view text);  // without the end
+
+// ---- The log ----
+
+inline std::string NodeKey(std::string_view name) { return std::string(1, '\0').append(name); }
+inline std::string RemovedKey(std::string_view log) { return NodeKey("removed:").append(log); }
+inline std::string EndKey(std::string_view log) { return LogPrefix(log) + 'e'; }
+inline std::string HardStateKey(std::string_view log) { return LogPrefix(log) + 'h'; }
+// After these prefixes comes a number: the index of the record, or the id of the quarantine.
+inline std::string ControlPrefix(std::string_view log) { return LogPrefix(log) + 'c'; }
+inline std::string QuarantineInfoPrefix(std::string_view log) { return LogPrefix(log) + 'q'; }
+std::string LogKey(std::string_view log, uint64_t index);
+std::string QuarantineKey(std::string_view log, uint64_t id, uint64_t index);
+
+// ---- The index ----
+
+inline std::string AppliedKey(std::string_view log) { return LogPrefix(log) + 'a'; }
+inline std::string PositionsPrefix(std::string_view log) { return LogPrefix(log) + 'p'; }
+inline std::string ItemsPrefix(std::string_view log) { return LogPrefix(log) + 'i'; }
+std::string PositionKey(std::string_view log, std::string_view source, uint64_t position);
+std::string ItemKey(std::string_view log, std::string_view package, std::string_view item);
+// The keys of an item's versions begin with its own key. The newest version comes first.
+std::string VersionKey(std::string item_key, uint64_t index);
+std::string_view ItemKeyOf(std::string_view version_key);
+
+// Reads the parts of a key, one after the other. After the first failure ok() is false, and every
+// later part is zero or empty.
+class Parser {
+ public:
+  explicit Parser(std::string_view key) : in_(key) {}
+  std::string Log();
+  std::string Str();
+  uint64_t Number();
+  bool ok() const { return in_.ok(); }
+  bool AtEnd() const { return in_.AtEnd(); }
+
+ private:
+  ByteReader in_;
+};
+
+}  // namespace keys
+
+// The end of a log, which the next append must continue.
+struct LogEnd {
+  uint64_t last_index = 0;
+  Digest root{};  // over all records up to last_index
+  bool operator==(const LogEnd&) const = default;
+};
+std::string EncodeLogEnd(const LogEnd& end);
+Result<LogEnd> DecodeLogEnd(std::string_view bytes);
+
+// Sets `out` to the encoded item version of a record. The fields of ItemRange::brief come first.
+void EncodeItemVersion(const RecordView& record, std::string* out);
+inline constexpr size_t kBriefVersionBytes = 11;
+// `package`, `item` and `index` of the answer stay empty: they come from the key.
+Result<ItemVersion> DecodeItemVersion(std::string_view bytes);
+// Decodes only the fields in the first kBriefVersionBytes.
+Result<ItemVersion> DecodeBriefVersion(std::string_view bytes);
+
+// `id` is in the key and is not repeated.
+std::string EncodeQuarantineInfo(const QuarantineInfo& info);
+Result<QuarantineInfo> DecodeQuarantineInfo(std::string_view bytes);
+
+}  // namespace kembar
