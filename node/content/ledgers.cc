@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
 
 #include "node/service/clock.h"
 #include "node/service/refusals.h"
@@ -21,11 +20,6 @@ constexpr std::chrono::hours kCollectEvery{1};
 
 }  // namespace
 
-Ledgers::Ledgers(LedgersOptions options, Engine* engine, BlobStore* blobs)
-    : options_(std::move(options)), engine_(engine), blobs_(blobs) {}
-
-Ledgers::~Ledgers() { Stop(); }
-
 Status Ledgers::Start() {
   for (const std::string& log : engine_->Logs()) {
     ASSIGN_OR_RETURN(const LedgerStep saved, blobs_->LoadLedger(log));
@@ -33,14 +27,12 @@ Status Ledgers::Start() {
     logs_[log].ledger.Apply(saved, saved.Chunks());
     logs_[log].saved_to = saved.position.index;
   }
-  thread_.After(std::chrono::milliseconds(0), [this] { Run(); });
-  thread_.After(kCollectEvery, [this] { CollectUnnamed(); });
+  thread_.Every(std::chrono::milliseconds(options_.turn_ms), [this] { SayWhatIsDue(); });
+  thread_.Every(kCollectEvery, [this] { CollectUnnamed(); });
   return {};
 }
 
-void Ledgers::Stop() { thread_.Stop(); }
-
-void Ledgers::Run() {
+void Ledgers::SayWhatIsDue() {
   size_t logs_lacking = 0;
   std::vector<std::string> due;
   const int64_t now_ms = MonoMs();
@@ -55,7 +47,6 @@ void Ledgers::Run() {
     }
   }
   for (const std::string& log : due) Say(log, logs_lacking);
-  thread_.After(std::chrono::milliseconds(options_.turn_ms), [this] { Run(); });
 }
 
 // A ledger that is behind does not know all chunks that records name, so its log is skipped. This
@@ -66,7 +57,6 @@ void Ledgers::CollectUnnamed() {
     const Status done = blobs_->CollectUnnamed(log, WallUs());
     if (!done.ok()) spdlog::error("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
-  thread_.After(kCollectEvery, [this] { CollectUnnamed(); });
 }
 
 // ---- The fold ----------------------------------------------------------------------------------
@@ -80,25 +70,21 @@ Applied Ledgers::applied(const std::string& log) const {
 
 Status Ledgers::Apply(const std::string& log, std::span<const RecordView> records,
                       const Applied& end) {
-  LedgerPosition at;
-  {
-    MutexLock lock(&mutex_);
-    const Ledger& ledger = logs_[log].ledger;
-    if (ledger.missing_chunks() >= options_.chunks_max) {
-      return {Code::kUnavailable,
-              std::to_string(ledger.missing_chunks()) + " chunks of documents are missing already"};
-    }
-    at = ledger.position();
+  MutexLock lock(&mutex_);
+  const Ledger& ledger = logs_[log].ledger;
+  if (ledger.missing_chunks() >= options_.chunks_max) {
+    return {Code::kUnavailable,
+            std::to_string(ledger.missing_chunks()) + " chunks of documents are missing already"};
   }
+  const LedgerPosition at = ledger.position();
+  lock.Unlock();
   return Take(log, StepOf(at, records, end.root));
 }
 
 Status Ledgers::Rewind(const std::string& log, const Applied& /*committed*/) {
-  LedgerPosition at;
-  {
-    MutexLock lock(&mutex_);
-    at = logs_[log].ledger.position();
-  }
+  MutexLock lock(&mutex_);
+  const LedgerPosition at = logs_[log].ledger.position();
+  lock.Unlock();
   ASSIGN_OR_RETURN(const LedgerStep step, StepBack(*engine_->store(), log, at));
   return Take(log, step);
 }
@@ -117,18 +103,16 @@ Status Ledgers::Take(const std::string& log, const LedgerStep& step) {
     spdlog::error("document_unreadable log={} index={} hint=\"see kembarctl verify\"", log,
                   document.index);
   }
-  uint64_t saved_to = 0;
-  {
-    MutexLock lock(&mutex_);
-    saved_to = logs_[log].saved_to;
-  }
+  MutexLock lock(&mutex_);
+  uint64_t saved_to = logs_[log].saved_to;
+  lock.Unlock();
   // The step is saved first, so that after a restart the node knows at least what it has reported.
   if (step.cut || !step.documents.empty() ||
       step.position.index >= saved_to + kRecordsBetweenSaves) {
     RETURN_IF_ERROR(blobs_->SaveLedger(log, step));
     saved_to = step.position.index;
   }
-  MutexLock lock(&mutex_);
+  lock.Lock();
   // Both calls need the lock: a chunk that is stored or found damaged after the first one is then
   // reported after the step.
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, step.Chunks()));
@@ -203,19 +187,14 @@ void Ledgers::Say(const std::string& log, size_t logs_lacking) {
     said = own.said;
   }
   if (peers.empty()) return;
-  for (const std::string& member : MembersOf(log)) {
-    if (peers.contains(member)) options_.send(member, log, *said);
-  }
-}
-
-std::set<std::string> Ledgers::MembersOf(const std::string& log) const {
-  std::set<std::string> names;
   const auto statuses = engine_->ReadStatus(log);
-  if (!statuses.ok()) return names;  // the log is not here, or the engine is stopping
+  if (!statuses.ok()) return;  // the log is not here, or the engine is stopping
   const Config& config = statuses->at(log).control.config;
-  for (const Member& member : config.members) names.insert(member.name);
-  for (const Member& member : config.left_out) names.insert(member.name);
-  return names;
+  for (const auto& nodes : {config.members, config.left_out}) {
+    for (const Member& node : nodes) {
+      if (peers.erase(node.name) > 0) options_.send(node.name, log, *said);
+    }
+  }
 }
 
 void Ledgers::PeerConnected(const std::string& peer) {

@@ -18,6 +18,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/content/blob_store.h"
@@ -50,12 +51,12 @@ struct LedgersOptions {
 class Ledgers final : public Fold {
  public:
   // `engine` and `blobs` must outlive this object.
-  Ledgers(LedgersOptions options, Engine* engine, BlobStore* blobs);
-  ~Ledgers() override;  // stops
+  Ledgers(LedgersOptions options, Engine* engine, BlobStore* blobs)
+ : options_(std::move(options)), engine_(engine), blobs_(blobs) {}
 
   // Reads what was saved. The engine must run, and nobody may put chunks yet.
   Status Start();
-  void Stop();
+  void Stop() { thread_.Stop(); }
 
   // The methods of Fold.
   Applied applied(const std::string& log) const override;
@@ -90,11 +91,10 @@ class Ledgers final : public Fold {
     int64_t say_ms = 0;             // when the next statement may be made
   };
 
-  void Run();
+  void SayWhatIsDue();
   void CollectUnnamed();
   Status Take(const std::string& log, const LedgerStep& step);
   void Say(const std::string& log, size_t logs_lacking);
-  std::set<std::string> MembersOf(const std::string& log) const;
 
   const LedgersOptions options_;
   Engine* const engine_;
@@ -105,7 +105,7 @@ class Ledgers final : public Fold {
   // What was said about logs that this node does not hold yet, by peer and by log.
   std::map<std::string, std::map<std::string, Holding>> early_ GUARDED_BY(mutex_);
   std::set<std::string> linked_ GUARDED_BY(mutex_);
-  EventLoop thread_{"kembar-ledgers"};
+  EventLoop thread_{"kembar-ledgers"};  // the last member, so that it stops first
 };
 
 }  // namespace kembar

@@ -7,7 +7,7 @@
 // Stop answers everybody who still waits with kCancelled.
 //
 // Thread-safety: every method from any thread; Start and Stop by one. `done` of Ensure is called
-// exactly once, on one of the runner's threads or by Stop, and must not block.
+// exactly once, on one of the runner's threads, by Stop, or at once after Stop. It must not block.
 #pragma once
 
 #include <atomic>
@@ -16,7 +16,7 @@
 #include <map>
 #include <span>
 #include <string>
-#include <thread>
+#include <utility>
 #include <vector>
 
 #include "node/content/blob_store.h"
@@ -42,8 +42,9 @@ struct BlobRunnerOptions {
 class BlobRunner {
  public:
   // `engine`, `blobs` and `ledgers` must outlive this object.
-  BlobRunner(BlobRunnerOptions options, Engine* engine, BlobStore* blobs, Ledgers* ledgers);
-  ~BlobRunner();  // stops
+  BlobRunner(BlobRunnerOptions options, Engine* engine, BlobStore* blobs, Ledgers* ledgers)
+ : options_(std::move(options)), engine_(engine), blobs_(blobs), ledgers_(ledgers) {}
+  ~BlobRunner() { Stop(); }
 
   void Start();
   void Stop();
@@ -77,52 +78,50 @@ class BlobRunner {
   };
 
   void Post(blob::Event event);
-  void Run();
-  void Step(blob::Event event, int64_t now_us);  // carries out what the exchange decides
+  // On the loop.
+  void Tick();
+  void Step(blob::Event event);  // carries out what the exchange decides
   void Do(blob::Send& action);
   void Do(blob::Look& action);
   void Do(blob::Load& action);
   void Do(blob::Save& action);
   void Do(blob::Ensured& action);
   void Do(blob::GaveUp& action);
+
   void Finish(uint64_t id, Result<uint32_t> result);
-  // On workers.
-  void BeginEnsure(uint64_t id, const std::vector<Digest>& digests);
+  // The log's mirrors, and how many of them are needed. kNotPrimary: only the primary knows them.
+  Result<blob::EnsureChanged> MirrorsOf(const std::string& log) const;
+  Status BeginEnsure(uint64_t id, const std::string& log, const std::vector<Digest>& digests);
   void Refresh();
+  void FetchMissing();
   // How many more chunks each linked peer may be asked for. Peers without room are not listed.
   using Room = std::map<std::string, size_t>;
-  static Room RoomOf(const std::map<std::string, size_t>& wanted_of);
-  void FetchMissing(Room room);
   // Asks for some of one log's missing chunks. False: there is nothing more to ask for now.
-  bool FetchSome(const std::string& log, Room* room) EXCLUDES(mutex_);
-  // The nodes that can be asked for chunks of that log now.
-  std::vector<std::string> SourcesOf(const std::string& log, const Room& room);
-  void CheckStore();  // on checker_
-  Result<ReplicaStatus> AsPrimary(const std::string& log) const;
-  void RunTimely(int64_t now_us);
+  bool FetchSome(const std::string& log, Room* room);
+  void CheckStore();
 
   const BlobRunnerOptions options_;
   Engine* const engine_;
   BlobStore* const blobs_;
   Ledgers* const ledgers_;
 
-  int64_t ticked_us_ = 0;  // the runner's thread
-  // When each of the workers' periodic jobs is due. INT64_MAX: the job is running.
-  std::atomic<int64_t> refresh_at_us_ = 0, fetch_at_us_ = 0;
-  std::string served_;  // the log whose chunks were asked for last; used by FetchMissing
+  // Of the loop's thread.
+  blob::Exchange exchange_;
+  int64_t ticked_us_ = 0;        // when the last Tick came
+  int64_t tick_us_ = INT64_MAX;  // when the next one is due
+  uint64_t tick_timer_ = 0;
 
+  std::string served_;  // the log whose chunks were asked for last; used by FetchMissing
+  std::atomic<bool> stopping_ = false;
   mutable Mutex mutex_;
-  CondVar wake_;
-  std::vector<blob::Event> events_ GUARDED_BY(mutex_);
-  bool stopping_ GUARDED_BY(mutex_) = false;
   uint64_t next_id_ GUARDED_BY(mutex_) = 1;
   std::map<uint64_t, Waiting> waiting_ GUARDED_BY(mutex_);
-  blob::ExchangeCounters counters_ GUARDED_BY(mutex_);  // copied after each turn
+  blob::ExchangeCounters counters_ GUARDED_BY(mutex_);  // copied after each step
 
-  blob::Exchange exchange_;  // the runner's thread
-  Workers workers_{"kembar-blob", 2};
+  EventLoop loop_{"kembar-exch"};
+  Workers workers_{"kembar-blob", 2};     // read and write chunks
+  EventLoop planner_{"kembar-fetch"};     // runs Refresh and FetchMissing, which wait for the engine
   EventLoop checker_{"kembar-blob-chk"};  // checks a store that was found damaged
-  std::thread thread_;
 };
 
 }  // namespace kembar

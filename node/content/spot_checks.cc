@@ -23,15 +23,7 @@ constexpr int kUnansweredMax = 2;  // a question can be lost with its link
 }  // namespace
 
 void SpotChecks::Start() {
-  timers_.After(kEvery, [this] {
-    workers_.Run([this] { Ask(); });
-    Start();
-  });
-}
-
-void SpotChecks::Stop() {
-  timers_.Stop();
-  workers_.Stop();
+  thread_.Every(kEvery, [this] { Ask(); });
 }
 
 void SpotChecks::Ask() {
@@ -108,7 +100,7 @@ void SpotChecks::Receive(const std::string& peer, const std::string& log, SpotCh
     const MutexLock lock(&mutex_);
     if (!busy_.emplace(log, peer).second) return;  // the peer asks faster than we read
   }
-  workers_.Run([this, peer, log, question = std::move(message)]() mutable {
+  thread_.Run([this, peer, log, question = std::move(message)]() mutable {
     // Only the primary gets a proof. A mirror could pass it on as its own.
     const auto logs = engine_->ReadStatus(log);
     const bool may_ask = logs.ok() && logs->at(log).primary == peer;

@@ -40,10 +40,9 @@ class SpotChecks {
   // `engine`, `blobs` and `ledgers` must outlive this object.
   SpotChecks(SendFn send, Engine* engine, BlobStore* blobs, Ledgers* ledgers)
       : send_(std::move(send)), engine_(engine), blobs_(blobs), ledgers_(ledgers) {}
-  ~SpotChecks() { Stop(); }
 
   void Start();
-  void Stop();
+  void Stop() { thread_.Stop(); }
 
   // Asks the mirrors that are due: new ones, and those that have not answered correctly. Every
   // tenth call asks the others, too.
@@ -78,8 +77,7 @@ class SpotChecks {
   std::map<Mirror, Asked> asked_ GUARDED_BY(mutex_);
   // Each log and peer has at most one question that waits for its answer here.
   std::set<Mirror> busy_ GUARDED_BY(mutex_);
-  Workers workers_{"kembar-spot", 1};
-  EventLoop timers_{"kembar-spot-tm"};
+  EventLoop thread_{"kembar-spot"};  // the last member, so that it stops first
 };
 
 }  // namespace kembar

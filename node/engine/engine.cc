@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// engine.cc — see engine.h: the public side, start and stop. The turn is in engine_turn.cc.
+// engine.cc — see engine.h.
 #include "node/engine/engine.h"
 
-#include <future>
-#include <utility>
+#include <spdlog/spdlog.h>
 
-#include "node/engine/engine_impl.h"
+#include <future>
+
+#include "node/service/clock.h"
+#include "node/service/refusals.h"
 #include "replicator/base/check.h"
+#include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
 
@@ -18,6 +21,8 @@ constexpr bool kCheckInvariants = true;
 #else
 constexpr bool kCheckInvariants = false;
 #endif
+
+Now EngineNow() { return {.mono_ms = MonoMs(), .wall_us = WallUs()}; }
 
 Status Stopping() { return {Code::kCancelled, "the node is stopping", "retry in a moment"}; }
 
@@ -53,205 +58,331 @@ Status CheckAppendForm(const AppendRequest& request) {
   return {};
 }
 
-void SetTicket(Event* event, Ticket ticket) {
-  std::visit(
-      [ticket](auto& e) {
-        if constexpr (requires { e.ticket; }) e.ticket = ticket;
-      },
-      *event);
+// A log id is a part of keys, URLs, metrics and file names.
+Status CheckLogId(const std::string& log) {
+  if (!IsPlainName(log, kLogIdBytesMax) || log.front() == '.') {
+    return {Code::kInvalid, "log id \"" + log +
+                                "\": must be letters, digits, '-', '_' or '.', not beginning "
+                                "with '.', and at most " +
+                                std::to_string(kLogIdBytesMax) + " bytes"};
+  }
+  return {};
+}
+
+Status UnknownLog(const std::string& log, const std::string& node) {
+  return {Code::kNotFound, "node " + node + " does not hold log " + log, "see: kembarctl status"};
 }
 
 }  // namespace
 
-Engine::Impl::Impl(EngineOptions options_in, Store* store_in, SendFn send_in)
-    : options(std::move(options_in)),
-      store(store_in),
-      send(std::move(send_in)),
-      pump({.self = options.node,
-            .address = options.address,
-            .heartbeat_ms = options.heartbeat_ms,
-            .silence_ms = options.silence_ms,
-            .sources_max = options.sources_max},
+// ---- Start, turns and stop ---------------------------------------------------------------------
+
+Engine::Engine(EngineOptions options, Store* store, SendToPeer send)
+    : options_(std::move(options)),
+      store_(store),
+      send_(std::move(send)),
+      pump_({.self = options_.node,
+            .address = options_.address,
+            .heartbeat_ms = options_.heartbeat_ms,
+            .silence_ms = options_.silence_ms,
+            .sources_max = options_.sources_max},
            store, this, kCheckInvariants),
-      writer(store,
+      writer_(store,
              [this](std::vector<WriteResult> results) {
                Post([this, results = std::move(results)](Now now) mutable {
-                 pump.Written(std::move(results), now);
+                 pump_.Written(std::move(results), now);
                });
              }),
-      reader(store, send, [this](const std::string& log, const ReadDone& done) {
-        Post([this, log, done](Now now) { pump.Step(log, done, now); });
+      reader_(store, send_, [this](const std::string& log, const ReadDone& done) {
+        Post([this, log, done](Now now) { pump_.Step(log, done, now); });
       }) {}
 
-void Engine::Impl::Post(std::function<void(Now)> run, ReplyFn cancelled) {
-  bool first = false;
-  {
-    MutexLock lock(&mutex);
-    if (!stopping) {
-      first = items.empty();
-      items.push_back({std::move(run), std::exchange(cancelled, nullptr)});
-    }
-  }
-  if (first) loop->Run([this] { Turn(); });
-  if (cancelled) cancelled(Reply{.status = Stopping()});
-}
-
-bool Engine::Impl::QueueFull() const {
-  MutexLock lock(&mutex);
-  return items.size() >= options.queue_max;
-}
-
-Engine::Engine(EngineOptions options, Store* store, SendFn send)
-    : impl_(std::make_unique<Impl>(std::move(options), store, std::move(send))) {}
-
-Engine::~Engine() { Stop(); }
-
 Status Engine::Start() {
-  Result<std::vector<std::string>> logs = impl_->store->Logs();
-  if (!logs.ok()) return logs.status().Prepend("list the logs of the store");
+  ASSIGN_OR_RETURN(const auto logs, store_->Logs().Prepend("list the logs of the store"));
   const Now now = EngineNow();
-  for (const std::string& log : *logs) RETURN_IF_ERROR(impl_->pump.Open(log, now));
-  impl_->loop->RunAndWait([this] {
-    CHECK(!impl_->running);
-    impl_->running = true;
-    impl_->Turn();
+  for (const std::string& log : logs) RETURN_IF_ERROR(pump_.Open(log, now));
+  loop_->RunAndWait([this] {
+    CHECK(!running_);
+    running_ = true;
+    Turn();
   });
   return {};
 }
 
 void Engine::Stop() {
-  MutexLock stop(&impl_->stop_mutex);
-  {
-    MutexLock lock(&impl_->mutex);
-    impl_->stopping = true;
-  }
-  impl_->loop->RunAndWait([this] { impl_->running = false; });
-  impl_->writer.Stop();
-  impl_->reader.Stop();
-  impl_->loop->RunAndWait([this] { impl_->AnswerCancelled(); });
-  impl_->commits.Close();
+  const MutexLock stop(&stop_mutex_);
+  MutexLock lock(&mutex_);
+  stopping_ = true;
+  const std::vector<Job> left = std::exchange(jobs_, {});
+  lock.Unlock();
+  loop_->RunAndWait([this] { running_ = false; });
+  writer_.Stop();
+  reader_.Stop();
+  loop_->RunAndWait([&] {
+    const Reply reply{.status = Stopping()};
+    for (const Job& job : left) {
+      if (job.cancelled) job.cancelled(reply);
+    }
+    for (const auto& [ticket, waiter] : std::exchange(waiting_, {})) waiter.done(reply);
+  });
+  EndWaits();
 }
 
-void Engine::Impl::AnswerCancelled() {
-  const Reply reply{.ticket = 0, .status = Stopping()};
-  std::vector<EngineItem> left;
-  {
-    MutexLock lock(&mutex);
-    left.swap(items);
+void Engine::Post(std::function<void(Now)> run, ReplyFn cancelled) {
+  MutexLock lock(&mutex_);
+  if (stopping_) {
+    lock.Unlock();
+    if (cancelled) cancelled(Reply{.status = Stopping()});
+    return;
   }
-  for (const EngineItem& item : left) {
-    if (item.cancelled) item.cancelled(reply);
-  }
-  std::unordered_map<Ticket, WaitingReply> cut;
-  cut.swap(waiting);
-  for (auto& [ticket, waiter] : cut) waiter.done(reply);
+  const bool first = jobs_.empty();
+  jobs_.push_back({std::move(run), std::move(cancelled)});
+  lock.Unlock();
+  if (first) loop_->Run([this] { Turn(); });
 }
+
+void Engine::Turn() {
+  if (!running_) return;
+  std::vector<Job> batch;
+  {
+    const MutexLock lock(&mutex_);
+    batch.swap(jobs_);
+  }
+  const Now now = EngineNow();
+  for (const Job& job : batch) job.run(now);
+  pump_.Tick(now);
+  pump_.Finish(now);
+  for (const auto& [log, ticket] : std::exchange(given_up_, {})) {
+    const auto waiter = waiting_.find(ticket);
+    if (waiter == waiting_.end()) continue;
+    OnReply(log, {.ticket = ticket, .status = WhyWaiting(log, waiter->second, now)});
+  }
+  if (pump_.next_tick_ms() >= tick_ms_) return;
+  tick_ms_ = pump_.next_tick_ms();
+  loop_->Cancel(tick_timer_);
+  tick_timer_ = loop_->At(EventLoop::Clock::time_point(std::chrono::milliseconds(tick_ms_)), [this] {
+    tick_ms_ = INT64_MAX;
+    Turn();
+  });
+}
+
+// ---- Appends and orders ------------------------------------------------------------------------
 
 Ticket Engine::Append(const std::string& log, AppendRequest request, ReplyFn done) {
-  const Ticket ticket = impl_->next_ticket.fetch_add(1, std::memory_order_relaxed);
-  request.ticket = ticket;
+  const Ticket ticket = request.ticket = next_ticket_++;
   Status status = CheckAppendForm(request);
-  if (status.ok() && impl_->QueueFull()) {
+  if (const MutexLock lock(&mutex_); status.ok() && jobs_.size() >= options_.queue_max) {
     status = Status(Code::kUnavailable, "this node is too busy: its queue is full",
                     "retry with the same position in a moment");
   }
-  if (!status.ok()) {
-    impl_->refused_appends.fetch_add(1, std::memory_order_relaxed);
+  if (status.ok()) {
+    PostOrder(log, std::move(request), ticket, std::move(done));
+  } else {
+    ++refused_appends_;
     done(Reply{.ticket = ticket, .status = std::move(status)});
-    return ticket;
   }
-  PostOrder(log, std::move(request), ticket, std::move(done));
   return ticket;
 }
 
-void Engine::PostOrder(const std::string& log, Event order, Ticket ticket, ReplyFn done) {
-  auto run = [impl = impl_.get(), log, order = std::move(order), ticket, done](Now now) mutable {
-    impl->OnOrder(log, std::move(order), ticket, std::move(done), now);
+void Engine::Order(const std::string& log, Event order, ReplyFn done) {
+  const Ticket ticket = next_ticket_++;
+  const auto set_ticket = [ticket](auto& event) {
+    if constexpr (requires { event.ticket; }) event.ticket = ticket;
   };
-  impl_->Post(std::move(run), std::move(done));
+  std::visit(set_ticket, order);
+  PostOrder(log, std::move(order), ticket, std::move(done));
+}
+
+void Engine::PostOrder(const std::string& log, Event order, Ticket ticket, ReplyFn done) {
+  auto run = [this, log, order = std::move(order), ticket, done](Now now) mutable {
+    Waiter& waiter = waiting_[ticket] = {.done = std::move(done), .since_us = MonoUs()};
+    if (const auto* append = std::get_if<AppendRequest>(&order)) {
+      waiter.source = append->source;
+      waiter.position = append->position;
+      waiter.records = append->drafts.size();
+      for (const Draft& draft : append->drafts) waiter.bytes += draft.payload.size();
+    }
+    const Status begun = Begin(log, std::move(order), now);
+    if (!begun.ok()) OnReply(log, {.ticket = ticket, .status = begun});
+  };
+  Post(std::move(run), std::move(done));
+}
+
+Status Engine::Begin(const std::string& log, Event order, Now now) {
+  if (pump_.Find(log) != nullptr) {
+    pump_.Step(log, std::move(order), now);
+    return {};
+  }
+  auto* const create = std::get_if<CreateLog>(&order);
+  if (create == nullptr) return UnknownLog(log, options_.node);
+  RETURN_IF_ERROR(CheckLogId(log));
+  return pump_.Create(log, std::move(*create), now);
+}
+
+void Engine::OnReply(const std::string& /*log*/, const Reply& reply) {
+  const auto taken = waiting_.extract(reply.ticket);
+  if (taken.empty()) return;  // the client has given up
+  const Waiter& waiter = taken.mapped();
+  if (waiter.records > 0 && !reply.status.ok()) {
+    ++refused_appends_;
+  } else if (waiter.records > 0) {
+    append_seconds_.Observe(static_cast<double>(MonoUs() - waiter.since_us) / 1e6);
+    if (reply.repeated == nullptr) {
+      appended_records_ += waiter.records;
+      appended_bytes_ += waiter.bytes;
+    }
+  }
+  waiter.done(reply);
 }
 
 // This turn may still decide the answer, so the timeout is handled at the end of the turn.
 void Engine::GiveUp(const std::string& log, Ticket ticket) {
-  impl_->Post([impl = impl_.get(), log, ticket](Now) { impl->given_up.emplace_back(log, ticket); });
+  Post([this, log, ticket](Now) { given_up_.emplace_back(log, ticket); });
 }
 
-void Engine::Order(const std::string& log, Event order, ReplyFn done) {
-  const Ticket ticket = impl_->next_ticket.fetch_add(1, std::memory_order_relaxed);
-  SetTicket(&order, ticket);
-  PostOrder(log, std::move(order), ticket, std::move(done));
+// Explains what an append or order was waiting for when its client gave up.
+Status Engine::WhyWaiting(const std::string& log, const Waiter& waiter, Now now) const {
+  const ReplicaStatus status = pump_.Find(log)->status(now);
+  uint64_t index = 0;
+  if (waiter.records > 0) {
+    Result<uint64_t> found = store_->FindPosition(log, waiter.source, waiter.position);
+    if (found.ok()) index = *found;
+  }
+  std::string text = "not acknowledged in time: ";
+  if (index != 0) {
+    text += "held here on " + options_.node + " at index " + std::to_string(index);
+  } else {
+    text += "not yet durable here on " + options_.node;
+  }
+  std::string waits;
+  for (const PeerStatus& peer : status.peers) {
+    if (!peer.member || (index != 0 && peer.durable_index >= index)) continue;
+    waits += (waits.empty() ? "" : ", ") + peer.name;
+    if (!peer.connected) {
+      waits += " (no link)";
+    } else {
+      waits += " (linked, holds up to " + std::to_string(peer.durable_index) + ")";
+    }
+    if (!peer.trouble.empty()) waits += " [" + peer.trouble + "]";
+  }
+  if (!waits.empty()) text += ", waits for mirror " + waits;
+  return {Code::kTimeout, text, "safe to retry with the same source and position"};
 }
 
 void Engine::Remove(const std::string& log, RemoveLog order, ReplyFn done) {
-  order.ticket = impl_->next_ticket.fetch_add(1, std::memory_order_relaxed);
-  auto run = [impl = impl_.get(), log, order, done](Now now) {
-    impl->OnRemove(log, order, done, now);
+  order.ticket = next_ticket_++;
+  auto run = [this, log, order, done](Now now) {
+    pump_.Finish(now);
+    Status status = CheckGone(log, now);
+    if (status.ok()) status = pump_.Remove(log, order, now);
+    if (!status.ok()) return done(Reply{.status = std::move(status)});
+    waiting_[order.ticket].done = done;
+    Withdraw(log);
+    logs_of_.clear();  // counted again when it is needed
   };
-  impl_->Post(std::move(run), std::move(done));
+  Post(std::move(run), std::move(done));
 }
 
-void Engine::SetConnected(const std::string& peer, bool connected) {
-  impl_->Post([impl = impl_.get(), peer, connected](Now now) {
-    impl->pump.SetConnected(peer, connected, now);
-  });
-}
-
-void Engine::PeerMessage(const std::string& peer, const std::string& log, Message message) {
-  impl_->Post([impl = impl_.get(), peer, log, message = std::move(message)](Now now) mutable {
-    impl->OnMessage(peer, log, std::move(message), now);
-  });
+// Refuses the removal if another node could bring the log back automatically.
+Status Engine::CheckGone(const std::string& log, Now now) const {
+  const Replica* replica = pump_.Find(log);
+  if (replica == nullptr) return UnknownLog(log, options_.node);
+  if (replica->is_primary()) return {};  // the other nodes follow it
+  const Config config = replica->status(now).control.config;
+  for (const auto& nodes : {config.members, config.left_out}) {
+    for (const Member& other : nodes) {
+      if (other.name == options_.node || !options_.accept_log) continue;
+      if (!options_.accept_log(log, other.name)) continue;
+      return {Code::kPrecondition,
+              "the configuration of " + options_.node + " lets " + other.name + " bring log " + log +
+                  " back",
+              "remove " + log + " from accept_logs, or the [[peer]] " + other.name +
+                  ", and type: systemctl reload kembard"};
+    }
+  }
+  return {};
 }
 
 void Engine::SetRefused(std::string all, std::map<std::string, std::string> logs) {
-  impl_->Post([impl = impl_.get(), all = std::move(all), logs = std::move(logs)](Now now) {
-    impl->pump.SetRefused(all, logs, now);
+  Post([this, all = std::move(all), logs = std::move(logs)](Now now) { pump_.SetRefused(all, logs, now); });
+}
+
+// ---- Peers -------------------------------------------------------------------------------------
+
+void Engine::SetConnected(const std::string& peer, bool connected) {
+  Post([this, peer, connected](Now now) { pump_.SetConnected(peer, connected, now); });
+}
+
+bool Engine::IsStranger(const std::string& peer, const std::string& log) const {
+  CHECK(loop_->IsCurrent());
+  const Replica* const replica = pump_.Find(log);
+  return replica != nullptr && replica->IsStranger(peer);
+}
+
+void Engine::PeerMessage(const std::string& peer, const std::string& log, Message message) {
+  Post([this, peer, log, message = std::move(message)](Now now) mutable {
+  if (pump_.Find(log) == nullptr) {
+    // A node begins to mirror a log only when it receives a primary's heartbeat.
+    if (!std::holds_alternative<Heartbeat>(message)) return;
+    if (Status status = Join(log, peer, now); !status.ok()) {
+      return ReportRefusal(Refused::kLog, peer, "log " + log + ": " + status.ToString());
+    }
+    spdlog::info("log_joined log={} peer={}", log, peer);
+  }
+  pump_.Step(log, Received{peer, std::move(message)}, now);
   });
 }
 
-Result<std::map<std::string, ReplicaStatus>> Engine::ReadStatus(const std::string& log) {
-  if (impl_->loop->IsCurrent()) return impl_->StatusOf(log, EngineNow());
-  auto answer = std::make_shared<std::promise<Result<std::map<std::string, ReplicaStatus>>>>();
+Status Engine::Join(const std::string& log, const std::string& peer, Now now) {
+  RETURN_IF_ERROR(CheckLogId(log));
+  if (!options_.accept_log || !options_.accept_log(log, peer)) {
+    return {Code::kInvalid, "the configuration does not allow this node to mirror it"};
+  }
+  const auto [count, uncounted] = logs_of_.try_emplace(peer, 0);
+  if (uncounted) {
+    for (const std::string& other : Logs()) {
+      if (pump_.Find(other)->status(now).primary == peer) ++count->second;
+    }
+  }
+  if (count->second >= options_.logs_per_peer_max) {
+    return {Code::kFull, "this node mirrors " + std::to_string(count->second) + " logs of " + peer +
+                             " already (mirror.logs_per_peer)"};
+  }
+  RETURN_IF_ERROR(pump_.Open(log, now));
+  ++count->second;
+  return {};
+}
+
+// ---- Status ------------------------------------------------------------------------------------
+
+Result<Engine::Statuses> Engine::ReadStatus(const std::string& log) {
+  if (loop_->IsCurrent()) return StatusOf(log, EngineNow());
+  auto answer = std::make_shared<std::promise<Result<Statuses>>>();
   auto future = answer->get_future();
-  impl_->Post(
-      [impl = impl_.get(), log, answer](Now now) { answer->set_value(impl->StatusOf(log, now)); },
-      [answer](const Reply& reply) { answer->set_value(reply.status); });
+  Post([this, log, answer](Now now) { answer->set_value(StatusOf(log, now)); },
+       [answer](const Reply& reply) { answer->set_value(reply.status); });
   return future.get();
 }
 
-uint64_t Engine::CommitIndex(const std::string& log) const {
-  return impl_->commits.CommitIndex(log).value_or(0);
+Result<Engine::Statuses> Engine::StatusOf(const std::string& log,
+                                                                    Now now) const {
+  Statuses all;
+  for (const std::string& one : log.empty() ? Logs() : std::vector{log}) {
+    if (const Replica* replica = pump_.Find(one)) all.emplace(one, replica->status(now));
+  }
+  if (all.empty() && !log.empty()) return UnknownLog(log, options_.node);
+  return all;
 }
-
-bool Engine::Holds(const std::string& log) const {
-  return impl_->commits.CommitIndex(log).has_value();
-}
-
-std::vector<std::string> Engine::Logs() const { return impl_->commits.Logs(); }
-
-std::vector<std::string> Engine::LogsSince(uint64_t* seen) const {
-  return impl_->commits.LogsSince(seen);
-}
-
-uint64_t Engine::WaitCommit(const std::string& log, uint64_t index, std::function<void()> wake) {
-  return impl_->commits.Wait(log, index, std::move(wake));
-}
-
-void Engine::CancelWait(uint64_t id) { impl_->commits.Cancel(id); }
-
-Store* Engine::store() const { return impl_->store; }
-
-const RecentBatches& Engine::recent() const { return impl_->writer.recent(); }
 
 Engine::Stats Engine::stats() const {
-  const auto get = [](const std::atomic<uint64_t>& n) { return n.load(std::memory_order_relaxed); };
-  return {.appended_records = get(impl_->appended_records),
-          .appended_bytes = get(impl_->appended_bytes),
-          .refused_appends = get(impl_->refused_appends),
-          .write_group_logs = impl_->writer.group_logs(),
-          .append_seconds = impl_->append_seconds.Collect(),
-          .write_seconds = impl_->writer.seconds(),
-          .catch_up_bytes = impl_->reader.bytes(),
-          .store_error = impl_->writer.error()};
+  return {.appended_records = appended_records_,
+          .appended_bytes = appended_bytes_,
+          .refused_appends = refused_appends_,
+          .write_group_logs = writer_.group_logs(),
+          .append_seconds = append_seconds_.Collect(),
+          .write_seconds = writer_.seconds(),
+          .catch_up_bytes = reader_.bytes(),
+          .store_error = writer_.error()};
 }
 
 }  // namespace kembar

@@ -4,25 +4,25 @@
 // An event loop owns all replicas and steps them from one queue. One thread (writer) combines
 // the waiting writes of all logs into one Store::Write (group commit), while the next group
 // gathers. One thread (reader) reads for mirrors that catch up, so that they do not delay live
-// appends. Others only post events here, and are called back.
+// appends. Others only post events here, and are called back. The replicas, and all decisions about
+// them, are in Pump (replicator/core/pump.h).
 //
 // Thread-safety: any thread may call any method except IsStranger. Callbacks run on the loop's
 // thread (or on the caller's when the engine is stopping) and must not block.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
+#include <unordered_map>
+#include <utility>
 #include <vector>
 
-#include <prometheus/client_metric.h>
-
-#include "node/engine/recent.h"
-#include "node/service/workers.h"
-#include "replicator/core/replica.h"
+#include "node/engine/commits.h"
+#include "node/engine/engine_disk.h"
 
 namespace kembar {
 
@@ -40,15 +40,13 @@ struct EngineOptions {
   EventLoop* loop = nullptr;
 };
 
-class Engine {
+class Engine final : public Commits, private PumpOwner {
  public:
-  // Hands a message to the link layer; must not block. Messages to an unlinked peer are dropped.
-  using SendFn = std::function<void(const std::string& peer, const std::string& log, Message)>;
   using ReplyFn = std::function<void(const Reply&)>;
 
   // `store` outlives the engine.
-  Engine(EngineOptions options, Store* store, SendFn send);
-  ~Engine();  // stops
+  Engine(EngineOptions options, Store* store, SendToPeer send);
+  ~Engine() override { Stop(); }
 
   // Recovers every log in the store and starts the threads.
   Status Start();
@@ -77,20 +75,11 @@ class Engine {
   void SetRefused(std::string all, std::map<std::string, std::string> logs);
 
   // The present status of one log, or of all if `log` is empty. kNotFound for an unknown log.
-  Result<std::map<std::string, ReplicaStatus>> ReadStatus(const std::string& log);
-  // The commit index as of the last turn; 0 for an unknown log.
-  uint64_t CommitIndex(const std::string& log) const;
-  bool Holds(const std::string& log) const;
-  std::vector<std::string> Logs() const;
-  // The logs whose commit index has changed since the last call with this `seen`. With 0: all logs.
-  std::vector<std::string> LogsSince(uint64_t* seen) const;
-  // Calls `wake` once: when the log's commit index is above `index`, which may be at once, or when
-  // the engine stops. Returns an id for CancelWait.
-  uint64_t WaitCommit(const std::string& log, uint64_t index, std::function<void()> wake);
-  void CancelWait(uint64_t id);
+  using Statuses = std::map<std::string, ReplicaStatus>;
+  Result<Statuses> ReadStatus(const std::string& log);
 
-  Store* store() const;
-  const RecentBatches& recent() const;
+  Store* store() const { return store_; }
+  const RecentBatches& recent() const { return writer_.recent(); }
 
   // Counters since start, for metrics.
   struct Stats {
@@ -103,11 +92,68 @@ class Engine {
   Stats stats() const;
 
  private:
+  // One piece of work in the queue. The loop's thread calls `run`. If the engine stops before that,
+  // it calls `cancelled` instead, unless that is null.
+  struct Job {
+    std::function<void(Now)> run;
+    ReplyFn cancelled;
+  };
+  // A client that waits for its Reply.
+  struct Waiter {
+    ReplyFn done;
+    int64_t since_us = 0;
+    size_t records = 0, bytes = 0;  // of an append; 0 for an order
+    std::string source;
+    uint64_t position = 0;
+  };
+
+  void Post(std::function<void(Now)> run, ReplyFn cancelled = nullptr);
   void PostOrder(const std::string& log, Event order, Ticket ticket, ReplyFn done);
   void SetConnected(const std::string& peer, bool connected);
 
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  // On the loop's thread.
+  void Turn();
+  Status Begin(const std::string& log, Event order, Now now);  // an append or an operator's order
+  Status CheckGone(const std::string& log, Now now) const;
+  Status Join(const std::string& log, const std::string& peer, Now now);
+  Result<Statuses> StatusOf(const std::string& log, Now now) const;
+  Status WhyWaiting(const std::string& log, const Waiter& waiter, Now now) const;
+
+  // From the pump.
+  void OnSend(const std::string& log, Send message) override {
+    send_(message.peer, log, std::move(message.message));
+  }
+  void OnWrites(std::vector<LogWrite> writes) override { writer_.Submit(std::move(writes)); }
+  void OnRead(const std::string& log, ReadAndSend order) override { reader_.Submit(log, order); }
+  void OnCommit(const std::string& log, uint64_t index) override { Publish(log, index); }
+  void OnReply(const std::string& log, const Reply& reply) override;
+
+  const EngineOptions options_;
+  Store* const store_;
+  const SendToPeer send_;
+
+  // Of the loop's thread.
+  Pump pump_;
+  bool running_ = false;
+  uint64_t tick_timer_ = 0;
+  int64_t tick_ms_ = INT64_MAX;  // when that timer fires
+  std::unordered_map<Ticket, Waiter> waiting_;
+  std::vector<std::pair<std::string, Ticket>> given_up_;  // in this turn, with their log
+  std::map<std::string, size_t> logs_of_;  // how many logs this node mirrors of each primary
+
+  // Shared.
+  Mutex stop_mutex_;  // held for the whole of Stop
+  Mutex mutex_;
+  std::vector<Job> jobs_ GUARDED_BY(mutex_);
+  bool stopping_ GUARDED_BY(mutex_) = false;
+  std::atomic<Ticket> next_ticket_{1};
+  std::atomic<uint64_t> appended_records_{0}, appended_bytes_{0}, refused_appends_{0};
+  prometheus::Histogram append_seconds_{SecondsBuckets()};
+
+  GroupWriter writer_;
+  CatchUpReader reader_;
+  std::optional<EventLoop> own_loop_;
+  EventLoop* const loop_ = options_.loop ? options_.loop : &own_loop_.emplace("kembar-engine");
 };
 
 }  // namespace kembar

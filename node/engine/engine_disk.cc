@@ -6,7 +6,6 @@
 
 #include <chrono>
 #include <map>
-#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -34,7 +33,11 @@ void GroupWriter::WriteNext() {
   const Status status = WriteGroup(group);
   std::vector<WriteResult> results = FinishGroup(*store_, group, status);
   for (const WriteResult& result : results) {
-    if (!result.status.ok()) Fail(result.status);
+    if (result.status.ok()) continue;
+    const MutexLock lock(&mutex_);
+    if (!error_.empty()) break;
+    error_ = result.status.ToString();
+    spdlog::critical("store_closed code={} error=\"{}\"", CodeName(result.status.code()), error_);
   }
   done_(std::move(results));
   worker_.Run([this] { WriteNext(); });
@@ -66,13 +69,6 @@ std::string GroupWriter::error() const {
   return error_;
 }
 
-void GroupWriter::Fail(const Status& status) {
-  MutexLock lock(&mutex_);
-  if (!error_.empty()) return;
-  error_ = status.ToString();
-  spdlog::critical("store_closed code={} error=\"{}\"", CodeName(status.code()), error_);
-}
-
 // ---- Reading -----------------------------------------------------------------------------------
 
 struct CatchUpReader::Room {
@@ -84,34 +80,9 @@ struct CatchUpReader::Room {
   Workers worker{"kembar-reader", 1};
   Mutex mutex;
   std::map<std::string, Peer> peers GUARDED_BY(mutex);
-
-  // False: the order has taken the place of one that waits already.
-  bool Add(const std::string& log, const ReadAndSend& order) {
-    MutexLock lock(&mutex);
-    return peers[order.peer].orders.insert_or_assign(log, order).second;
-  }
-  // Nothing: there is no room now, and `again` runs later, when there may be some.
-  std::optional<ReadAndSend> Take(const std::string& name, const std::string& log,
-                                  Workers::Job again) {
-    MutexLock lock(&mutex);
-    Peer& peer = peers[name];
-    if (peer.held < kPeerBytesMax) return std::move(peer.orders.extract(log).mapped());
-    peer.waiting.push_back(std::move(again));
-    return std::nullopt;
-  }
-  void Hold(const std::string& name, size_t bytes) {
-    MutexLock lock(&mutex);
-    peers[name].held += bytes;
-  }
-  void Release(const std::string& name, size_t bytes) {
-    MutexLock lock(&mutex);
-    Peer& peer = peers[name];
-    peer.held -= bytes;
-    for (Workers::Job& job : std::exchange(peer.waiting, {})) worker.Run(std::move(job));
-  }
 };
 
-CatchUpReader::CatchUpReader(Store* store, Engine::SendFn send, DoneFn done)
+CatchUpReader::CatchUpReader(Store* store, SendToPeer send, DoneFn done)
     : store_(store),
       send_(std::move(send)),
       done_(std::move(done)),
@@ -120,21 +91,30 @@ CatchUpReader::CatchUpReader(Store* store, Engine::SendFn send, DoneFn done)
 void CatchUpReader::Stop() { room_->worker.Stop(); }
 
 void CatchUpReader::Submit(const std::string& log, const ReadAndSend& order) {
-  if (!room_->Add(log, order)) return;
-  room_->worker.Run([this, peer = order.peer, log] { Serve(peer, log); });
+  const MutexLock lock(&room_->mutex);
+  const bool is_new = room_->peers[order.peer].orders.insert_or_assign(log, order).second;
+  if (is_new) room_->worker.Run([this, name = order.peer, log] { Serve(name, log); });
 }
 
-void CatchUpReader::Serve(const std::string& peer, const std::string& log) {
-  auto order = room_->Take(peer, log, [this, peer, log] { Serve(peer, log); });
-  if (!order) return;
-  PeerRead read = ReadForPeer(*store_, log, *std::move(order));
+void CatchUpReader::Serve(const std::string& name, const std::string& log) {
+  MutexLock lock(&room_->mutex);
+  Room::Peer& peer = room_->peers[name];  // peers are never erased
+  if (peer.held >= kPeerBytesMax) return peer.waiting.push_back([this, name, log] { Serve(name, log); });
+  ReadAndSend order = std::move(peer.orders.extract(log).mapped());
+  lock.Unlock();
+  PeerRead read = ReadForPeer(*store_, log, std::move(order));
   if (read.entries.batch != nullptr) {
     const size_t bytes = read.entries.batch->bytes;
-    room_->Hold(peer, bytes);
     bytes_ += bytes;
-    read.entries.claim = std::shared_ptr<void>(
-        nullptr, [room = room_, peer, bytes](void*) { room->Release(peer, bytes); });
-    send_(peer, log, std::move(read.entries));
+    lock.Lock();
+    peer.held += bytes;
+    lock.Unlock();
+    read.entries.claim = std::shared_ptr<void>(nullptr, [room = room_, &peer, bytes](void*) {
+      const MutexLock releasing(&room->mutex);
+      peer.held -= bytes;
+      for (Workers::Job& job : std::exchange(peer.waiting, {})) room->worker.Run(std::move(job));
+    });
+    send_(name, log, std::move(read.entries));
   }
   done_(log, std::move(read.done));
 }

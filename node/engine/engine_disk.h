@@ -15,7 +15,6 @@
 #include <string>
 #include <vector>
 
-#include "node/engine/engine.h"
 #include "node/engine/recent.h"
 #include "node/service/metrics_page.h"
 #include "node/service/mutex.h"
@@ -23,6 +22,9 @@
 #include "replicator/core/pump.h"
 
 namespace kembar {
+
+// Hands a message to the link layer; must not block. Messages to an unlinked peer are dropped.
+using SendToPeer = std::function<void(const std::string& peer, const std::string& log, Message)>;
 
 // Makes writes durable. It combines the waiting writes of all logs into one Store::Write, while the
 // next group gathers (replicator/core/write_queue.h). The first failure is final: the store is
@@ -36,7 +38,7 @@ class GroupWriter {
   void Submit(std::vector<LogWrite> writes);
   void Stop() { worker_.Stop(); }
 
-  uint64_t group_logs() const { return group_logs_.load(std::memory_order_relaxed); }
+  uint64_t group_logs() const { return group_logs_; }
   prometheus::ClientMetric seconds() const { return seconds_.Collect(); }
   std::string error() const;
   const RecentBatches& recent() const { return recent_; }
@@ -44,7 +46,6 @@ class GroupWriter {
  private:
   void WriteNext();
   Status WriteGroup(const std::vector<LogWrite>& group);
-  void Fail(const Status& status);
 
   Store* const store_;
   const DoneFn done_;
@@ -58,7 +59,7 @@ class GroupWriter {
   Workers worker_{"kembar-writer", 1};
 };
 
-// Reads for a mirror, passes the records to SendFn, and reports the read as ReadDone. Memory is
+// Reads for a mirror, passes the records to `send`, and reports the read as ReadDone. Memory is
 // bounded: for each peer, at most kPeerBytesMax of what was read waits in the link's queue. Further
 // reads for this peer wait until the link has sent some of it. Only one read waits for each
 // peer and log. A newer one takes its place, because the replica has given the older one up.
@@ -67,20 +68,20 @@ class CatchUpReader {
   using DoneFn = std::function<void(const std::string& log, ReadDone)>;
   static constexpr size_t kPeerBytesMax = size_t{16} << 20;
 
-  CatchUpReader(Store* store, Engine::SendFn send, DoneFn done);
+  CatchUpReader(Store* store, SendToPeer send, DoneFn done);
   ~CatchUpReader() { Stop(); }
   void Submit(const std::string& log, const ReadAndSend& order);
   void Stop();
 
-  uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  uint64_t bytes() const { return bytes_; }
 
  private:
   struct Room;  // lives until the last batch is dropped
 
-  void Serve(const std::string& peer, const std::string& log);
+  void Serve(const std::string& name, const std::string& log);
 
   Store* const store_;
-  const Engine::SendFn send_;
+  const SendToPeer send_;
   const DoneFn done_;
   const std::shared_ptr<Room> room_;
   std::atomic<uint64_t> bytes_{0};

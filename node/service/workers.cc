@@ -5,7 +5,7 @@
 #include <pthread.h>
 
 #include <future>
-#include <utility>
+#include <string>
 
 namespace kembar {
 namespace {
@@ -25,8 +25,6 @@ Workers::Workers(const char* name, size_t threads) {
     });
   }
 }
-
-Workers::~Workers() { Stop(); }
 
 void Workers::Run(Job job) {
   {
@@ -70,8 +68,6 @@ EventLoop::EventLoop(const char* name, Poller poller)
         Loop();
       }) {}
 
-EventLoop::~EventLoop() { Stop(); }
-
 bool EventLoop::IsCurrent() const { return current_loop == this; }
 
 void EventLoop::Wake() {
@@ -98,16 +94,12 @@ void EventLoop::RunAndWait(const Job& job) {
 }
 
 uint64_t EventLoop::At(Clock::time_point when, Job fire) {
-  uint64_t id = 0;
-  bool wake = false;
-  {
-    const MutexLock lock(&mutex_);
-    if (stopping_) return 0;
-    id = next_id_++;
-    auto place = queue_.emplace(when, Timer{id, std::move(fire)});
-    by_id_.emplace(id, place);
-    wake = when < sleeps_until_;  // most timers are cancelled, and wake nobody
-  }
+  MutexLock lock(&mutex_);
+  if (stopping_) return 0;
+  const uint64_t id = next_id_++;
+  by_id_[id] = queue_.emplace(std::pair(when, id), std::move(fire)).first;
+  const bool wake = when < sleeps_until_;  // most timers are cancelled, and wake nobody
+  lock.Unlock();
   if (wake) Wake();
   return id;
 }
@@ -116,12 +108,19 @@ uint64_t EventLoop::After(std::chrono::milliseconds delay, Job fire) {
   return At(Clock::now() + delay, std::move(fire));
 }
 
+void EventLoop::Every(std::chrono::milliseconds pause, Job job) {
+  After(pause, [this, pause, job = std::move(job)] {
+    job();
+    Every(pause, job);
+  });
+}
+
 void EventLoop::Cancel(uint64_t id) {
   Job dropped;  // destroyed outside the lock, because it may own the last reference to something
   const MutexLock lock(&mutex_);
   auto it = by_id_.find(id);
   if (it == by_id_.end()) return;
-  dropped = std::move(it->second->second.fire);
+  dropped = std::move(it->second->second);
   queue_.erase(it->second);
   by_id_.erase(it);
 }
@@ -152,7 +151,8 @@ bool EventLoop::Sleep() {
   MutexLock lock(&mutex_);
   if (stopping_) return false;
   Clock::time_point until = Clock::now();
-  if (jobs_.empty()) until = queue_.empty() ? until + std::chrono::hours(1) : queue_.begin()->first;
+  if (jobs_.empty())
+    until = queue_.empty() ? until + std::chrono::hours(1) : queue_.begin()->first.first;
   sleeps_until_ = until;
   if (poller_.poll) {
     lock.Unlock();
@@ -168,11 +168,11 @@ bool EventLoop::Sleep() {
 void EventLoop::FireTimers() {
   const Clock::time_point now = Clock::now();
   MutexLock lock(&mutex_);
-  while (!queue_.empty() && queue_.begin()->first <= now) {
-    Timer timer = std::move(queue_.extract(queue_.begin()).mapped());
-    by_id_.erase(timer.id);
+  while (!queue_.empty() && queue_.begin()->first.first <= now) {
+    auto timer = queue_.extract(queue_.begin());
+    by_id_.erase(timer.key().second);
     lock.Unlock();
-    std::exchange(timer.fire, nullptr)();
+    std::exchange(timer.mapped(), nullptr)();
     lock.Lock();
   }
 }

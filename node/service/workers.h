@@ -14,8 +14,8 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "node/service/mutex.h"
@@ -27,7 +27,7 @@ class Workers {
   using Job = std::function<void()>;
   // `name` is shown by top -H; it has at most 15 characters.
   Workers(const char* name, size_t threads);
-  ~Workers();
+  ~Workers() { Stop(); }
   void Run(Job job);
   void Stop();
 
@@ -53,7 +53,7 @@ class EventLoop {
   };
 
   explicit EventLoop(const char* name, Poller poller = {});
-  ~EventLoop();
+  ~EventLoop() { Stop(); }
   // Jobs run in order of arrival, and never inside this call.
   void Run(Job job);
   // Runs the job and waits for its end. On the loop's thread, and after Stop, it runs at once. Stop
@@ -63,16 +63,14 @@ class EventLoop {
   // Returns an id for Cancel, never 0; 0 after Stop.
   uint64_t At(Clock::time_point when, Job fire);
   uint64_t After(std::chrono::milliseconds delay, Job fire);
+  // Runs the job again and again until Stop, each time after this pause.
+  void Every(std::chrono::milliseconds pause, Job job);
   // The caller must expect that the function runs anyway: it may have begun already.
   void Cancel(uint64_t id);
   void Stop();
 
  private:
-  struct Timer {
-    uint64_t id = 0;
-    Job fire;
-  };
-  using Queue = std::multimap<Clock::time_point, Timer>;
+  using Queue = std::map<std::pair<Clock::time_point, uint64_t>, Job>;  // by time and id
   void Loop();
   void RunJobs();
   void FireTimers();

@@ -36,6 +36,17 @@ TEST(EventLoop, AJobThatRepeatsItselfDoesNotStarveTimers) {
   loop.Stop();
 }
 
+TEST(EventLoop, EveryRepeatsItsJobUntilStop) {
+  EventLoop loop("test");
+  std::promise<void> third;
+  int runs = 0;
+  loop.Every(std::chrono::milliseconds(1), [&] {
+    if (++runs == 3) third.set_value();
+  });
+  third.get_future().wait();
+  loop.Stop();
+}
+
 TEST(EventLoop, RunAndWaitWorksOnTheLoopAndAfterStop) {
   EventLoop loop("test");
   int runs = 0;

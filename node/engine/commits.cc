@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+// commits.cc — see commits.h.
+#include "node/engine/commits.h"
+
+#include <utility>
+
+namespace kembar {
+
+uint64_t Commits::CommitIndex(const std::string& log) const {
+  const MutexLock lock(&commits_mutex_);
+  const auto found = logs_.find(log);
+  return found == logs_.end() ? 0 : found->second.commit_index;
+}
+
+bool Commits::Holds(const std::string& log) const {
+  const MutexLock lock(&commits_mutex_);
+  return logs_.contains(log);
+}
+
+std::vector<std::string> Commits::Logs() const {
+  uint64_t seen = 0;
+  return LogsSince(&seen);
+}
+
+std::vector<std::string> Commits::LogsSince(uint64_t* seen) const {
+  const MutexLock lock(&commits_mutex_);
+  std::vector<std::string> names;
+  if (*seen == changes_) return names;
+  for (const auto& [name, log] : logs_) {
+    if (log.change > *seen) names.push_back(name);
+  }
+  *seen = changes_;
+  return names;
+}
+
+uint64_t Commits::WaitCommit(const std::string& log, uint64_t index, std::function<void()> wake) {
+  MutexLock lock(&commits_mutex_);
+  const auto found = logs_.find(log);
+  if (!ended_ && found != logs_.end() && found->second.commit_index <= index) {
+    found->second.waits[++last_id_] = {index, std::move(wake)};
+    return last_id_;
+  }
+  lock.Unlock();
+  wake();
+  return 0;
+}
+
+void Commits::CancelWait(uint64_t id) {
+  const MutexLock lock(&commits_mutex_);
+  for (auto& [name, log] : logs_) log.waits.erase(id);
+}
+
+void Commits::Publish(const std::string& log, uint64_t commit_index) {
+  std::vector<Wait> over;
+  MutexLock lock(&commits_mutex_);
+  Log& known = logs_[log];
+  known.commit_index = commit_index;
+  known.change = ++changes_;
+  for (auto it = known.waits.begin(); it != known.waits.end();) {
+    const auto wait = it++;
+    if (wait->second.index < commit_index) over.push_back(std::move(known.waits.extract(wait).mapped()));
+  }
+  lock.Unlock();
+  for (const Wait& wait : over) wait.wake();
+}
+
+void Commits::Withdraw(const std::string& log) {
+  MutexLock lock(&commits_mutex_);
+  const auto removed = logs_.extract(log);
+  lock.Unlock();
+  if (removed.empty()) return;
+  for (const auto& [id, wait] : removed.mapped().waits) wait.wake();
+}
+
+void Commits::EndWaits() {
+  std::map<uint64_t, Wait> all;
+  MutexLock lock(&commits_mutex_);
+  ended_ = true;
+  for (auto& [name, log] : logs_) all.merge(log.waits);
+  lock.Unlock();
+  for (const auto& [id, wait] : all) wait.wake();
+}
+
+}  // namespace kembar

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+// commits.h — the logs of a node with their commit indices, as of the engine's last turn, and the
+// calls that wait until an index grows. It is the part of Engine that is read without the loop.
+//
+// Thread-safety: any thread may call any method. `wake` runs on the loop's thread, or on the
+// caller's if there is nothing to wait for. It never runs under the lock.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "node/service/mutex.h"
+
+namespace kembar {
+
+class Commits {
+ public:
+  uint64_t CommitIndex(const std::string& log) const;  // 0 for an unknown log
+  bool Holds(const std::string& log) const;
+  std::vector<std::string> Logs() const;
+  // The logs whose commit index has changed since the last call with this `seen`. With 0: all logs.
+  std::vector<std::string> LogsSince(uint64_t* seen) const;
+  // Calls `wake` once: when the log's commit index is above `index`, which may be at once, when the
+  // log is not here any more, or when the engine stops. Returns an id for CancelWait.
+  uint64_t WaitCommit(const std::string& log, uint64_t index, std::function<void()> wake);
+  void CancelWait(uint64_t id);
+
+ protected:
+  // Adds a log, or raises its commit index.
+  void Publish(const std::string& log, uint64_t commit_index);
+  // Removes a log, and wakes everyone who waits for it.
+  void Withdraw(const std::string& log);
+  // Wakes everyone; later waits wake at once.
+  void EndWaits();
+
+ private:
+  struct Wait {
+    uint64_t index = 0;  // that must be exceeded
+    std::function<void()> wake;
+  };
+  struct Log {
+    uint64_t commit_index = 0;
+    uint64_t change = 0;             // the value of changes_ when it was published
+    std::map<uint64_t, Wait> waits;  // by id
+  };
+
+  mutable Mutex commits_mutex_;
+  std::map<std::string, Log> logs_ GUARDED_BY(commits_mutex_);
+  uint64_t changes_ GUARDED_BY(commits_mutex_) = 0;
+  uint64_t last_id_ GUARDED_BY(commits_mutex_) = 0;
+  bool ended_ GUARDED_BY(commits_mutex_) = false;
+};
+
+}  // namespace kembar
