@@ -52,7 +52,7 @@ class Ledgers final : public Fold {
  public:
   // `engine` and `blobs` must outlive this object.
   Ledgers(LedgersOptions options, Engine* engine, BlobStore* blobs)
- : options_(std::move(options)), engine_(engine), blobs_(blobs) {}
+      : options_(std::move(options)), engine_(engine), blobs_(blobs) {}
 
   // Reads what was saved. The engine must run, and nobody may put chunks yet.
   Status Start();

@@ -87,8 +87,8 @@ void BlobRunner::Do(blob::Look& action) {
     // Contents are accepted only for logs that this node holds and has room for. The offer is
     // repeated later.
     if (!engine_->Holds(look.log) || !blobs_->WhyRefused(look.log).empty()) {
- return Post(std::move(looked));
-}
+      return Post(std::move(looked));
+    }
     const auto missing = blobs_->Missing(look.log, look.digests);
     if (!missing.ok()) {
       spdlog::error("chunks_unreadable error=\"{}\"", missing.status().ToString());
@@ -170,18 +170,21 @@ Result<blob::EnsureChanged> BlobRunner::MirrorsOf(const std::string& log) const 
   return now;
 }
 
-Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log, const std::vector<Digest>& digests) {
+Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log,
+                               const std::vector<Digest>& digests) {
   ASSIGN_OR_RETURN(const blob::EnsureChanged now, MirrorsOf(log));
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, digests));
   if (!missing.empty()) {
     return {Code::kPrecondition,
-            std::to_string(missing.size()) + " of these chunks are not held by node " + options_.node + ", such as " + ToHex(missing.front()),
+            std::to_string(missing.size()) + " of these chunks are not held by node " +
+                options_.node + ", such as " + ToHex(missing.front()),
             "find them with Missing, and Put them first"};
   }
   const MutexLock lock(&mutex_);
   const auto waiting = waiting_.find(id);
   if (waiting == waiting_.end()) return {};
-  Post(blob::Ensure{.id = id, .log = log, .digests = digests, .mirrors = now.mirrors, .need = now.need});
+  Post(blob::Ensure{
+      .id = id, .log = log, .digests = digests, .mirrors = now.mirrors, .need = now.need});
   // The exchange has ignored a GiveUp that came before.
   if (waiting->second.given_up) Post(blob::GiveUp{id});
   return {};

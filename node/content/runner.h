@@ -43,7 +43,7 @@ class BlobRunner {
  public:
   // `engine`, `blobs` and `ledgers` must outlive this object.
   BlobRunner(BlobRunnerOptions options, Engine* engine, BlobStore* blobs, Ledgers* ledgers)
- : options_(std::move(options)), engine_(engine), blobs_(blobs), ledgers_(ledgers) {}
+      : options_(std::move(options)), engine_(engine), blobs_(blobs), ledgers_(ledgers) {}
   ~BlobRunner() { Stop(); }
 
   void Start();
@@ -119,8 +119,8 @@ class BlobRunner {
   blob::ExchangeCounters counters_ GUARDED_BY(mutex_);  // copied after each step
 
   EventLoop loop_{"kembar-exch"};
-  Workers workers_{"kembar-blob", 2};     // read and write chunks
-  EventLoop planner_{"kembar-fetch"};     // runs Refresh and FetchMissing, which wait for the engine
+  Workers workers_{"kembar-blob", 2};  // read and write chunks
+  EventLoop planner_{"kembar-fetch"};  // runs Refresh and FetchMissing, which wait for the engine
   EventLoop checker_{"kembar-blob-chk"};  // checks a store that was found damaged
 };
 
