@@ -58,7 +58,8 @@ void Commits::Publish(const std::string& log, uint64_t commit_index) {
   known.change = ++changes_;
   for (auto it = known.waits.begin(); it != known.waits.end();) {
     const auto wait = it++;
-    if (wait->second.index < commit_index) over.push_back(std::move(known.waits.extract(wait).mapped()));
+    if (wait->second.index < commit_index)
+      over.push_back(std::move(known.waits.extract(wait).mapped()));
   }
   lock.Unlock();
   for (const Wait& wait : over) wait.wake();

@@ -82,17 +82,17 @@ Engine::Engine(EngineOptions options, Store* store, SendToPeer send)
       store_(store),
       send_(std::move(send)),
       pump_({.self = options_.node,
-            .address = options_.address,
-            .heartbeat_ms = options_.heartbeat_ms,
-            .silence_ms = options_.silence_ms,
-            .sources_max = options_.sources_max},
-           store, this, kCheckInvariants),
+             .address = options_.address,
+             .heartbeat_ms = options_.heartbeat_ms,
+             .silence_ms = options_.silence_ms,
+             .sources_max = options_.sources_max},
+            store, this, kCheckInvariants),
       writer_(store,
-             [this](std::vector<WriteResult> results) {
-               Post([this, results = std::move(results)](Now now) mutable {
-                 pump_.Written(std::move(results), now);
-               });
-             }),
+              [this](std::vector<WriteResult> results) {
+                Post([this, results = std::move(results)](Now now) mutable {
+                  pump_.Written(std::move(results), now);
+                });
+              }),
       reader_(store, send_, [this](const std::string& log, const ReadDone& done) {
         Post([this, log, done](Now now) { pump_.Step(log, done, now); });
       }) {}
@@ -160,10 +160,11 @@ void Engine::Turn() {
   if (pump_.next_tick_ms() >= tick_ms_) return;
   tick_ms_ = pump_.next_tick_ms();
   loop_->Cancel(tick_timer_);
-  tick_timer_ = loop_->At(EventLoop::Clock::time_point(std::chrono::milliseconds(tick_ms_)), [this] {
-    tick_ms_ = INT64_MAX;
-    Turn();
-  });
+  tick_timer_ =
+      loop_->At(EventLoop::Clock::time_point(std::chrono::milliseconds(tick_ms_)), [this] {
+        tick_ms_ = INT64_MAX;
+        Turn();
+      });
 }
 
 // ---- Appends and orders ------------------------------------------------------------------------
@@ -294,8 +295,8 @@ Status Engine::CheckGone(const std::string& log, Now now) const {
       if (other.name == options_.node || !options_.accept_log) continue;
       if (!options_.accept_log(log, other.name)) continue;
       return {Code::kPrecondition,
-              "the configuration of " + options_.node + " lets " + other.name + " bring log " + log +
-                  " back",
+              "the configuration of " + options_.node + " lets " + other.name + " bring log " +
+                  log + " back",
               "remove " + log + " from accept_logs, or the [[peer]] " + other.name +
                   ", and type: systemctl reload kembard"};
     }
@@ -304,7 +305,9 @@ Status Engine::CheckGone(const std::string& log, Now now) const {
 }
 
 void Engine::SetRefused(std::string all, std::map<std::string, std::string> logs) {
-  Post([this, all = std::move(all), logs = std::move(logs)](Now now) { pump_.SetRefused(all, logs, now); });
+  Post([this, all = std::move(all), logs = std::move(logs)](Now now) {
+    pump_.SetRefused(all, logs, now);
+  });
 }
 
 // ---- Peers -------------------------------------------------------------------------------------
@@ -321,15 +324,15 @@ bool Engine::IsStranger(const std::string& peer, const std::string& log) const {
 
 void Engine::PeerMessage(const std::string& peer, const std::string& log, Message message) {
   Post([this, peer, log, message = std::move(message)](Now now) mutable {
-  if (pump_.Find(log) == nullptr) {
-    // A node begins to mirror a log only when it receives a primary's heartbeat.
-    if (!std::holds_alternative<Heartbeat>(message)) return;
-    if (Status status = Join(log, peer, now); !status.ok()) {
-      return ReportRefusal(Refused::kLog, peer, "log " + log + ": " + status.ToString());
+    if (pump_.Find(log) == nullptr) {
+      // A node begins to mirror a log only when it receives a primary's heartbeat.
+      if (!std::holds_alternative<Heartbeat>(message)) return;
+      if (Status status = Join(log, peer, now); !status.ok()) {
+        return ReportRefusal(Refused::kLog, peer, "log " + log + ": " + status.ToString());
+      }
+      spdlog::info("log_joined log={} peer={}", log, peer);
     }
-    spdlog::info("log_joined log={} peer={}", log, peer);
-  }
-  pump_.Step(log, Received{peer, std::move(message)}, now);
+    pump_.Step(log, Received{peer, std::move(message)}, now);
   });
 }
 
@@ -364,8 +367,7 @@ Result<Engine::Statuses> Engine::ReadStatus(const std::string& log) {
   return future.get();
 }
 
-Result<Engine::Statuses> Engine::StatusOf(const std::string& log,
-                                                                    Now now) const {
+Result<Engine::Statuses> Engine::StatusOf(const std::string& log, Now now) const {
   Statuses all;
   for (const std::string& one : log.empty() ? Logs() : std::vector{log}) {
     if (const Replica* replica = pump_.Find(one)) all.emplace(one, replica->status(now));

@@ -99,7 +99,8 @@ void CatchUpReader::Submit(const std::string& log, const ReadAndSend& order) {
 void CatchUpReader::Serve(const std::string& name, const std::string& log) {
   MutexLock lock(&room_->mutex);
   Room::Peer& peer = room_->peers[name];  // peers are never erased
-  if (peer.held >= kPeerBytesMax) return peer.waiting.push_back([this, name, log] { Serve(name, log); });
+  if (peer.held >= kPeerBytesMax)
+    return peer.waiting.push_back([this, name, log] { Serve(name, log); });
   ReadAndSend order = std::move(peer.orders.extract(log).mapped());
   lock.Unlock();
   PeerRead read = ReadForPeer(*store_, log, std::move(order));
