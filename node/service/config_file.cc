@@ -21,11 +21,6 @@ namespace {
 constexpr size_t kFileBytesMax = size_t{1} << 20;
 constexpr size_t kNameBytesMax = 63;  // PostgreSQL's limit for an application_name
 
-bool HasControl(const std::string& text) {
-  return std::any_of(text.begin(), text.end(),
-                     [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
-}
-
 Status CheckName(const std::string& text) {
   if (IsPlainName(text, kNameBytesMax)) return {};
   return {Code::kInvalid, Quoted(text) + " is not a name: " + std::string(kName.text)};
@@ -53,41 +48,10 @@ Status CheckLogLevel(const std::string& text) {
 // -- Reading ------------------------------------------------------------------------------------
 
 template <class T>
-std::string Written(const T& value) {
+std::string TomlText(const T& value) {
   std::ostringstream out;
   out << value;
   return out.str();
-}
-
-ConfigValue Convert(const toml::node& node) {
-  ConfigValue out{.line = node.source().begin.line, .type = Written(node.type()), .value = {}};
-  if (const auto text = node.value_exact<std::string>()) {
-    out.value = *text;
-  } else if (const auto date = node.value_exact<toml::date>()) {
-    out.value = Written(*date);
-  } else if (const auto number = node.value_exact<int64_t>()) {
-    out.value = *number;
-  } else if (const auto flag = node.value_exact<bool>()) {
-    out.value = *flag;
-  } else if (const toml::array* list = node.as_array()) {
-    std::vector<std::string> texts;
-    for (const toml::node& element : *list) {
-      if (const auto one = element.value_exact<std::string>()) texts.push_back(*one);
-    }
-    if (texts.size() == list->size()) out.value = std::move(texts);
-  }
-  return out;
-}
-
-ConfigSection ConvertSection(const std::string& file, std::string_view name,
-                             const toml::table& table) {
-  ConfigSection::Values values;
-  for (auto&& [key, node] : table) {
-    ConfigValue value = Convert(node);
-    value.line = key.source().begin.line;
-    values.emplace(key.str(), std::move(value));
-  }
-  return {file, std::string(name), table.source().begin.line, std::move(values)};
 }
 
 std::string_view WithoutBrackets(std::string_view section) {
@@ -95,46 +59,50 @@ std::string_view WithoutBrackets(std::string_view section) {
   return section.substr(brackets, section.size() - 2 * brackets);
 }
 
-Status WrongType(const ConfigValue& value, const std::string& wanted) {
-  return {Code::kInvalid, "must be " + wanted + ", not " + value.type};
+Status WrongType(const toml::node& value, const std::string& wanted) {
+  return {Code::kInvalid, "must be " + wanted + ", not " + TomlText(value.type())};
 }
 
 Status CheckText(const std::string& text, const ConfigRange& range) {
-  if (HasControl(text)) return {Code::kInvalid, "contains a control character"};
+  if (HasControlCharacter(text)) return {Code::kInvalid, "contains a control character"};
   return range.check == nullptr ? Status() : range.check(text);
 }
 
-Status Take(const ConfigValue& value, const ConfigKey& key, std::string* place) {
-  const auto* text = std::get_if<std::string>(&value.value);
-  if (text == nullptr) return WrongType(value, "a string in quotes");
+Status Take(const toml::node& value, const ConfigKey& key, std::string* place) {
+  std::optional<std::string> text = value.value_exact<std::string>();
+  if (value.is_date()) text = TomlText(*value.value_exact<toml::date>());  // a date counts as text
+  if (!text) return WrongType(value, "a string in quotes");
   if (text->empty() && !key.example.empty()) return {Code::kInvalid, "is empty"};
   if (!text->empty() || !place->empty()) RETURN_IF_ERROR(CheckText(*text, key.range));
   *place = *text;
   return {};
 }
 
-Status Take(const ConfigValue& value, const ConfigKey& key, std::vector<std::string>* place) {
-  const auto* texts = std::get_if<std::vector<std::string>>(&value.value);
-  if (texts == nullptr) return WrongType(value, "a list of strings");
-  if (texts->empty() && !key.example.empty()) return {Code::kInvalid, "is empty"};
-  for (const std::string& text : *texts) {
+Status Take(const toml::node& value, const ConfigKey& key, std::vector<std::string>* place) {
+  const toml::array* const list = value.as_array();
+  if (list == nullptr || (!list->empty() && !list->is_homogeneous(toml::node_type::string))) {
+    return WrongType(value, "a list of strings");
+  }
+  if (list->empty() && !key.example.empty()) return {Code::kInvalid, "is empty"};
+  place->clear();
+  for (const toml::node& element : *list) {
+    const std::string& text = place->emplace_back(element.as_string()->get());
     if (text.empty()) return {Code::kInvalid, "contains an empty string"};
     RETURN_IF_ERROR(CheckText(text, key.range));
   }
-  *place = *texts;
   return {};
 }
 
-Status Take(const ConfigValue& value, const ConfigKey&, bool* place) {
-  const auto* flag = std::get_if<bool>(&value.value);
-  if (flag == nullptr) return WrongType(value, "true or false");
+Status Take(const toml::node& value, const ConfigKey&, bool* place) {
+  const std::optional<bool> flag = value.value_exact<bool>();
+  if (!flag) return WrongType(value, "true or false");
   *place = *flag;
   return {};
 }
 
-Status Take(const ConfigValue& value, const ConfigKey&, int* minute) {
-  const auto* text = std::get_if<std::string>(&value.value);
-  if (text == nullptr) return WrongType(value, "a time of day in quotes");
+Status Take(const toml::node& value, const ConfigKey&, int* minute) {
+  const std::optional<std::string> text = value.value_exact<std::string>();
+  if (!text) return WrongType(value, "a time of day in quotes");
   const std::optional<int> parsed = ParseMinuteOfDay(*text);
   if (!parsed) {
     return {Code::kInvalid, Quoted(*text) + " is not a time of day", "write e.g. \"07:00\""};
@@ -148,11 +116,9 @@ std::string NumberText(int64_t value, const ConfigRange& range) {
 }
 
 template <class Number>
-Status Take(const ConfigValue& value, const ConfigKey& key, Number* place) {
-  const auto* number = std::get_if<int64_t>(&value.value);
-  std::optional<int64_t> read = number == nullptr ? std::nullopt : std::optional(*number);
-  if (const auto* text = std::get_if<std::string>(&value.value);
-      text != nullptr && key.range.bytes) {
+Status Take(const toml::node& value, const ConfigKey& key, Number* place) {
+  std::optional<int64_t> read = value.value_exact<int64_t>();
+  if (const auto text = value.value_exact<std::string>(); text && key.range.bytes) {
     read = ParseSize(*text);
     if (!read) {
       return {Code::kInvalid, Quoted(*text) + " is not a size",
@@ -232,12 +198,28 @@ std::vector<ConfigKey> TlsKeys(std::string* certificate, std::string* key,
   };
 }
 
+struct ConfigSection::Written {
+  std::string file;
+  std::string name;
+  uint32_t line = 1;
+  toml::table values = {};  // moved, because a copy forgets the lines
+};
+
+ConfigSection::ConfigSection(Written written) : written_(std::make_shared<const Written>(std::move(written))) {}
+
 Status ConfigSection::Error(std::string_view key, const std::string& what, std::string hint) const {
-  const auto value = values_.find(key);
-  const uint32_t line = value == values_.end() ? line_ : value->second.line;
+  const auto& [file, name, first_line, values] = *written_;
+  const auto value = values.find(key);
+  const uint32_t line = value == values.end() ? first_line : value->first.source().begin.line;
   return {Code::kInvalid,
-          file_ + ":" + std::to_string(line) + ": " + name_ + "." + std::string(key) + ": " + what,
+          file + ":" + std::to_string(line) + ": " + name + "." + std::string(key) + ": " + what,
           std::move(hint)};
+}
+
+std::map<std::string, std::string> ConfigSection::Texts() const {
+  std::map<std::string, std::string> texts;
+  for (auto&& [key, value] : written_->values) texts.emplace(key.str(), value.value_or(""));
+  return texts;
 }
 
 Status ConfigSection::Read(const std::vector<ConfigKey>& keys) const {
@@ -245,21 +227,21 @@ Status ConfigSection::Read(const std::vector<ConfigKey>& keys) const {
   std::vector<std::string_view> known;
   known.reserve(keys.size());
   for (const ConfigKey& key : keys) known.push_back(key.name);
-  for (const auto& [name, value] : values_) {
+  for (const auto& [name, text] : Texts()) {
     if (std::find(known.begin(), known.end(), name) == known.end()) {
       return Error(name, "unknown key", DidYouMean(name, known));
     }
   }
   for (const ConfigKey& key : keys) {
-    const auto value = values_.find(key.name);
-    if (value == values_.end()) {
+    const toml::node* const value = written_->values.get(key.name);
+    if (value == nullptr) {
       if (key.example.empty()) continue;
       const bool list = std::holds_alternative<std::vector<std::string>*>(key.value);
       const std::string example = list ? "[" + Quoted(key.example) + "]" : Quoted(key.example);
       return Error(key.name, "is missing", "write e.g. " + std::string(key.name) + " = " + example);
     }
     const Status taken =
-        std::visit([&](auto* place) { return Take(value->second, key, place); }, key.value);
+        std::visit([&](auto* place) { return Take(*value, key, place); }, key.value);
     if (!taken.ok()) return Error(key.name, taken.message(), taken.hint());
   }
   return {};
@@ -288,15 +270,16 @@ Result<ConfigFile> ConfigFile::Parse(std::string_view text, const std::string& f
       return Status(Code::kInvalid, where + ": unknown section", DidYouMean(name, names));
     }
     const std::string_view written = sections[static_cast<size_t>(known - names.begin())];
-    const toml::array* list = node.as_array();
     const bool repeated = written.starts_with("[[");
-    std::vector<ConfigSection>& found = config.sections_[std::string(name)];
+    const auto add = [&config, &file, name](toml::table* table) {
+      const uint32_t line = table->source().begin.line;
+      ConfigSection section({file, std::string(name), line, std::move(*table)});
+      config.sections_[std::string(name)].push_back(std::move(section));
+    };
     if (!repeated && node.is_table()) {
-      found.push_back(ConvertSection(file, name, *node.as_table()));
-    } else if (repeated && list != nullptr && list->is_array_of_tables()) {
-      for (const toml::node& one : *list) {
-        found.push_back(ConvertSection(file, name, *one.as_table()));
-      }
+      add(node.as_table());
+    } else if (repeated && node.is_array_of_tables()) {
+      for (toml::node& one : *node.as_array()) add(one.as_table());
     } else {
       return Status(Code::kInvalid,
                     where + (repeated ? ": must be a list of sections" : ": must be a section"),
@@ -313,7 +296,7 @@ const std::vector<ConfigSection>& ConfigFile::All(std::string_view name) const {
 }
 
 ConfigSection ConfigFile::One(std::string_view name) const {
-  return Has(name) ? All(name).front() : ConfigSection(file_, std::string(name), 1);
+  return Has(name) ? All(name).front() : ConfigSection({file_, std::string(name)});
 }
 
 bool SameValues(const ConfigTable& one, const ConfigTable& other) {

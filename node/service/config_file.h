@@ -15,9 +15,9 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <variant>
 #include <vector>
 
@@ -85,31 +85,22 @@ std::string ConfigLine(const std::vector<ConfigTable>& tables);
 // The key's row in a table "| key | default | range | meaning |" of the documentation.
 std::string ConfigRow(const ConfigKey& key);
 
-struct ConfigValue {
-  uint32_t line = 0;
-  std::string type;  // as TOML calls it
-  // A date counts as text. std::monostate: the value has a type that no key uses.
-  std::variant<std::monostate, std::string, int64_t, bool, std::vector<std::string>> value;
-};
-
 // One section of a file, as it was written.
 class ConfigSection {
  public:
-  using Values = std::map<std::string, ConfigValue, std::less<>>;
-  ConfigSection(std::string file, std::string name, uint32_t line, Values values = {})
-      : file_(std::move(file)), name_(std::move(name)), line_(line), values_(std::move(values)) {}
-
   // Checks every value, and stores it in the variable that its key points to.
   Status Read(const std::vector<ConfigKey>& keys) const;
   // An error at the line of `key`, or at the section's line if the section does not have the key.
   Status Error(std::string_view key, const std::string& what, std::string hint = {}) const;
-  const Values& values() const { return values_; }
+  // All keys, each with its text; empty if the value has another type.
+  std::map<std::string, std::string> Texts() const;
 
  private:
-  std::string file_;
-  std::string name_;
-  uint32_t line_;
-  Values values_;
+  friend class ConfigFile;
+  struct Written;
+  explicit ConfigSection(Written written);
+
+  std::shared_ptr<const Written> written_;
 };
 
 class ConfigFile {

@@ -10,112 +10,64 @@
 namespace kembar {
 namespace {
 
-constexpr auto kAwake = EventLoop::Clock::time_point::min();
+constexpr auto kEarliest = Workers::Clock::time_point::min();
 // Jobs that other jobs have posted run before the next poll, for at most this many rounds.
 constexpr int kJobRounds = 4;
-thread_local const EventLoop* current_loop = nullptr;
+thread_local const Workers* current_workers = nullptr;
 
 }  // namespace
 
-Workers::Workers(const char* name, size_t threads) {
+Workers::Workers(const char* name, size_t threads, Poller poller) : poller_(std::move(poller)) {
   for (size_t i = 0; i < threads; ++i) {
     threads_.emplace_back([this, label = std::string(name)] {
       pthread_setname_np(pthread_self(), label.c_str());
+      current_workers = this;
       Loop();
     });
   }
 }
 
+bool Workers::IsCurrent() const { return current_workers == this; }
+
+void Workers::Wake(Clock::time_point due) {
+  if (!poller_.poll) return wake_.NotifyOne();
+  MutexLock lock(&mutex_);
+  if (due >= polls_until_) return;  // most timers are cancelled, and wake nobody
+  polls_until_ = kEarliest;
+  lock.Unlock();
+  if (!IsCurrent()) poller_.wake();
+}
+
 void Workers::Run(Job job) {
-  {
-    const MutexLock lock(&mutex_);
-    if (stopping_) return;
-    jobs_.push_back(std::move(job));
-  }
-  wake_.NotifyOne();
+  MutexLock lock(&mutex_);
+  if (stopping_) return;
+  jobs_.push_back(std::move(job));
+  lock.Unlock();
+  Wake(kEarliest);
 }
 
-void Workers::Stop() {
-  std::deque<Job> dropped;
-  {
-    const MutexLock lock(&mutex_);
-    stopping_ = true;
-    dropped.swap(jobs_);
-  }
-  wake_.NotifyAll();
-  for (std::thread& thread : threads_) {
-    if (thread.joinable()) thread.join();
-  }
-}
-
-void Workers::Loop() {
-  for (;;) {
-    Job job;
-    {
-      MutexLock lock(&mutex_);
-      while (!stopping_ && jobs_.empty()) wake_.Wait(&lock);
-      if (stopping_) return;
-      job = std::move(jobs_.front());
-      jobs_.pop_front();
-    }
-    job();
-  }
-}
-
-EventLoop::EventLoop(const char* name, Poller poller)
-    : poller_(std::move(poller)), thread_([this, label = std::string(name)] {
-        pthread_setname_np(pthread_self(), label.c_str());
-        Loop();
-      }) {}
-
-bool EventLoop::IsCurrent() const { return current_loop == this; }
-
-void EventLoop::Wake() {
-  if (IsCurrent()) return;
-  poller_.wake ? poller_.wake() : wake_.NotifyOne();
-}
-
-void EventLoop::Run(Job job) {
-  {
-    const MutexLock lock(&mutex_);
-    if (stopping_) return;
-    jobs_.push_back(std::move(job));
-    if (std::exchange(sleeps_until_, kAwake) == kAwake) return;
-  }
-  Wake();
-}
-
-void EventLoop::RunAndWait(const Job& job) {
-  if (IsCurrent() || !thread_.joinable()) return job();
-  const auto task = std::make_shared<std::packaged_task<void()>>(job);
-  std::future<void> done = task->get_future();
-  Run([task] { (*task)(); });
-  done.get();
-}
-
-uint64_t EventLoop::At(Clock::time_point when, Job fire) {
+uint64_t Workers::At(Clock::time_point when, Job fire) {
   MutexLock lock(&mutex_);
   if (stopping_) return 0;
   const uint64_t id = next_id_++;
   by_id_[id] = queue_.emplace(std::pair(when, id), std::move(fire)).first;
-  const bool wake = when < sleeps_until_;  // most timers are cancelled, and wake nobody
   lock.Unlock();
-  if (wake) Wake();
+  Wake(when);
   return id;
 }
 
-uint64_t EventLoop::After(std::chrono::milliseconds delay, Job fire) {
+uint64_t Workers::After(std::chrono::milliseconds delay, Job fire) {
   return At(Clock::now() + delay, std::move(fire));
 }
 
-void EventLoop::Every(std::chrono::milliseconds pause, Job job) {
+void Workers::Every(std::chrono::milliseconds pause, Job job) {
   After(pause, [this, pause, job = std::move(job)] {
     job();
     Every(pause, job);
   });
 }
 
-void EventLoop::Cancel(uint64_t id) {
+void Workers::Cancel(uint64_t id) {
   Job dropped;  // destroyed outside the lock, because it may own the last reference to something
   const MutexLock lock(&mutex_);
   auto it = by_id_.find(id);
@@ -125,66 +77,63 @@ void EventLoop::Cancel(uint64_t id) {
   by_id_.erase(it);
 }
 
-void EventLoop::Stop() {
-  Queue timers;
-  std::vector<Job> jobs;
-  {
-    const MutexLock lock(&mutex_);
-    stopping_ = true;
-    by_id_.clear();
-    timers.swap(queue_);
-    jobs.swap(jobs_);
-  }
-  Wake();
-  if (thread_.joinable()) thread_.join();
-}
-
-void EventLoop::Loop() {
-  current_loop = this;
-  while (Sleep()) {
-    FireTimers();
-    RunJobs();
-  }
-}
-
-bool EventLoop::Sleep() {
+void Workers::Stop() {
   MutexLock lock(&mutex_);
-  if (stopping_) return false;
-  Clock::time_point until = Clock::now();
-  if (jobs_.empty())
-    until = queue_.empty() ? until + std::chrono::hours(1) : queue_.begin()->first.first;
-  sleeps_until_ = until;
-  if (poller_.poll) {
-    lock.Unlock();
-    poller_.poll(until);
-    lock.Lock();
-  } else {
-    wake_.WaitUntil(&lock, until);
-  }
-  sleeps_until_ = kAwake;
-  return true;
-}
-
-void EventLoop::FireTimers() {
-  const Clock::time_point now = Clock::now();
-  MutexLock lock(&mutex_);
-  while (!queue_.empty() && queue_.begin()->first.first <= now) {
-    auto timer = queue_.extract(queue_.begin());
-    by_id_.erase(timer.key().second);
-    lock.Unlock();
-    std::exchange(timer.mapped(), nullptr)();
-    lock.Lock();
+  stopping_ = true;
+  by_id_.clear();
+  const Queue timers = std::exchange(queue_, {});
+  const std::deque<Job> jobs = std::exchange(jobs_, {});
+  lock.Unlock();
+  wake_.NotifyAll();
+  Wake(kEarliest);
+  for (std::thread& thread : threads_) {
+    if (thread.joinable()) thread.join();
   }
 }
 
-void EventLoop::RunJobs() {
+// Jobs run and are destroyed without the lock.
+void Workers::Loop() {
   MutexLock lock(&mutex_);
-  for (int round = 0; round < kJobRounds && !jobs_.empty(); ++round) {
-    std::vector<Job> jobs = std::exchange(jobs_, {});
-    lock.Unlock();
-    for (Job& job : jobs) std::exchange(job, nullptr)();
-    lock.Lock();
+  while (!stopping_) {
+    Clock::time_point until = Clock::now();
+    if (jobs_.empty()) {
+      until = queue_.empty() ? until + std::chrono::hours(1) : queue_.begin()->first.first;
+    }
+    if (poller_.poll) {
+      polls_until_ = until;
+      lock.Unlock();
+      poller_.poll(until);
+      lock.Lock();
+      polls_until_ = kEarliest;
+    } else if (jobs_.empty()) {
+      wake_.WaitUntil(&lock, until);
+    }
+    const Clock::time_point now = Clock::now();
+    while (!queue_.empty() && queue_.begin()->first.first <= now) {
+      auto timer = queue_.extract(queue_.begin());
+      by_id_.erase(timer.key().second);
+      lock.Unlock();
+      std::exchange(timer.mapped(), nullptr)();
+      lock.Lock();
+    }
+    for (int round = 0; round < kJobRounds; ++round) {
+      for (size_t left = jobs_.size(); left > 0 && !jobs_.empty(); --left) {
+        Job job = std::move(jobs_.front());
+        jobs_.pop_front();
+        lock.Unlock();
+        std::exchange(job, nullptr)();
+        lock.Lock();
+      }
+    }
   }
+}
+
+void EventLoop::RunAndWait(const Job& job) {
+  if (IsCurrent() || !threads_.front().joinable()) return job();
+  const auto task = std::make_shared<std::packaged_task<void()>>(job);
+  std::future<void> done = task->get_future();
+  Run([task] { (*task)(); });
+  done.get();
 }
 
 }  // namespace kembar

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// workers.h — the two kinds of threads of a program.
+// workers.h — the threads of a program, which run jobs and timers.
 //
-// Workers runs jobs that may block, such as reads from the disk, on a fixed number of threads.
-// EventLoop runs jobs and timers on one thread, so that what they share needs no lock. Stop joins
-// the threads and drops what has not begun. After Stop, Run and At drop what they are given.
+// Workers has a fixed number of threads, for jobs that may block, such as reads from the disk.
+// EventLoop has one thread, so that what its jobs share needs no lock. Stop joins the threads and
+// drops what has not begun. After Stop, Run and At drop what they are given.
 //
 // Thread-safety: any thread may call any method, but their own threads must not call Stop.
 #pragma once
@@ -24,42 +24,21 @@ namespace kembar {
 
 class Workers {
  public:
-  using Job = std::function<void()>;
-  // `name` is shown by top -H; it has at most 15 characters.
-  Workers(const char* name, size_t threads);
-  ~Workers() { Stop(); }
-  void Run(Job job);
-  void Stop();
-
- private:
-  void Loop();
-
-  Mutex mutex_;
-  CondVar wake_;
-  std::deque<Job> jobs_ GUARDED_BY(mutex_);
-  bool stopping_ GUARDED_BY(mutex_) = false;
-  std::vector<std::thread> threads_;
-};
-
-class EventLoop {
- public:
   using Clock = std::chrono::steady_clock;
   using Job = std::function<void()>;
-  // Lets the loop's thread handle input and output while it has no job.
+  // Lets a single thread handle input and output while it has no job.
   struct Poller {
     // Returns when it has handled something, when `wake` was called, or at `until`.
     std::function<void(Clock::time_point until)> poll;
     std::function<void()> wake;  // is called from other threads
   };
 
-  explicit EventLoop(const char* name, Poller poller = {});
-  ~EventLoop() { Stop(); }
-  // Jobs run in order of arrival, and never inside this call.
+  // `name` is shown by top -H; it has at most 15 characters.
+  Workers(const char* name, size_t threads, Poller poller = {});
+  ~Workers() { Stop(); }
+  // Jobs begin in order of arrival, and never inside this call.
   void Run(Job job);
-  // Runs the job and waits for its end. On the loop's thread, and after Stop, it runs at once. Stop
-  // must not be called meanwhile.
-  void RunAndWait(const Job& job);
-  bool IsCurrent() const;  // whether the caller is the loop's thread
+  bool IsCurrent() const;  // whether the caller is one of these threads
   // Returns an id for Cancel, never 0; 0 after Stop.
   uint64_t At(Clock::time_point when, Job fire);
   uint64_t After(std::chrono::milliseconds delay, Job fire);
@@ -69,25 +48,32 @@ class EventLoop {
   void Cancel(uint64_t id);
   void Stop();
 
+ protected:
+  std::vector<std::thread> threads_;
+
  private:
   using Queue = std::map<std::pair<Clock::time_point, uint64_t>, Job>;  // by time and id
   void Loop();
-  void RunJobs();
-  void FireTimers();
-  bool Sleep();  // false: the loop must end
-  void Wake();
+  void Wake(Clock::time_point due);  // for something new that is due at this time
 
   const Poller poller_;
   Mutex mutex_;
   CondVar wake_;
-  std::vector<Job> jobs_ GUARDED_BY(mutex_);
+  std::deque<Job> jobs_ GUARDED_BY(mutex_);
   Queue queue_ GUARDED_BY(mutex_);
   std::map<uint64_t, Queue::iterator> by_id_ GUARDED_BY(mutex_);
   uint64_t next_id_ GUARDED_BY(mutex_) = 1;
   bool stopping_ GUARDED_BY(mutex_) = false;
-  // The earliest possible time means that the thread is awake.
-  Clock::time_point sleeps_until_ GUARDED_BY(mutex_) = Clock::time_point::min();
-  std::thread thread_;
+  // When the poller returns by itself. The earliest possible time means that it need not be woken.
+  Clock::time_point polls_until_ GUARDED_BY(mutex_) = Clock::time_point::min();
+};
+
+class EventLoop : public Workers {
+ public:
+  explicit EventLoop(const char* name, Poller poller = {}) : Workers(name, 1, std::move(poller)) {}
+  // Runs the job and waits for its end. On the loop's thread, and after Stop, it runs at once. Stop
+  // must not be called meanwhile.
+  void RunAndWait(const Job& job);
 };
 
 }  // namespace kembar

@@ -15,24 +15,8 @@ constexpr char kEscapedZero = '\xff';
 constexpr char kEndOfString = '\x01';
 constexpr uint8_t kVersion = 1;
 
-// Ends a decoding: the value must have been read to its last byte.
-template <class T>
-Result<T> Finish(const ByteReader& reader, T value, std::string_view what) {
-  if (reader.AtEnd()) return value;
-  return Status(Code::kCorrupt, "stored " + std::string(what) + " is malformed");
-}
-
 void ReadVersion(ByteReader* reader) {
   if (reader->U8() != kVersion) reader->Fail();
-}
-
-ItemVersion ReadBriefVersion(ByteReader* reader) {
-  ReadVersion(reader);
-  ItemVersion version;
-  version.kind = static_cast<RecordKind>(reader->U8());
-  version.refers = reader->U8() != 0;
-  version.time_us = reader->I64();
-  return version;
 }
 
 Digest ReadDigest(ByteReader* reader) {
@@ -102,10 +86,6 @@ std::string VersionKey(std::string item_key, uint64_t index) {
   return WithNumber(std::move(item_key), ~index);
 }
 
-std::string_view ItemKeyOf(std::string_view version_key) {
-  return version_key.substr(0, version_key.size() - 8);
-}
-
 std::string Parser::Log() {
   const uint8_t size = in_.U8();
   if (size == 0) in_.Fail();
@@ -147,7 +127,8 @@ Result<LogEnd> DecodeLogEnd(std::string_view bytes) {
   LogEnd end;
   end.last_index = reader.U64();
   end.root = ReadDigest(&reader);
-  return Finish(reader, end, "end of log");
+  if (!reader.AtEnd()) return Status(Code::kCorrupt, "stored end of log is malformed");
+  return end;
 }
 
 void EncodeItemVersion(const RecordView& record, std::string* out) {
@@ -166,24 +147,23 @@ void EncodeItemVersion(const RecordView& record, std::string* out) {
   for (const std::string_view document : record.documents) writer.Str(document);
 }
 
-Result<ItemVersion> DecodeBriefVersion(std::string_view bytes) {
+bool DecodeItemVersion(std::string_view bytes, ItemVersion* version) {
   ByteReader reader(bytes);
-  ItemVersion version = ReadBriefVersion(&reader);
-  return Finish(reader, std::move(version), "newest version");
-}
-
-Result<ItemVersion> DecodeItemVersion(std::string_view bytes) {
-  ByteReader reader(bytes);
-  ItemVersion version = ReadBriefVersion(&reader);
-  version.payload_bytes = reader.Varint();
-  version.payload_sha256 = ReadDigest(&reader);
-  version.title = reader.Str();
-  version.value = reader.Str();
-  version.unit = reader.Str();
+  ReadVersion(&reader);
+  version->kind = static_cast<RecordKind>(reader.U8());
+  version->refers = reader.U8() != 0;
+  version->time_us = reader.I64();
+  if (bytes.size() == kBriefVersionBytes) return reader.AtEnd();
+  version->payload_bytes = reader.Varint();
+  version->payload_sha256 = ReadDigest(&reader);
+  version->title = reader.Str();
+  version->value = reader.Str();
+  version->unit = reader.Str();
+  version->documents.clear();
   for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
-    version.documents.emplace_back(reader.Str());
+    version->documents.emplace_back(reader.Str());
   }
-  return Finish(reader, std::move(version), "item version");
+  return reader.AtEnd();
 }
 
 std::string EncodeQuarantineInfo(const QuarantineInfo& info) {
@@ -208,8 +188,8 @@ Result<QuarantineInfo> DecodeQuarantineInfo(std::string_view bytes) {
   info.first_index = reader.U64();
   info.last_index = reader.U64();
   info.acknowledged_to = reader.U64();
-  if (info.first_index > info.last_index) reader.Fail();
-  return Finish(reader, std::move(info), "quarantine entry");
+  if (reader.AtEnd() && info.first_index <= info.last_index) return info;
+  return Status(Code::kCorrupt, "stored quarantine entry is malformed");
 }
 
 }  // namespace kembar

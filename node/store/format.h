@@ -55,7 +55,6 @@ std::string PositionKey(std::string_view log, std::string_view source, uint64_t 
 std::string ItemKey(std::string_view log, std::string_view package, std::string_view item);
 // The keys of an item's versions begin with its own key. The newest version comes first.
 std::string VersionKey(std::string item_key, uint64_t index);
-std::string_view ItemKeyOf(std::string_view version_key);
 
 // Reads the parts of a key, one after the other. After the first failure ok() is false, and every
 // later part is zero or empty.
@@ -86,10 +85,9 @@ Result<LogEnd> DecodeLogEnd(std::string_view bytes);
 // Sets `out` to the encoded item version of a record. The fields of ItemRange::brief come first.
 void EncodeItemVersion(const RecordView& record, std::string* out);
 inline constexpr size_t kBriefVersionBytes = 11;
-// `package`, `item` and `index` of the answer stay empty: they come from the key.
-Result<ItemVersion> DecodeItemVersion(std::string_view bytes);
-// Decodes only the fields in the first kBriefVersionBytes.
-Result<ItemVersion> DecodeBriefVersion(std::string_view bytes);
+// Also accepts the first kBriefVersionBytes alone. `package`, `item` and `index` come from the key,
+// and stay as they are. False: the bytes are malformed.
+bool DecodeItemVersion(std::string_view bytes, ItemVersion* version);
 
 // `id` is in the key and is not repeated.
 std::string EncodeQuarantineInfo(const QuarantineInfo& info);

@@ -27,6 +27,10 @@ constexpr size_t kIndexPart = 4;
 
 using IndexEntry = std::pair<std::string_view, std::string_view>;  // key, value
 
+// The two parts of a version's key (keys::VersionKey).
+std::string_view ItemKeyOf(std::string_view key) { return key.substr(0, key.size() - 8); }
+uint64_t VersionIndex(std::string_view key) { return ~ReadBigEndian64(key.substr(key.size() - 8)); }
+
 // Adds the value for family `newest` to `out`, from the entry of an item's newest version.
 void AppendNewest(std::string_view version_key, std::string_view value, std::string* out) {
   out->append(version_key.substr(version_key.size() - 8));
@@ -130,7 +134,7 @@ Status StoreEntries(const IndexEntries& entries, Database* db) {
     std::string values;  // of `newest`
     values.reserve(versions.size() * kNewestBytes);
     for (const auto& [key, value] : versions) {
-      const std::string_view item = keys::ItemKeyOf(key);
+      const std::string_view item = ItemKeyOf(key);
       if (!newest.empty() && newest.back().first == item) continue;
       AppendNewest(key, value, &values);
       newest.emplace_back(item, std::string_view(values).substr(values.size() - kNewestBytes));
@@ -184,20 +188,12 @@ Result<uint64_t> LastIndexIn(const std::string& log, std::string_view value) {
   return ReadBigEndian64(value);
 }
 
-// The record index at the end of a version's key (keys::VersionKey).
-uint64_t VersionIndex(std::string_view key) { return ~ReadBigEndian64(key.substr(key.size() - 8)); }
-
 // Decodes the stored value into `version`, and keeps the names in it.
 Status DecodeInto(const std::string& log, uint64_t index, std::string_view value,
                   ItemVersion* version) {
-  const bool brief = value.size() == kBriefVersionBytes;
-  Result<ItemVersion> decoded = brief ? DecodeBriefVersion(value) : DecodeItemVersion(value);
-  if (!decoded.ok()) return CorruptAt(log, index, decoded.status().message());
-  decoded->package = std::move(version->package);
-  decoded->item = std::move(version->item);
-  decoded->index = index;
-  *version = *std::move(decoded);
-  return {};
+  version->index = index;
+  if (DecodeItemVersion(value, version)) return {};
+  return CorruptAt(log, index, "stored item version is malformed");
 }
 
 // Visits the versions of one item, from record `from` to the oldest. `item` is the item's key, and
@@ -454,7 +450,7 @@ Status RocksStore::VisitItems(const std::string& log, const ItemRange& range,
   if (range.brief) newest.emplace(view, Family::kNewest, Family::kManyNewest, prefix);
   ItemScan& items = newest ? *newest : versions;
   while (items.Valid()) {
-    const std::string item(newest ? items.key() : keys::ItemKeyOf(items.key()));
+    const std::string item(newest ? items.key() : ItemKeyOf(items.key()));
     keys::Parser key(std::string_view(item).substr(all.size()));
     ItemVersion version;
     version.package = key.Str();

@@ -85,13 +85,6 @@ void LogScan::SeekToLast() {
   if (Valid()) at_ = records_.size() - 1;
 }
 
-void LogScan::Prev() {
-  if (at_-- > 0) return;
-  scan_.Prev();
-  Load();
-  if (Valid()) at_ = records_.size() - 1;
-}
-
 void LogScan::Load() {
   records_.clear();
   at_ = 0;

@@ -56,7 +56,6 @@ class LogScan {
   // Moves to this record or, if it is missing, to the next one. Short steps forward are cheap.
   void Seek(uint64_t index);
   void SeekToLast();
-  void Prev();
   bool Valid() const { return at_ < records_.size(); }
   uint64_t index() const { return first_ + at_; }
   // Both views are valid until the scan moves.

@@ -50,7 +50,8 @@ Status RecoverEnd(const View& view, const std::string& log, Recovered* out) {
   }
   out->last_index = stored;
   // Goes back over the records of a last batch that is incomplete.
-  for (uint64_t index = stored; index > 0 && out->last_batch_end == 0; --index, scan.Prev()) {
+  for (uint64_t index = stored; index > 0 && out->last_batch_end == 0; --index) {
+    scan.Seek(index);
     ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
     if (record.batch_end) out->last_batch_end = index;
     if (index == stored) out->last_time_us = record.time_us;

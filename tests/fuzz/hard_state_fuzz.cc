@@ -19,8 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     CHECK(state.status().code() == Code::kCorrupt);
   }
   if (const Result<LogEnd> end = DecodeLogEnd(bytes); end.ok()) CHECK(EncodeLogEnd(*end) == bytes);
-  DecodeItemVersion(bytes).status().IgnoreError();
-  DecodeBriefVersion(bytes).status().IgnoreError();
+  ItemVersion version;
+  DecodeItemVersion(bytes, &version);
   DecodeQuarantineInfo(bytes).status().IgnoreError();
   keys::Parser key(bytes);
   const std::string log = key.Log(), text = key.Str();

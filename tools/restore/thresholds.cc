@@ -47,12 +47,11 @@ Result<Thresholds> Thresholds::Parse(std::string_view text, const std::string& n
     thresholds.limits_[kind].emplace(from, limit);
   }
   const ConfigSection categories = file.One("category");
-  for (const auto& [category, value] : categories.values()) {
-    const auto* kind = std::get_if<std::string>(&value.value);
-    if (kind == nullptr || !thresholds.limits_.contains(*kind)) {
+  for (const auto& [category, kind] : categories.Texts()) {
+    if (!thresholds.limits_.contains(kind)) {
       return categories.Error(category, "is not the kind of any [[threshold]]");
     }
-    thresholds.kinds_[Lower(category)] = *kind;
+    thresholds.kinds_[Lower(category)] = kind;
   }
   if (thresholds.kinds_.empty()) {
     return Status(Code::kInvalid, name + ": has no [[threshold]] or no [category]");
