@@ -205,7 +205,8 @@ struct ConfigSection::Written {
   toml::table values = {};  // moved, because a copy forgets the lines
 };
 
-ConfigSection::ConfigSection(Written written) : written_(std::make_shared<const Written>(std::move(written))) {}
+ConfigSection::ConfigSection(Written written)
+    : written_(std::make_shared<const Written>(std::move(written))) {}
 
 Status ConfigSection::Error(std::string_view key, const std::string& what, std::string hint) const {
   const auto& [file, name, first_line, values] = *written_;
