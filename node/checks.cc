@@ -13,7 +13,7 @@
 #include "node/rpc/access.h"
 #include "node/service/clock.h"
 #include "node/service/listener.h"
-#include "node/store/database.h"
+#include "node/store/rocks_database.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/rpc_status.h"

@@ -4,14 +4,15 @@
 
 #include <rocksdb/metadata.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <utility>
 
 #include "node/service/clock.h"
 #include "node/service/fd.h"
-#include "node/store/database.h"
 #include "node/store/format.h"
+#include "node/store/rocks_database.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -67,7 +68,7 @@ std::string KindOfDamage(const std::string& error) {
 }
 
 // The blob files with chunks and with evidence, by their paths.
-std::map<std::string, rocksdb::BlobMetaData> BlobFilesOf(const Database& db) {
+std::map<std::string, rocksdb::BlobMetaData> BlobFilesOf(const RocksDatabase& db) {
   std::map<std::string, rocksdb::BlobMetaData> files;
   for (const Family family : {Family::kChunks, Family::kAside}) {
     rocksdb::ColumnFamilyMetaData now;
@@ -114,34 +115,17 @@ Status EraseBlobs(const std::string& file, const std::string& prefix) {
 // Reserves chunks for the thread that writes them. If two Puts have the same chunk, one writes it,
 // and the other returns once it is durable. A thread reserves all its chunks at once, so that no
 // two threads wait for each other.
-class BlobStore::Reservation {
- public:
-  Reservation(BlobStore* store, std::set<ChunkId> ids) : store_(store), ids_(std::move(ids)) {
-    MutexLock lock(&store_->mutex_);
-    while (IsBusy()) store_->free_.Wait(&lock);
-    store_->busy_.insert(ids_.begin(), ids_.end());
-  }
-  ~Reservation() {
-    {
-      MutexLock lock(&store_->mutex_);
-      for (const ChunkId& id : ids_) store_->busy_.erase(id);
-    }
-    store_->free_.NotifyAll();
-  }
-  Reservation(const Reservation&) = delete;
-  Reservation& operator=(const Reservation&) = delete;
-
- private:
-  bool IsBusy() const REQUIRES(store_->mutex_) {
-    for (const ChunkId& id : ids_) {
-      if (store_->busy_.contains(id)) return true;
-    }
-    return false;
-  }
-
-  BlobStore* const store_;
-  const std::set<ChunkId> ids_;
-};
+std::shared_ptr<void> BlobStore::Reserve(std::set<ChunkId> ids) {
+  MutexLock lock(&mutex_);
+  const auto wanted = [&ids](const ChunkId& id) { return ids.contains(id); };
+  while (std::any_of(busy_.begin(), busy_.end(), wanted)) free_.Wait(&lock);
+  busy_.insert(ids.begin(), ids.end());
+  return {nullptr, [this, own = std::move(ids)](void*) {
+            const MutexLock releasing(&mutex_);
+            for (const ChunkId& id : own) busy_.erase(id);
+            free_.NotifyAll();
+          }};
+}
 
 BlobStore::BlobStore(const BlobStoreOptions& options)
     : reserve_bytes_(options.reserve_bytes), warn_(options.warn) {}
@@ -149,16 +133,17 @@ BlobStore::BlobStore(const BlobStoreOptions& options)
 BlobStore::~BlobStore() = default;
 
 Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& options) {
-  const DatabaseOptions database{.dir = options.dir,
-                                 .families = {Family::kUnnamed, Family::kChunkSizes,
-                                              Family::kChunks, Family::kAside, Family::kLedger},
-                                 .damage_hint = kDamagedHint,
-                                 .cache = rocksdb::NewLRUCache(size_t{16} << 20),
-                                 .write_buffer_bytes = options.write_buffer_bytes,
-                                 .open_files_max = 512,
-                                 .warn = options.warn};
+  const RocksDatabaseOptions database{
+      .dir = options.dir,
+      .families = {Family::kUnnamed, Family::kChunkSizes, Family::kChunks, Family::kAside,
+                   Family::kLedger},
+      .damage_hint = kDamagedHint,
+      .cache = rocksdb::NewLRUCache(size_t{16} << 20),
+      .write_buffer_bytes = options.write_buffer_bytes,
+      .open_files_max = 512,
+      .warn = options.warn};
   std::unique_ptr<BlobStore> store(new BlobStore(options));
-  ASSIGN_OR_RETURN(store->db_, Database::Open(database));
+  ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(database));
   RETURN_IF_ERROR(store->db_->CheckFormat(Family::kUnnamed, "format", kBlobFormat));
   // Missing and truncated blob files are reported at once, before `verify` finds them.
   for (const auto& [path, file] : BlobFilesOf(*store->db_)) {
@@ -223,7 +208,7 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
     digests.push_back(Sha256({chunk}));
     ids.insert({log, digests.back()});
   }
-  const Reservation reserved(this, std::move(ids));
+  const auto reserved = Reserve(std::move(ids));
   RETURN_IF_ERROR(failure());
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, Missing(log, digests));
 
@@ -342,7 +327,7 @@ Result<std::vector<Digest>> BlobStore::Missing(const std::string& log,
 
 // Reads the chunk once more while nobody writes it, and returns what Get returns.
 Status BlobStore::SetAside(const std::string& log, const Digest& digest, std::string* chunk) {
-  const Reservation reserved(this, {{log, digest}});
+  const auto reserved = Reserve({{log, digest}});
   RETURN_IF_ERROR(failure());
   Status status = Read(log, digest, chunk);
   if (status.code() != Code::kCorrupt) return status;
@@ -396,7 +381,7 @@ Status BlobStore::Renew(const std::string& log, std::span<const Digest> digests)
     batch.Put(db_->family(Family::kUnnamed), UnnamedKey(log, digest), WaitsFromNow());
   }
   if (old.empty()) return {};
-  const Reservation reserved(this, std::move(old));
+  const auto reserved = Reserve(std::move(old));
   return Write(&batch);
 }
 
@@ -410,7 +395,7 @@ Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us) {
   }
   RETURN_IF_ERROR(scan.status());
   for (const Digest& digest : old) {
-    const Reservation reserved(this, {{log, digest}});
+    const auto reserved = Reserve({{log, digest}});
     // Somebody may have asked for it meanwhile.
     const auto since = db_->Get(Family::kUnnamed, UnnamedKey(log, digest));
     if (!since.ok() || !WaitsFromBefore(since->value_or(""), since_us)) continue;

@@ -44,7 +44,7 @@ class WriteBatch;
 
 namespace kembar {
 
-class Database;
+class RocksDatabase;
 
 struct BlobStoreOptions {
   std::string dir;
@@ -144,8 +144,9 @@ class BlobStore {
   uint64_t DiskBytes() const;
 
  private:
-  class Reservation;
   explicit BlobStore(const BlobStoreOptions& options);
+  // The chunks stay reserved as long as the result lives.
+  [[nodiscard]] std::shared_ptr<void> Reserve(std::set<blob::ChunkId> ids);
   Result<bool> HasRoom(uint64_t bytes) const;
   // kCorrupt: `*chunk` is what can still be read.
   Status Read(const std::string& log, const Digest& digest, std::string* chunk) const;
@@ -155,7 +156,7 @@ class BlobStore {
   // The same write also deletes this chunk, if it is held. The caller must have reserved it.
   Status WriteAndDelete(const std::string& log, const Digest& digest, rocksdb::WriteBatch* batch);
 
-  std::unique_ptr<Database> db_;
+  std::unique_ptr<RocksDatabase> db_;
   std::atomic<uint64_t> reserve_bytes_;
   const std::function<void(std::string_view)> warn_;
   std::atomic<bool> doubtful_ = false;

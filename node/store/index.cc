@@ -102,7 +102,7 @@ class ItemScan {
 };
 
 // Puts sorted entries into `batch`, for family `some`. Many become a file of family `many`.
-Status StoreSorted(const Database& db, Family some, Family many,
+Status StoreSorted(const RocksDatabase& db, Family some, Family many,
                    std::span<const IndexEntry> entries, rocksdb::WriteBatch* batch) {
   if (entries.size() < kFileEntriesMin) {
     for (const auto& [key, value] : entries) batch->Put(db.family(some), key, value);
@@ -120,7 +120,7 @@ Status StoreSorted(const Database& db, Family some, Family many,
   return db.Map(db.rocks()->IngestExternalFile(family, {path}, options), "write");
 }
 
-Status StoreEntries(const IndexEntries& entries, Database* db) {
+Status StoreEntries(const IndexEntries& entries, RocksDatabase* db) {
   rocksdb::WriteBatch batch;
   // The rows of a table are often numbered, and are copied in that order. Numbers of equal length
   // sort as texts, so the files of a table do not overlap, and RocksDB never has to merge them.
@@ -153,7 +153,7 @@ Status StoreEntries(const IndexEntries& entries, Database* db) {
 
 // Removes the entries of `record`, for a truncation after record `after`. `versions` is a scan of
 // all versions in the log.
-Status RemoveEntries(const Database& db, const std::string& log, const RecordView& record,
+Status RemoveEntries(const RocksDatabase& db, const std::string& log, const RecordView& record,
                      uint64_t after, ItemScan* versions, rocksdb::WriteBatch* changes) {
   if (!record.source.empty()) {
     changes->Delete(db.family(Family::kPositions),
@@ -319,12 +319,12 @@ Status IndexWriter::Truncate(const View& records, const std::string& log, const 
 
 // ---- Opening and reading -----------------------------------------------------------------------
 
-Status RocksStore::OpenIndex(DatabaseOptions options, const IndexProgress& progress) {
+Status RocksStore::OpenIndex(RocksDatabaseOptions options, const IndexProgress& progress) {
   options.dir += "/index";
   options.families = kIndexFamilies;
   options.write_buffer_bytes /= kIndexPart;
   options.logged = false;
-  ASSIGN_OR_RETURN(std::unique_ptr<Database> db, Database::Open(std::move(options)));
+  ASSIGN_OR_RETURN(std::unique_ptr<RocksDatabase> db, RocksDatabase::Open(std::move(options)));
   RETURN_IF_ERROR(db->CheckFormat(Family::kPositions, keys::NodeKey("format"), kIndexFormat));
   index_ = std::make_unique<IndexWriter>(std::move(db));
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());

@@ -18,8 +18,8 @@
 
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
-#include "node/store/database.h"
 #include "node/store/format.h"
+#include "node/store/rocks_database.h"
 
 namespace kembar {
 
@@ -42,9 +42,9 @@ struct IndexEntries {
 // that error.
 class IndexWriter {
  public:
-  explicit IndexWriter(std::unique_ptr<Database> db) : db_(std::move(db)) {}
+  explicit IndexWriter(std::unique_ptr<RocksDatabase> db) : db_(std::move(db)) {}
   ~IndexWriter() { Store().IgnoreError(); }  // after an error, the next start reads the log again
-  Database& db() const { return *db_; }
+  RocksDatabase& db() const { return *db_; }
 
   // Adds the entries of records that are durable in the log. If many entries are waiting, another
   // thread stores them. The caller waits only if that thread does not keep up.
@@ -64,7 +64,7 @@ class IndexWriter {
   Status StoreWaiting() REQUIRES(storing_);
   Status Remember(const Status& status) EXCLUDES(mutex_);
 
-  const std::unique_ptr<Database> db_;
+  const std::unique_ptr<RocksDatabase> db_;
   Mutex storing_;  // keeps the order of writes to the index; taken before mutex_
   Mutex mutex_;
   IndexEntries waiting_ GUARDED_BY(mutex_);

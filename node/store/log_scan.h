@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
-#include "node/store/database.h"
 #include "node/store/format.h"
+#include "node/store/rocks_database.h"
 #include "replicator/log/merkle.h"
 
 namespace kembar {

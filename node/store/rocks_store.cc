@@ -13,6 +13,8 @@
 namespace kembar {
 namespace {
 
+namespace fs = std::filesystem;
+
 const std::string kPeerPrefix = "peer:";
 
 // This is raised when older programs could no longer read the directory correctly.
@@ -97,16 +99,16 @@ RocksStore::RocksStore(size_t quarantine_chunk_bytes)
 RocksStore::~RocksStore() = default;
 
 Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options) {
-  const DatabaseOptions common{.dir = options.dir,
-                               .damage_hint = kRebuildHint,
-                               .cache = rocksdb::NewLRUCache(options.block_cache_bytes),
-                               .write_buffer_bytes = options.write_buffer_bytes,
-                               .warn = options.warn};
-  DatabaseOptions of_log = common;
+  const RocksDatabaseOptions common{.dir = options.dir,
+                                    .damage_hint = kRebuildHint,
+                                    .cache = rocksdb::NewLRUCache(options.block_cache_bytes),
+                                    .write_buffer_bytes = options.write_buffer_bytes,
+                                    .warn = options.warn};
+  RocksDatabaseOptions of_log = common;
   of_log.families = {Family::kMeta, Family::kLog, Family::kQuarantine};
   of_log.env = ZeroAheadEnv();
   std::unique_ptr<RocksStore> store(new RocksStore(options.quarantine_chunk_bytes));
-  ASSIGN_OR_RETURN(store->db_, Database::Open(std::move(of_log)));
+  ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(std::move(of_log)));
   RETURN_IF_ERROR(store->CheckIdentity(options));
   Status indexed = store->OpenIndex(common, options.index_progress);
   if (const Code code = indexed.code();
@@ -115,7 +117,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
     // fails again.
     store->index_.reset();
     std::error_code error;
-    std::filesystem::remove_all(options.dir + "/index", error);
+    fs::remove_all(options.dir + "/index", error);
     if (error) return FileError("delete " + options.dir + "/index", error);
     indexed = store->OpenIndex(common, options.index_progress);
   }
@@ -152,23 +154,22 @@ Status RocksStore::CheckIdentity(const RocksOptions& options) {
 // The lock is held during the renaming, so that nobody opens the directory meanwhile.
 Status RocksStore::MoveAside(const std::string& dir, const std::string& to) {
   std::error_code error;
-  if (std::filesystem::is_symlink(dir, error)) {
+  if (fs::is_symlink(dir, error)) {
     return {Code::kInvalid, "data directory " + dir + " is a symbolic link",
             "name the directory itself in node.data"};
   }
-  if (!std::filesystem::is_directory(dir, error)) {
+  if (!fs::is_directory(dir, error)) {
     return {Code::kNotFound, "data directory " + dir + " does not exist",
             "there is nothing to rebuild; without --rebuild the node starts as an empty mirror"};
   }
-  if (std::filesystem::exists(to, error))
-    return {Code::kExists, to + " exists already", "try again"};
+  if (fs::exists(to, error)) return {Code::kExists, to + " exists already", "try again"};
   RETURN_IF_ERROR(CheckDirectoryFree(dir));
   rocksdb::Env* env = rocksdb::Env::Default();
   rocksdb::FileLock* lock = nullptr;
   if (const rocksdb::Status locked = env->LockFile(dir + "/LOCK", &lock); !locked.ok()) {
     return {Code::kIo, "lock " + dir + ": " + locked.ToString()};
   }
-  std::filesystem::rename(dir, to, error);
+  fs::rename(dir, to, error);
   env->UnlockFile(lock).PermitUncheckedError();  // it closes the file in any case
   if (error) return FileError("rename " + dir + " to " + to, error);
   return SyncParentDirectory(to);

@@ -48,8 +48,8 @@ struct RocksOptions {
   IndexProgress index_progress = nullptr;  // called by Open; may be null
 };
 
-class Database;
-struct DatabaseOptions;
+class RocksDatabase;
+struct RocksDatabaseOptions;
 class IndexWriter;
 
 class RocksStore final : public Store {
@@ -115,13 +115,13 @@ class RocksStore final : public Store {
   explicit RocksStore(size_t quarantine_chunk_bytes);
   Status CheckIdentity(const RocksOptions& options);
   // `options` are those of the log's database.
-  Status OpenIndex(DatabaseOptions options, const IndexProgress& progress);
+  Status OpenIndex(RocksDatabaseOptions options, const IndexProgress& progress);
   Status BringIndexUp(const std::string& log, const IndexProgress& progress);
   Result<Positions> LastPositions(const std::string& log) const;
 
   // Constant after Open.
   const size_t quarantine_chunk_bytes_;
-  std::unique_ptr<Database> db_;
+  std::unique_ptr<RocksDatabase> db_;
   std::unique_ptr<IndexWriter> index_;
   std::string node_uuid_;
   int64_t born_us_ = 0;

@@ -14,18 +14,153 @@ namespace kembar {
 class RocksStore::WriteGroup {
  public:
   explicit WriteGroup(RocksStore* store) : store_(store), db_(store->db_.get()) {}
-  Status Write(std::span<const LogWrite> writes);
+
+  Status Write(std::span<const LogWrite> writes) {
+    for (const LogWrite& write : writes)
+      RETURN_IF_ERROR(Add(write).Prepend("write log " + write.log));
+    for (const std::string& log : changed_) {
+      batch_.Put(db_->family(Family::kMeta), keys::EndKey(log),
+                 EncodeLogEnd(store_->ends_.at(log)));
+    }
+    if (batch_.Count() == 0) return {};
+    RETURN_IF_ERROR(db_->Write(&batch_));
+    return store_->index_->Add(index_entries_);
+  }
 
  private:
-  Status Add(const LogWrite& write);
-  Status Remove(const std::string& log);
+  Status Add(const LogWrite& write) {
+    const std::string& log = write.log;
+    CHECK_MSG(keys::IsLogId(log), "a log id is short and not empty");
+    CHECK_MSG(write.batch != nullptr || write.nodes.empty(), "tree nodes come with their batch");
+    if (write.remove) {
+      CHECK_MSG(!write.truncate && write.batch == nullptr && !write.hard, "nothing comes with it");
+      return Remove(log);
+    }
+    if (write.truncate || write.batch != nullptr) {
+      if (!store_->ends_.contains(log)) {
+        ASSIGN_OR_RETURN(store_->ends_[log], ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+      }
+      LogEnd* const end = &store_->ends_[log];
+      const bool is_first = changed_.insert(log).second;
+      if (write.truncate) {
+        // What this Write appends cannot be read yet, so it can't be truncated either.
+        CHECK_MSG(is_first, "a truncation comes first in a Write");
+        RETURN_IF_ERROR(Truncate(log, *write.truncate, end));
+      }
+      if (write.batch != nullptr) RETURN_IF_ERROR(Append(log, *write.batch, write.nodes, end));
+    }
+    if (write.hard) {
+      batch_.Put(db_->family(Family::kMeta), keys::HardStateKey(log), EncodeHardState(*write.hard));
+    }
+    return {};
+  }
+
+  // The records become unreadable here; FinishRemoval frees their space. The mark is in the same
+  // batch, so a crash cannot separate the two.
+  Status Remove(const std::string& log) {
+    CHECK_MSG(!changed_.contains(log), "a log is not removed while it is written");
+    const std::string begin = keys::LogPrefix(log);
+    for (const Family family : {Family::kMeta, Family::kLog, Family::kQuarantine}) {
+      batch_.DeleteRange(db_->family(family), begin, keys::PrefixEnd(begin));
+    }
+    batch_.Put(db_->family(Family::kMeta), keys::RemovedKey(log), rocksdb::Slice());
+    store_->ends_.erase(log);
+    return store_->index_->Remove(log);
+  }
+
   Status Append(const std::string& log, const FrameBatch& batch,
-                const std::vector<merkle::Node>& nodes, LogEnd* end);
-  Status Truncate(const std::string& log, const Truncation& truncation, LogEnd* end);
-  Status Quarantine(const View& view, const std::string& log, const QuarantineInfo& info);
+                const std::vector<merkle::Node>& nodes, LogEnd* end) {
+    CHECK(!batch.frames.empty());
+    CHECK_MSG(batch.first_index == end->last_index + 1, "a batch continues its log");
+    CHECK_MSG(batch.prev_root == end->root, "a batch continues its log's history");
+    ASSIGN_OR_RETURN(const std::vector<RecordView> records, ViewRecords(batch));
+    auto node = nodes.begin();
+    std::string hashes;
+    BlockWriter block;
+    for (size_t i = 0; i < records.size(); ++i) {
+      const RecordView& record = records[i];
+      const std::string& frame = batch.frames[i];
+      ++end->last_index;
+      CHECK_MSG(record.index == end->last_index, "a frame carries the index it is stored under");
+      hashes.clear();
+      for (size_t level = 0; level < HashesOf(record.index); ++level, ++node) {
+        CHECK_MSG(node != nodes.end() && node->level == level &&
+                      (node->offset + 1) << level == record.index,
+                  "a batch comes with the tree nodes that it completes");
+        hashes += AsBytes(node->hash);
+      }
+      block.Add(hashes, frame);
+      if (block.full() || i + 1 == records.size()) {
+        batch_.Put(db_->family(Family::kLog), keys::LogKey(log, record.index), block.Take());
+      }
+      if (IsControl(record.kind)) {
+        batch_.Put(db_->family(Family::kMeta),
+                   keys::WithNumber(keys::ControlPrefix(log), record.index), frame);
+      }
+    }
+    CHECK_MSG(node == nodes.end(), "a batch comes with no other tree nodes");
+    end->root = batch.root;
+    index_entries_.Add(log, records, *end);
+    return {};
+  }
+
+  Status Truncate(const std::string& log, const Truncation& truncation, LogEnd* end) {
+    const uint64_t after = truncation.after;
+    const uint64_t last = end->last_index;
+    CHECK_MSG(after <= last, "a truncation keeps records that are there");
+    if (after == last) return {};
+    const View view(*db_);
+    // Before anything is removed, this checks that the remaining history is whole.
+    ASSIGN_OR_RETURN(const Digest root, merkle::RootAt(after, TreeReader(view, log, last)));
+    ASSIGN_OR_RETURN(const std::vector<QuarantineInfo> earlier, store_->Quarantines(log));
+    RETURN_IF_ERROR(Quarantine(view, log,
+                               {.id = earlier.empty() ? 1 : earlier.back().id + 1,
+                                .origin = truncation.origin,
+                                .time_us = truncation.time_us,
+                                .first_index = after + 1,
+                                .last_index = last,
+                                .acknowledged_to = truncation.acknowledged_to}));
+    batch_.DeleteRange(db_->family(Family::kLog), keys::LogKey(log, after + 1),
+                       keys::LogKey(log, last + 1));
+    if (after > 0) {
+      // The truncation may cut a block in two. What remains of it ends here.
+      LogScan scan(view, log);
+      scan.Seek(after);
+      RETURN_IF_ERROR(scan.Expect(after));
+      batch_.Put(db_->family(Family::kLog), keys::LogKey(log, after), scan.BlockToHere());
+    }
+    *end = {.last_index = after, .root = root};
+    return store_->index_->Truncate(view, log, *end, last);
+  }
+
+  // The records are copied first, in pieces, under an id that nothing refers to yet. The batch that
+  // removes them also makes the id known. If the node crashes in between, nobody sees the copies,
+  // and the next truncation overwrites them.
+  Status Quarantine(const View& view, const std::string& log, const QuarantineInfo& info) {
+    rocksdb::WriteBatch copies;
+    LogScan scan(view, log);
+    for (uint64_t index = info.first_index; index <= info.last_index; ++index) {
+      scan.Seek(index);
+      ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
+      if (IsControl(record.kind)) {
+        batch_.Delete(db_->family(Family::kMeta),
+                      keys::WithNumber(keys::ControlPrefix(log), index));
+      }
+      copies.Put(db_->family(Family::kQuarantine), keys::QuarantineKey(log, info.id, index),
+                 scan.frame());
+      if (index == info.last_index || copies.GetDataSize() > store_->quarantine_chunk_bytes_) {
+        RETURN_IF_ERROR(db_->Write(&copies));
+        copies.Clear();
+      }
+    }
+    batch_.Put(db_->family(Family::kMeta),
+               keys::WithNumber(keys::QuarantineInfoPrefix(log), info.id),
+               EncodeQuarantineInfo(info));
+    return {};
+  }
 
   RocksStore* const store_;
-  Database* const db_;
+  RocksDatabase* const db_;
   rocksdb::WriteBatch batch_;
   std::set<std::string> changed_;  // logs whose records change
   IndexEntries index_entries_;     // of the appended records
@@ -34,148 +169,6 @@ class RocksStore::WriteGroup {
 Status RocksStore::Write(std::span<const LogWrite> writes) {
   if (failed_.ok()) failed_ = WriteGroup(this).Write(writes);
   return failed_;
-}
-
-Status RocksStore::WriteGroup::Write(std::span<const LogWrite> writes) {
-  for (const LogWrite& write : writes)
-    RETURN_IF_ERROR(Add(write).Prepend("write log " + write.log));
-  for (const std::string& log : changed_) {
-    batch_.Put(db_->family(Family::kMeta), keys::EndKey(log), EncodeLogEnd(store_->ends_.at(log)));
-  }
-  if (batch_.Count() == 0) return {};
-  RETURN_IF_ERROR(db_->Write(&batch_));
-  return store_->index_->Add(index_entries_);
-}
-
-Status RocksStore::WriteGroup::Add(const LogWrite& write) {
-  const std::string& log = write.log;
-  CHECK_MSG(keys::IsLogId(log), "a log id is short and not empty");
-  CHECK_MSG(write.batch != nullptr || write.nodes.empty(), "tree nodes come with their batch");
-  if (write.remove) {
-    CHECK_MSG(!write.truncate && write.batch == nullptr && !write.hard, "nothing comes with it");
-    return Remove(log);
-  }
-  if (write.truncate || write.batch != nullptr) {
-    if (!store_->ends_.contains(log)) {
-      ASSIGN_OR_RETURN(store_->ends_[log], ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
-    }
-    LogEnd* const end = &store_->ends_[log];
-    const bool is_first = changed_.insert(log).second;
-    if (write.truncate) {
-      // What this Write appends cannot be read yet, so it can't be truncated either.
-      CHECK_MSG(is_first, "a truncation comes first in a Write");
-      RETURN_IF_ERROR(Truncate(log, *write.truncate, end));
-    }
-    if (write.batch != nullptr) RETURN_IF_ERROR(Append(log, *write.batch, write.nodes, end));
-  }
-  if (write.hard) {
-    batch_.Put(db_->family(Family::kMeta), keys::HardStateKey(log), EncodeHardState(*write.hard));
-  }
-  return {};
-}
-
-// The records become unreadable here; FinishRemoval frees their space. The mark is in the same
-// batch, so a crash cannot separate the two.
-Status RocksStore::WriteGroup::Remove(const std::string& log) {
-  CHECK_MSG(!changed_.contains(log), "a log is not removed while it is written");
-  const std::string begin = keys::LogPrefix(log);
-  for (const Family family : {Family::kMeta, Family::kLog, Family::kQuarantine}) {
-    batch_.DeleteRange(db_->family(family), begin, keys::PrefixEnd(begin));
-  }
-  batch_.Put(db_->family(Family::kMeta), keys::RemovedKey(log), rocksdb::Slice());
-  store_->ends_.erase(log);
-  return store_->index_->Remove(log);
-}
-
-Status RocksStore::WriteGroup::Append(const std::string& log, const FrameBatch& batch,
-                                      const std::vector<merkle::Node>& nodes, LogEnd* end) {
-  CHECK(!batch.frames.empty());
-  CHECK_MSG(batch.first_index == end->last_index + 1, "a batch continues its log");
-  CHECK_MSG(batch.prev_root == end->root, "a batch continues its log's history");
-  ASSIGN_OR_RETURN(const std::vector<RecordView> records, ViewRecords(batch));
-  auto node = nodes.begin();
-  std::string hashes;
-  BlockWriter block;
-  for (size_t i = 0; i < records.size(); ++i) {
-    const RecordView& record = records[i];
-    const std::string& frame = batch.frames[i];
-    ++end->last_index;
-    CHECK_MSG(record.index == end->last_index, "a frame carries the index it is stored under");
-    hashes.clear();
-    for (size_t level = 0; level < HashesOf(record.index); ++level, ++node) {
-      CHECK_MSG(node != nodes.end() && node->level == level &&
-                    (node->offset + 1) << level == record.index,
-                "a batch comes with the tree nodes that it completes");
-      hashes += AsBytes(node->hash);
-    }
-    block.Add(hashes, frame);
-    if (block.full() || i + 1 == records.size()) {
-      batch_.Put(db_->family(Family::kLog), keys::LogKey(log, record.index), block.Take());
-    }
-    if (IsControl(record.kind)) {
-      batch_.Put(db_->family(Family::kMeta),
-                 keys::WithNumber(keys::ControlPrefix(log), record.index), frame);
-    }
-  }
-  CHECK_MSG(node == nodes.end(), "a batch comes with no other tree nodes");
-  end->root = batch.root;
-  index_entries_.Add(log, records, *end);
-  return {};
-}
-
-Status RocksStore::WriteGroup::Truncate(const std::string& log, const Truncation& truncation,
-                                        LogEnd* end) {
-  const uint64_t after = truncation.after;
-  const uint64_t last = end->last_index;
-  CHECK_MSG(after <= last, "a truncation keeps records that are there");
-  if (after == last) return {};
-  const View view(*db_);
-  // Before anything is removed, this checks that the remaining history is whole.
-  ASSIGN_OR_RETURN(const Digest root, merkle::RootAt(after, TreeReader(view, log, last)));
-  ASSIGN_OR_RETURN(const std::vector<QuarantineInfo> earlier, store_->Quarantines(log));
-  RETURN_IF_ERROR(Quarantine(view, log,
-                             {.id = earlier.empty() ? 1 : earlier.back().id + 1,
-                              .origin = truncation.origin,
-                              .time_us = truncation.time_us,
-                              .first_index = after + 1,
-                              .last_index = last,
-                              .acknowledged_to = truncation.acknowledged_to}));
-  batch_.DeleteRange(db_->family(Family::kLog), keys::LogKey(log, after + 1),
-                     keys::LogKey(log, last + 1));
-  if (after > 0) {
-    // The truncation may cut a block in two. What remains of it ends here.
-    LogScan scan(view, log);
-    scan.Seek(after);
-    RETURN_IF_ERROR(scan.Expect(after));
-    batch_.Put(db_->family(Family::kLog), keys::LogKey(log, after), scan.BlockToHere());
-  }
-  *end = {.last_index = after, .root = root};
-  return store_->index_->Truncate(view, log, *end, last);
-}
-
-// The records are copied first, in pieces, under an id that nothing refers to yet. The batch that
-// removes them also makes the id known. If the node crashes in between, nobody sees the copies, and
-// the next truncation overwrites them.
-Status RocksStore::WriteGroup::Quarantine(const View& view, const std::string& log,
-                                          const QuarantineInfo& info) {
-  rocksdb::WriteBatch copies;
-  LogScan scan(view, log);
-  for (uint64_t index = info.first_index; index <= info.last_index; ++index) {
-    scan.Seek(index);
-    ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
-    if (IsControl(record.kind)) {
-      batch_.Delete(db_->family(Family::kMeta), keys::WithNumber(keys::ControlPrefix(log), index));
-    }
-    copies.Put(db_->family(Family::kQuarantine), keys::QuarantineKey(log, info.id, index),
-               scan.frame());
-    if (index == info.last_index || copies.GetDataSize() > store_->quarantine_chunk_bytes_) {
-      RETURN_IF_ERROR(db_->Write(&copies));
-      copies.Clear();
-    }
-  }
-  batch_.Put(db_->family(Family::kMeta), keys::WithNumber(keys::QuarantineInfoPrefix(log), info.id),
-             EncodeQuarantineInfo(info));
-  return {};
 }
 
 }  // namespace kembar

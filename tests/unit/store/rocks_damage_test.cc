@@ -9,7 +9,7 @@
 #include <chrono>
 #include <map>
 
-#include "node/store/database.h"
+#include "node/store/rocks_database.h"
 #include "node/store/rocks_store.h"
 #include "tests/unit/blob/noise.h"
 #include "tests/unit/store/rocks_test_util.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// database.cc — see database.h.
-#include "node/store/database.h"
+// rocks_database.cc — see rocks_database.h.
+#include "node/store/rocks_database.h"
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
@@ -73,7 +73,7 @@ Status PrepareDirectory(const std::string& dir, const std::string& hint) {
 }
 
 // Fail-stop, a strict recovery, bounded memory and a bounded replay.
-rocksdb::DBOptions OptionsOf(const DatabaseOptions& options) {
+rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   rocksdb::DBOptions db;
   db.env = options.env;
   db.create_if_missing = true;
@@ -101,7 +101,7 @@ rocksdb::DBOptions OptionsOf(const DatabaseOptions& options) {
   return db;
 }
 
-rocksdb::ColumnFamilyOptions OptionsOf(Family which, const DatabaseOptions& options) {
+rocksdb::ColumnFamilyOptions OptionsOf(Family which, const RocksDatabaseOptions& options) {
   rocksdb::ColumnFamilyOptions family;
   family.write_buffer_size = options.write_buffer_bytes / 2;
   family.level_compaction_dynamic_level_bytes = true;
@@ -220,9 +220,10 @@ uint64_t DiskBytesAt(const std::string& dir) {
   return sum;
 }
 
-// ---- Database ----------------------------------------------------------------------------------
+// ---- RocksDatabase
+// ----------------------------------------------------------------------------------
 
-struct Database::Errors : rocksdb::EventListener {
+struct RocksDatabase::Errors : rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
     const MutexLock lock(&mutex);
     if (first.ok()) first = *error;
@@ -231,14 +232,14 @@ struct Database::Errors : rocksdb::EventListener {
   rocksdb::Status first GUARDED_BY(mutex);
 };
 
-Result<std::unique_ptr<Database>> Database::Open(DatabaseOptions options) {
+Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions options) {
   RETURN_IF_ERROR(PrepareDirectory(options.dir, options.damage_hint));
-  std::unique_ptr<Database> db(new Database(std::move(options)));
+  std::unique_ptr<RocksDatabase> db(new RocksDatabase(std::move(options)));
   RETURN_IF_ERROR(db->OpenFiles());
   return db;
 }
 
-Status Database::OpenFiles() {
+Status RocksDatabase::OpenFiles() {
   const std::string doing = "open data directory";
   const Result<rocksdb::WALRecoveryMode> mode = CheckWals(dir()).Prepend(doing + " " + dir());
   if (mode.status().code() == Code::kCorrupt) {
@@ -277,15 +278,15 @@ Status Database::OpenFiles() {
   return {};
 }
 
-Database::~Database() {
+RocksDatabase::~RocksDatabase() {
   if (rocks_ == nullptr) return;
   for (auto* handle : handles_) rocks_->DestroyColumnFamilyHandle(handle);
   // Every write was synced or can be made again, so nothing is lost if closing fails.
   rocks_->Close().PermitUncheckedError();
 }
 
-Status Database::CheckFormat(Family in, const std::string& key, const std::string& format,
-                             rocksdb::WriteBatch first) {
+Status RocksDatabase::CheckFormat(Family in, const std::string& key, const std::string& format,
+                                  rocksdb::WriteBatch first) {
   ASSIGN_OR_RETURN(const auto found, Get(in, key));
   if (found == format) return {};
   if (found) {
@@ -305,20 +306,20 @@ Status Database::CheckFormat(Family in, const std::string& key, const std::strin
   return options_.logged ? Status() : Flush();
 }
 
-Status Database::Map(const rocksdb::Status& status, std::string_view doing) const {
+Status RocksDatabase::Map(const rocksdb::Status& status, std::string_view doing) const {
   if (status.ok()) return {};
   const Code code = CodeOfRocks(status);
   return {code, std::string(doing) + " " + dir() + ": " + status.ToString(),
           code == Code::kCorrupt ? options_.damage_hint : ""};
 }
 
-Status Database::BackgroundError() const {
+Status RocksDatabase::BackgroundError() const {
   const MutexLock lock(&errors_->mutex);
   return Map(errors_->first, "RocksDB in the background of");
 }
 
-Result<std::optional<std::string>> Database::Get(Family in, const std::string& key,
-                                                 const rocksdb::Snapshot* moment) const {
+Result<std::optional<std::string>> RocksDatabase::Get(Family in, const std::string& key,
+                                                      const rocksdb::Snapshot* moment) const {
   rocksdb::ReadOptions options;
   options.snapshot = moment;
   std::string value;
@@ -329,7 +330,7 @@ Result<std::optional<std::string>> Database::Get(Family in, const std::string& k
 }
 
 // Writes of several threads reach the write-ahead log as one write, so at most one can be torn.
-Status Database::Write(rocksdb::WriteBatch* batch) {
+Status RocksDatabase::Write(rocksdb::WriteBatch* batch) {
   // RocksDB counts each comparison of keys for a profile that nobody reads. The setting is this
   // thread's, and costs nothing.
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
@@ -339,9 +340,9 @@ Status Database::Write(rocksdb::WriteBatch* batch) {
   return Map(rocks_->Write(options, batch), "write");
 }
 
-Status Database::Flush() { return Map(rocks_->Flush({}, handles_), "flush"); }
+Status RocksDatabase::Flush() { return Map(rocks_->Flush({}, handles_), "flush"); }
 
-Status Database::Compact(Family in, const std::string& prefix) {
+Status RocksDatabase::Compact(Family in, const std::string& prefix) {
   const std::string after = keys::PrefixEnd(prefix);
   const rocksdb::Slice begin = prefix, end = after;
   rocksdb::CompactRangeOptions options;
@@ -351,7 +352,7 @@ Status Database::Compact(Family in, const std::string& prefix) {
 
 // Whole files are deleted first, so that the compaction has little to read. That may uncover older
 // versions of the keys, so the keys are deleted afterwards.
-Status Database::Drop(const Families& families, const std::string& prefix) {
+Status RocksDatabase::Drop(const Families& families, const std::string& prefix) {
   const std::string after = keys::PrefixEnd(prefix);
   const rocksdb::Slice begin = prefix, end = after;
   for (const Family in : families) {
@@ -365,7 +366,7 @@ Status Database::Drop(const Families& families, const std::string& prefix) {
   return {};
 }
 
-Result<uint64_t> Database::BytesOf(const Families& families, const std::string& prefix) const {
+Result<uint64_t> RocksDatabase::BytesOf(const Families& families, const std::string& prefix) const {
   const std::string after = keys::PrefixEnd(prefix);
   const rocksdb::Range range(prefix, after);
   rocksdb::SizeApproximationOptions options;
@@ -380,7 +381,7 @@ Result<uint64_t> Database::BytesOf(const Families& families, const std::string& 
   return sum;
 }
 
-Status Database::CheckFiles() const {
+Status RocksDatabase::CheckFiles() const {
   rocksdb::ReadOptions options;
   options.fill_cache = false;
   options.readahead_size = size_t{1} << 20;
@@ -389,7 +390,7 @@ Status Database::CheckFiles() const {
 
 // ---- PrefixScan --------------------------------------------------------------------------------
 
-PrefixScan::PrefixScan(const Database& db, Family family, std::string prefix,
+PrefixScan::PrefixScan(const RocksDatabase& db, Family family, std::string prefix,
                        const rocksdb::Snapshot* moment, bool cache)
     : db_(db),
       prefix_(std::move(prefix)),

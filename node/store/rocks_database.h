@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// database.h — one RocksDB database. A node has three: the log, the index of the log, and the
+// rocks_database.h — one RocksDB database. A node has three: the log, the index of the log, and the
 // contents of documents. All their options are chosen here, and RocksDB's errors become a Status.
 // rocksdb_assumption_test.cc tests what this file assumes of RocksDB.
 //
-// Thread-safety: any thread may call any function, and any method of Database and View.
+// Thread-safety: any thread may call any function, and any method of RocksDatabase and View.
 #pragma once
 
 #include <rocksdb/cache.h>
@@ -64,7 +64,7 @@ enum class Family : uint8_t {
 };
 using Families = std::vector<Family>;
 
-struct DatabaseOptions {
+struct RocksDatabaseOptions {
   std::string dir;
   Families families;
   std::string damage_hint;  // of every kCorrupt: what the operator can do
@@ -77,12 +77,12 @@ struct DatabaseOptions {
   std::function<void(std::string_view)> warn = nullptr;
 };
 
-class Database {
+class RocksDatabase {
  public:
   // Creates the database if the directory never held one. kUnavailable: it is in use. kCorrupt: a
   // file is missing, or the write-ahead log is damaged.
-  static Result<std::unique_ptr<Database>> Open(DatabaseOptions options);
-  ~Database();
+  static Result<std::unique_ptr<RocksDatabase>> Open(RocksDatabaseOptions options);
+  ~RocksDatabase();
 
   // Checks that `key` has the value `format`; kInvalid if it has another one. A database that is
   // still empty gets this value, together with what `first` writes.
@@ -115,10 +115,10 @@ class Database {
 
  private:
   struct Errors;
-  explicit Database(DatabaseOptions options) : options_(std::move(options)) {}
+  explicit RocksDatabase(RocksDatabaseOptions options) : options_(std::move(options)) {}
   Status OpenFiles();
 
-  const DatabaseOptions options_;
+  const RocksDatabaseOptions options_;
   std::shared_ptr<Errors> errors_;
   WalContinuity continuity_;  // outlives rocks_
   std::unique_ptr<rocksdb::DB> rocks_;
@@ -129,15 +129,15 @@ class Database {
 // A database at one moment. Everything that is read through a View is of that moment.
 class View {
  public:
-  explicit View(const Database& db) : db_(db), moment_(db.rocks()) {}
+  explicit View(const RocksDatabase& db) : db_(db), moment_(db.rocks()) {}
   View(const View&) = delete;
 
-  const Database& db() const { return db_; }
+  const RocksDatabase& db() const { return db_; }
   const rocksdb::Snapshot* moment() const { return moment_.snapshot(); }
   auto Get(Family in, const std::string& key) const { return db_.Get(in, key, moment()); }
 
  private:
-  const Database& db_;
+  const RocksDatabase& db_;
   mutable rocksdb::ManagedSnapshot moment_;
 };
 
@@ -149,7 +149,7 @@ class PrefixScan {
  public:
   // It sees the database at `moment`, or else as it is now. `cache`: put the blocks into the cache,
   // because they will be read again.
-  PrefixScan(const Database& db, Family family, std::string prefix,
+  PrefixScan(const RocksDatabase& db, Family family, std::string prefix,
              const rocksdb::Snapshot* moment = nullptr, bool cache = false);
   PrefixScan(const View& view, Family family, std::string prefix, bool cache = false)
       : PrefixScan(view.db(), family, std::move(prefix), view.moment(), cache) {}
@@ -172,7 +172,7 @@ class PrefixScan {
   Status status() const { return db_.Map(iterator_->status(), "scan"); }
 
  private:
-  const Database& db_;
+  const RocksDatabase& db_;
   const std::string prefix_;
   const std::string end_;
   const rocksdb::Slice lower_{prefix_};
