@@ -339,7 +339,8 @@ Status RocksStore::BringIndexUp(const std::string& log, const IndexProgress& pro
   ASSIGN_OR_RETURN(LogEnd applied,
                    ReadEnd(View(index_->db()), Family::kPositions, keys::AppliedKey(log)));
   // A replica can't start without these. They are read now, while the index can still be rebuilt.
-  RETURN_IF_ERROR(LastPositions(log).status());
+  ASSIGN_OR_RETURN(const Positions positions, LastPositions(log));
+  RETURN_IF_ERROR(CheckPositions(log, positions, end.last_index));
   if (applied == end) return {};
   const Result<Digest> root = RootAt(log, applied.last_index);
   if (!root.ok() || *root != applied.root) {
@@ -366,10 +367,8 @@ Status RocksStore::BringIndexUp(const std::string& log, const IndexProgress& pro
 // Two seeks for each source: to its last position, then past it.
 Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) const {
   RETURN_IF_ERROR(index_->Store());
-  const View view(index_->db());
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kPositions, keys::AppliedKey(log)));
   Positions positions;
-  PrefixScan scan(view, Family::kPositions, keys::PositionsPrefix(log));
+  PrefixScan scan(index_->db(), Family::kPositions, keys::PositionsPrefix(log));
   scan.SeekToFirst();
   while (scan.Valid()) {
     keys::Parser first(scan.rest());
@@ -380,14 +379,20 @@ Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) 
     if (!scan.Valid()) return Malformed(log, "a malformed position");
     const uint64_t position = scan.Number();
     ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
-    if (index > end.last_index) {
-      return CorruptAt(log, index, "a position of source " + source + " beyond the log's end");
-    }
     positions[source] = {position, index};
     scan.Seek(keys::PrefixEnd(keys::WithText(keys::PositionsPrefix(log), source)));
   }
   RETURN_IF_ERROR(scan.status().Prepend("log " + log));
   return positions;
+}
+
+Status RocksStore::CheckPositions(const std::string& log, const Positions& positions,
+                                  uint64_t last_index) {
+  for (const auto& [source, at] : positions) {
+    if (at.second <= last_index) continue;
+    return CorruptAt(log, at.second, "a position of source " + source + " beyond the log's end");
+  }
+  return {};
 }
 
 Status RocksStore::MarkStale() {

@@ -217,7 +217,7 @@ Status RocksStore::SavePeer(const std::string& name, const PeerIdentity& identit
 
 Result<Recovered> RocksStore::Recover(const std::string& log) const {
   Recovered out;
-  ASSIGN_OR_RETURN(out.positions, LastPositions(log));
+  ASSIGN_OR_RETURN(out.positions, LastPositions(log));  // first, because the log may grow
   const View view(*db_);
   ASSIGN_OR_RETURN(const auto hard, view.Get(Family::kMeta, keys::HardStateKey(log)));
   if (hard) {
@@ -225,6 +225,7 @@ Result<Recovered> RocksStore::Recover(const std::string& log) const {
   }
   RETURN_IF_ERROR(RecoverEnd(view, log, &out));
   RETURN_IF_ERROR(RecoverControl(view, log, &out));
+  RETURN_IF_ERROR(CheckPositions(log, out.positions, out.last_index));
   return out;
 }
 
