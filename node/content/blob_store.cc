@@ -256,7 +256,7 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
 Status BlobStore::Write(rocksdb::WriteBatch* batch) {
   RETURN_IF_ERROR(failure());
   const Status status = db_->Write(batch);
-  if (status.ok()) return status;
+  if (status.ok()) return {};
   const MutexLock lock(&mutex_);
   if (failed_.ok()) failed_ = status.Prepend("the store of chunks is closed after a failed write");
   return failed_;
