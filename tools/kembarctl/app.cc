@@ -2,6 +2,8 @@
 // app.cc — the command line of kembarctl as a whole: global options, exit codes, one-line errors.
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
+
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/parse.h"
@@ -15,38 +17,33 @@ constexpr char kFooter[] =
     "UNKNOWN.\n"
     "Data goes to standard output, everything else to standard error.";
 
-void AddGlobals(CLI::App* app, Globals* globals) {
-  app->add_option("--node", globals->node,
-                  "Addresses of nodes, HOST:PORT[,HOST:PORT...]; one reachable node is enough")
-      ->envname("KEMBAR_NODE");
-  app->add_option("--log", globals->log, "Name of the log (default: the only one)")
-      ->envname("KEMBAR_LOG");
-  app->add_option("--output", globals->output, "table or json")
-      ->check(CLI::IsMember({"table", "json"}));
-  app->add_flag("--yes", globals->yes, "Ask no questions");
-  app->add_option("--timeout", globals->timeout_s, "Give up after so many seconds without progress")
-      ->check(CLI::Range(0.1, 86'400.0))
-      ->capture_default_str();
-  app->add_option("--tls-ca", globals->tls.authorities,
-                  "The certificate authorities of all trusted institutions, a PEM file")
-      ->envname("KEMBAR_TLS_CA");
-  app->add_option("--tls-cert", globals->tls.certificate, "Your certificate, a PEM file")
-      ->envname("KEMBAR_TLS_CERT");
-  app->add_option("--tls-key", globals->tls.key,
-                  "The key of your certificate (default: it is in the same file)")
-      ->envname("KEMBAR_TLS_KEY");
+// Global options may come before or after the command. The help of a command does not repeat them.
+void AddGlobals(Globals* globals, CommandLine* line) {
+  line->Option("--node", &globals->node,
+               "Addresses of nodes, HOST:PORT[,HOST:PORT...]; one reachable node is enough",
+               {.variable = "KEMBAR_NODE"})
+      .Option("--log", &globals->log, "Name of the log (default: the only one)",
+              {.variable = "KEMBAR_LOG"})
+      .Option("--output", &globals->output, "table or json", {.choices = {"table", "json"}})
+      .Option("--yes", &globals->yes, "Ask no questions")
+      .Option("--timeout", &globals->timeout_s, "Give up after so many seconds without progress",
+              {.min = 0.1, .max = 86'400})
+      .Option("--tls-ca", &globals->tls.authorities,
+              "The certificate authorities of all trusted institutions, a PEM file",
+              {.variable = "KEMBAR_TLS_CA"})
+      .Option("--tls-cert", &globals->tls.certificate, "Your certificate, a PEM file",
+              {.variable = "KEMBAR_TLS_CERT"})
+      .Option("--tls-key", &globals->tls.key,
+              "The key of your certificate (default: it is in the same file)",
+              {.variable = "KEMBAR_TLS_KEY"});
 }
 
-// Global options may come before or after the command. The help of a command does not repeat them.
-void AddCommands(CLI::App* app, Context* context) {
-  for (const auto add :
-       {AddInit,    AddDoctor, AddStatus,     AddCheck,       AddVerify,   AddImport,
-        AddExport,  AddAppend, AddLog,        AddHub,         AddPackage,  AddRestore,
-        AddCompare, AddAudit,  AddCut,        AddDrill,       AddRecovery, AddReport,
-        AddSink,    AddSource, AddManual,     AddFailover,    AddApprove,  AddSwitchover,
-        AddConfig,  AddMember, AddQuarantine, AddAcknowledge, AddRepair,   AddCompletion}) {
-    add(app, context);
-  }
+// Accepts a number as kembarctl prints it, "1,285,340". Returns what is wrong with the text.
+std::string ReadAsPrinted(std::string& text) {
+  const std::string number = PlainNumber(text);
+  if (number.empty()) return text + " is not a number";
+  text = number;
+  return {};
 }
 
 // The deepest command that was recognised, and all words before it.
@@ -94,20 +91,17 @@ int FailUsage(const CLI::App& app, const Status& status) {
   return kExitUsage;
 }
 
-int Run(const Context& context) {
-  const Outcome outcome = context.run();
-  int code = kExitFailed;
-  if (outcome.ok()) {
-    code = *outcome;
-  } else {
-    PrintError(outcome.status());
-    if (context.wrong_usage) code = kExitUsage;
+// Prints an answer in the format that --output chooses, and then its error. Returns the exit code.
+int Show(const Context& context, const Result<Answer>& answer) {
+  if (answer.ok() && !answer->json.is_null()) {
+    const bool as_json = context.globals.output == "json";
+    const std::string text = as_json ? Dump(answer->json) + "\n" : answer->layout(answer->json);
+    Print(!as_json && UseColor(STDOUT_FILENO) ? Coloured(text) : text);
   }
-  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
-    PrintError(Status(Code::kIo, "standard output could not be written"));
-    return code == kExitOk ? kExitFailed : code;
-  }
-  return code;
+  const Status trouble = answer.ok() ? answer->trouble : answer.status();
+  if (trouble.ok()) return answer->code;
+  PrintError(trouble);
+  return context.wrong_usage ? kExitUsage : kExitFailed;
 }
 
 // ---- completion bash ---------------------------------------------------------------------------
@@ -180,71 +174,53 @@ std::string Cases(const CLI::App& app, const CLI::App& root, const std::string& 
 
 }  // namespace
 
-void AddCompletion(CLI::App* app, Context* context) {
-  CLI::App* bash =
-      AddGroup(app, "completion", "Completion for a shell")
-          ->add_subcommand(
-              "bash", "For bash: kembarctl completion bash > /etc/bash_completion.d/kembarctl");
-  bash->callback([app, context] {
-    context->run = [app]() -> Outcome {
-      Print(kHead + Cases(*app, *app, "kembarctl") + kTail);
-      return kExitOk;
-    };
-  });
+CommandLine& CommandLine::Add(const std::string& name, const char* about, Run run) {
+  const size_t blank = name.find(' ');
+  CLI::App* const group = blank == name.npos ? root_ : root_->get_subcommand(name.substr(0, blank));
+  last_ = group->add_subcommand(name.substr(name.rfind(' ') + 1), about);
+  if (!run) last_->require_subcommand(1);
+  runs_[last_] = std::move(run);
+  return *this;
 }
 
-Outcome Show(const Context& context, const Result<Answer>& answer) {
-  RETURN_IF_ERROR(answer.status());
-  const bool as_json = context.json() || !answer->layout;
-  if (!answer->json.is_null()) {
-    const std::string text = as_json ? Dump(answer->json) + "\n" : answer->layout(answer->json);
-    Print(!as_json && UseColor(STDOUT_FILENO) ? Coloured(text) : text);
-  }
-  RETURN_IF_ERROR(answer->trouble);
-  return answer->code;
-}
-
-CLI::App* AddCommand(CLI::App* parent, Context* context, const std::string& name,
-                     const std::string& about, Result<Answer> (*run)(Context*)) {
-  CLI::App* command = parent->add_subcommand(name, about);
-  command->callback(
-      [context, run] { context->run = [context, run] { return Show(*context, run(context)); }; });
-  return command;
-}
-
-CLI::App* AddGroup(CLI::App* parent, const std::string& name, const std::string& about) {
-  CLI::App* group = parent->add_subcommand(name, about);
-  group->require_subcommand(1);
-  group->fallthrough();
-  return group;
-}
-
-CLI::Validator NumberAsPrinted() {
-  const auto read = [](std::string& text) {
-    const std::string number = PlainNumber(text);
-    if (number.empty()) return text + " is not a number";
-    text = number;
-    return std::string();
+CommandLine& CommandLine::Option(const std::string& name, Value value, const std::string& about,
+                                 const OptionRule& rule) {
+  const auto add = [&]<class T>(T* variable) {
+    if constexpr (std::is_same_v<T, bool>) {
+      return last_->add_flag(name, *variable, about);
+    } else {
+      CLI::Option* const added = last_->add_option(name, *variable, about);
+      return *variable == T() ? added : added->capture_default_str();
+    }
   };
-  return {read, "NUMBER", "number"};
+  CLI::Option* const option = std::visit(add, value)->required(rule.required);
+  option->envname(rule.variable);
+  if (rule.amount || std::holds_alternative<uint64_t*>(value)) {
+    option->transform(CLI::Validator(ReadAsPrinted, "NUMBER", "number"));
+  }
+  if (rule.one_value) option->allow_extra_args(false);
+  if (rule.min > 0) option->check(CLI::Range(rule.min, rule.max).description(""));
+  if (!rule.choices.empty()) option->check(CLI::IsMember(rule.choices));
+  if (rule.needs != nullptr) option->needs(rule.needs);
+  if (rule.excludes != nullptr) option->excludes(rule.excludes);
+  return *this;
 }
 
-void AddShared(CLI::App* command, Context* context, const std::vector<std::string>& names) {
-  Selection* const selected = &context->selected;
-  const std::map<std::string, std::pair<std::string*, const char*>> options = {
+CommandLine& CommandLine::Shared(const std::vector<std::string>& names) {
+  const std::map<std::string, std::pair<std::string*, const char*>> shared = {
       {"--as-of",
-       {&selected->as_of,
+       {&selected_->as_of,
         "Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the newest\n"
         "moment at which no document was missing"}},
-      {"--at", {&selected->at, "The node to read from (default: the primary)"}},
-      {"--reason", {&selected->reason, "The reason, which is recorded in the log"}},
+      {"--at", {&selected_->at, "The node to read from (default: the primary)"}},
+      {"--reason", {&selected_->reason, "The reason, which is recorded in the log"}},
       {"--source",
-       {&selected->source, "The captured database, such as postgres/spse (default: the newest)"}}};
-  for (const std::string& name : names) {
-    const auto& [value, about] = options.at(name);
-    command->add_option(name, *value, about);
-  }
+       {&selected_->source, "The capture, such as postgres/spse (default: the newest)"}}};
+  for (const std::string& name : names) Option(name, shared.at(name).first, shared.at(name).second);
+  return *this;
 }
+
+void CommandLine::Footer(const char* text) { last_->footer(text); }
 
 int Main(int argc, char** argv) {
   // An error must be one line, so gRPC must not print its own lines before it.
@@ -256,8 +232,21 @@ int Main(int argc, char** argv) {
   app.footer(kFooter);
   app.require_subcommand(1);
   app.fallthrough();
-  AddGlobals(&app, &context.globals);
-  AddCommands(&app, &context);
+  CommandLine line(&app, &context.selected);
+  AddGlobals(&context.globals, &line);
+  for (AddCommands* add :
+       {AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommands, AddExportCommands,
+        AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
+        AddDrillCommands, AddFailoverCommands, AddQuarantineCommands, AddRepairCommands}) {
+    add(&line);
+  }
+  line.Add("completion", "Completion for a shell");
+  line.Add("completion bash", "For bash: save it as /etc/bash_completion.d/kembarctl",
+           [&app](Context*) {
+             Print(kHead + Cases(app, app, "kembarctl") + kTail);
+             return Answer{};
+           });
+  std::string path;
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& e) {
@@ -266,14 +255,17 @@ int Main(int argc, char** argv) {
     // Name the unknown argument first: it may be the reason why another one is missing.
     const std::vector<std::string> unknown = app.remaining(true);
     if (!unknown.empty()) return FailUsage(app, Unknown(app, unknown.front()));
-    std::string path;
     Chosen(app, &path);
     return FailUsage(app, {Code::kInvalid, e.what(), "see " + path + " --help"});
   }
-  Status status = UseSavedSites(kSavedSites, &context.globals);
+  const CommandLine::Run& run = line.RunOf(Chosen(app, &path));
+  Status status = UseSavedSites(kSavedSites, &context.globals, path == "kembarctl drill run");
   if (status.ok()) status = UseTls(context.globals.tls);
   if (!status.ok()) return FailUsage(app, status);
-  return Run(context);
+  const int code = Show(context, run(&context));
+  if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
+  PrintError(Status(Code::kIo, "standard output could not be written"));
+  return code == kExitOk ? kExitFailed : code;
 }
 
 }  // namespace kembar::ctl

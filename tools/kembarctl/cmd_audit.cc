@@ -250,26 +250,23 @@ Result<Answer> RunAudit(Context* context, const AuditOptions& options) {
 
 }  // namespace
 
-void AddAudit(CLI::App* app, Context* context) {
-  const auto [command, options] = AddCommand(
-      app, context, "audit",
-      "Check that the log equals its sources: show the last audit, or run one now", RunAudit);
-  command->footer(
-      "Exit code 1 when anything is unequal, the latest audit of a source is too old, a source\n"
-      "has none, or one could not run: a check that did not run counts as failed. kembar-agent\n"
-      "runs the first one audit_every_s after its start; SIGUSR1 asks it for one now.");
-  command->add_option("--dsn", options->dsn,
-                      "Audit this running database now (its user needs REPLICATION)");
-  command->add_option("--dir", options->dir,
-                      "Audit this uploads directory now: every byte of every file (with several\n"
-                      "sources: --source documents/NAME)");
-  command->add_option("--exclude", options->exclude,
-                      "Paths in it that the agent leaves out (patterns of documents.exclude)");
-  command
-      ->add_option("--max-age", options->max_age_h, "Hours after which a recorded audit is too old")
-      ->check(CLI::PositiveNumber)
-      ->capture_default_str();
-  AddShared(command, context, {"--source", "--at"});
+void AddAuditCommands(CommandLine* line) {
+  const auto o = std::make_shared<AuditOptions>();
+  line->Add("audit", "Check that the log equals its sources: show the last audit, or run one now",
+            RunAudit, o)
+      .Option("--dsn", &o->dsn, "Audit this running database now (its user needs REPLICATION)")
+      .Option("--dir", &o->dir,
+              "Audit every byte in this directory now (one of several: --source NAME)")
+      .Option("--exclude", &o->exclude, "Paths in it that the agent leaves out (documents.exclude)")
+      .Option("--max-age", &o->max_age_h, "Hours after which a recorded audit is too old",
+              {.min = 1e-9})
+      .Shared({"--source", "--at"})
+      .Footer(
+          "Exit code 1 when anything is unequal, the latest audit of a source is too old, a "
+          "source\n"
+          "has none, or one could not run: a check that did not run counts as failed. "
+          "kembar-agent\n"
+          "runs the first one audit_every_s after its start; SIGUSR1 asks it for one now.");
 }
 
 }  // namespace kembar::ctl

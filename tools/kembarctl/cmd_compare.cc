@@ -12,15 +12,14 @@
 namespace kembar::ctl {
 namespace {
 
-// ---- compare postgres --------------------------------------------------------------------------
-
-struct ComparePostgresOptions {
-  std::string dsn;
-  std::string thresholds;
-  std::string date;
+struct CompareOptions {
+  std::string dsn, thresholds, date;
+  std::string dir;
 };
 
-Result<Answer> RunComparePostgres(Context* context, const ComparePostgresOptions& options) {
+// ---- compare postgres --------------------------------------------------------------------------
+
+Result<Answer> RunComparePostgres(Context* context, const CompareOptions& options) {
   // Today is the date in the machine's time zone.
   const std::string date = options.date.empty() ? FormatTime(WallUs()).substr(0, 10) : options.date;
   if (!IsDate(date)) {
@@ -115,11 +114,11 @@ void Judge(const DocumentsOfMoment& found, std::vector<FileFinding>* findings) {
   }
 }
 
-Result<Answer> RunCompareDocuments(Context* context, const std::string& dir) {
+Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& options) {
   ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context));
   ASSIGN_OR_RETURN(
       std::vector<FileFinding> findings,
-      documents::CompareDocuments(found.documents, dir, context->selected.packages.empty(),
+      documents::CompareDocuments(found.documents, options.dir, context->selected.packages.empty(),
                                   ProgressBar("compare documents").Updater())
           .Prepend("compare documents"));
   Judge(found, &findings);
@@ -136,28 +135,26 @@ Result<Answer> RunCompareDocuments(Context* context, const std::string& dir) {
 
 }  // namespace
 
-void AddCompare(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "compare", "Compare a database or a directory with the log");
-  group->footer("Nothing is written. Exit code 0: identical; 1: not identical, or not compared.");
-  const auto add_selection = [context](CLI::App* command, const std::string& packages) {
-    command->add_option("--package", context->selected.packages, packages);
-    AddShared(command, context, {"--as-of", "--source", "--at"});
-  };
-  const auto [postgres, options] =
-      AddCommand(group, context, "postgres",
-                 "A PostgreSQL database: identical, differing, missing, extra, by package",
-                 RunComparePostgres);
-  postgres->add_option("--dsn", options->dsn, "The database to compare (libpq DSN)")->required();
-  postgres->add_option("--thresholds", options->thresholds,
-                       "Limits of direct procurement, TOML (default: as built in)");
-  postgres->add_option("--date", options->date,
-                       "The day whose limits count, YYYY-MM-DD (default: today)");
-  add_selection(postgres, "Report only these packages");
-  const auto [documents, dir] = AddCommand(
-      group, context, "documents", "A directory: identical, differing, missing, extra, by package",
-      RunCompareDocuments);
-  documents->add_option("--dir", *dir, "The directory to compare")->required();
-  add_selection(documents, "Only the documents of these packages; - means those without a package");
+void AddCompareCommands(CommandLine* line) {
+  const auto o = std::make_shared<CompareOptions>();
+  line->Add("compare", "Compare a database or a directory with the log")
+      .Footer("Nothing is written. Exit code 0: identical; 1: not identical, or not compared.");
+  line->Add("compare postgres",
+            "A PostgreSQL database: identical, differing, missing, extra, by package",
+            RunComparePostgres, o)
+      .Option("--dsn", &o->dsn, "The database to compare (libpq DSN)", kRequired)
+      .Option("--thresholds", &o->thresholds,
+              "Limits of direct procurement, TOML (default: as built in)")
+      .Option("--date", &o->date, "The day whose limits count, YYYY-MM-DD (default: today)")
+      .Option("--package", &line->selected()->packages,
+              "Only these packages; - means what belongs to no package")
+      .Shared({"--as-of", "--source", "--at"});
+  line->Add("compare documents", "A directory: identical, differing, missing, extra, by package",
+            RunCompareDocuments, o)
+      .Option("--dir", &o->dir, "The directory to compare", kRequired)
+      .Option("--package", &line->selected()->packages,
+              "Only these packages; - means what belongs to no package")
+      .Shared({"--as-of", "--source", "--at"});
 }
 
 }  // namespace kembar::ctl

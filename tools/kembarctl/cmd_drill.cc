@@ -204,39 +204,32 @@ Result<Answer> RunRecovery(Context* context) {
 
 }  // namespace
 
-void AddDrill(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "drill", "Test a restore before it is needed");
-  const auto [run, options] =
-      AddCommand(group, context, "run",
-                 "Restore database and documents from the mirror, compare them with the "
-                 "log, and delete them again",
-                 RunDrillRun);
+void AddDrillCommands(CommandLine* line) {
+  const auto o = std::make_shared<DrillOptions>();
   const char* const temporary = std::getenv("TMPDIR");
-  options->directory = temporary != nullptr ? temporary : "/var/tmp";
-  run->footer(
-      "The log records the result, and all sites show it. Exit code 1: not everything could be\n"
-      "restored, or the drill could not run. Nothing stays here, also after Ctrl-C.");
-  run->add_option("--dir", options->directory,
-                  "Where to restore to; it needs room for twice the log")
-      ->capture_default_str();
-  run->add_option("--programs", options->programs,
-                  "The directory with initdb and pg_ctl (default: of the newest server here)");
-  run->add_option("--config", options->config,
-                  std::string("Your own questions and limits (default: ") + kDrillConfig + ")");
-  run->add_flag("--due", options->due,
-                "For the timer: only logs that this site mirrors and that had no drill for "
-                "every_days");
-  run->add_option("--at", context->selected.at, "The site to restore from (default: a mirror)");
-  run->preparse_callback([context](size_t) { context->globals.drill = true; });
-  CLI::App* list = AddCommand(group, context, "list",
-                              "All drills and their results, the newest first", RunDrillList);
-  AddShared(list, context, {"--at"});
-}
-
-void AddRecovery(CLI::App* app, Context* context) {
-  AddCommand(app, context, "recovery",
-             "One line for each log: what could be restored if its primary site were lost now",
-             RunRecovery);
+  o->directory = temporary != nullptr ? temporary : "/var/tmp";
+  line->Add("drill", "Test a restore before it is needed");
+  line->Add("drill run",
+            "Restore database and documents from the mirror, compare them with the log, and delete "
+            "them",
+            RunDrillRun, o)
+      .Option("--dir", &o->directory, "Where to restore to; it needs room for twice the log")
+      .Option("--programs", &o->programs,
+              "The directory with initdb and pg_ctl (default: of the newest server here)")
+      .Option("--config", &o->config,
+              std::string("Your own questions and limits (default: ") + kDrillConfig + ")")
+      .Option("--due", &o->due,
+              "For the timer: only logs that this site mirrors and whose drill is due")
+      .Option("--at", &line->selected()->at, "The site to restore from (default: a mirror)")
+      .Footer(
+          "The log records the result, and all sites show it. Exit code 1: not everything could "
+          "be\n"
+          "restored, or the drill could not run. Nothing stays here, also after Ctrl-C.");
+  line->Add("drill list", "All drills and their results, the newest first", RunDrillList)
+      .Shared({"--at"});
+  line->Add("recovery",
+            "One line for each log: what could be restored if its primary site were lost now",
+            RunRecovery);
 }
 
 }  // namespace kembar::ctl

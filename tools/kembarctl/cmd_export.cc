@@ -242,29 +242,19 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
 
 }  // namespace
 
-void AddExport(CLI::App* app, Context* context) {
-  const auto [command, options] =
-      AddCommand(app, context, "export",
-                 "Copy a log with its documents into files, and check the copy", RunExport);
-  command->add_option("--to", options->dir, "A directory; a second export adds what is new")
-      ->required();
-  AddShared(command, context, {"--at"});
-}
-
-void AddImportExport(CLI::App* group, Context* context) {
-  const auto [command, options] =
-      AddCommand(group, context, "export", "A copy that kembarctl export created", RunImportCopy);
-  command->add_option("dir", options->dir, "Its directory")->required();
-  command->add_option("--from", options->from, "The name that the log had (default: the same)");
-  command->add_flag("--incomplete", options->incomplete, "Import what is left of a damaged copy");
-}
-
-void AddLogRemove(CLI::App* log, Context* context) {
-  const auto [command, options] = AddCommand(
-      log, context, "remove",
-      "Copy a log into files, check the copy, and delete the log from one node", RunRemoveLog);
-  command->add_option("--to", options->dir, "The directory for the copy")->required();
-  command->add_option("--at", context->selected.at, "The node that gives up the log")->required();
+void AddExportCommands(CommandLine* line) {
+  const auto o = std::make_shared<CopyOptions>();
+  line->Add("export", "Copy a log with its documents into files, and check the copy", RunExport, o)
+      .Option("--to", &o->dir, "A directory; a second export adds what is new", kRequired)
+      .Shared({"--at"});
+  line->Add("import export", "A copy that kembarctl export created", RunImportCopy, o)
+      .Option("dir", &o->dir, "Its directory", kRequired)
+      .Option("--from", &o->from, "The name that the log had (default: the same)")
+      .Option("--incomplete", &o->incomplete, "Import what is left of a damaged copy");
+  line->Add("log remove", "Copy a log into files, check the copy, and delete the log from one node",
+            RunRemoveLog, o)
+      .Option("--to", &o->dir, "A directory; a second export adds what is new", kRequired)
+      .Option("--at", &line->selected()->at, "The node that gives up the log", kRequired);
 }
 
 }  // namespace kembar::ctl

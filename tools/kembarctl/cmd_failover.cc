@@ -21,6 +21,14 @@ constexpr client::Millis kCallTimeout{5'000};
 constexpr size_t kPackagesNamedMax = 20;
 constexpr uint64_t kRecordsLookedAt = 200;
 
+struct FailoverOptions {
+  std::string to;
+  std::vector<std::string> without;
+  bool accept_loss = false, emergency = false;
+  bool switchover = false;
+  bool remove = false;  // of `approve`
+};
+
 // An answer that this program cannot read proves nothing.
 void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
   fact->promised_epoch = answer.promised_epoch();
@@ -274,25 +282,29 @@ class FailoverRun {
   int64_t confirmed_ns_ = 0;
 };
 
-struct ApproveOptions {
-  std::string node;
-  bool remove = false;
-};
-
-Result<Answer> RunApprove(Context* context, const ApproveOptions& options) {
-  RETURN_IF_ERROR(context->Open());
-  RETURN_IF_ERROR(Approve(context, options.node, /*ask=*/false, options.remove));
+Result<Answer> RunApprove(Context* context, const FailoverOptions& options) {
+  RETURN_IF_ERROR(Approve(context, options.to, /*ask=*/false, options.remove));
   return Answer{
-      {{"node", options.node}, {"log", context->log()}},
+      {{"node", options.to}, {"log", context->log()}},
       options.remove
           ? Line("within an hour, a colleague may remove log {log} at {node}")
           : Line("within an hour, a colleague may accept one loss of log {log} at {node}")};
 }
 
-constexpr char kFailoverFooter[] =
-    "Prints first what each node that answers holds, what is provably complete and what could be\n"
-    "lost; then asks for the name of the site. Refuses without --accept-loss when completeness\n"
-    "cannot be proven. A node that answers can't be left out.";
+Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
+  RETURN_IF_ERROR(context->Open());
+  failover::Request request;
+  request.to = context->cluster()->NameOf(options.to);
+  for (const std::string& typed : options.without) {
+    request.without.insert(context->cluster()->NameOf(typed));
+  }
+  request.accept_loss = options.accept_loss;
+  request.emergency = options.emergency;
+  request.switchover = options.switchover;
+  request.actor = Context::Actor();
+  request.reason = context->ReasonOr(options.switchover ? "switchover" : "failover");
+  return FailoverRun(context, std::move(request)).Run();
+}
 
 }  // namespace
 
@@ -316,52 +328,32 @@ std::vector<std::string> PackagesOf(client::NodeStubs* node, const std::string& 
   return names;
 }
 
-Result<Answer> RunFailover(Context* context, const failover::Request& options) {
-  RETURN_IF_ERROR(context->Open());
-  failover::Request request = options;
-  request.to = context->cluster()->NameOf(options.to);
-  request.without.clear();
-  for (const std::string& typed : options.without) {
-    request.without.insert(context->cluster()->NameOf(typed));
-  }
-  request.actor = Context::Actor();
-  return FailoverRun(context, std::move(request)).Run();
-}
-
-void AddFailover(CLI::App* app, Context* context) {
-  const auto [command, request] =
-      AddCommand(app, context, "failover",
-                 "Make another node primary when the primary's site is lost", RunFailover);
-  request->reason = "failover";
-  command->footer(kFailoverFooter);
-  command->add_option("--to", request->to, "The node that becomes primary")->required();
-  command
-      ->add_option("--without", request->without,
-                   "A lost node, left out from now on; may be repeated")
-      ->allow_extra_args(false);
-  command->add_flag("--accept-loss", request->accept_loss,
-                    "Continue although records or documents may be missing; this is logged");
-  command->add_flag("--emergency", request->emergency,
-                    "Accept a loss without approval, if no colleague can be reached");
-  command->add_option("--reason", request->reason, "The reason, which is recorded in the log");
-}
-
-void AddApprove(CLI::App* app, Context* context) {
-  const auto [command, options] =
-      AddCommand(app, context, "approve",
-                 "Allow a colleague to accept a loss of data, once and within an hour", RunApprove);
-  command->add_option("node", options->node, "The node that becomes primary")->required();
-  command->add_flag("--remove", options->remove, "Allow him to remove the log there instead");
-}
-
-void AddSwitchover(CLI::App* app, Context* context) {
-  const auto [command, request] =
-      AddCommand(app, context, "switchover",
-                 "Make another node primary, planned; nothing can be lost", RunFailover);
-  request->switchover = true;
-  request->reason = "switchover";
-  command->add_option("--to", request->to, "The node that becomes primary")->required();
-  command->add_option("--reason", request->reason, "The reason, which is recorded in the log");
+void AddFailoverCommands(CommandLine* line) {
+  const auto o = std::make_shared<FailoverOptions>();
+  const auto switchover = [o](Context* context) {
+    return RunFailover(context, {.to = o->to, .switchover = true});
+  };
+  line->Add("failover", "Make another node primary when the primary's site is lost", RunFailover, o)
+      .Option("--to", &o->to, "The node that becomes primary", kRequired)
+      .Option("--without", &o->without, "A lost node, left out from now on; may be repeated",
+              {.one_value = true})
+      .Option("--accept-loss", &o->accept_loss,
+              "Continue although records or documents may be missing; this is logged")
+      .Option("--emergency", &o->emergency,
+              "Accept a loss without approval, if no colleague can be reached")
+      .Shared({"--reason"})
+      .Footer(
+          "Prints first what each node that answers holds, what is provably complete and what "
+          "could\n"
+          "be lost; then asks for the name of the site. Refuses without --accept-loss when\n"
+          "completeness cannot be proven. A node that answers can't be left out.");
+  line->Add("approve", "Allow a colleague to accept a loss of data, once and within an hour",
+            RunApprove, o)
+      .Option("node", &o->to, "The node that becomes primary", kRequired)
+      .Option("--remove", &o->remove, "Allow him to remove the log there instead");
+  line->Add("switchover", "Make another node primary, planned; nothing can be lost", switchover)
+      .Option("--to", &o->to, "The node that becomes primary", kRequired)
+      .Shared({"--reason"});
 }
 
 }  // namespace kembar::ctl

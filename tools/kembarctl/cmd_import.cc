@@ -256,6 +256,11 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) {
 // item "manual-entered/KEY" says that this was done. It is valid only while it is newer than the
 // contract's record. After a correction, the contract must be entered again.
 
+struct ManualOptions {
+  bool all = false;
+  std::string package, contract, spse_code;
+};
+
 struct Contract {
   v1::ItemVersion record;
   v1::ItemVersion entered;
@@ -296,7 +301,7 @@ Json ContractJson(const Contract& contract) {
   return json;
 }
 
-Result<Answer> RunManualList(Context* context, const bool& all) {
+Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
   ASSIGN_OR_RETURN(const auto node, context->Reader());
   ASSIGN_OR_RETURN(const Contracts contracts, ReadContracts(node.get(), context->log(), ""));
   Json rows = Json::array();
@@ -305,7 +310,7 @@ Result<Answer> RunManualList(Context* context, const bool& all) {
     if (!Json::parse(record.payload(), nullptr, false).is_object()) {
       Note(Printable("warning: item " + record.item() + " of package " + record.package() +
                      " is not the record of a contract; see kembarctl package history"));
-    } else if (all || !contract.is_entered()) {
+    } else if (options.all || !contract.is_entered()) {
       rows.push_back(ContractJson(contract));
     }
   }
@@ -316,13 +321,7 @@ Result<Answer> RunManualList(Context* context, const bool& all) {
              Line("{:size} contracts")})};
 }
 
-struct EnteredOptions {
-  std::string package;
-  std::string contract;
-  std::string spse_code;
-};
-
-Result<Answer> RunManualEntered(Context* context, const EnteredOptions& options) {
+Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) {
   ASSIGN_OR_RETURN(const auto node, context->Primary());
   ASSIGN_OR_RETURN(const Contracts contracts,
                    ReadContracts(node.get(), context->log(), options.package));
@@ -375,37 +374,30 @@ void DescribeAttachments(import::ImportFile* file) {
   file->sha256_hex = ToHex(Sha256({described}));
 }
 
-void AddImport(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "import", "Append the rows of files, each row once");
-  group->footer(
-      "All files are read and checked before anything is appended. A broken row is rejected, the\n"
-      "rest goes in, and the exit code is then 1. Importing a file again appends nothing.");
-  const auto add = [&](import::Format format, const std::string& name, const std::string& about) {
-    const auto [command, options] = AddCommand(group, context, name, about, RunImport);
-    options->format = format;
-    options->name = name;
-    command->add_option("files", options->files, "Files to import")->required();
+void AddImportCommands(CommandLine* line) {
+  const auto add = [line](const std::string& name, import::Format format, const char* about) {
+    const auto options = std::make_shared<ImportOptions>(ImportOptions{format, name});
+    line->Add("import " + name, about, RunImport, options)
+        .Option("files", &options->files, "Files to import", kRequired);
   };
-  add(import::Format::kRup, "rup", "SiRUP procurement plans, a JSON array");
-  add(import::Format::kOcds, "ocds", "OCDS 1.1 release packages");
-  add(import::Format::kIsb, "isb", "LKPP's ISB exports of an SPSE");
-  add(import::Format::kManual, "manual",
+  const auto o = std::make_shared<ManualOptions>();
+  line->Add("import", "Append the rows of files, each row once")
+      .Footer(
+          "All files are read and checked before anything is appended. A broken row is rejected,\n"
+          "the rest goes in, and the exit code is then 1. Importing a file again appends nothing.");
+  add("rup", import::Format::kRup, "SiRUP procurement plans, a JSON array");
+  add("ocds", import::Format::kOcds, "OCDS 1.1 release packages");
+  add("isb", import::Format::kIsb, "LKPP's ISB exports of an SPSE");
+  add("manual", import::Format::kManual,
       "Procurement done by hand during an outage: CSV, see docs/manual-procurement.md");
-  AddImportExport(group, context);
-}
-
-void AddManual(CLI::App* app, Context* context) {
-  CLI::App* group =
-      AddGroup(app, "manual", "Procurement done by hand during an outage (import manual)");
-  const auto [list, all] = AddCommand(
-      group, context, "list", "List contracts that are not yet entered in SPSE", RunManualList);
-  list->add_flag("--all", *all, "Also list contracts that are already entered");
-  AddShared(list, context, {"--at"});
-  const auto [entered, options] = AddCommand(
-      group, context, "entered", "Mark one contract as entered in SPSE", RunManualEntered);
-  entered->add_option("--package", options->package, "The contract's package")->required();
-  entered->add_option("--contract", options->contract, "The contract's number")->required();
-  entered->add_option("--spse-code", options->spse_code, "The code that SPSE gave it");
+  line->Add("manual", "Procurement done by hand during an outage (import manual)");
+  line->Add("manual list", "List contracts that are not yet entered in SPSE", RunManualList, o)
+      .Option("--all", &o->all, "Also list contracts that are already entered")
+      .Shared({"--at"});
+  line->Add("manual entered", "Mark one contract as entered in SPSE", RunManualEntered, o)
+      .Option("--package", &o->package, "The contract's package", kRequired)
+      .Option("--contract", &o->contract, "The contract's number", kRequired)
+      .Option("--spse-code", &o->spse_code, "The code that SPSE gave it");
 }
 
 }  // namespace kembar::ctl

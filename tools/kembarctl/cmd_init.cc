@@ -398,8 +398,8 @@ Json CheckOwnCertificate(const Context& context) {
   return check;
 }
 
-Result<Answer> RunDoctor(Context* context, const std::string& dir) {
-  ASSIGN_OR_RETURN(Json checks, CheckDaemons(dir));
+Result<Answer> RunDoctor(Context* context, const InitOptions& options) {
+  ASSIGN_OR_RETURN(Json checks, CheckDaemons(options.dir));
   checks.push_back(CheckOwnCertificate(*context));
   Json faults = Json::array();
   for (const Json& check : checks) {
@@ -428,33 +428,25 @@ Result<Answer> RunDoctor(Context* context, const std::string& dir) {
 
 }  // namespace
 
-void AddInit(CLI::App* app, Context* context) {
-  const auto [command, o] = AddCommand(
-      app, context, "init", "Set up this server: the first site, or one that joins it", RunInit);
-  command->add_option("--join", o->join, "The first site's address, HOST:PORT; that site waits");
-  command->add_option("--code", o->code,
-                      "The code that the first site shows (there: to choose it)");
-  command->add_option("--site", o->site, "The name of this site, such as tebo");
-  command->add_option("--institution", o->institution,
-                      "Its institution's domain, such as tebo.go.id");
-  command->add_option("--address", o->address,
-                      "Where the other site reaches this server, HOST:PORT");
-  command->add_option("--id", o->log, "The new log's name (default: the site's)");
-  command->add_option("--database", o->database, "SPSE's database on this server");
-  command->add_option("--documents", o->documents, "The folder with SPSE's documents");
-  command->add_option("--data", o->data, "Where the data is stored")->capture_default_str();
-  command->add_option("--dir", o->dir, "Where the configuration is written")->capture_default_str();
+void AddInitCommands(CommandLine* line) {
+  const auto o = std::make_shared<InitOptions>();
+  line->Add("init", "Set up this server: the first site, or one that joins it", RunInit, o)
+      .Option("--join", &o->join, "The first site's address, HOST:PORT; that site waits")
+      .Option("--code", &o->code, "The code that the first site shows (there: to choose it)")
+      .Option("--site", &o->site, "The name of this site, such as tebo")
+      .Option("--institution", &o->institution, "Its institution's domain, such as tebo.go.id")
+      .Option("--address", &o->address, "Where the other site reaches this server, HOST:PORT")
+      .Option("--id", &o->log, "The new log's name (default: the site's)")
+      .Option("--database", &o->database, "SPSE's database on this server")
+      .Option("--documents", &o->documents, "The folder with SPSE's documents")
+      .Option("--data", &o->data, "Where the data is stored")
+      .Option("--dir", &o->dir, "Where the configuration is stored");
+  line->Add("doctor", "Test Kembar on this server, and say what to type for each fault", RunDoctor,
+            o)
+      .Option("--dir", &o->dir, "Where the configuration is stored");
 }
 
-void AddDoctor(CLI::App* app, Context* context) {
-  const auto [command, dir] =
-      AddCommand(app, context, "doctor",
-                 "Test Kembar on this server, and say what to type for each fault", RunDoctor);
-  *dir = "/etc/kembar";
-  command->add_option("--dir", *dir, "Where the configuration is")->capture_default_str();
-}
-
-Status UseSavedSites(const std::string& path, Globals* globals) {
+Status UseSavedSites(const std::string& path, Globals* globals, bool drill) {
   std::error_code error;
   if (!fs::exists(path, error)) return {};
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
@@ -469,7 +461,7 @@ Status UseSavedSites(const std::string& path, Globals* globals) {
                               {"tls-ca", &saved.tls.authorities, kAnyText, "as --tls-ca"}}));
   globals->here = saved.here;
   // The primary may belong to another institution, where a person of this one may record nothing.
-  if (globals->drill && ::access(drill_certificate.c_str(), R_OK) == 0) {
+  if (drill && ::access(drill_certificate.c_str(), R_OK) == 0) {
     saved.tls.certificate = drill_certificate;
   }
   if (globals->node.empty()) globals->node = saved.node;

@@ -16,45 +16,27 @@ namespace {
 
 constexpr client::Millis kMirrorWait{2'000};  // for a mirror's identity, when a log is created
 
-// Options that the operator does not give stay unchanged.
-struct Protection {
+struct ConfigOptions {
+  std::string log, primary;
+  std::vector<std::string> mirrors;
+  std::string member;
+  // These three are empty or 0 if the operator does not give them. Then the log keeps its value.
   std::string mode;
-  std::optional<uint32_t> sync_mirrors;
-  std::optional<double> solo_after_s;
+  uint64_t sync_mirrors = 0;
+  double solo_after_s = 0;
 };
 
-void AddProtection(CLI::App* command, Protection* protection) {
-  command->add_option("--mode", protection->mode, "Protection mode (a new log: max-protection)")
-      ->check(CLI::IsMember({"max-protection", "max-availability", "max-performance"}));
-  command
-      ->add_option("--sync-mirrors", protection->sync_mirrors,
-                   "Mirrors that must hold a record before it is acknowledged (a new log: 1)")
-      ->check(CLI::PositiveNumber);
-  command
-      ->add_option("--solo-after", protection->solo_after_s,
-                   "max-availability: seconds without a mirror until the primary works alone (a "
-                   "new log: 30)")
-      ->check(CLI::Range(1.0, 86'400.0));
-}
-
-Status Apply(const Protection& protection, Config* config) {
-  if (!protection.mode.empty()) config->mode = *ModeFromName(protection.mode);
-  if (protection.sync_mirrors) config->sync_mirrors = *protection.sync_mirrors;
-  if (protection.solo_after_s) {
-    config->solo_after_ms = static_cast<uint32_t>(*protection.solo_after_s * 1000);
+Status Apply(const ConfigOptions& options, Config* config) {
+  if (!options.mode.empty()) config->mode = *ModeFromName(options.mode);
+  if (options.sync_mirrors > 0) config->sync_mirrors = static_cast<uint32_t>(options.sync_mirrors);
+  if (options.solo_after_s > 0) {
+    config->solo_after_ms = static_cast<uint32_t>(options.solo_after_s * 1000);
   }
   const size_t nodes = config->members.size() + config->left_out.size();
   if (config->sync_mirrors < nodes) return Status::Ok();
   return {Code::kInvalid, "the log has " + std::to_string(nodes - 1) + " mirrors; --sync-mirrors " +
                               std::to_string(config->sync_mirrors) + " is too many"};
 }
-
-struct CreateOptions {
-  std::string log;
-  std::string primary;
-  std::vector<std::string> mirrors;
-  Protection protection;
-};
 
 // Checks that the node at this address has the name that the operator gave and does not hold the
 // log, and learns the identity of its data directory.
@@ -78,7 +60,7 @@ Status Identify(client::NodeStubs* node, const std::string& log, client::Millis 
   return Status::Ok();
 }
 
-Result<Answer> RunCreate(Context* context, const CreateOptions& options) {
+Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
   Config config;
   ASSIGN_OR_RETURN(config.members.emplace_back(), ParseMember(options.primary));
   for (const std::string& text : options.mirrors) {
@@ -88,7 +70,7 @@ Result<Answer> RunCreate(Context* context, const CreateOptions& options) {
     }
     config.members.push_back(mirror);
   }
-  RETURN_IF_ERROR(Apply(options.protection, &config));
+  RETURN_IF_ERROR(Apply(options, &config));
   const Member& primary = config.members.front();
   client::ChannelPool channels;
   const auto node = channels.Get(primary.address);
@@ -103,7 +85,7 @@ Result<Answer> RunCreate(Context* context, const CreateOptions& options) {
   }
   auto request = client::RequestFor<v1::CreateLogRequest>(options.log);
   request.set_actor(Context::Actor());
-  request.set_reason(context->selected.reason.empty() ? "created" : context->selected.reason);
+  request.set_reason(context->ReasonOr("created"));
   ToProto(config, request.mutable_config());
   ASSIGN_OR_RETURN(const v1::CreateLogResponse created,
                    Call(node->admin.get(), &v1::Admin::Stub::CreateLog, request, context->timeout(),
@@ -132,7 +114,7 @@ Result<Answer> Change(Context* context, const Config& config, const std::string&
   auto request = client::RequestFor<v1::ChangeConfigRequest>(context->log());
   ToProto(config, request.mutable_config());
   request.set_actor(Context::Actor());
-  request.set_reason(context->selected.reason.empty() ? what : context->selected.reason);
+  request.set_reason(context->ReasonOr(what));
   ASSIGN_OR_RETURN(const v1::ChangeConfigResponse changed,
                    Call(primary->admin.get(), &v1::Admin::Stub::ChangeConfig, request,
                         context->timeout(), "change log " + context->log()));
@@ -146,14 +128,14 @@ Result<Answer> Change(Context* context, const Config& config, const std::string&
            "mirror(s)")};
 }
 
-Result<Answer> RunSet(Context* context, const Protection& protection) {
-  if (protection.mode.empty() && !protection.sync_mirrors && !protection.solo_after_s) {
+Result<Answer> RunSet(Context* context, const ConfigOptions& options) {
+  if (options.mode.empty() && options.sync_mirrors == 0 && options.solo_after_s == 0) {
     return context->WrongUsage("there is nothing to change",
                                "give --mode, --sync-mirrors or --solo-after");
   }
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
   const bool was_strict = config.mode == Mode::kMaxProtection;
-  RETURN_IF_ERROR(Apply(protection, &config));
+  RETURN_IF_ERROR(Apply(options, &config));
   const std::string mode(ModeName(config.mode));
   if (was_strict && config.mode != Mode::kMaxProtection) {
     RETURN_IF_ERROR(context->Confirm(
@@ -164,8 +146,8 @@ Result<Answer> RunSet(Context* context, const Protection& protection) {
   return Change(context, config, "config set");
 }
 
-Result<Answer> RunAddMember(Context* context, const std::string& text) {
-  ASSIGN_OR_RETURN(Member member, ParseMember(text));
+Result<Answer> RunAddMember(Context* context, const ConfigOptions& options) {
+  ASSIGN_OR_RETURN(Member member, ParseMember(options.member));
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
   member.name = context->cluster()->NameOf(member.name);
   if (config.HasMember(member.name)) {
@@ -177,9 +159,9 @@ Result<Answer> RunAddMember(Context* context, const std::string& text) {
   return Change(context, config, "add " + member.name);
 }
 
-Result<Answer> RunRemoveMember(Context* context, const std::string& typed) {
+Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
-  const std::string name = context->cluster()->NameOf(typed);
+  const std::string name = context->cluster()->NameOf(options.member);
   if (config.Find(name) == nullptr) {
     return Status(Code::kNotFound, "node " + name + " does not belong to log " + context->log());
   }
@@ -192,14 +174,16 @@ Result<Answer> RunRemoveMember(Context* context, const std::string& typed) {
 
 // ---- append, log read --------------------------------------------------------------------------
 
-struct AppendOptions {
+struct RecordOptions {
   std::string package, item, file;
   std::string title, value, unit;
   std::string source;
   uint64_t position = 0;
+  uint64_t from = 1, to = 0;
+  bool follow = false;
 };
 
-Result<Answer> RunAppend(Context* context, const AppendOptions& options) {
+Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
   ASSIGN_OR_RETURN(std::string payload, import::ReadWholeFile(options.file));
   if (payload.size() > kPayloadBytesMax) {
     return Status(Code::kInvalid,
@@ -225,15 +209,9 @@ Result<Answer> RunAppend(Context* context, const AppendOptions& options) {
                        If("duplicate", Line("the log already had this record"))})};
 }
 
-struct ReadOptions {
-  uint64_t from = 1;
-  uint64_t to = 0;
-  bool follow = false;
-};
-
 // Prints records as they arrive. If the connection breaks, continues with another node. Gives up
 // when nothing arrives for the timeout.
-Result<Answer> RunRead(Context* context, const ReadOptions& options) {
+Result<Answer> RunRead(Context* context, const RecordOptions& options) {
   const Layout line = Line("{index}  {time:time}  {kind}  {package} / {item}");
   RETURN_IF_ERROR(context->Open());
   auto request = client::RequestFor<v1::ReadRequest>(context->log());
@@ -270,73 +248,56 @@ Result<Answer> RunRead(Context* context, const ReadOptions& options) {
   }
 }
 
-void AddLogCreate(CLI::App* log, Context* context) {
-  const auto [command, options] =
-      AddCommand(log, context, "create", "Create a log on a primary and its mirrors", RunCreate);
-  command->add_option("id", options->log, "The log's name, such as lpse-tebo")->required();
-  command->add_option("--primary", options->primary, "NAME=HOST:PORT")->required();
-  command->add_option("--mirror", options->mirrors, "NAME=HOST:PORT; may be repeated")
-      ->required()
-      ->allow_extra_args(false);
-  AddProtection(command, &options->protection);
-  AddShared(command, context, {"--reason"});
-}
-
 }  // namespace
 
-void AddAppend(CLI::App* app, Context* context) {
-  const auto [command, options] =
-      AddCommand(app, context, "append", "Append one item of a package from a file", RunAppend);
-  command->add_option("--package", options->package, "The package, such as tender/2612639")
-      ->required();
-  command->add_option("--item", options->item, "The item inside the package")->required();
-  command->add_option("--file", options->file, "Its content; - reads standard input")->required();
-  command->add_option("--title", options->title, "The package's title");
-  command->add_option("--value", options->value, "The package's value in rupiah, 999995334.78");
-  command->add_option("--unit", options->unit, "The work unit (satuan kerja) that buys it");
-  CLI::Option* source =
-      command->add_option("--source", options->source, "Who appends (default kembarctl/USER@HOST)");
-  command
-      ->add_option("--position", options->position,
-                   "The source's own position, which must grow; a repeated one is not appended "
-                   "(default: the clock)")
-      ->check(CLI::PositiveNumber)
-      ->needs(source);
-}
-
-void AddLog(CLI::App* app, Context* context) {
-  CLI::App* log = AddGroup(app, "log", "List the logs, read one, create or remove one");
-  AddLogList(log, context);
-  const auto [read, options] =
-      AddCommand(log, context, "read", "Print committed records, one JSON object each", RunRead);
-  read->add_option("--from", options->from, "First index")->transform(NumberAsPrinted());
-  read->add_option("--to", options->to, "Last index (default: the last committed)")
-      ->transform(NumberAsPrinted());
-  read->add_flag("--follow", options->follow, "Wait for new records and print them");
-  AddShared(read, context, {"--at"});
-  AddLogCreate(log, context);
-  AddLogRemove(log, context);
-}
-
-void AddConfig(CLI::App* app, Context* context) {
-  CLI::App* config = AddGroup(app, "config", "Change a log's protection while it runs");
-  const auto [set, protection] =
-      AddCommand(config, context, "set", "Change the protection mode and its numbers", RunSet);
-  AddProtection(set, protection);
-  AddShared(set, context, {"--reason"});
-}
-
-void AddMember(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "member", "Add a mirror to a log, or remove one");
-  const auto [add, member] =
-      AddCommand(group, context, "add", "Add a mirror; it counts as soon as it holds all records",
-                 RunAddMember);
-  add->add_option("member", *member, "NAME=HOST:PORT")->required();
-  AddShared(add, context, {"--reason"});
-  const auto [remove, name] =
-      AddCommand(group, context, "remove", "Remove a mirror", RunRemoveMember);
-  remove->add_option("name", *name, "Its name")->required();
-  AddShared(remove, context, {"--reason"});
+void AddLogCommands(CommandLine* line) {
+  const auto c = std::make_shared<ConfigOptions>();
+  const auto r = std::make_shared<RecordOptions>();
+  const auto add_protection = [c](CommandLine& command) {
+    command
+        .Option("--mode", &c->mode, "Protection mode (a new log: max-protection)",
+                {.choices = {"max-protection", "max-availability", "max-performance"}})
+        .Option("--sync-mirrors", &c->sync_mirrors,
+                "Mirrors that must hold a record before it is acknowledged (a new log: 1)",
+                {.min = 1, .max = 1'000})
+        .Option("--solo-after", &c->solo_after_s,
+                "max-availability: seconds until the primary works alone (a new log: 30)",
+                {.min = 1, .max = 86'400});
+  };
+  line->Add("log", "List the logs, read one, create or remove one");
+  add_protection(line->Add("log create", "Create a log on a primary and its mirrors", RunCreate, c)
+                     .Option("id", &c->log, "The log's name, such as lpse-tebo", kRequired)
+                     .Option("--primary", &c->primary, "NAME=HOST:PORT", kRequired)
+                     .Option("--mirror", &c->mirrors, "NAME=HOST:PORT; may be repeated",
+                             {.required = true, .one_value = true})
+                     .Shared({"--reason"}));
+  line->Add("log read", "Print committed records, one JSON object each", RunRead, r)
+      .Option("--from", &r->from, "First index")
+      .Option("--to", &r->to, "Last index (default: the last committed)")
+      .Option("--follow", &r->follow, "Wait for new records and print them")
+      .Shared({"--at"});
+  line->Add("append", "Append one item of a package from a file", RunAppend, r)
+      .Option("--package", &r->package, "The package, such as tender/2612639", kRequired)
+      .Option("--item", &r->item, "The item inside the package", kRequired)
+      .Option("--file", &r->file, "Its content; - reads standard input", kRequired)
+      .Option("--title", &r->title, "The package's title")
+      .Option("--value", &r->value, "The package's value in rupiah, 999995334.78")
+      .Option("--unit", &r->unit, "The work unit (satuan kerja) that buys it")
+      .Option("--source", &r->source, "Who appends (default kembarctl/USER@HOST)")
+      .Option("--position", &r->position,
+              "Its position, which must grow; a repeated one is not appended (default: the clock)",
+              {.min = 1, .needs = "--source"});
+  line->Add("config", "Change a log's protection while it runs");
+  add_protection(line->Add("config set", "Change the protection mode and its numbers", RunSet, c)
+                     .Shared({"--reason"}));
+  line->Add("member", "Add a mirror to a log, or remove one");
+  line->Add("member add", "Add a mirror; it counts as soon as it holds all records", RunAddMember,
+            c)
+      .Option("member", &c->member, "NAME=HOST:PORT", kRequired)
+      .Shared({"--reason"});
+  line->Add("member remove", "Remove a mirror", RunRemoveMember, c)
+      .Option("name", &c->member, "Its name", kRequired)
+      .Shared({"--reason"});
 }
 
 }  // namespace kembar::ctl

@@ -140,7 +140,8 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
   return packages;
 }
 
-Result<Answer> RunPackageFind(Context* context, const std::string& text) {
+Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
+  const std::string& text = filter.text;
   ASSIGN_OR_RETURN(Json packages, ListMatching(context, {.text = text}));
   if (packages.empty()) {
     PackageFilter inside;
@@ -297,8 +298,8 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
                        Each("items", If("payload", Line("\n{item}:\n{payload}")))})};
 }
 
-Result<Answer> RunPackageHistory(Context* context, const std::string& word) {
-  ASSIGN_OR_RETURN(const std::string package, CompletePackage(context, word));
+Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
+  ASSIGN_OR_RETURN(const std::string package, CompletePackage(context, options.package));
   ASSIGN_OR_RETURN(auto request, Prepare<v1::PackageHistoryRequest>(context));
   request.set_package(package);
   ASSIGN_OR_RETURN(const auto node, context->Reader());
@@ -333,35 +334,32 @@ Result<Answer> ShowPackage(Context* context, const std::string& package) {
   return RunPackageShow(context, {.package = package});
 }
 
-void AddPackage(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "package", "Show tender packages, now or at an earlier time");
-  const std::vector<std::string> moment = {"--as-of", "--at"};
-  const auto [list, filter] = AddCommand(
-      group, context, "list", "All packages with title, value and state", RunPackageList);
-  list->add_option("--state", filter->states, "Only packages in this state; may be repeated")
-      ->check(CLI::IsMember({"complete", "incomplete", "at-risk"}));
-  list->add_option("--min-value", filter->min_value,
-                   "Only packages worth at least this many rupiah, such as 50,000,000,000")
-      ->transform(NumberAsPrinted());
-  list->add_option("--unit", filter->unit,
-                   "Only packages of work units with this text in the name");
-  AddShared(list, context, moment);
-  const auto add = [&](const std::string& name, const std::string& about, auto run,
-                       const std::string& about_word) {
-    const auto [command, word] = AddCommand(group, context, name, about, run);
-    command->add_option("package", *word, about_word)->required();
-    AddShared(command, context, moment);
-  };
-  const char about_package[] = "Its code, such as 10074391000 or paket/10074391000";
-  add("find", "The packages with this tender code, or word in title, unit or vendor",
-      RunPackageFind, "A code or a word");
-  const auto [show, options] =
-      AddCommand(group, context, "show",
-                 "Is this package whole? Its documents, and where they are stored", RunPackageShow);
-  show->add_option("package", options->package, about_package)->required();
-  show->add_flag("--payload", options->payload, "With the contents of all rows");
-  AddShared(show, context, moment);
-  add("history", "All records of a package, oldest first", RunPackageHistory, about_package);
+void AddPackageCommands(CommandLine* line) {
+  const auto filter = std::make_shared<PackageFilter>();
+  const auto o = std::make_shared<ShowOptions>();
+  line->Add("package", "Show tender packages, now or at an earlier time");
+  line->Add("package list", "All packages with title, value and state", RunPackageList, filter)
+      .Option("--state", &filter->states, "Only packages in this state; may be repeated",
+              {.choices = {"complete", "incomplete", "at-risk"}})
+      .Option("--min-value", &filter->min_value,
+              "Only packages worth at least this many rupiah, such as 50,000,000,000",
+              {.amount = true})
+      .Option("--unit", &filter->unit, "Only packages of work units with this text in the name")
+      .Shared({"--as-of", "--at"});
+  line->Add("package find", "The packages with this tender code, or word in title, unit or vendor",
+            RunPackageFind, filter)
+      .Option("package", &filter->text, "A code or a word", kRequired)
+      .Shared({"--as-of", "--at"});
+  line->Add("package show", "Is this package whole? Its documents, and where they are stored",
+            RunPackageShow, o)
+      .Option("package", &o->package, "Its code, such as 10074391000 or paket/10074391000",
+              kRequired)
+      .Option("--payload", &o->payload, "With the contents of all rows")
+      .Shared({"--as-of", "--at"});
+  line->Add("package history", "All records of a package, oldest first", RunPackageHistory, o)
+      .Option("package", &o->package, "Its code, such as 10074391000 or paket/10074391000",
+              kRequired)
+      .Shared({"--as-of", "--at"});
 }
 
 }  // namespace kembar::ctl

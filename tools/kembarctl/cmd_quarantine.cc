@@ -160,7 +160,7 @@ Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& op
   return Answer{};
 }
 
-Result<Answer> RunQuarantineResubmit(Context* context, const QuarantineOptions& options) {
+Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context, options));
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> primary, context->Primary());
   ASSIGN_OR_RETURN(const NewestItems items, Judge(context, asides, primary.get()));
@@ -244,21 +244,19 @@ Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& o
   return lines;
 }
 
-void AddQuarantine(CLI::App* app, Context* context) {
-  CLI::App* group =
-      AddGroup(app, "quarantine", "Records that a failover removed from a log and kept");
-  const auto add = [&](const std::string& name, const std::string& about, auto run) {
-    const auto [command, options] = AddCommand(group, context, name, about, run);
-    command->add_option("--of", options->node, "The node that keeps them (default: all)");
-    command->add_option("--id", options->id, "The quarantine's number there (default: all)");
-    command->add_option("--package", options->package, "Only records of this package");
+void AddQuarantineCommands(CommandLine* line) {
+  line->Add("quarantine", "Records that a failover removed from a log and kept");
+  const auto add = [line, o = std::make_shared<QuarantineOptions>()](const std::string& name,
+                                                                     const char* about, auto run) {
+    line->Add("quarantine " + name, about, run, o)
+        .Option("--of", &o->node, "The node that keeps them (default: all)")
+        .Option("--id", &o->id, "The quarantine's number there (default: all)")
+        .Option("--package", &o->package, "Only records of this package");
   };
-  add("list", "List the quarantines, and how many of their records are in the log again",
-      RunQuarantineList);
+  add("list", "List the quarantines, and how much of them is in the log again", RunQuarantineList);
   add("show", "List the records, with package and origin", RunQuarantineShow);
   add("export", "Print the records with their contents, as JSON lines", RunQuarantineExport);
-  add("resubmit", "Append the records again, each once, unless the log has newer data",
-      RunQuarantineResubmit);
+  add("resubmit", "Append the records again, once, unless the log has newer data", RunResubmit);
 }
 
 }  // namespace kembar::ctl

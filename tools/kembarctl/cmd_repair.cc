@@ -127,15 +127,14 @@ Result<Answer> RunRepair(Context* context, const std::string& name) {
 
 }  // namespace
 
-void AddRepair(CLI::App* app, Context* context) {
-  const auto [command, node] =
-      AddCommand(app, context, "repair",
-                 "Give a node with contradicting records the primary's log; its own go to "
-                 "quarantine",
-                 RunRepair);
-  command->footer(kRepairFooter);
-  command->add_option("--node", *node, "The node with the alarm, by name")->required();
-  AddShared(command, context, {"--reason"});
+void AddRepairCommands(CommandLine* line) {
+  const auto node = std::make_shared<std::string>();
+  line->Add("repair",
+            "Give a node with contradicting records the primary's log; its own go to quarantine",
+            RunRepair, node)
+      .Option("--node", node.get(), "The node with the alarm, by name", kRequired)
+      .Shared({"--reason"})
+      .Footer(kRepairFooter);
 }
 
 }  // namespace kembar::ctl

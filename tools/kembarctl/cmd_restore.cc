@@ -18,17 +18,15 @@ namespace {
 constexpr char kTrustSchemaHelp[] =
     "Work as a superuser: functions in the captured schema can then do anything on the server";
 
-// ---- restore postgres --------------------------------------------------------------------------
-
-struct DatabaseOptions {
-  std::string dsn;
-  bool overwrite = false;
-  bool strict = false;
-  bool roles = false;
-  bool trust_schema = false;
+struct RestoreOptions {
+  std::string dsn, dir;
   std::vector<std::string> tables;
   std::string left_out = "kembar-left-out.sql";
+  bool overwrite = false, strict = false, roles = false, trust_schema = false;
+  bool accept_behind = false;
 };
+
+// ---- restore postgres --------------------------------------------------------------------------
 
 Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | WHY {reason}"); }
 
@@ -107,7 +105,7 @@ Json RestoredJson(const restore::Restored& restored, double seconds) {
   return json;
 }
 
-Result<Answer> RestoreDatabase(Context* context, const DatabaseOptions& options,
+Result<Answer> RestoreDatabase(Context* context, const RestoreOptions& options,
                                const v1::AsOf& as_of) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
@@ -137,7 +135,7 @@ Result<Answer> RestoreDatabase(Context* context, const DatabaseOptions& options,
                "yet at that moment")),
        Each("not_valid", Line("warning: rows violate {name}: it is restored as NOT VALID"))});
   Note(warnings(json));
-  if (!context->json()) {
+  if (context->globals.output != "json") {
     Note("documents of that moment: kembarctl restore documents --to DIR --as-of " +
          std::to_string(restored.boundary.index));
   }
@@ -214,7 +212,7 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
       kExitFailed, trouble};
 }
 
-Result<Answer> RunRestorePostgres(Context* context, const DatabaseOptions& options) {
+Result<Answer> RunRestorePostgres(Context* context, const RestoreOptions& options) {
   for (std::string& package : context->selected.packages) {
     ASSIGN_OR_RETURN(package, CompletePackage(context, package));
   }
@@ -240,11 +238,6 @@ Result<Answer> RunRestorePostgres(Context* context, const DatabaseOptions& optio
 }
 
 // ---- restore documents -------------------------------------------------------------------------
-
-struct DocumentsOptions {
-  std::string to;
-  bool overwrite = false;
-};
 
 // Returns the node that listed the documents, then all others with the log: any may have a chunk.
 documents::Nodes NodesOf(Context* context, const DocumentsOfMoment& found) {
@@ -274,12 +267,12 @@ Layout ShowDocuments() {
                                       "recorded later, or deleted before"))});
 }
 
-Result<Answer> RunRestoreDocuments(Context* context, const DocumentsOptions& options) {
+Result<Answer> RunRestoreDocuments(Context* context, const RestoreOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context));
   documents::Fetcher fetcher(context->log(), NodesOf(context, found));
   Result<documents::RestoreReport> report = documents::RestoreDocuments(
-      &fetcher, found.documents, options.to, {.overwrite = options.overwrite},
+      &fetcher, found.documents, options.dir, {.overwrite = options.overwrite},
       ProgressBar("restore documents").Updater());
   RETURN_IF_ERROR(report.status()
                       .Prepend("restore documents")
@@ -300,15 +293,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const DocumentsOptions& opt
 
 // ---- sink promote ------------------------------------------------------------------------------
 
-struct SinkOptions {
-  std::string dsn;
-  std::string dir;
-  std::string left_out = "kembar-left-out.sql";
-  bool accept_behind = false;
-  bool trust_schema = false;
-};
-
-Result<Answer> PromoteDatabase(Context* context, const SinkOptions& options) {
+Result<Answer> PromoteDatabase(Context* context, const RestoreOptions& options) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   LeftOut left_out(options.left_out, /*strict=*/false);
   ASSIGN_OR_RETURN(
@@ -335,7 +320,7 @@ Result<Answer> PromoteDatabase(Context* context, const SinkOptions& options) {
       kExitOk, left_out.Trouble()};
 }
 
-Result<Json> PromoteDirectory(Context* context, const SinkOptions& options) {
+Result<Json> PromoteDirectory(Context* context, const RestoreOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
   ASSIGN_OR_RETURN(const documents::Standing standing,
                    documents::TakeOver(options.dir, node->Log(context->log())->commit_index(),
@@ -343,7 +328,7 @@ Result<Json> PromoteDirectory(Context* context, const SinkOptions& options) {
   return Json{{"dir", options.dir}, {"index", standing.index}, {"incomplete", standing.waiting}};
 }
 
-Result<Answer> RunPromote(Context* context, const SinkOptions& options) {
+Result<Answer> RunPromote(Context* context, const RestoreOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) {
     return context->WrongUsage("nothing to promote", "name the standby with --dsn, --dir or both");
   }
@@ -385,73 +370,54 @@ Result<Answer> RunCutList(Context* context) {
 
 }  // namespace
 
-void AddRestore(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "restore", "Restore a database or documents from the log");
-  group->footer(
-      "One database transaction: after a failure the database is as it was, and the same command\n"
-      "can be run again. docs/restore.md has the whole procedure.");
-  const std::vector<std::string> moment = {"--as-of", "--source", "--at"};
-  const auto [postgres, database] = AddCommand(
-      group, context, "postgres",
-      "Restore into an empty PostgreSQL database, or packages into one in use", RunRestorePostgres);
-  postgres->add_option("--dsn", database->dsn, "The database to write to (libpq DSN)")->required();
-  postgres->add_flag(
-      "--overwrite", database->overwrite,
-      "With --package or --table: also replace rows in a state that the log does not know, "
-      "and delete rows that are deleted in the log");
-  postgres->add_flag(
-      "--roles", database->roles,
-      "Also create the source's roles (no passwords), with ownership and privileges");
-  postgres->add_flag("--trust-schema", database->trust_schema, kTrustSchemaHelp);
-  postgres->add_flag("--strict", database->strict,
-                     "Write nothing when the server refuses any object or row");
-  postgres
-      ->add_option("--left-out", database->left_out,
-                   "The file for the SQL of what the server refuses")
-      ->capture_default_str();
-  std::vector<std::string>& packages = context->selected.packages;
-  postgres->add_option("--package", packages, "Repair only these packages, in a database in use");
-  postgres
-      ->add_option("--table", database->tables,
-                   "Repair only these tables (SCHEMA.TABLE), in a database in use")
-      ->excludes("--package");
-  AddShared(postgres, context, moment);
-  const auto [documents, files] =
-      AddCommand(group, context, "documents",
-                 "Restore files into a directory; skips equal ones, so you can repeat it",
-                 RunRestoreDocuments);
-  documents->add_option("--to", files->to, "The directory to write to")->required();
-  documents->add_flag("--overwrite", files->overwrite, "Replace files that differ");
-  documents->add_option("--package", packages,
-                        "Only the documents of these packages; - means those without a package");
-  AddShared(documents, context, moment);
-}
-
-void AddSink(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "sink", "The warm standby that kembar-agent keeps");
-  const auto [promote, options] = AddCommand(
-      group, context, "promote",
-      "Promote a standby database and directory: stop the sinks, set sequences, roles and "
-      "privileges",
-      RunPromote);
-  promote->add_option("--dsn", options->dsn, "The standby database (libpq DSN)");
-  promote->add_option("--dir", options->dir, "The standby directory; it must be on this machine");
-  promote->add_flag("--trust-schema", options->trust_schema, kTrustSchemaHelp);
-  promote->add_flag("--accept-behind", options->accept_behind,
-                    "Promote them even if they are not in sync with the log after --timeout");
-  promote
-      ->add_option("--left-out", options->left_out,
-                   "The file for the SQL of what the server refuses")
-      ->capture_default_str();
-  AddShared(promote, context, {"--source", "--at"});
-}
-
-void AddCut(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "cut", "Moments to which rows and documents can be restored");
-  CLI::App* list =
-      AddCommand(group, context, "list",
-                 "List the moments that --as-of cut checks for missing documents", RunCutList);
-  AddShared(list, context, {"--source", "--at"});
+void AddRestoreCommands(CommandLine* line) {
+  const auto o = std::make_shared<RestoreOptions>();
+  std::vector<std::string>* const packages = &line->selected()->packages;
+  line->Add("restore", "Restore a database or documents from the log")
+      .Footer(
+          "One database transaction: after a failure the database is as it was, and the same\n"
+          "command can be run again. docs/restore.md has the whole procedure.");
+  line->Add("restore postgres",
+            "Restore into an empty PostgreSQL database, or packages into one in use",
+            RunRestorePostgres, o)
+      .Option("--dsn", &o->dsn, "The database to write to (libpq DSN)", kRequired)
+      .Option("--overwrite", &o->overwrite,
+              "With --package or --table: also replace rows in a state that the log does not know, "
+              "and delete rows that are deleted in the log")
+      .Option("--roles", &o->roles,
+              "Also create the source's roles (no passwords), with owners and rights")
+      .Option("--strict", &o->strict, "Write nothing when the server refuses any object or row")
+      .Option("--package", packages, "Repair only these packages, in a database in use")
+      .Option("--table", &o->tables,
+              "Repair only these tables (SCHEMA.TABLE), in a database in use",
+              {.excludes = "--package"})
+      .Option("--trust-schema", &o->trust_schema, kTrustSchemaHelp)
+      .Option("--left-out", &o->left_out, "The file for the SQL of what the server refuses")
+      .Shared({"--as-of", "--source", "--at"});
+  line->Add("restore documents",
+            "Restore files into a directory; skips equal ones, so you can repeat it",
+            RunRestoreDocuments, o)
+      .Option("--to", &o->dir, "The directory to write to", kRequired)
+      .Option("--overwrite", &o->overwrite, "Replace files that differ")
+      .Option("--package", packages,
+              "Only the documents of these packages; - means those without one")
+      .Shared({"--as-of", "--source", "--at"});
+  line->Add("sink", "The warm standby that kembar-agent keeps");
+  line->Add("sink promote",
+            "Promote a standby database and directory: stop the sinks, set sequences, roles and "
+            "rights",
+            RunPromote, o)
+      .Option("--dsn", &o->dsn, "The standby database (libpq DSN)")
+      .Option("--dir", &o->dir, "The standby directory; it must be on this machine")
+      .Option("--accept-behind", &o->accept_behind,
+              "Promote them even if they are not in sync with the log after --timeout")
+      .Option("--trust-schema", &o->trust_schema, kTrustSchemaHelp)
+      .Option("--left-out", &o->left_out, "The file for the SQL of what the server refuses")
+      .Shared({"--source", "--at"});
+  line->Add("cut", "Moments to which rows and documents can be restored");
+  line->Add("cut list", "List the moments that --as-of cut checks for missing documents",
+            RunCutList)
+      .Shared({"--source", "--at"});
 }
 
 }  // namespace kembar::ctl

@@ -325,74 +325,44 @@ Result<Answer> ShowStatus(Context* context) {
   return Answer{StatusJson(view), [view](const Json&) { return StatusText(view); }};
 }
 
-void AddStatus(CLI::App* app, Context* context) {
-  AddCommand(app, context, "status", "Show the state of the log and of each node", RunStatus);
-}
-
-void AddCheck(CLI::App* app, Context* context) {
-  const auto [command, limits] = AddCommand(
-      app, context, "check",
-      "Monitoring plugin: one line, exit code 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN", RunCheck);
-  const auto add = [command = command](const std::string& name, double* seconds,
-                                       const std::string& about) {
-    command->add_option(name, *seconds, about + ", in seconds")->capture_default_str();
-  };
-  command->add_flag("--all", limits->all, "All logs of the nodes that --node names");
-  add("--warn-lag", &limits->warn_lag_s, "WARNING when a mirror is this far behind");
-  add("--crit-lag", &limits->crit_lag_s, "CRITICAL when a mirror is this far behind");
-  add("--warn-source", &limits->warn_source_s,
-      "WARNING when a capture was silent for this time (0: use the nodes' settings)");
-  add("--crit-source", &limits->crit_source_s,
-      "CRITICAL when a capture was silent for this time (0: use the nodes' settings)");
-}
-
-void AddVerify(CLI::App* app, Context* context) {
-  AddCommand(app, context, "verify", "Re-read and check every record and document on every node",
-             RunVerify)
-      ->footer(
+void AddStatusCommands(CommandLine* line) {
+  const auto check = std::make_shared<CheckOptions>();
+  const auto word = std::make_shared<std::string>();
+  line->Add("status", "Show the state of the log and of each node", RunStatus);
+  line->Add("check",
+            "Monitoring plugin: one line, exit code 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN",
+            RunCheck, check)
+      .Option("--all", &check->all, "All logs of the nodes that --node names")
+      .Option("--warn-lag", &check->warn_lag_s, "WARNING when a mirror is so many seconds behind")
+      .Option("--crit-lag", &check->crit_lag_s, "CRITICAL when a mirror is so many seconds behind")
+      .Option("--warn-source", &check->warn_source_s,
+              "WARNING when a capture was silent for so many seconds (default: as the nodes say)")
+      .Option("--crit-source", &check->crit_source_s, "The same for CRITICAL");
+  line->Add("verify", "Re-read and check every record and document on every node", RunVerify)
+      .Footer(
           "Exit code 1 when anything is missing or damaged, or a node cannot be checked. Damaged\n"
           "chunks of documents are fetched again from another node; then run verify once more.");
-}
-
-void AddAcknowledge(CLI::App* app, Context* context) {
-  const auto [command, node] =
-      AddCommand(app, context, "acknowledge",
-                 "Confirm that you have seen a warning of your site's node: records in quarantine, "
-                 "or an accepted loss",
-                 RunAcknowledge);
-  command->add_option("node", *node, "The node of your site")->required();
-  AddShared(command, context, {"--reason"});
-}
-
-void AddSource(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "source", "List the captures that feed the log, or retire one");
-  AddCommand(group, context, "list", "List all captures, and when each was last heard",
-             RunSourceList);
-  const auto [retire, source] =
-      AddCommand(group, context, "retire",
-                 "Tell Kembar that a capture has ended for good, so that it raises no more alarms",
-                 RunSourceRetire);
-  retire->add_option("source", *source, "Its name, such as postgres/epns")->required();
-  AddShared(retire, context, {"--reason"});
-}
-
-void AddReport(CLI::App* app, Context* context) {
-  const auto [command, package] =
-      AddCommand(app, context, "report",
-                 "A page to sign, as Markdown: what has happened to the log, or the state of a "
-                 "package",
-                 RunReport);
-  command->add_option("package", *package, "Its code (default: the whole log)");
-}
-
-void AddHub(CLI::App* app, Context* context) {
-  CLI::App* group = AddGroup(app, "hub", "A node that keeps the logs of many offices");
-  AddCommand(group, context, "status", "A line for each log that needs attention, the worst first",
-             RunHubStatus);
-}
-
-void AddLogList(CLI::App* log, Context* context) {
-  AddCommand(log, context, "list", "All logs of the nodes that --node names", RunLogList);
+  line->Add("acknowledge",
+            "Confirm that you have seen a warning of your site's node: quarantine, or an accepted "
+            "loss",
+            RunAcknowledge, word)
+      .Option("node", word.get(), "The node of your site", kRequired)
+      .Shared({"--reason"});
+  line->Add("source", "List the captures that feed the log, or retire one");
+  line->Add("source list", "List all captures, and when each was last heard", RunSourceList);
+  line->Add("source retire",
+            "Tell Kembar that a capture has ended for good, so that it raises no more alarms",
+            RunSourceRetire, word)
+      .Option("source", word.get(), "Its name, such as postgres/epns", kRequired)
+      .Shared({"--reason"});
+  line->Add("report",
+            "A page to sign, as Markdown: what has happened to the log, or the state of a package",
+            RunReport, word)
+      .Option("package", word.get(), "Its code (default: the whole log)");
+  line->Add("hub", "A node that keeps the logs of many offices");
+  line->Add("hub status", "A line for each log that needs attention, the worst first",
+            RunHubStatus);
+  line->Add("log list", "All logs of the nodes that --node names", RunLogList);
 }
 
 }  // namespace kembar::ctl

@@ -1,50 +1,77 @@
 // SPDX-License-Identifier: Apache-2.0
-// commands.h — the commands of kembarctl. Each Add function adds one command to the command line.
-// When the operator chooses the command, it sets Context::run.
-//
-// Options that several commands share are declared here once. Their values are in
-// Context::selected.
+// commands.h — the commands of kembarctl. Each file cmd_*.cc adds its commands to the command line.
+// Only app.cc includes the library that reads the command line, because it is slow to compile.
 #pragma once
 
-#include <CLI/CLI.hpp>
-
+#include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <utility>
+#include <variant>
 #include <vector>
 
 #include "tools/import/import.h"
 #include "tools/kembarctl/context.h"
 #include "tools/kembarctl/layout.h"
 
+namespace CLI {
+class App;
+}
+
 namespace kembar::ctl {
 
-// Prints an answer in the format that --output chooses. Returns the exit code.
-Outcome Show(const Context& context, const Result<Answer>& answer);
+// What the command line demands of an option.
+struct OptionRule {
+  bool required = false;
+  bool one_value = false;      // a list that takes one value each time the option is given
+  bool amount = false;         // a text that is a number, typed as kembarctl prints it
+  double min = 0, max = 1e20;  // the range of a number; it is checked if `min` is set
+  std::vector<std::string> choices = {};
+  const char* needs = nullptr;     // an option that was added before this one
+  const char* excludes = nullptr;  // likewise
+  const char* variable = "";       // the environment variable that gives the default
+};
+inline const OptionRule kRequired = {.required = true};
 
-// Adds a command that calls `run`. Returns it with its options, which the caller declares there.
-template <class Options>
-std::pair<CLI::App*, Options*> AddCommand(CLI::App* parent, Context* context,
-                                          const std::string& name, const std::string& about,
-                                          Result<Answer> (*run)(Context*, const Options&)) {
-  CLI::App* command = parent->add_subcommand(name, about);
-  const auto options = std::make_shared<Options>();
-  command->callback([context, options, run] {
-    context->run = [context, options, run] { return Show(*context, run(context, *options)); };
-  });
-  return {command, options.get()};
-}
-// Adds a command without options of its own.
-CLI::App* AddCommand(CLI::App* parent, Context* context, const std::string& name,
-                     const std::string& about, Result<Answer> (*run)(Context*));
-// Adds a command that only groups other commands.
-CLI::App* AddGroup(CLI::App* parent, const std::string& name, const std::string& about);
+// Option, Shared and Footer describe the command that was added last.
+class CommandLine {
+ public:
+  using Run = std::function<Result<Answer>(Context*)>;
+  using Value = std::variant<bool*, std::string*, std::vector<std::string>*, uint64_t*, double*>;
 
-// Adds these options: --as-of, --at, --reason, --source.
-void AddShared(CLI::App* command, Context* context, const std::vector<std::string>& names);
-// For options with a number: accepts it as kembarctl prints it, "1,285,340".
-CLI::Validator NumberAsPrinted();
+  CommandLine(CLI::App* root, Selection* selected)
+      : root_(root), last_(root), selected_(selected) {}
+
+  // Adds a command such as "restore postgres". Without `run`, adds a group such as "restore".
+  CommandLine& Add(const std::string& name, const char* about, Run run = {});
+  // The same for a command that takes the values of its options.
+  template <class Values>
+  CommandLine& Add(const std::string& name, const char* about,
+                   Result<Answer> (*run)(Context*, const Values&), std::shared_ptr<Values> values) {
+    return Add(name, about, [run, values](Context* context) { return run(context, *values); });
+  }
+  // Adds "--name", or "name" for a word after the command. `value` holds the default.
+  CommandLine& Option(const std::string& name, Value value, const std::string& about,
+                      const OptionRule& rule = {});
+  // Adds options that several commands share: --as-of, --at, --reason, --source.
+  CommandLine& Shared(const std::vector<std::string>& names);
+  void Footer(const char* text);
+
+  Selection* selected() const { return selected_; }
+  const Run& RunOf(const CLI::App* command) const { return runs_.at(command); }
+
+ private:
+  CLI::App* const root_;
+  CLI::App* last_;
+  Selection* const selected_;
+  std::map<const CLI::App*, Run> runs_;
+};
+
+using AddCommands = void(CommandLine* line);
+AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommands,
+    AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
+    AddDrillCommands, AddFailoverCommands, AddQuarantineCommands, AddRepairCommands;
 
 // The answers of `status` and `package show`.
 Result<Answer> ShowStatus(Context* context);
@@ -80,17 +107,10 @@ struct QuarantineOptions {
 // Returns the output of `quarantine export`.
 Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& options);
 
-// Each adds a command, or a group of commands, to `parent`.
-using AddFunction = void(CLI::App* parent, Context* context);
-AddFunction AddInit, AddDoctor, AddStatus, AddCheck, AddVerify, AddImport, AddExport, AddAppend,
-    AddLog, AddHub, AddPackage, AddRestore, AddCompare, AddAudit, AddCut, AddDrill, AddRecovery,
-    AddReport, AddSink, AddSource, AddManual, AddFailover, AddApprove, AddSwitchover, AddConfig,
-    AddMember, AddQuarantine, AddAcknowledge, AddRepair, AddCompletion;
-AddFunction AddLogList, AddLogRemove, AddImportExport;  // below `log` and `import`
-
 // The settings that `init` has saved for this machine.
 inline constexpr char kSavedSites[] = "/etc/kembar/kembarctl.toml";
-// Fills each unset value of `globals` from this file, if the file exists.
-Status UseSavedSites(const std::string& path, Globals* globals);
+// Fills each unset value of `globals` from this file, if the file exists. A `drill` uses
+// the certificate that `init` created for drills.
+Status UseSavedSites(const std::string& path, Globals* globals, bool drill = false);
 
 }  // namespace kembar::ctl

@@ -9,7 +9,6 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -34,7 +33,6 @@ inline constexpr int kExitUsage = 2;
 struct Globals {
   std::string node;    // HOST:PORT[,HOST:PORT…]
   std::string here;    // the node of this server; empty: not known
-  bool drill = false;  // the command records a drill, with the certificate that `init` created
   std::string log;     // empty: the only one
   std::string output;  // "table", "json", or empty: the command's default
   bool yes = false;
@@ -51,15 +49,11 @@ struct Selection {
   std::string reason;                 // why the operator makes a change; it is recorded in the log
 };
 
-// How a command ended: its exit code, or the error to print.
-using Outcome = Result<int>;
-
 class Context {
  public:
   Globals globals;
   Selection selected;
-  std::function<Outcome()> run;  // the chosen command, set while the command line is read
-  bool wrong_usage = false;      // the command line is wrong: exit code 2
+  bool wrong_usage = false;  // the command line is wrong: exit code 2
 
   // Returns the cluster, after one Refresh. kUnavailable: no node answers.
   Result<client::Cluster*> Connect();
@@ -84,7 +78,10 @@ class Context {
 
   client::Millis timeout() const;
   client::Deadline deadline() const { return client::Deadline::After(timeout()); }  // from now on
-  bool json() const { return globals.output == "json"; }
+  // The text of --reason, or else `usual`.
+  std::string ReasonOr(const std::string& usual) const {
+    return selected.reason.empty() ? usual : selected.reason;
+  }
   // Asks the operator to type `word`, in upper or lower case. Asks nothing with --yes. kCancelled:
   // he typed something else.
   Status Confirm(std::string_view question, const std::string& word,
