@@ -6,7 +6,6 @@
 
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/parse.h"
 #include "tools/kembarctl/status_view.h"
 
 namespace kembar::ctl {

@@ -156,9 +156,8 @@ Result<restore::RecordedAudit> AuditDirectory(Context* context, const std::strin
   ASSIGN_OR_RETURN(const std::vector<documents::PlacedDocument> listed,
                    documents::ListDocuments(node.get(), log, v1::AsOf(), {.source = audit.source}));
   for (const auto& placed : listed) audit.index = std::max(audit.index, placed.index);
-  ASSIGN_OR_RETURN(
-      const std::vector<documents::FileFinding> findings,
-      documents::CompareDocuments(listed, dir, true, ProgressBar("audit documents").Updater()));
+  ASSIGN_OR_RETURN(const std::vector<documents::FileFinding> findings,
+                   documents::CompareDocuments(listed, dir, true, ShowProgress("audit documents")));
   documents::AuditReport report{.time_us = audit.time_us};
   for (const documents::FileFinding& finding : findings) {
     const bool excluded = std::ranges::any_of(patterns, [&finding](const auto& pattern) {
@@ -215,12 +214,11 @@ Status AuditDatabase(Context* context, const AuditOptions& options, AuditFinding
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   const std::string& source = context->selected.source;
   const bool other = source.starts_with(kDocumentsSources);
-  ASSIGN_OR_RETURN(
-      const restore::Audit audit,
-      restore::AuditSource(
-          log.get(),
-          {.dsn = options.dsn, .source = other ? "" : source, .timeout = context->timeout()},
-          ProgressBar("audit").Updater()));
+  ASSIGN_OR_RETURN(const restore::Audit audit, restore::AuditSource(log.get(),
+                                                                    {.dsn = options.dsn,
+                                                                     .source = other ? "" : source,
+                                                                     .timeout = context->timeout()},
+                                                                    ShowProgress("audit")));
   const restore::Boundary& boundary = audit.report.boundary;
   SetBoundary(boundary, &findings->json);
   findings->json["lsn"] = capture::FormatLsn(audit.lsn);
@@ -249,6 +247,23 @@ Result<Answer> RunAudit(Context* context, const AuditOptions& options) {
 }
 
 }  // namespace
+
+void MergeFiles(const Json& files, Json* all) {
+  for (const auto& [key, value] : files.items()) {
+    Json& sum = (*all)[key];
+    if (sum.is_number_unsigned() && value.is_number_unsigned()) {
+      sum = sum.get<uint64_t>() + value.get<uint64_t>();
+    } else if (sum.is_array() && value.is_array()) {
+      sum.insert(sum.end(), value.begin(), value.end());
+    } else if (sum.is_boolean() && value.is_boolean()) {
+      sum = sum.get<bool>() && value.get<bool>();
+    } else {
+      sum = value;
+    }
+  }
+  const auto equal = files.find("equal");
+  if (equal == files.end() || *equal != true) (*all)["equal"] = false;
+}
 
 void AddAuditCommands(CommandLine* line) {
   const auto o = std::make_shared<AuditOptions>();

@@ -41,7 +41,7 @@ Result<Answer> RunComparePostgres(Context* context, const CompareOptions& option
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   ASSIGN_OR_RETURN(
       const restore::CompareReport report,
-      restore::Compare(log.get(), comparing, ProgressBar("compare").Updater()).Prepend("compare"));
+      restore::Compare(log.get(), comparing, ShowProgress("compare")).Prepend("compare"));
   return Answer{CompareJson(report, SplitMissing(report, thresholds, date)), CompareText,
                 report.Identical() ? kExitOk : kExitFailed};
 }
@@ -119,7 +119,7 @@ Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& optio
   ASSIGN_OR_RETURN(
       std::vector<FileFinding> findings,
       documents::CompareDocuments(found.documents, options.dir, context->selected.packages.empty(),
-                                  ProgressBar("compare documents").Updater())
+                                  ShowProgress("compare documents"))
           .Prepend("compare documents"));
   Judge(found, &findings);
   Json json = FindingsJson(findings);

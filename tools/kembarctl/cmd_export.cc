@@ -40,7 +40,7 @@ Status CopyRecords(client::NodeStubs* node, const std::string& log, LogCopy* cop
 // Copies the contents of documents. Skips chunks that the node itself lacks.
 Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy) {
   const std::vector<Digest> missing = copy->Missing();
-  ProgressBar progress("documents");
+  const Progress progress = ShowProgress("documents");
   for (size_t next = 0; next < missing.size();) {
     const size_t count = std::min(kChunksAtOnce, missing.size() - next);
     Status added;
@@ -48,7 +48,7 @@ Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy
         client::GetChunks(node, log, std::span(missing).subspan(next, count),
                           client::Deadline::Never(), [&](const v1::GetResponse& response) {
                             added = copy->AddChunk(response.chunk());
-                            progress.Update(++next, missing.size());
+                            progress(++next, missing.size());
                             return added.ok();
                           });
     RETURN_IF_ERROR(added);

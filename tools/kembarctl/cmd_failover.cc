@@ -126,7 +126,7 @@ class FailoverRun {
                    {"from_index", result.from_index},
                    {"lost", lost},
                    {"seconds", seconds}},
-                  [text](const Json&) { return text; }};
+                  Fixed(text)};
   }
 
  private:

@@ -189,7 +189,7 @@ v1::Draft ToDraft(const import::Draft& row, bool manual, const KnownVersions& kn
 }
 
 Status AppendFile(Context* context, const ImportOptions& options, const import::ImportFile& file,
-                  KnownVersions* known, Totals* totals, ProgressBar* progress) {
+                  KnownVersions* known, Totals* totals, const Progress& progress) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
   documents::Uploader uploader(follower, {.timeout = context->timeout()}, /*stop=*/{});
   client::Appender appender(context->cluster(),
@@ -205,7 +205,7 @@ Status AppendFile(Context* context, const ImportOptions& options, const import::
     totals->documents += drafts.size();
     drafts.push_back(ToDraft(row, options.manual(), *known));
     RETURN_IF_ERROR(appender.Append(row.row, std::move(drafts)));
-    progress->Update(totals->passed + i + 1, totals->read - totals->rejected.size());
+    progress(totals->passed + i + 1, totals->read - totals->rejected.size());
   }
   totals->passed += file.drafts.size();
   return appender.Finish();
@@ -238,15 +238,15 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) {
     totals.read += file.rows;
     totals.rejected.insert(totals.rejected.end(), file.rejected.begin(), file.rejected.end());
   }
-  ProgressBar progress("import");
+  Progress progress = ShowProgress("import");
   for (const import::ImportFile& file : files) {
-    const Status status = AppendFile(context, options, file, &known, &totals, &progress);
+    const Status status = AppendFile(context, options, file, &known, &totals, progress);
     RETURN_IF_ERROR(
         status
             .Prepend("import " + file.path + ", after " + std::to_string(totals.appended) + " rows")
             .WithHint("run the same import again: it continues where it stopped"));
   }
-  progress.Finish();
+  progress = nullptr;  // erases its line
   return ToAnswer(options, totals);
 }
 

@@ -2,12 +2,12 @@
 // cmd_log.cc — `log create`, `config set` and `member add|remove`: nodes and protection of a log.
 // `append` and `log read`: write one record to it, and read records.
 #include "proto/wire/convert.h"
+#include "replicator/base/config_text.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "tools/import/import.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/parse.h"
 
 namespace kembar::ctl {
 namespace {
@@ -249,6 +249,18 @@ Result<Answer> RunRead(Context* context, const RecordOptions& options) {
 }
 
 }  // namespace
+
+Result<Member> ParseMember(std::string_view text) {
+  const std::string_view name = text.substr(0, text.find('='));
+  const std::string_view address = text.substr(std::min(name.size() + 1, text.size()));
+  const Result<HostPort> parsed = ParseHostPort(address);
+  if (name.empty() || text.find_first_of(" \t,") != text.npos || !parsed.ok() ||
+      parsed->port == 0) {
+    return Status(Code::kInvalid, "\"" + std::string(text) + "\" is not NAME=HOST:PORT",
+                  "for example tebo=10.1.2.3:7301");
+  }
+  return Member{.name = std::string(name), .address = std::string(address)};
+}
 
 void AddLogCommands(CommandLine* line) {
   const auto c = std::make_shared<ConfigOptions>();

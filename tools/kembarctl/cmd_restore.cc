@@ -120,7 +120,7 @@ Result<Answer> RestoreDatabase(Context* context, const RestoreOptions& options,
            .roles = options.roles,
            .trust_schema = options.trust_schema,
            .on_refused = [&](const restore::Refused& refused) { return left_out.Add(refused); }},
-          ProgressBar("restore").Updater())
+          ShowProgress("restore"))
           .Prepend("restore"));
   Json json = RestoredJson(restored, SecondsSince(start_ns));
   left_out.Show(&json);
@@ -273,7 +273,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const RestoreOptions& optio
   documents::Fetcher fetcher(context->log(), NodesOf(context, found));
   Result<documents::RestoreReport> report = documents::RestoreDocuments(
       &fetcher, found.documents, options.dir, {.overwrite = options.overwrite},
-      ProgressBar("restore documents").Updater());
+      ShowProgress("restore documents"));
   RETURN_IF_ERROR(report.status()
                       .Prepend("restore documents")
                       .WithHint("run the same command again: it continues where it stopped"));

@@ -78,13 +78,13 @@ Json HubJson(const std::vector<HubLog>& logs) {
 }
 
 std::string HubText(const std::vector<HubLog>& logs) {
-  Table table({{Say("LOG")}, {Say("STATE")}, {Say("SINCE")}});
+  std::vector<Cells> table = {{Say("LOG"), Say("STATE"), Say("SINCE")}};
   for (const HubLog& log : logs) {
     if (log.alarm == nullptr) continue;
     std::optional<Alarm> alarm = FromProto(*log.alarm);
     std::string since;
     if (alarm && alarm->since_us != 0) since = FormatMoment(std::exchange(alarm->since_us, 0));
-    table.AddRow(
+    table.push_back(
         {log.name(), alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(), since});
   }
   const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
@@ -95,7 +95,7 @@ std::string HubText(const std::vector<HubLog>& logs) {
            FormatCount(Count(logs, Severity::kWarning))}) +
       ".\n";
   if (worst == Severity::kOk) return verdict;
-  return verdict + "\n" + table.Render(TerminalWidth()) + "\n" +
+  return verdict + "\n" + TableText(table, TerminalWidth()) + "\n" +
          Say("Next: {}", {"kembarctl --log " + logs.front().name() + " status"}) + "\n";
 }
 
@@ -117,7 +117,7 @@ Result<Answer> RunLogList(Context* context) {
 Result<Answer> RunHubStatus(Context* context) {
   ASSIGN_OR_RETURN(const client::Cluster* cluster, ConnectForAllLogs(context));
   const std::vector<HubLog> logs = LogsOf(*cluster);
-  return Answer{HubJson(logs), [text = HubText(logs)](const Json&) { return text; }};
+  return Answer{HubJson(logs), Fixed(HubText(logs))};
 }
 
 Result<int> CheckHub(Context* context) {
@@ -322,7 +322,7 @@ Result<Answer> RunReport(Context* context, const std::string& package) {
 
 Result<Answer> ShowStatus(Context* context) {
   ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
-  return Answer{StatusJson(view), [view](const Json&) { return StatusText(view); }};
+  return Answer{StatusJson(view), Fixed(StatusText(view))};
 }
 
 void AddStatusCommands(CommandLine* line) {

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "replicator/log/control.h"
 #include "tools/import/import.h"
 #include "tools/kembarctl/context.h"
 #include "tools/kembarctl/layout.h"
@@ -76,6 +77,13 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
 // The answers of `status` and `package show`.
 Result<Answer> ShowStatus(Context* context);
 Result<Answer> ShowPackage(Context* context, const std::string& package);
+
+// Reads "tebo=10.0.0.1:7301".
+Result<Member> ParseMember(std::string_view text);
+
+// Adds the "files" object of one audit to `all`: sums the counts and appends the troubles. "equal"
+// stays true only if it is true in every audit.
+void MergeFiles(const Json& files, Json* all);
 
 // Reads the attachments of all rows and adds their descriptions to the payloads. A row whose
 // attachments cannot be read is rejected. The file's hash then covers the attachments.

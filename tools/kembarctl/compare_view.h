@@ -7,7 +7,6 @@
 
 #include <string>
 
-#include "tools/kembarctl/json.h"
 #include "tools/kembarctl/layout.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/thresholds.h"

@@ -2,11 +2,14 @@
 // cut.cc — see cut.h.
 #include "tools/kembarctl/cut.h"
 
-#include <algorithm>
+#include <fmt/core.h>
 
+#include <algorithm>
+#include <cstdio>
+
+#include "replicator/base/decimal.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/kembarctl/parse.h"
 
 namespace kembar::ctl {
 namespace {
@@ -27,6 +30,31 @@ Status Examine(client::NodeStubs* node, const std::string& log, const restore::B
     cut.missing_documents += package.missing_documents();
   }
   return {};
+}
+
+// Returns 0 if no month has this name in any language.
+int MonthNumber(std::string_view name) {
+  for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
+    const size_t place = Translate(kMonths, language).find(name);
+    if (name.size() == 3 && place % 4 == 0) return static_cast<int>(place / 4 + 1);
+  }
+  return 0;
+}
+
+// Rewrites "17 Dec 2026 13:56:04 WIB", "17 Des 2026 13.56.04 WIB" or "13:56:04 WIB" for ParseTime.
+std::string StandardTime(std::string text, int64_t now_us) {
+  int day = 0, year = 0, at = 0;
+  char name[4] = "";
+  std::string date = FormatTime(now_us, "%F ");
+  if (std::sscanf(text.c_str(), "%2d %3s %4d %n", &day, name, &year, &at) == 3) {
+    const int month = MonthNumber(name);
+    if (month == 0) return text;
+    date = fmt::format("{:04}-{:02}-{:02} ", year, month, day);
+    text.erase(0, static_cast<size_t>(at));
+  }
+  if (text.size() < 5 || (text[2] != ':' && text[2] != '.')) return text;
+  std::ranges::replace(text, '.', ':');
+  return date + text;
 }
 
 }  // namespace
@@ -73,6 +101,26 @@ Result<std::vector<Cut>> FindCuts(Context* context) {
   }
   std::ranges::sort(cuts, std::greater{}, [](const Cut& cut) { return cut.boundary.index; });
   return cuts;
+}
+
+Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us) {
+  v1::AsOf as_of;
+  if (text.empty()) return as_of;
+  if (const std::string number = PlainNumber(text); IsDigits(number)) {
+    uint64_t index = 0;
+    if (!ReadNumber(number, &index) || index == 0) {
+      return Status(Code::kInvalid, "--as-of " + text + " is not the number of a record");
+    }
+    return restore::AtIndex(index);
+  }
+  const Result<int64_t> time_us =
+      ParseTime(IsDate(text) ? text + " 23:59:59.999999" : StandardTime(text, now_us));
+  if (!time_us.ok()) {
+    return Status(Code::kInvalid, "--as-of " + text + " is not a time",
+                  "--as-of 2026-12-16 (the end of that day) or --as-of \"2026-12-16 14:30\"");
+  }
+  as_of.set_time_us(*time_us);
+  return as_of;
 }
 
 Result<v1::AsOf> AsOf(Context* context) {

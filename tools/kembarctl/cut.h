@@ -15,7 +15,7 @@
 
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/context.h"
-#include "tools/kembarctl/json.h"
+#include "tools/kembarctl/layout.h"
 #include "tools/restore/captured.h"
 
 namespace kembar::ctl {
@@ -32,6 +32,9 @@ struct Cut {
 // if documents are missing since the first boundary.
 Result<std::vector<Cut>> FindCuts(Context* context);
 
+// Reads an index, or a time as ParseTime reads it or FormatMoment prints it. A date means the end
+// of that day, and an empty text means now. A time without a date is on the day of `now_us`.
+Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us);
 // Interprets --as-of: an index, a time, "cut", or nothing.
 Result<v1::AsOf> AsOf(Context* context);
 

@@ -127,8 +127,8 @@ class Driller {
     const uint64_t needed = 2 * stored_bytes + kServerBytes;
     if (space.available >= needed) return {};
     return {Code::kFull,
-            options_.directory + " has " + FormatBytes(space.available) + " free, and " +
-                FormatBytes(needed) + " are needed",
+            options_.directory + " has " + BytesText(space.available, ReaderLanguage()) +
+                " free, and " + BytesText(needed, ReaderLanguage()) + " are needed",
             "--dir names another directory"};
   }
 
@@ -169,7 +169,7 @@ class Driller {
                                                .as_of = restore::AtIndex(boundary.index),
                                                .source = source,
                                                .on_refused = on_refused},
-                                              ProgressBar("restore " + source).Updater()));
+                                              ShowProgress("restore " + source)));
     for (const TableName& table : restored.incomplete) {
       AddTrouble("table " + table.Display() + " was not captured completely at that moment");
     }
@@ -184,7 +184,7 @@ class Driller {
                                        .as_of = restore::AtIndex(boundary.index),
                                        .source = boundary.source,
                                        .packages = {}},
-                                      ProgressBar("compare " + boundary.source).Updater()));
+                                      ShowProgress("compare " + boundary.source)));
     for (const restore::TableFinding& table : report.tables) {
       drill_->rows += table.rows;
       if (table.Equal()) continue;
@@ -221,7 +221,7 @@ class Driller {
     ASSIGN_OR_RETURN(
         const documents::RestoreReport report,
         documents::RestoreDocuments(&fetcher, found.documents, directory, {.sync = false},
-                                    ProgressBar("restore documents").Updater()));
+                                    ShowProgress("restore documents")));
     std::set<std::string> told;
     for (const auto* troubles : {&report.missing, &report.refused, &found.unreadable}) {
       for (const documents::Trouble& trouble : *troubles) {
@@ -231,7 +231,7 @@ class Driller {
     }
     ASSIGN_OR_RETURN(const std::vector<documents::FileFinding> findings,
                      documents::CompareDocuments(found.documents, directory, true,
-                                                 ProgressBar("compare documents").Updater()));
+                                                 ShowProgress("compare documents")));
     for (const documents::FileFinding& file : findings) {
       if (file.state == documents::FileState::kIdentical) {
         ++drill_->files;

@@ -10,10 +10,11 @@
 #include <clocale>
 #include <cstdlib>
 #include <cwchar>
+#include <memory>
 #include <sstream>
 
 #include "node/service/clock.h"
-#include "replicator/base/check.h"
+#include "replicator/base/decimal.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/conditions.h"
 
@@ -22,7 +23,7 @@ namespace {
 
 constexpr size_t kColumnWidthMin = 8;
 constexpr std::string_view kGap = "  ";
-constexpr std::chrono::milliseconds kRedrawEvery{100};
+constexpr int64_t kRedrawMs = 100;
 
 size_t GlyphWidth(char32_t code) {
   // The C library knows the widths if its character set is Unicode. Only this function uses it.
@@ -42,25 +43,45 @@ bool IsHarmful(char32_t code) {
 // Cuts `text` to at most `width` columns. If it is cut, it ends with an ellipsis.
 std::string CutToWidth(const std::string& text, size_t width) {
   if (DisplayWidth(text) <= width) return text;
-  if (width == 0) return {};
   size_t used = 0;
   size_t at = 0;
   while (at < text.size()) {
     const Utf8Character glyph = FirstCharacter(std::string_view(text).substr(at));
-    size_t wide = GlyphWidth(glyph.code);
-    if (used + wide > width - 1) break;
-    used += wide;
+    used += GlyphWidth(glyph.code);
+    if (used >= width) break;
     at += glyph.bytes;
   }
   return text.substr(0, at) + "…";
 }
 
-void AppendPadded(std::string* line, const std::string& text, size_t width, Table::Align align) {
-  size_t pad = width - std::min(width, DisplayWidth(text));
-  if (align == Table::Align::kRight) line->append(pad, ' ');
-  *line += text;
-  if (align == Table::Align::kLeft) line->append(pad, ' ');
+std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
+                              const std::set<size_t>& numbers) {
+  std::vector<size_t> widths(rows.front().size());
+  size_t total = kGap.size() * (widths.size() - 1);
+  for (size_t c = 0; c < widths.size(); ++c) {
+    for (const Cells& row : rows) widths[c] = std::max(widths[c], DisplayWidth(row[c]));
+    total += widths[c];
+  }
+  for (; width_max > 0 && total > width_max; --total) {
+    size_t* widest = nullptr;
+    for (size_t c = 0; c < widths.size(); ++c) {
+      if (!numbers.contains(c) && widths[c] > (widest ? *widest : kColumnWidthMin))
+        widest = &widths[c];
+    }
+    if (widest == nullptr) break;  // numbers are never cut; long lines wrap instead
+    --*widest;
+  }
+  return widths;
 }
+
+// The line that DrawProgress has drawn.
+struct ProgressLine {
+  std::FILE* out = nullptr;  // null: nothing was drawn yet
+  int64_t next_ms = 0;       // when it may be drawn again
+  ~ProgressLine() {
+    if (out != nullptr) std::fputs("\r\x1b[K", out);
+  }
+};
 
 }  // namespace
 
@@ -85,9 +106,27 @@ std::string FormatCount(uint64_t count) {
   return GroupDigits(std::to_string(count), ReaderLanguage());
 }
 
-std::string FormatTenths(double value) { return fmt::format("{:.1f}", value); }
+std::string PlainNumber(std::string_view text) {
+  if (text.starts_with("Rp")) text.remove_prefix(text.starts_with("Rp ") ? 3 : 2);
+  const size_t first = std::min(text.find_first_of(".,"), text.size());
+  const size_t last = text.find_last_of(".,");
+  std::string sen;
+  const bool only_groups = last != text.npos && first <= 3 && text[first] == text[last] &&
+                           text.size() - last == 4;  // a separator and three digits
+  if (last != text.npos && !only_groups) {
+    sen = "." + std::string(text.substr(last + 1));
+    text = text.substr(0, last);
+  }
+  std::string digits(text);
+  if (first < text.size()) {
+    const Language language = text[first] == ',' ? Language::kEnglish : Language::kIndonesian;
+    std::erase(digits, text[first]);
+    if (GroupDigits(digits, language) != text) return {};
+  }
+  return IsDecimal(digits + sen) ? digits + sen : std::string();
+}
 
-std::string FormatBytes(uint64_t bytes) { return BytesText(bytes, ReaderLanguage()); }
+std::string FormatTenths(double value) { return fmt::format("{:.1f}", value); }
 
 std::string FormatMoment(int64_t time_us) {
   return MomentText(time_us, WallUs(), ReaderLanguage());
@@ -154,100 +193,52 @@ std::string Coloured(const std::string& text) {
   return out;
 }
 
-Table::Table(std::vector<Column> columns) : columns_(std::move(columns)) {}
-
-void Table::AddRow(std::vector<std::string> cells) {
-  CHECK(cells.size() == columns_.size());
-  for (std::string& cell : cells) cell = Printable(cell);
-  rows_.push_back(std::move(cells));
-}
-
-std::vector<size_t> Table::FitWidths(size_t width_max) const {
-  std::vector<size_t> widths;
-  size_t total = 0;
-  for (size_t c = 0; c < columns_.size(); ++c) {
-    size_t width = DisplayWidth(columns_[c].header);
-    for (const auto& row : rows_) width = std::max(width, DisplayWidth(row[c]));
-    widths.push_back(width);
-    total += width + (c > 0 ? kGap.size() : 0);
-  }
-  while (width_max > 0 && total > width_max) {
-    size_t widest = columns_.size();
-    for (size_t c = 0; c < columns_.size(); ++c) {
-      bool can_shrink = columns_[c].align == Align::kLeft && widths[c] > kColumnWidthMin;
-      if (can_shrink && (widest == columns_.size() || widths[c] > widths[widest])) widest = c;
-    }
-    if (widest == columns_.size()) break;  // numbers are never cut; long lines wrap instead
-    --widths[widest];
-    --total;
-  }
-  return widths;
-}
-
-std::string Table::Render(size_t width) const {
-  const std::vector<size_t> widths = FitWidths(width);
+std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size_t>& numbers) {
+  if (rows.empty()) return {};
+  for (Cells& row : rows) std::ranges::transform(row, row.begin(), Printable);
+  const std::vector<size_t> widths = FitWidths(rows, width, numbers);
   std::string out;
-  const auto add_line = [&](const auto& cell_of) {
+  for (const Cells& row : rows) {
     std::string line;
-    for (size_t c = 0; c < columns_.size(); ++c) {
-      if (c > 0) line += kGap;
-      AppendPadded(&line, CutToWidth(cell_of(c), widths[c]), widths[c], columns_[c].align);
+    for (size_t c = 0; c < widths.size(); ++c) {
+      const std::string cell = CutToWidth(row[c], widths[c]);
+      const std::string padding(widths[c] - DisplayWidth(cell), ' ');
+      line.append(numbers.contains(c) ? padding + cell : cell + padding).append(kGap);
     }
     line.erase(line.find_last_not_of(' ') + 1);
     if (!line.empty()) out += line + "\n";
-  };
-  add_line([this](size_t c) { return columns_[c].header; });
-  for (const auto& row : rows_) add_line([&row](size_t c) { return row[c]; });
+  }
   return out;
 }
 
-std::string RenderProgress(const WorkProgress& progress, size_t width) {
-  std::string line = Printable(progress.label) + "  ";
-  if (progress.total == 0) {
-    line += FormatCount(progress.done);
-  } else {
-    const uint64_t done = std::min(progress.done, progress.total);
-    const double share = static_cast<double>(done) / static_cast<double>(progress.total);
-    line += std::to_string(static_cast<int>(share * 100)) + " %  " +
-            Say("{} of {}", {FormatCount(done), FormatCount(progress.total)});
-    if (done > 0 && done < progress.total) {
-      const double elapsed_ms = static_cast<double>(progress.elapsed.count());
-      const auto left_ms = static_cast<int64_t>(elapsed_ms * (1 - share) / share);
-      line += "  " + Say("{} left", {DurationText(left_ms + 999, ReaderLanguage())});
-    }
-  }
-  return width > 0 ? CutToWidth(line, width) : line;
+std::string ProgressText(const std::string& label, uint64_t done, uint64_t total,
+                         int64_t elapsed_ms) {
+  if (total == 0) return Printable(label) + "  " + FormatCount(done);
+  done = std::min(done, total);
+  const double share = static_cast<double>(done) / static_cast<double>(total);
+  std::string line = fmt::format("{}  {} %  {}", Printable(label), static_cast<int>(share * 100),
+                                 Say("{} of {}", {FormatCount(done), FormatCount(total)}));
+  if (done == 0 || done == total) return line;
+  const auto left_ms = static_cast<int64_t>(static_cast<double>(elapsed_ms) * (1 - share) / share);
+  return line + "  " + Say("{} left", {DurationText(left_ms + 999, ReaderLanguage())});
 }
 
-ProgressBar::ProgressBar(std::string label)
-    : ProgressBar(std::move(label), stderr, isatty(STDOUT_FILENO) != 0, std::chrono::seconds(2)) {}
-
-ProgressBar::ProgressBar(std::string label, std::FILE* out, bool shown,
-                         std::chrono::milliseconds delay)
-    : out_(out), shown_(shown), delay_(delay), started_(Clock::now()) {
-  progress_.label = std::move(label);
+Progress DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms) {
+  const auto line = std::make_shared<ProgressLine>();
+  line->next_ms = MonoMs() + delay_ms;
+  return [label, out, line, start_ms = MonoMs()](uint64_t done, uint64_t total) {
+    if (out == nullptr || MonoMs() < line->next_ms) return;
+    line->out = out;
+    line->next_ms = MonoMs() + kRedrawMs;
+    std::string text = ProgressText(label, done, total, MonoMs() - start_ms);
+    // Leave one column free: some terminals wrap a full line.
+    if (const size_t width = TerminalWidth(); width > 1) text = CutToWidth(text, width - 1);
+    std::fprintf(out, "\r%s\x1b[K", text.c_str());  // \x1b[K deletes the rest of the old line
+  };
 }
 
-void ProgressBar::Update(uint64_t done, uint64_t total) {
-  const Clock::time_point now = Clock::now();
-  if (!shown_ || now - started_ < delay_ || (visible_ && now - drawn_ < kRedrawEvery)) return;
-  progress_.done = done;
-  progress_.total = total;
-  progress_.elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(now - started_);
-  // Leave one column free: some terminals wrap a full line. \x1b[K deletes the rest of the old
-  // line.
-  const size_t width = TerminalWidth();
-  std::fprintf(out_, "\r%s\x1b[K", RenderProgress(progress_, width > 1 ? width - 1 : 0).c_str());
-  std::fflush(out_);
-  visible_ = true;
-  drawn_ = now;
-}
-
-void ProgressBar::Finish() {
-  if (!visible_) return;
-  visible_ = false;
-  std::fputs("\r\x1b[K", out_);
-  std::fflush(out_);
+Progress ShowProgress(const std::string& label) {
+  return DrawProgress(label, isatty(STDOUT_FILENO) != 0 ? stderr : nullptr, 2'000);
 }
 
 }  // namespace kembar

@@ -6,13 +6,13 @@
 // direction of writing, never reach the terminal.
 //
 // Thread-safety: the functions may be called from many threads while no thread changes the
-// environment. A Table or ProgressBar is used by one thread.
+// environment. The result of ShowProgress is used by one thread.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,10 +31,10 @@ std::string Say(std::string_view english, const std::vector<std::string>& values
 std::string FormatRupiah(std::string_view decimal);
 // 6436 → "6,436".
 std::string FormatCount(uint64_t count);
+// The reverse: "1,285,340.50" and "Rp 1.285.340,50" → "1285340.50". Empty: it is not a number.
+std::string PlainNumber(std::string_view text);
 // 14.34 → "14.3", in every language.
 std::string FormatTenths(double value);
-// "821 B", "14.9 kB", "800 MB": decimal units, at most one digit after the point, not rounded.
-std::string FormatBytes(uint64_t bytes);
 // As FormatTime, but "13:56:04 WIB" for a time of today.
 std::string FormatMoment(int64_t time_us);
 
@@ -54,69 +54,22 @@ bool UseColor(int fd);
 // Each line of `text` must end with a line break.
 std::string Coloured(const std::string& text);
 
-class Table {
- public:
-  enum class Align { kLeft, kRight };
-  struct Column {
-    std::string header;  // when all are empty, there is no line of headers
-    Align align = Align::kLeft;
-  };
+// Returns one line for each row that is not empty. All rows have the same number of cells, and the
+// cells go through Printable. The columns in `numbers` are aligned right. The others are cut until
+// the table fits into `width`; 0: no limit.
+using Cells = std::vector<std::string>;
+std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size_t>& numbers = {});
 
-  explicit Table(std::vector<Column> columns);
+// The progress of a long task in one line, with the time left. `total` is 0 if it is not known.
+std::string ProgressText(const std::string& label, uint64_t done, uint64_t total,
+                         int64_t elapsed_ms);
 
-  // `cells` must have one element for each column (CHECK).
-  void AddRow(std::vector<std::string> cells);
-
-  // Returns the header and the rows, one line each, without trailing spaces. Columns that are
-  // aligned left are cut until the table fits into `width`; 0: no limit.
-  std::string Render(size_t width) const;
-
- private:
-  std::vector<size_t> FitWidths(size_t width_max) const;
-
-  const std::vector<Column> columns_;
-  std::vector<std::vector<std::string>> rows_;
-};
-
-// The progress of a long task. RenderProgress shows it in one line, with the time left, in at most
-// `width` columns (0: no limit).
-struct WorkProgress {
-  std::string label;
-  uint64_t done = 0;
-  uint64_t total = 0;  // 0: unknown
-  std::chrono::milliseconds elapsed{0};
-};
-std::string RenderProgress(const WorkProgress& progress, size_t width);
-
-// Shows the progress on standard error, but only if standard output is a terminal. The line appears
-// after 2 s, is redrawn at most ten times a second, and is erased at the end. You may write
-// Work(ProgressBar("work").Updater()), because the temporary lives as long as the call.
-class ProgressBar {
- public:
-  explicit ProgressBar(std::string label);
-  // For tests: draws to `out` if `shown` is true.
-  ProgressBar(std::string label, std::FILE* out, bool shown, std::chrono::milliseconds delay);
-  ~ProgressBar() { Finish(); }
-  ProgressBar(const ProgressBar&) = delete;
-  ProgressBar& operator=(const ProgressBar&) = delete;
-
-  void Update(uint64_t done, uint64_t total);
-  std::function<void(uint64_t done, uint64_t total)> Updater() {
-    return [this](uint64_t done, uint64_t total) { Update(done, total); };
-  }
-  // Call it before you print anything else. Calling it twice is allowed.
-  void Finish();
-
- private:
-  using Clock = std::chrono::steady_clock;
-
-  std::FILE* const out_;
-  const bool shown_;
-  const std::chrono::milliseconds delay_;
-  const Clock::time_point started_;
-  Clock::time_point drawn_;
-  WorkProgress progress_;
-  bool visible_ = false;
-};
+// Returns a function that draws the progress on `out`, at most ten times a second, after
+// `delay_ms`. The line is erased when the last copy of the function is destroyed. Null: nothing is
+// drawn.
+using Progress = std::function<void(uint64_t done, uint64_t total)>;
+Progress DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms);
+// The same on standard error after 2 s, but only if standard output is a terminal.
+Progress ShowProgress(const std::string& label);
 
 }  // namespace kembar

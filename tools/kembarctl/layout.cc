@@ -2,25 +2,23 @@
 // layout.cc — see layout.h.
 #include "tools/kembarctl/layout.h"
 
+#include <absl/strings/escaping.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "proto/wire/convert.h"
 #include "replicator/base/check.h"
+#include "replicator/base/utf8.h"
+#include "replicator/log/epoch_history.h"
 #include "tools/kembarctl/format.h"
 
 namespace kembar::ctl {
 namespace {
 
-// "value:rupiah" is the path "value" and the format "rupiah".
-struct Part {
-  explicit Part(std::string_view text)
-      : path(text.substr(0, text.find(':'))),
-        form(text.find(':') == text.npos ? "" : text.substr(text.find(':') + 1)) {}
-  std::string path;
-  std::string form;
-};
-
+// The part of `json` at `path`; null if there is none. A format after the path is ignored.
 const Json& At(const Json& json, std::string_view path) {
+  path = path.substr(0, path.find(':'));
   static const Json* const nothing = new Json(nullptr);
   const Json* at = &json;
   while (!path.empty()) {
@@ -31,11 +29,6 @@ const Json& At(const Json& json, std::string_view path) {
     path.remove_prefix(std::min(dot + 1, path.size()));
   }
   return *at;
-}
-
-std::string TimeText(const Json& value) {
-  const Result<int64_t> time = ParseTime(value.get<std::string>());
-  return time.ok() ? FormatMoment(*time) : Printable(value.get<std::string>());
 }
 
 std::string AgoText(const Json& value) {
@@ -55,22 +48,22 @@ std::string PlainText(const Json& value) {
   return text;
 }
 
-std::string Text(const Json& json, const Part& part) {
-  const Json& value = At(json, part.path);
-  if (part.form == "ago") return AgoText(value);
-  if (part.form == "size") return FormatCount(value.size());
-  if (part.form == "rupiah" && value.is_string()) return FormatRupiah(value.get<std::string>());
-  if (part.form == "time" && value.is_string()) return TimeText(value);
-  if (part.form == "bytes" && value.is_number_unsigned()) return FormatBytes(value.get<uint64_t>());
-  if (part.form == "plain" && value.is_number()) return Dump(value);
-  if (part.form == "word" && value.is_string()) {
-    return Printable(Translate(value.get<std::string>(), ReaderLanguage()));
+// `part` is a path with or without a format: "value:rupiah".
+std::string Text(const Json& json, std::string_view part) {
+  const Json& value = At(json, part);
+  if (part.ends_with(":ago")) return AgoText(value);
+  if (part.ends_with(":size")) return FormatCount(value.size());
+  if (part.ends_with(":plain") && value.is_number()) return Dump(value);
+  if (part.ends_with(":bytes") && value.is_number_unsigned()) {
+    return BytesText(value.get<uint64_t>(), ReaderLanguage());
   }
-  return PlainText(value);
-}
-
-bool IsNumeric(const Json& json, const Part& part) {
-  return part.form == "rupiah" || part.form == "size" || At(json, part.path).is_number();
+  if (!value.is_string()) return PlainText(value);
+  const std::string text = value.get<std::string>();
+  if (part.ends_with(":rupiah")) return FormatRupiah(text);
+  if (part.ends_with(":word")) return Printable(Translate(text, ReaderLanguage()));
+  if (!part.ends_with(":time")) return Printable(text);
+  const Result<int64_t> time = ParseTime(text);
+  return time.ok() ? FormatMoment(*time) : Printable(text);
 }
 
 bool IsNothing(const Json& value) {
@@ -81,6 +74,36 @@ bool IsNothing(const Json& value) {
 
 }  // namespace
 
+std::string Dump(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+void SetPayload(const std::string& payload, Json* json) {
+  const bool is_text = IsUtf8(payload);
+  (*json)[is_text ? "payload" : "payload_base64"] = is_text ? payload : absl::Base64Escape(payload);
+}
+
+Json RecordJson(const v1::Record& record) {
+  Json json{{"index", record.index()},
+            {"epoch", EpochNumber(record.epoch())},
+            {"restarts", EpochCount(record.epoch())},
+            {"time", JsonTime(record.time_us())},
+            {"time_us", record.time_us()},
+            {"kind", KindText(record.kind())},
+            {"source", record.source()},
+            {"position", record.position()},
+            {"package", record.package()},
+            {"item", record.item()},
+            {"title", record.title()},
+            {"value", record.value()},
+            {"unit", record.unit()}};
+  if (record.clock_us() != 0) json["clock"] = JsonTime(record.clock_us());
+  for (const std::string& document : record.documents()) json["documents"].push_back(document);
+  SetPayload(record.payload(), &json);
+  json["batch_end"] = record.batch_end();
+  return json;
+}
+
 Layout Line(std::string english) {
   return [english = std::move(english)](const Json& json) {
     const std::string text = Translate(english, ReaderLanguage());
@@ -89,8 +112,7 @@ Layout Line(std::string english) {
     for (size_t open = text.find('{'); open != text.npos; open = text.find('{', at)) {
       const size_t close = text.find('}', open);
       CHECK(close != text.npos);
-      line +=
-          text.substr(at, open - at) + Text(json, Part(text.substr(open + 1, close - open - 1)));
+      line += text.substr(at, open - at) + Text(json, text.substr(open + 1, close - open - 1));
       at = close + 1;
     }
     return line + text.substr(at) + "\n";
@@ -101,27 +123,22 @@ Layout Rows(std::string path, std::string columns) {
   return [path = std::move(path), columns = std::move(columns)](const Json& json) -> std::string {
     const Json& list = At(json, path);
     if (!list.is_array() || list.empty()) return "";
-    std::vector<Part> parts;
-    std::vector<Table::Column> heads;
+    std::vector<Cells> rows(list.size() + 1);  // the first one has the headers
+    std::set<size_t> numbers;
     for (size_t at = 0; at < columns.size();) {
       const size_t open = columns.find(" {", at);
       const size_t close = columns.find('}', open);
       CHECK(close != columns.npos);
-      const Part& part = parts.emplace_back(columns.substr(open + 2, close - open - 2));
-      const bool right = std::any_of(list.begin(), list.end(),
-                                     [&part](const Json& row) { return IsNumeric(row, part); });
-      heads.push_back(
-          {Say(columns.substr(at, open - at)), right ? Table::Align::kRight : Table::Align::kLeft});
+      const std::string part = columns.substr(open + 2, close - open - 2);
+      const bool amount = part.ends_with(":rupiah") || part.ends_with(":size");
+      for (size_t i = 0; i < list.size(); ++i) {
+        if (amount || At(list[i], part).is_number()) numbers.insert(rows[0].size());
+        rows[i + 1].push_back(Text(list[i], part));
+      }
+      rows[0].push_back(Say(columns.substr(at, open - at)));
       at = close + std::string_view("} | ").size();
     }
-    Table table(std::move(heads));
-    for (const Json& row : list) {
-      std::vector<std::string> cells;
-      cells.reserve(parts.size());
-      for (const Part& part : parts) cells.push_back(Text(row, part));
-      table.AddRow(std::move(cells));
-    }
-    return table.Render(TerminalWidth());
+    return TableText(std::move(rows), TerminalWidth(), numbers);
   };
 }
 
@@ -148,6 +165,10 @@ Layout Stack(std::vector<Layout> layouts) {
     for (const Layout& layout : layouts) text += layout(json);
     return text;
   };
+}
+
+Layout Fixed(std::string text) {
+  return [text = std::move(text)](const Json&) { return text; };
 }
 
 Layout Next(std::string command) {

@@ -25,13 +25,42 @@
 #pragma once
 
 #include <functional>
+#include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "kembar/v1/record.pb.h"
 #include "replicator/base/status.h"
-#include "tools/kembarctl/json.h"
+#include "replicator/base/time.h"
 
 namespace kembar::ctl {
+
+// Keys keep the order in which they were set.
+using Json = nlohmann::ordered_json;
+
+// One line, without the line break.
+std::string Dump(const Json& json);
+
+template <class T>
+Json OrNull(const std::optional<T>& value) {
+  return value ? Json(*value) : Json(nullptr);
+}
+
+// Returns a JSON array with the result of `make` for each element.
+template <class Range, class Make>
+Json ListOf(const Range& range, const Make& make) {
+  Json list = Json::array();
+  for (const auto& element : range) list.push_back(make(element));
+  return list;
+}
+
+// `value`, or null if it is not `known`.
+inline Json OrNull(bool known, Json value) { return known ? std::move(value) : Json(); }
+
+// Sets json["payload"] if the bytes are UTF-8 text, otherwise json["payload_base64"].
+void SetPayload(const std::string& payload, Json* json);
+Json RecordJson(const v1::Record& record);
 
 using Layout = std::function<std::string(const Json&)>;
 
@@ -48,6 +77,8 @@ Layout Each(std::string path, Layout layout);
 Layout If(std::string path, Layout layout);
 // Prints all `layouts`, one below the other.
 Layout Stack(std::vector<Layout> layouts);
+// Text that is finished already.
+Layout Fixed(std::string text);
 // A Line that says which command to type next. It comes last.
 Layout Next(std::string command);
 

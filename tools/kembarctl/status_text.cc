@@ -160,29 +160,30 @@ std::string OtherAlarms(const LogView& view, const Story& story) {
   return text;
 }
 
-void AddSites(const LogView& view, Table* table) {
+void AddSites(const LogView& view, std::vector<Cells>* table) {
   static constexpr std::string_view kRoles[] = {"unknown", "primary site", "mirror site",
                                                 "left out", "removed"};  // as NodeRole
   for (const NodeRow& row : view.nodes) {
     const std::string silent = row.linked ? "does not answer here" : "does not answer";
-    table->AddRow({SiteName(row.name), Say(kRoles[static_cast<size_t>(row.role)]),
-                   row.data_to_us ? Say("data up to {}", {FormatMoment(*row.data_to_us)}) : "",
-                   row.reachable ? "" : Say(silent)});
+    table->push_back({SiteName(row.name), Say(kRoles[static_cast<size_t>(row.role)]),
+                      row.data_to_us ? Say("data up to {}", {FormatMoment(*row.data_to_us)}) : "",
+                      row.reachable ? "" : Say(silent)});
   }
 }
 
-void AddSources(const LogView& view, Table* table) {
+void AddSources(const LogView& view, std::vector<Cells>* table) {
   for (const v1::SourceStatus& source : view.sources) {
     if (source.retired()) continue;
     const std::string& name = source.source();
     const bool files = name.starts_with(kDocumentsSources);
-    table->AddRow({Say(files ? "Documents" : "Database"), name.substr(name.find('/') + 1),
-                   Say("sent {} ago", {DurationText(source.silent_ms(), ReaderLanguage())}), ""});
+    table->push_back({Say(files ? "Documents" : "Database"), name.substr(name.find('/') + 1),
+                      Say("sent {} ago", {DurationText(source.silent_ms(), ReaderLanguage())}),
+                      ""});
   }
 }
 
 // Uses the counts of the primary, or else of the mirror with the most records.
-void AddPackages(const LogView& view, Table* table) {
+void AddPackages(const LogView& view, std::vector<Cells>* table) {
   const NodeRow* row = FindRow(view, view.primary);
   if (row == nullptr || !row->packages) row = BestMirror(view);
   if (row == nullptr || !row->packages) return;
@@ -190,16 +191,16 @@ void AddPackages(const LogView& view, Table* table) {
   const auto count = [](uint64_t number, std::string_view text) {
     return number == 0 ? std::string() : Say(text, {FormatCount(number)});
   };
-  table->AddRow({Say("Packages"), Say("{} whole", {FormatCount(tally.complete())}),
-                 count(tally.incomplete(), "{} incomplete"),
-                 count(tally.at_risk(), "{} perhaps at one site only")});
+  table->push_back({Say("Packages"), Say("{} whole", {FormatCount(tally.complete())}),
+                    count(tally.incomplete(), "{} incomplete"),
+                    count(tally.at_risk(), "{} perhaps at one site only")});
 }
 
-void AddLastDrill(const LogView& view, int64_t now_us, Table* table) {
+void AddLastDrill(const LogView& view, int64_t now_us, std::vector<Cells>* table) {
   const Drill& last = view.drills.last;
   if (last.time_us == 0) return;
   const std::string age = DurationText((now_us - last.time_us) / 1'000, ReaderLanguage());
-  table->AddRow({Say("Restore drill"), Say(DrillWord(last.result)), Say("{} ago", {age}), ""});
+  table->push_back({Say("Restore drill"), Say(DrillWord(last.result)), Say("{} ago", {age}), ""});
 }
 
 // Labels are quoted because of the hyphens; U is the convention's "unknown".
@@ -244,14 +245,14 @@ std::string StatusText(const LogView& view) {
   std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + story.verdict + ".\n";
   for (const std::string& line : story.lines) text += line + "\n";
   text += OtherAlarms(view, story);
-  Table table(std::vector<Table::Column>(4));
+  std::vector<Cells> table;
   AddSites(view, &table);
   AddSources(view, &table);
   AddPackages(view, &table);
   const int64_t now_us = WallUs();
   AddLastDrill(view, now_us, &table);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(now_us, 0, ReaderLanguage())}) + "\n" +
-          table.Render(TerminalWidth());
+          TableText(table, TerminalWidth());
   if (!story.next.empty()) text += "\n" + Say("Next: {}", {story.next}) + "\n";
   return text;
 }

@@ -16,7 +16,7 @@
 
 #include "replicator/health/drill.h"
 #include "tools/client/cluster.h"
-#include "tools/kembarctl/json.h"
+#include "tools/kembarctl/layout.h"
 
 namespace kembar::ctl {
 

@@ -6,8 +6,7 @@
 #include <fstream>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/json.h"
-#include "tools/kembarctl/parse.h"
+#include "tools/kembarctl/cut.h"
 
 namespace kembar::ctl {
 namespace {
@@ -184,10 +183,8 @@ TEST(JsonText, PayloadsKeepEveryByte) {
   Json binary;
   SetPayload(std::string("\xff\x00z", 3), &binary);
   EXPECT_EQ(binary["payload_base64"], "/wB6");
-  EXPECT_EQ(Base64(""), "");
-  EXPECT_EQ(Base64("f"), "Zg==");
-  EXPECT_EQ(Base64("fo"), "Zm8=");
-  EXPECT_EQ(Base64("foobar"), "Zm9vYmFy");
+  SetPayload("\xff", &binary);
+  EXPECT_EQ(binary["payload_base64"], "/w==");
 }
 
 }  // namespace

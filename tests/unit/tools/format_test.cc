@@ -48,12 +48,12 @@ TEST(FormatRupiah, NeitherRoundsNorInvents) {
 
 TEST(FormatNumbers, CountsAndBytes) {
   EXPECT_EQ(FormatCount(std::numeric_limits<uint64_t>::max()), "18,446,744,073,709,551,615");
-  EXPECT_EQ(FormatBytes(0), "0 B");
-  EXPECT_EQ(FormatBytes(999), "999 B");
-  EXPECT_EQ(FormatBytes(1000), "1 kB");
-  EXPECT_EQ(FormatBytes(14950), "14.9 kB");
-  EXPECT_EQ(FormatBytes(800'000'000), "800 MB");
-  EXPECT_EQ(FormatBytes(std::numeric_limits<uint64_t>::max()), "18.4 EB");
+  EXPECT_EQ(BytesText(0, ReaderLanguage()), "0 B");
+  EXPECT_EQ(BytesText(999, ReaderLanguage()), "999 B");
+  EXPECT_EQ(BytesText(1000, ReaderLanguage()), "1 kB");
+  EXPECT_EQ(BytesText(14950, ReaderLanguage()), "14.9 kB");
+  EXPECT_EQ(BytesText(800'000'000, ReaderLanguage()), "800 MB");
+  EXPECT_EQ(BytesText(std::numeric_limits<uint64_t>::max(), ReaderLanguage()), "18.4 EB");
 }
 
 TEST(Display, CountsColumnsNotBytes) {
@@ -75,34 +75,32 @@ TEST(Display, MakesTextHarmless) {
   EXPECT_EQ(Printable("é漢🏗"), "é漢🏗");
 }
 
-Table Packages() {
-  Table table({{"PACKAGE"}, {"TITLE"}, {"VALUE", Table::Align::kRight}});
-  table.AddRow({"rup/1", "Pengadaan Bus Sekolah Koridor Empat", "Rp 1"});
-  table.AddRow({"rup/352749", "Gedung é", "Rp 4,500,000"});
-  return table;
+std::string Packages(size_t width) {
+  return TableText({{"PACKAGE", "TITLE", "VALUE"},
+                    {"rup/1", "Pengadaan Bus Sekolah Koridor Empat", "Rp 1"},
+                    {"rup/352749", "Gedung é", "Rp 4,500,000"}},
+                   width, {2});
 }
 
 TEST(TableTest, AlignsColumns) {
-  EXPECT_EQ(Packages().Render(0),
+  EXPECT_EQ(Packages(0),
             "PACKAGE     TITLE                                       VALUE\n"
             "rup/1       Pengadaan Bus Sekolah Koridor Empat          Rp 1\n"
             "rup/352749  Gedung é                             Rp 4,500,000\n");
 }
 
 TEST(TableTest, WithoutHeadersHasNoLineForThem) {
-  Table table(std::vector<Table::Column>(2));
-  table.AddRow({"tebo", "x"});
-  EXPECT_EQ(table.Render(0), "tebo  x\n");
+  EXPECT_EQ(TableText({Cells{"", ""}, Cells{"tebo", "x"}}, 0), "tebo  x\n");
 }
 
 TEST(TableTest, CutsTheWidestTextToTheTerminal) {
-  const std::string text = Packages().Render(45);
+  const std::string text = Packages(45);
   EXPECT_EQ(text,
             "PACKAGE     TITLE                       VALUE\n"
             "rup/1       Pengadaan Bus Seko…          Rp 1\n"
             "rup/352749  Gedung é             Rp 4,500,000\n");
   for (size_t width : {40U, 60U, 64U, 200U}) {
-    const std::string fitted = Packages().Render(width);
+    const std::string fitted = Packages(width);
     for (size_t at = 0; at < fitted.size();) {
       size_t end = fitted.find('\n', at);
       EXPECT_LE(DisplayWidth(fitted.substr(at, end - at)), width);
@@ -112,16 +110,15 @@ TEST(TableTest, CutsTheWidestTextToTheTerminal) {
 }
 
 TEST(TableTest, NeverCutsNumbers) {
-  std::string text = Packages().Render(10);
+  std::string text = Packages(10);
   EXPECT_NE(text.find("Rp 4,500,000"), std::string::npos);
   EXPECT_NE(text.find("rup/352…  Gedung é"), std::string::npos) << text;
 }
 
 TEST(TableTest, CutsWideCharactersWhole) {
-  Table table({{"T"}});
-  table.AddRow({"漢字漢字漢字"});
-  EXPECT_EQ(table.Render(10), "T\n漢字漢字…\n");
-  EXPECT_EQ(table.Render(12), "T\n漢字漢字漢字\n");
+  const std::vector<Cells> table = {{"T"}, {"漢字漢字漢字"}};
+  EXPECT_EQ(TableText(table, 10), "T\n漢字漢字…\n");
+  EXPECT_EQ(TableText(table, 12), "T\n漢字漢字漢字\n");
 }
 
 TEST(Coloured, MarksTheVerdictAndWhatToType) {
@@ -130,29 +127,24 @@ TEST(Coloured, MarksTheVerdictAndWhatToType) {
 }
 
 TEST(TableTest, CellsCannotCommandTheTerminal) {
-  Table table({{"T"}});
-  table.AddRow({"a\x1b]0;x\a\nb"});
-  EXPECT_EQ(table.Render(0), "T\na\ufffd]0;x\ufffd b\n");
+  const std::vector<Cells> table = {{"T"}, {"a\x1b]0;x\a\nb"}};
+  EXPECT_EQ(TableText(table, 0), "T\na\ufffd]0;x\ufffd b\n");
 }
 
 TEST(ProgressTest, ShowsShareAndTimeLeft) {
-  using std::chrono::seconds;
-  EXPECT_EQ(RenderProgress({"import", 500, 2000, seconds(5)}, 0),
-            "import  25 %  500 of 2,000  15 s left");
-  EXPECT_EQ(RenderProgress({"import", 3000, 2000, seconds(5)}, 0), "import  100 %  2,000 of 2,000");
-  EXPECT_EQ(RenderProgress({"import", 0, 2000, seconds(0)}, 0), "import  0 %  0 of 2,000");
-  EXPECT_EQ(RenderProgress({"verify", 1500, 0, seconds(1)}, 0), "verify  1,500");
-  EXPECT_EQ(RenderProgress({"import", 500, 2000, seconds(5)}, 10), "import  2…");
+  EXPECT_EQ(ProgressText("import", 500, 2000, 5000), "import  25 %  500 of 2,000  15 s left");
+  EXPECT_EQ(ProgressText("import", 3000, 2000, 5000), "import  100 %  2,000 of 2,000");
+  EXPECT_EQ(ProgressText("import", 0, 2000, 0), "import  0 %  0 of 2,000");
+  EXPECT_EQ(ProgressText("verify", 1500, 0, 1000), "verify  1,500");
 }
 
-std::string Drawn(bool shown, std::chrono::milliseconds delay) {
+std::string Drawn(bool shown, int64_t delay_ms) {
   char* text = nullptr;
   size_t size = 0;
   std::FILE* out = open_memstream(&text, &size);
   {
-    ProgressBar bar("import", out, shown, delay);
-    for (uint64_t i = 0; i <= 3; ++i) bar.Update(i, 3);
-    bar.Finish();
+    const Progress bar = DrawProgress("import", shown ? out : nullptr, delay_ms);
+    for (uint64_t i = 0; i <= 3; ++i) bar(i, 3);
   }
   std::fclose(out);
   std::string drawn(text, size);
@@ -161,15 +153,15 @@ std::string Drawn(bool shown, std::chrono::milliseconds delay) {
 }
 
 TEST(ProgressTest, LeavesNothingBehind) {
-  const std::string drawn = Drawn(true, std::chrono::milliseconds(0));
+  const std::string drawn = Drawn(true, 0);
   EXPECT_TRUE(drawn.starts_with("\rimport  0 %")) << drawn;
   EXPECT_TRUE(drawn.ends_with("\r\x1b[K"));
   EXPECT_EQ(drawn.find('\n'), drawn.npos);
 }
 
 TEST(ProgressTest, IsSilentWhenNotShownOrShort) {
-  EXPECT_EQ(Drawn(false, std::chrono::milliseconds(0)), "");
-  EXPECT_EQ(Drawn(true, std::chrono::hours(1)), "");
+  EXPECT_EQ(Drawn(false, 0), "");
+  EXPECT_EQ(Drawn(true, 3'600'000), "");
 }
 
 }  // namespace
