@@ -149,8 +149,6 @@ Result<std::vector<Slice>> FindRows(std::string_view bytes, bool ocds) {
 
 // ---- From a row to a draft ---------------------------------------------------------------------
 
-constexpr Status (*kMaps[])(const Row& row, Draft* draft) = {MapRup, MapOcds, MapIsb};  // as Format
-
 Status CheckLimits(const Draft& draft) {
   auto too_long = [](std::string_view what, size_t bytes_max) {
     return Status(Code::kInvalid,
@@ -160,13 +158,6 @@ Status CheckLimits(const Draft& draft) {
   if (draft.package.size() > kNameBytesMax) return too_long("the package's name", kNameBytesMax);
   if (draft.item.size() > kNameBytesMax) return too_long("the item's name", kNameBytesMax);
   return Status::Ok();
-}
-
-Status ToDraft(Format format, std::string_view bytes, const Slice& slice, Draft* draft) {
-  draft->payload = bytes.substr(slice.begin, slice.end - slice.begin);
-  ASSIGN_OR_RETURN(const Row row, ParseRow(draft->payload, slice.begin));
-  RETURN_IF_ERROR(kMaps[static_cast<size_t>(format)](row, draft));
-  return CheckLimits(*draft);
 }
 
 // Recognises common files that are not UTF-8 text, and says how to convert them.
@@ -215,9 +206,7 @@ Result<std::string> ReadWholeFile(const std::string& path) {
 
 Result<ImportFile> ParseImport(Format format, const std::string& name, std::string_view bytes) {
   RETURN_IF_ERROR(CheckText(bytes).Prepend(name));
-  ImportFile file;
-  file.path = name;
-  file.sha256_hex = ToHex(Sha256({bytes}));
+  ImportFile file{.path = name, .sha256_hex = ToHex(Sha256({bytes}))};
   if (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
   if (format == Format::kManual) {
     RETURN_IF_ERROR(ReadManual(bytes, &file).Prepend(name));
@@ -225,16 +214,15 @@ Result<ImportFile> ParseImport(Format format, const std::string& name, std::stri
   }
   ASSIGN_OR_RETURN(const std::vector<Slice> rows,
                    FindRows(bytes, format == Format::kOcds).Prepend(name));
-  file.rows = rows.size();
-  uint64_t number = 0;
   for (const Slice& row : rows) {
-    Draft draft;
-    draft.row = ++number;
-    const Status status = ToDraft(format, bytes, row, &draft);
+    Draft draft{.payload = std::string(bytes.substr(row.begin, row.end - row.begin)),
+                .row = ++file.rows};
+    Status status = MapRow(format, row.begin, &draft);
+    if (status.ok()) status = CheckLimits(draft);
     if (status.ok()) {
       file.drafts.push_back(std::move(draft));
     } else {
-      file.rejected.push_back({name, number, status.message()});
+      file.rejected.push_back({name, draft.row, status.message()});
     }
   }
   return file;

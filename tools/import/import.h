@@ -9,7 +9,7 @@
 //          "release/<id>".
 //   kIsb   LKPP's ISB exports of an SPSE: JSON arrays, one file a dataset; a row is recognised by
 //          its fields. Package "tender/<kd_tender>" or "nontender/<kd_nontender>", item
-//          "<dataset>/<natural key>"; rows of all files join into the same packages (mapping.cc).
+//          "<dataset>/<natural key>"; rows of all files join into the same packages (row.cc).
 //   kManual  CSV of procurement that was done by hand (manual.h).
 //
 // The payload of a JSON row is always exactly the row's bytes in the file. Bytes between rows

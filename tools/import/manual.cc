@@ -2,6 +2,8 @@
 // manual.cc — see manual.h.
 #include "tools/import/manual.h"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <array>
 #include <map>
@@ -66,12 +68,7 @@ constexpr std::array<Column, 10> kColumns = {{{"package", true},
                                               {"recommendation_letter", false},
                                               {"attachments", false}}};
 
-struct Sheet {
-  char separator = ',';
-  std::vector<const Column*> columns;  // the column of each field
-  std::vector<CsvRow> rows;            // the first row is the header
-};
-
+using Header = std::vector<const Column*>;  // the column of each field
 // column -> the text in this row. A missing column is empty.
 using Fields = std::map<std::string_view, std::string>;
 
@@ -89,10 +86,9 @@ Status BadHeader(const std::string& what) {
   return {Code::kInvalid, "row 1: " + what, "the header is " + names};
 }
 
-// Finds the column of each field.
-Result<std::vector<const Column*>> ReadHeader(const CsvRow& row) {
+Result<Header> ReadHeader(const CsvRow& row) {
   if (!row.broken.empty()) return BadHeader(row.broken);
-  std::vector<const Column*> columns;
+  Header columns;
   for (const std::string& field : row.fields) {
     const std::string name = Trim(field);
     const auto* at = std::ranges::find(kColumns, name, &Column::name);
@@ -110,41 +106,23 @@ Result<std::vector<const Column*>> ReadHeader(const CsvRow& row) {
   return columns;
 }
 
-// Finds the separator. Where the comma is the decimal sign, as in Indonesia, spreadsheets use
-// semicolons. We choose the separator that cuts the header into more fields.
-Result<Sheet> ReadSheet(std::string_view bytes) {
-  Sheet sheet;
-  sheet.rows = ReadCsv(bytes);
-  if (sheet.rows.empty()) return Status(Code::kInvalid, "is empty");
-  std::vector<CsvRow> rows = ReadCsv(bytes, ';');
-  if (rows.front().fields.size() > sheet.rows.front().fields.size()) {
-    sheet.separator = ';';
-    sheet.rows = std::move(rows);
-  }
-  ASSIGN_OR_RETURN(sheet.columns, ReadHeader(sheet.rows.front()));
-  return sheet;
-}
-
 Status Odd(std::string_view column, const std::string& what) {
   return {Code::kInvalid, "column \"" + std::string(column) + "\": " + what};
 }
 
-Status WrongCount(const CsvRow& row, const Sheet& sheet) {
-  std::string what = "has " + std::to_string(row.fields.size()) + " fields, the header has " +
-                     std::to_string(sheet.columns.size());
-  if (sheet.separator == ';' && row.fields.size() > sheet.columns.size()) {
-    what += ": write several attachments in quotes, \"a.pdf;b.pdf\"";
-  }
-  return {Code::kInvalid, std::move(what)};
-}
-
 // Reads the texts of a row. Rejects texts that a log would refuse.
-Result<Fields> ReadFields(const CsvRow& row, const Sheet& sheet) {
+Result<Fields> ReadFields(const CsvRow& row, const Header& header, char separator) {
   if (!row.broken.empty()) return Status(Code::kInvalid, row.broken);
-  if (row.fields.size() != sheet.columns.size()) return WrongCount(row, sheet);
+  if (row.fields.size() != header.size()) {
+    const bool split = separator == ';' && row.fields.size() > header.size();
+    return Status(Code::kInvalid,
+                  "has " + std::to_string(row.fields.size()) + " fields, the header has " +
+                      std::to_string(header.size()) +
+                      (split ? ": write several attachments in quotes, \"a.pdf;b.pdf\"" : ""));
+  }
   Fields fields;
-  for (size_t i = 0; i < sheet.columns.size(); ++i) {
-    const auto& [name, needed] = *sheet.columns[i];
+  for (size_t i = 0; i < header.size(); ++i) {
+    const auto& [name, needed] = *header[i];
     std::string text = Trim(row.fields[i]);
     // Cells of spreadsheets may hold line breaks.
     if (name == "title") text = Tidy(text, kNameBytesMax);
@@ -159,46 +137,30 @@ Result<Fields> ReadFields(const CsvRow& row, const Sheet& sheet) {
   return fields;
 }
 
-// Replaces the amount and the date by their standard forms.
-Status Interpret(Fields* fields) {
-  std::string& value = (*fields)["value"];
-  const std::string amount = ReadAmount(value);
-  if (IsZero(amount)) {
-    return Odd("value", "\"" + Tidy(value, 60) +
+Result<Draft> ToDraft(const CsvRow& row, const Header& header, char separator) {
+  ASSIGN_OR_RETURN(Fields fields, ReadFields(row, header, separator));
+  // The amount and the date get their standard forms.
+  const std::string amount = std::exchange(fields["value"], ReadAmount(fields["value"]));
+  if (IsZero(fields["value"])) {
+    return Odd("value", "\"" + Tidy(amount, 60) +
                             "\" is not an amount in rupiah such as 150000000 or 150000000.50");
   }
-  value = amount;
-  std::string& date = (*fields)["contract_date"];
-  const std::string day = ReadDate(date);
-  if (day.empty()) {
+  const std::string day = std::exchange(fields["contract_date"], ReadDate(fields["contract_date"]));
+  if (fields["contract_date"].empty()) {
     return Odd(
         "contract_date",
-        "\"" + Tidy(date, 60) + "\" is not a date such as 2026-11-24, 24-11-2026 or 24/11/2026");
+        "\"" + Tidy(day, 60) + "\" is not a date such as 2026-11-24, 24-11-2026 or 24/11/2026");
   }
-  date = day;
-  return Status::Ok();
-}
-
-std::vector<std::string> SplitAttachments(const std::string& text) {
-  std::vector<std::string> paths;
-  std::istringstream list(text);
-  for (std::string path; std::getline(list, path, ';');) {
-    if (path = Trim(path); !path.empty()) paths.push_back(path);
-  }
-  return paths;
-}
-
-Result<Draft> ToDraft(const CsvRow& row, const Sheet& sheet) {
-  ASSIGN_OR_RETURN(Fields fields, ReadFields(row, sheet));
-  RETURN_IF_ERROR(Interpret(&fields));
   Draft draft{.package = fields["package"],
               .item = ManualItem(fields["contract_number"]),
-              .payload = "",
               .title = fields["title"],
               .value = fields["value"],
               .unit = fields["unit"],
-              .attachments = SplitAttachments(fields["attachments"]),
               .row = row.number};
+  std::istringstream attachments(fields["attachments"]);
+  for (std::string path; std::getline(attachments, path, ';');) {
+    if (path = Trim(path); !path.empty()) draft.attachments.push_back(path);
+  }
   nlohmann::ordered_json payload;
   for (const Column& column : kColumns) {
     if (column.name != "package") payload[std::string(column.name)] = fields[column.name];
@@ -220,9 +182,7 @@ std::string Ungroup(std::string digits) {
 
 // The text after "Rp", "RP." and similar prefixes.
 std::string_view WithoutCurrency(std::string_view text) {
-  const bool rupiah =
-      text.size() >= 2 && (text[0] == 'R' || text[0] == 'r') && (text[1] == 'P' || text[1] == 'p');
-  if (!rupiah) return text;
+  if (text.size() < 2 || strncasecmp(text.data(), "rp", 2) != 0) return text;
   text.remove_prefix(2);
   if (text.starts_with('.')) text.remove_prefix(1);
   while (text.starts_with(' ')) text.remove_prefix(1);
@@ -278,27 +238,28 @@ std::string ReadAmount(std::string_view text) {
 }
 
 std::string ReadDate(std::string_view text) {
-  if (text.size() != 10) return {};
-  const bool iso = text[4] == '-' && text[7] == '-';
-  const bool local = (text[2] == '-' || text[2] == '/') && text[5] == text[2];
-  if (!iso && !local) return {};
-  const std::string_view year = iso ? text.substr(0, 4) : text.substr(6, 4);
-  const std::string_view month = iso ? text.substr(5, 2) : text.substr(3, 2);
-  const std::string_view day = iso ? text.substr(8, 2) : text.substr(0, 2);
-  const std::string date = std::string(year).append("-").append(month).append("-").append(day);
+  std::string date(text);
+  if (date.size() == 10 && (date[2] == '-' || date[2] == '/') && date[5] == date[2]) {
+    date = date.substr(6) + "-" + date.substr(3, 2) + "-" + date.substr(0, 2);
+  }
   // Check the year: a missing or extra digit is the most common mistake.
   return IsDate(date) && date >= "1990" && date < "2200" ? date : std::string();
 }
 
 Status ReadManual(std::string_view bytes, ImportFile* file) {
-  ASSIGN_OR_RETURN(const Sheet sheet, ReadSheet(bytes));
+  if (bytes.empty()) return {Code::kInvalid, "is empty"};
+  // Where the comma is the decimal sign, as in Indonesia, spreadsheets use semicolons. We choose
+  // the separator that cuts the header into more fields.
+  const auto header_size = [bytes](char c) { return ReadCsv(bytes, c).front().fields.size(); };
+  const char separator = header_size(';') > header_size(',') ? ';' : ',';
+  const std::vector<CsvRow> rows = ReadCsv(bytes, separator);
+  ASSIGN_OR_RETURN(const Header header, ReadHeader(rows.front()));
   // (package, contract) -> index of its draft
   std::map<std::pair<std::string, std::string>, size_t> seen;
-  for (size_t i = 1; i < sheet.rows.size(); ++i) {
-    const CsvRow& row = sheet.rows[i];
-    if (row.blank()) continue;
+  for (const CsvRow& row : rows) {
+    if (row.number == 1 || row.blank()) continue;
     ++file->rows;
-    Result<Draft> draft = ToDraft(row, sheet);
+    Result<Draft> draft = ToDraft(row, header, separator);
     if (draft.ok()) {
       const auto [at, fresh] = seen.try_emplace({draft->package, draft->item}, file->drafts.size());
       if (fresh || file->drafts[at->second].payload == draft->payload) {

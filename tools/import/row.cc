@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-// row.cc — see row.h. The only file of the importer that knows the JSON library.
+// row.cc — see row.h. It maps rows of SiRUP's procurement plan (RUP), releases of the Open
+// Contracting Data Standard 1.1, and rows of LKPP's ISB exports of an SPSE.
 #include "tools/import/row.h"
 
-#include <cstdint>
+#include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/digest.h"
 #include "replicator/base/utf8.h"
+#include "replicator/log/record.h"
 
 namespace kembar::import {
 namespace {
@@ -24,128 +29,291 @@ std::string PlainReason(std::string_view what) {
   return "invalid JSON: " + std::string(what.substr(0, what.find("; last read")));
 }
 
-}  // namespace
+// ---- The fields of a row ------------------------------------------------------------------------
 
-// Receives the parser's events and keeps the fields. Stops at the first error.
-class RowBuilder : public nlohmann::json_sax<nlohmann::json> {
+enum class Type { kAbsent, kNull, kNumber, kString, kOther };
+struct Field {
+  Type type = Type::kAbsent;
+  std::string text;  // a number as it is written in the file, or a decoded string
+};
+
+// A JSON object. A path is a JSON Pointer (RFC 6901) through objects, "/tender/value/amount". The
+// contents of arrays are checked but not kept. The row is filled by the events of the JSON parser.
+class Row : public nlohmann::json_sax<nlohmann::json> {
  public:
-  RowBuilder(std::string_view slice, size_t slice_begin, Row* row)
-      : slice_(slice), slice_begin_(slice_begin), row_(row) {}
+  // Rejects invalid UTF-8, repeated keys, and nesting deeper than kDepthMax.
+  Status Parse(std::string_view bytes, size_t offset) {
+    bytes_ = bytes;
+    offset_ = offset;
+    try {
+      if (nlohmann::json::sax_parse(bytes.begin(), bytes.end(), this)) return {};
+    } catch (const std::exception& e) {
+      error_ = PlainReason(e.what());
+    }
+    return {Code::kInvalid, error_};
+  }
 
-  const std::string& error() const { return error_; }
+  const Field& At(std::string_view path) const {
+    const auto found = fields_.find(path);
+    return found == fields_.end() ? absent_ : found->second;
+  }
+  bool Has(std::string_view path) const { return At(path).type != Type::kAbsent; }
+  bool IsGiven(std::string_view path) const { return Has(path) && At(path).type != Type::kNull; }
+  // The field's text, tidied, if it is a string; otherwise empty.
+  std::string Text(std::string_view path) const {
+    return At(path).type == Type::kString ? Tidy(At(path).text, 1000) : "";
+  }
+  // The field's exact decimal if it is a number or a string with a number; otherwise empty.
+  std::string Decimal(std::string_view path) const {
+    return ExactDecimal(Tidy(At(path).text, 100));
+  }
 
-  bool null() override { return Keep(Field::Type::kNull, {}); }
-  bool boolean(bool) override { return Keep(Field::Type::kBool, {}); }
-  bool number_integer(number_integer_t v) override {
-    return Keep(Field::Type::kNumber, std::to_string(v));
-  }
-  bool number_unsigned(number_unsigned_t v) override {
-    return Keep(Field::Type::kNumber, std::to_string(v));
-  }
-  bool number_float(number_float_t, const string_t& text) override {
-    return Keep(Field::Type::kNumber, text);
-  }
-  bool string(string_t& text) override { return Keep(Field::Type::kString, std::move(text)); }
+  bool null() override { return Keep(Type::kNull); }
+  bool boolean(bool) override { return Keep(Type::kOther); }
+  bool number_integer(int64_t v) override { return Keep(Type::kNumber, std::to_string(v)); }
+  bool number_unsigned(uint64_t v) override { return Keep(Type::kNumber, std::to_string(v)); }
+  bool number_float(double, const string_t& text) override { return Keep(Type::kNumber, text); }
+  bool string(string_t& text) override { return Keep(Type::kString, std::move(text)); }
   bool binary(binary_t&) override { return Fail("binary value"); }
-
-  bool start_object(std::size_t) override { return Open(Field::Type::kObject); }
-  bool start_array(std::size_t) override { return Open(Field::Type::kArray); }
-  bool end_object() override { return Close(); }
-  bool end_array() override { return Close(); }
+  bool start_object(std::size_t) override {
+    return (path_ends_.empty() || Keep(Type::kOther)) && Open(false);
+  }
+  bool start_array(std::size_t) override { return Keep(Type::kOther) && Open(true); }
+  bool end_object() override { return Close(false); }
+  bool end_array() override { return Close(true); }
 
   bool key(string_t& name) override {
     if (arrays_ > 0) return true;
     path_.resize(path_ends_.back());
     path_ += '/';
-    for (char c : name) {
-      if (c == '~' || c == '/') {
-        path_ += c == '~' ? "~0" : "~1";
-      } else {
-        path_ += c;
-      }
-    }
+    for (const char c : name) path_ += c == '~' ? "~0" : c == '/' ? "~1" : std::string(1, c);
     return true;
   }
 
   bool parse_error(std::size_t position, const std::string&,
                    const nlohmann::json::exception& e) override {
     const size_t at = position > 0 ? position - 1 : 0;
-    return Fail(PlainReason(e.what()) + " at byte " + std::to_string(slice_begin_ + at) +
-                ", near " + Excerpt(slice_, at - std::min(at, kExcerptBytes / 2)));
+    return Fail(PlainReason(e.what()) + " at byte " + std::to_string(offset_ + at) + ", near " +
+                Excerpt(bytes_, at - std::min(at, kExcerptBytes / 2)));
   }
 
  private:
-  bool Keep(Field::Type type, std::string text) {
-    if (arrays_ > 0) return true;
-    if (path_ends_.empty() && type != Field::Type::kObject) return Fail("not a JSON object");
-    auto [place, fresh] = row_->fields_.try_emplace(path_, Field{type, std::move(text)});
-    return fresh || Fail("key \"" + Tidy(place->first, 80) + "\" appears twice");
+  bool Keep(Type type, std::string text = {}) {
+    if (path_ends_.empty()) return Fail("not a JSON object");
+    if (arrays_ > 0 || fields_.try_emplace(path_, Field{type, std::move(text)}).second) return true;
+    return Fail("key \"" + Tidy(path_, 80) + "\" appears twice");
   }
 
-  bool Open(Field::Type type) {
-    if (!Keep(type, {})) return false;
-    if (++depth_ > kDepthMax) return Fail("nested deeper than " + std::to_string(kDepthMax));
-    if (arrays_ > 0 || type == Field::Type::kArray) {
-      ++arrays_;
-    } else {
-      path_ends_.push_back(path_.size());
-    }
+  bool Open(bool is_array) {
+    if (is_array) ++arrays_;
+    path_ends_.push_back(path_.size());
+    return path_ends_.size() <= kDepthMax ||
+           Fail("nested deeper than " + std::to_string(kDepthMax));
+  }
+
+  bool Close(bool is_array) {
+    if (is_array) --arrays_;
+    path_ends_.pop_back();
     return true;
   }
 
-  bool Close() {
-    --depth_;
-    if (arrays_ > 0) {
-      --arrays_;
-    } else {
-      path_.resize(path_ends_.back());
-      path_ends_.pop_back();
-    }
-    return true;
-  }
-
+  // The parser stops at the first event that returns false.
   bool Fail(std::string reason) {
-    if (error_.empty()) error_ = std::move(reason);
+    error_ = std::move(reason);
     return false;
   }
 
-  const std::string_view slice_;
-  const size_t slice_begin_;
-  Row* const row_;
+  std::map<std::string, Field, std::less<>> fields_;
+  const Field absent_ = {};
+  std::string_view bytes_;
+  size_t offset_ = 0;
   std::string path_;
-  std::vector<size_t> path_ends_;  // length of the path of each open object outside arrays
-  size_t arrays_ = 0;              // open arrays, and objects inside them
-  size_t depth_ = 0;
+  std::vector<size_t> path_ends_;  // the length of the path of each open object or array
+  size_t arrays_ = 0;              // how many of these are arrays
   std::string error_;
 };
 
-Result<Row> ParseRow(std::string_view slice, size_t slice_begin) {
-  Row row;
-  RowBuilder builder(slice, slice_begin, &row);
-  try {
-    if (nlohmann::json::sax_parse(slice.begin(), slice.end(), &builder)) return row;
-  } catch (const std::exception& e) {
-    return Status(Code::kInvalid, PlainReason(e.what()));
+Status Wrong(std::string_view key, const std::string& why) {
+  return {Code::kInvalid, std::string(key.substr(1)) + " " + why};
+}
+
+// A code such as kd_tender or id: a number or a string of digits from 1 to 2^63-1.
+Result<std::string> ReadCode(const Row& row, std::string_view key) {
+  const auto& [type, text] = row.At(key);
+  if (type == Type::kAbsent) return Wrong(key, "is missing");
+  if (type == Type::kNull) return Wrong(key, "is null");
+  if (type == Type::kOther) return Wrong(key, "is not a number");
+  const std::string shown = Tidy(text, 40);
+  if (!IsDigits(text)) return Wrong(key, "\"" + shown + "\" is not a whole positive number");
+  if (text[0] == '0') return Wrong(key, text == "0" ? "is 0" : "\"" + shown + "\" begins with 0");
+  int64_t code = 0;
+  if (!ReadNumber(text, &code)) return Wrong(key, shown + " does not fit in 64 bits");
+  return text;
+}
+
+// ---- RUP and OCDS -------------------------------------------------------------------------------
+
+// Reads an OCDS identifier. It is a string; the id of a release may also be an integer.
+Result<std::string> ReadIdentifier(const Row& row, std::string_view key, bool number_allowed) {
+  const Field& field = row.At(key);
+  if (field.type == Type::kAbsent) return Wrong(key, "is missing");
+  const bool number = number_allowed && field.type == Type::kNumber;
+  if (field.type != Type::kString && !number) return Wrong(key, "is not a string");
+  if (field.text.empty()) return Wrong(key, "is empty");
+  if (HasControlCharacter(field.text)) return Wrong(key, "contains a control character");
+  return field.text;
+}
+
+// The amount at `path` if it is in rupiah. The standard allows an amount without a currency. A text
+// that is not a number, such as "221,000,000.00", is an error: the package would have no value.
+Result<std::string> RupiahAmount(const Row& row, const std::string& path) {
+  const Field& currency = row.At(path + "/currency");
+  if (currency.type == Type::kString && !currency.text.empty() && currency.text != "IDR") {
+    return std::string();
   }
-  return Status(Code::kInvalid, builder.error().empty() ? "invalid JSON" : builder.error());
+  std::string amount = row.Decimal(path + "/amount");
+  const std::string text = row.Text(path + "/amount");
+  if (!amount.empty() || text.empty()) return amount;
+  return Status(Code::kInvalid, "amount \"" + Tidy(text, 40) + "\" is not a number");
 }
 
-const Field* Row::Find(std::string_view path) const {
-  auto found = fields_.find(path);
-  return found == fields_.end() ? nullptr : &found->second;
+Status MapRup(const Row& row, Draft* draft) {
+  ASSIGN_OR_RETURN(std::string id, ReadCode(row, "/id"));
+  draft->package = "rup/" + id;
+  draft->item = "rup";
+  draft->title = row.Text("/nama");
+  draft->unit = row.Text("/nama_satker");
+  draft->value = row.Decimal("/total_pagu");
+  return Status::Ok();
 }
 
-std::string Row::Text(std::string_view path) const {
-  const Field* field = Find(path);
-  if (field == nullptr || field->type != Field::Type::kString) return {};
-  return Tidy(field->text, 1000);
+Status MapOcds(const Row& row, Draft* draft) {
+  ASSIGN_OR_RETURN(draft->package, ReadIdentifier(row, "/ocid", false));
+  ASSIGN_OR_RETURN(std::string id, ReadIdentifier(row, "/id", true));
+  for (std::string_view taken : {"rup/", "tender/", "nontender/"}) {
+    if (draft->package == kNoPackage || draft->package.starts_with(taken)) {
+      return {Code::kInvalid,
+              "ocid \"" + Tidy(draft->package, 80) + "\" is not an OCDS identifier"};
+    }
+  }
+  draft->item = "release/" + id;
+  for (std::string_view path :
+       {"/tender/title", "/planning/budget/project", "/planning/project", "/title"}) {
+    if (draft->title.empty()) draft->title = row.Text(path);
+  }
+  for (std::string_view path : {"/tender/procuringEntity/name", "/buyer/name"}) {
+    if (draft->unit.empty()) draft->unit = row.Text(path);
+  }
+  ASSIGN_OR_RETURN(draft->value, RupiahAmount(row, "/tender/value"));
+  if (!IsZero(draft->value)) return Status::Ok();
+  ASSIGN_OR_RETURN(draft->value, RupiahAmount(row, "/planning/budget/amount"));
+  return Status::Ok();
 }
 
-std::string Row::Decimal(std::string_view path) const {
-  const Field* field = Find(path);
-  if (field == nullptr) return {};
-  if (field->type == Field::Type::kString) return ExactDecimal(Tidy(field->text, 100));
-  return field->type == Field::Type::kNumber ? ExactDecimal(field->text) : std::string();
+// ---- ISB ---------------------------------------------------------------------------------------
+//
+// An export file does not name its dataset, and its file name varies. So the columns decide which
+// dataset it is. The keys below are unique in one regency's year of 15,000 rows:
+// * An addendum repeats its SPPBJ, contract or SPMK with versi_addendum 1: another item.
+// * BAP/BAST comes once for each day of export (_event_date) with the same facts: versions. Two
+//   payments may share both numbers, but not the day of the BAP.
+
+constexpr size_t kItemBytesMax = 200;
+
+struct Dataset {
+  std::string_view name;
+  std::string_view columns[2];  // a row with all these columns belongs to this dataset
+  std::string_view keys[3];
+  bool states_package = false;  // its rows give the package's title, value and unit
+};
+
+// The first dataset that matches is used, because later steps repeat the columns of earlier ones.
+constexpr Dataset kDatasets[] = {
+    {"jadwal", {"/kd_tahapan"}, {"/kd_tahapan"}},
+    {"peserta", {"/kd_peserta"}, {"/kd_peserta"}},
+    {"bapbast", {"/no_bast", "/no_bap"}, {"/no_bast", "/no_bap", "/tgl_bap"}},
+    {"spmk", {"/no_spmk_spp"}, {"/no_spmk_spp"}},
+    {"kontrak", {"/no_kontrak"}, {"/no_kontrak"}},
+    {"sppbj", {"/no_sppbj"}, {"/no_sppbj"}},
+    {"nilai", {"/kd_rup_paket", "/nilai_kontrak"}, {"/kd_penyedia"}},
+    {"selesai", {"/nama_paket", "/tgl_selesai_nontender"}, {}, true},
+    {"selesai", {"/nama_paket", "/tgl_penetapan_pemenang"}, {}, true},
+    {"pengumuman", {"/nama_paket", "/tgl_pengumuman_nontender"}, {}, true},
+    {"pengumuman", {"/nama_paket", "/tgl_pengumuman_tender"}, {}, true},
+};
+
+// Makes one part of a natural key from text that people typed: tidies white space, writes "?" for
+// null, and escapes the separator of parts.
+Result<std::string> KeyPart(const Row& row, std::string_view key) {
+  if (!row.IsGiven(key)) return std::string("?");
+  const Field& field = row.At(key);
+  if (field.type == Type::kOther) return Wrong(key, "is neither text nor a number");
+  std::string text = Tidy(field.text, field.text.size());
+  // Some exports write days with a time of midnight, some without.
+  if (key.starts_with("/tgl_") && text.size() > 10 && text[10] == 'T') text.resize(10);
+  std::string out;
+  for (const char c : text) {
+    const bool special = c == '|' || c == '%' || c == '?';
+    out += special ? "%" + ToHex(std::string_view(&c, 1)) : std::string(1, c);
+  }
+  return out;
+}
+
+Result<std::string> ItemName(const Dataset& dataset, const Row& row) {
+  std::string item(dataset.name);
+  char separator = '/';
+  for (std::string_view key : dataset.keys) {
+    if (key.empty()) break;
+    ASSIGN_OR_RETURN(std::string part, KeyPart(row, key));
+    item += separator + part;
+    separator = '|';
+  }
+  std::string addendum = row.Decimal("/versi_addendum");
+  if (!dataset.keys[0].empty() && !IsZero(addendum)) item += "|addendum " + addendum;
+  if (item.size() <= kItemBytesMax) return item;
+  return Tidy(item, kItemBytesMax) + "|" + ToHex(Sha256({item})).substr(0, 16);
+}
+
+Status MapIsb(const Row& row, Draft* draft) {
+  bool tender = row.IsGiven("/kd_tender");
+  bool nontender = row.IsGiven("/kd_nontender");
+  if (tender && nontender) return {Code::kInvalid, "has both kd_tender and kd_nontender"};
+  if (!tender && !nontender) {
+    // A row of the list of work units belongs to no package.
+    const bool is_unit = row.Has("/kd_satker") && row.Has("/status_satker");
+    if (!is_unit) return {Code::kInvalid, "has neither kd_tender nor kd_nontender"};
+    ASSIGN_OR_RETURN(const std::string unit, ReadCode(row, "/kd_satker"));
+    draft->package = kNoPackage;
+    draft->item = "satker/" + unit;
+    return Status::Ok();
+  }
+  ASSIGN_OR_RETURN(std::string code, ReadCode(row, tender ? "/kd_tender" : "/kd_nontender"));
+  draft->package = (tender ? "tender/" : "nontender/") + code;
+
+  const auto* const dataset = std::ranges::find_if(kDatasets, [&row](const Dataset& one) {
+    return std::ranges::all_of(
+        one.columns, [&row](std::string_view column) { return column.empty() || row.Has(column); });
+  });
+  if (dataset == std::end(kDatasets)) {
+    draft->item = "lain/" + ToHex(Sha256({draft->payload})).substr(0, 16);
+    return Status::Ok();
+  }
+  ASSIGN_OR_RETURN(draft->item, ItemName(*dataset, row));
+  if (dataset->states_package) {
+    draft->title = row.Text("/nama_paket");
+    draft->value = row.Decimal(IsZero(row.Decimal("/hps")) ? "/pagu" : "/hps");
+    draft->unit = row.Text("/nama_satker");
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+Status MapRow(Format format, size_t offset, Draft* draft) {
+  Row row;
+  RETURN_IF_ERROR(row.Parse(draft->payload, offset));
+  if (format == Format::kRup) return MapRup(row, draft);
+  return format == Format::kOcds ? MapOcds(row, draft) : MapIsb(row, draft);
 }
 
 std::string Tidy(std::string_view utf8, size_t bytes_max) {
@@ -197,28 +365,6 @@ std::string ExactDecimal(std::string_view text) {
 
 bool IsZero(std::string_view decimal) {
   return decimal.find_first_not_of("-0.") == std::string_view::npos;
-}
-
-Result<std::string> ReadCode(const Row& row, std::string_view key) {
-  auto odd = [key](std::string_view why) {
-    return Status(Code::kInvalid, std::string(key.substr(1)) + " " + std::string(why));
-  };
-  const Field* field = row.Find(key);
-  if (field == nullptr) return odd("is missing");
-  if (field->type == Field::Type::kNull) return odd("is null");
-  bool text = field->type == Field::Type::kString || field->type == Field::Type::kNumber;
-  if (!text) return odd("is not a number");
-  if (!IsDigits(field->text)) {
-    // The parser also returns integers above 64 bits as digits, so this is not an integer.
-    return odd("\"" + Tidy(field->text, 40) + "\" is not a whole positive number");
-  }
-  if (field->text.front() == '0') {
-    return odd(field->text == "0" ? "is 0" : "\"" + Tidy(field->text, 40) + "\" begins with 0");
-  }
-  if (int64_t code = 0; !ReadNumber(field->text, &code)) {
-    return odd(Tidy(field->text, 40) + " does not fit in 64 bits");
-  }
-  return field->text;
 }
 
 }  // namespace kembar::import
