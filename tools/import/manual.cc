@@ -239,7 +239,8 @@ std::string ReadAmount(std::string_view text) {
 
 std::string ReadDate(std::string_view text) {
   std::string date(text);
-  if (date.size() == 10 && (date[2] == '-' || date[2] == '/') && date[5] == date[2]) {
+  if (date.size() != 10) return {};
+  if ((date[2] == '-' || date[2] == '/') && date[5] == date[2]) {
     date = date.substr(6) + "-" + date.substr(3, 2) + "-" + date.substr(0, 2);
   }
   // Check the year: a missing or extra digit is the most common mistake.

@@ -91,12 +91,11 @@ Answer ToAnswer(AuditFindings findings) {
   return answer;
 }
 
-// ---- An audit of a directory -------------------------------------------------------------------
-
 // The sources that have documents in the log. There should be an audit for each of them. Looks at
 // the documents, because a log has no list of its sources and the canary may be off.
-Result<std::set<std::string>> CapturedDirectories(client::NodeStubs* node, const std::string& log) {
-  ASSIGN_OR_RETURN(const auto list, documents::ListDocuments(node, log, v1::AsOf(), {}));
+Result<std::set<std::string>> CapturedDirectories(Context* context) {
+  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  ASSIGN_OR_RETURN(const auto list, documents::ListDocuments(node.get(), context->log(), {}, {}));
   std::set<std::string> sources;
   for (const documents::PlacedDocument& placed : list) {
     const std::string& source = placed.document.source;
@@ -105,8 +104,37 @@ Result<std::set<std::string>> CapturedDirectories(client::NodeStubs* node, const
   return sources;
 }
 
-Result<std::string> OnlySource(client::NodeStubs* node, const std::string& log) {
-  ASSIGN_OR_RETURN(const std::set<std::string> sources, CapturedDirectories(node, log));
+Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
+  const std::string& only = context->selected.source;
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto audits, restore::ReadAudits(log.get(), only));
+  // The captures that feed the log, by its records and by the nodes' status, need an audit.
+  ASSIGN_OR_RETURN(std::set<std::string> unaudited, restore::CapturedDatabases(log.get()));
+  ASSIGN_OR_RETURN(std::set<std::string> directories, CapturedDirectories(context));
+  unaudited.merge(directories);
+  std::set<std::string> retired;
+  for (const auto& source : MakeLogView(context->cluster()->nodes(), context->log()).sources) {
+    (source.retired() ? retired : unaudited).insert(source.source());
+  }
+  AuditFindings findings;
+  for (const restore::RecordedAudit& audit : audits) {
+    if (!retired.contains(audit.source) || !only.empty()) findings.Add(audit, options.max_age_h);
+    unaudited.erase(audit.source);
+  }
+  for (const std::string& source : unaudited) {
+    if (!retired.contains(source) && (only.empty() || source == only)) findings.AddNever(source);
+  }
+  if (!findings.json["sources"].empty()) return ToAnswer(std::move(findings));
+  return Status(Code::kNotFound, only.empty() ? "audit: nothing is captured into the log"
+                                              : "audit: the log knows no source " + only);
+}
+
+// ---- An audit now ------------------------------------------------------------------------------
+
+// The directory that --source names, or else the only one.
+Result<std::string> ChosenDirectory(Context* context) {
+  if (context->selected.source.starts_with(kDocumentsSources)) return context->selected.source;
+  ASSIGN_OR_RETURN(const std::set<std::string> sources, CapturedDirectories(context));
   if (sources.size() == 1) return *sources.begin();
   if (sources.empty()) {
     return Status(Code::kNotFound, "the log holds no documents that an agent captured",
@@ -135,94 +163,42 @@ void Judge(const documents::FileFinding& finding, documents::AuditReport* report
   report->troubles.push_back({finding.package, finding.path, std::move(what)});
 }
 
-// Reads every file below `dir`, except files that match a pattern in `exclude`. The source is the
-// one that --source names, or else the only source of documents. kNotFound: there is no such
-// source. kInvalid: there are several. The result is as an agent would record it; its index is that
+// Reads every file of the directory. The result is as an agent would record it; its index is that
 // of the newest record of a document.
-Result<restore::RecordedAudit> AuditDirectory(Context* context, const std::string& dir,
-                                              const std::vector<std::string>& exclude) {
+Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindings* findings) {
   std::vector<capture::PathPattern> patterns;
-  for (const std::string& text : exclude) {
+  for (const std::string& text : options.exclude) {
     ASSIGN_OR_RETURN(patterns.emplace_back(), capture::PathPattern::Parse(text));
   }
   ASSIGN_OR_RETURN(const auto node, context->Reader());
-  const std::string& log = context->log();
-  restore::RecordedAudit audit;
-  audit.source = context->selected.source;
-  if (!audit.source.starts_with(kDocumentsSources)) {
-    ASSIGN_OR_RETURN(audit.source, OnlySource(node.get(), log));
+  ASSIGN_OR_RETURN(const std::string source, ChosenDirectory(context));
+  documents::AuditReport report{.time_us = WallUs()};
+  ASSIGN_OR_RETURN(const auto listed,
+                   documents::ListDocuments(node.get(), context->log(), {}, {.source = source}));
+  uint64_t index = 0;
+  for (const auto& placed : listed) index = std::max(index, placed.index);
+  ASSIGN_OR_RETURN(const auto files, documents::CompareDocuments(listed, options.dir, true,
+                                                                 ShowProgress("audit documents")));
+  for (const documents::FileFinding& file : files) {
+    const auto excludes = [&file](const auto& pattern) {
+      return pattern.Matches(file.path, nullptr);
+    };
+    if (std::ranges::none_of(patterns, excludes)) Judge(file, &report);
   }
-  audit.time_us = WallUs();
-  ASSIGN_OR_RETURN(const std::vector<documents::PlacedDocument> listed,
-                   documents::ListDocuments(node.get(), log, v1::AsOf(), {.source = audit.source}));
-  for (const auto& placed : listed) audit.index = std::max(audit.index, placed.index);
-  ASSIGN_OR_RETURN(const std::vector<documents::FileFinding> findings,
-                   documents::CompareDocuments(listed, dir, true, ShowProgress("audit documents")));
-  documents::AuditReport report{.time_us = audit.time_us};
-  for (const documents::FileFinding& finding : findings) {
-    const bool excluded = std::ranges::any_of(patterns, [&finding](const auto& pattern) {
-      return pattern.Matches(finding.path, nullptr);
-    });
-    if (!excluded) Judge(finding, &report);
-  }
-  audit.payload = documents::EncodeAudit(report, SIZE_MAX);
-  return audit;
+  findings->Add({source, index, report.time_us, EncodeAudit(report, SIZE_MAX)}, options.max_age_h);
+  return {};
 }
-
-// ---- Recorded audits ---------------------------------------------------------------------------
-
-// Lists the captures that feed the log, from its records and from the nodes' status, and whether
-// each is retired. A retired capture needs no audit.
-Result<std::map<std::string, bool>> KnownSources(Context* context, restore::LogReader* log) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  ASSIGN_OR_RETURN(std::set<std::string> names, restore::CapturedDatabases(log));
-  ASSIGN_OR_RETURN(std::set<std::string> directories,
-                   CapturedDirectories(node.get(), context->log()));
-  names.merge(directories);
-  std::map<std::string, bool> sources;
-  for (const std::string& name : names) sources[name] = false;
-  for (const auto& source : MakeLogView(context->cluster()->nodes(), context->log()).sources) {
-    sources[source.source()] = source.retired();
-  }
-  return sources;
-}
-
-Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
-  const std::string& only = context->selected.source;
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  ASSIGN_OR_RETURN(const auto audits, restore::ReadAudits(log.get(), only));
-  ASSIGN_OR_RETURN(auto sources, KnownSources(context, log.get()));
-  AuditFindings findings;
-  for (const restore::RecordedAudit& audit : audits) {
-    const bool has_ended = sources[audit.source];
-    if (!has_ended || !only.empty()) findings.Add(audit, options.max_age_h);
-    sources.erase(audit.source);
-  }
-  for (const auto& [source, has_ended] : sources) {
-    if (!has_ended && (only.empty() || source == only)) findings.AddNever(source);
-  }
-  if (findings.json["sources"].empty()) {
-    return Status(Code::kNotFound, only.empty() ? "audit: nothing is captured into the log"
-                                                : "audit: the log knows no source " + only);
-  }
-  return ToAnswer(std::move(findings));
-}
-
-// ---- An audit now ------------------------------------------------------------------------------
 
 Status AuditDatabase(Context* context, const AuditOptions& options, AuditFindings* findings) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   const std::string& source = context->selected.source;
-  const bool other = source.starts_with(kDocumentsSources);
-  ASSIGN_OR_RETURN(const restore::Audit audit, restore::AuditSource(log.get(),
-                                                                    {.dsn = options.dsn,
-                                                                     .source = other ? "" : source,
-                                                                     .timeout = context->timeout()},
-                                                                    ShowProgress("audit")));
+  const restore::AuditOptions rules{
+      options.dsn, source.starts_with(kDocumentsSources) ? "" : source, context->timeout()};
+  ASSIGN_OR_RETURN(const auto audit, restore::AuditSource(log.get(), rules, ShowProgress("audit")));
   const restore::Boundary& boundary = audit.report.boundary;
-  SetBoundary(boundary, &findings->json);
+  findings->json = WithBoundary(boundary, findings->json);
   findings->json["lsn"] = capture::FormatLsn(audit.lsn);
-  findings->json["tables_not_in_log"] = CompareJson(audit.report, {})["tables_not_in_log"];
+  findings->json["tables_not_in_log"] = ListOf(audit.report.tables_not_in_log, &TableName::Display);
   Json tables = ListOf(audit.report.tables, [](const restore::TableFinding& table) -> Json {
     return {{"name", table.name.Display()}, {"rows", table.rows},   {"equal", table.Equal()},
             {"missing", table.missing},     {"extra", table.extra}, {"differing", table.differing}};
@@ -239,9 +215,7 @@ Result<Answer> RunAudit(Context* context, const AuditOptions& options) {
     RETURN_IF_ERROR(AuditDatabase(context, options, &findings).Prepend("audit"));
   }
   if (!options.dir.empty()) {
-    ASSIGN_OR_RETURN(const restore::RecordedAudit audit,
-                     AuditDirectory(context, options.dir, options.exclude).Prepend("audit"));
-    findings.Add(audit, options.max_age_h);
+    RETURN_IF_ERROR(AuditDirectory(context, options, &findings).Prepend("audit"));
   }
   return ToAnswer(std::move(findings));
 }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "node/service/config_file.h"
+#include "replicator/base/decimal.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/compare_view.h"
@@ -19,25 +20,80 @@ struct CompareOptions {
 
 // ---- compare postgres --------------------------------------------------------------------------
 
+using restore::PackageFinding;
+
+// The most kinds of differences that a table shows for one package. JSON has all rows.
+constexpr size_t kGroupsShown = 6;
+
+Json RowJson(const restore::RowFinding& row) {
+  static constexpr const char* kStates[] = {"differs", "missing", "extra"};  // as RowState
+  return {{"table", row.table.Display()},
+          {"key", row.key},
+          {"state", kStates[static_cast<size_t>(row.state)]},
+          {"columns", row.columns}};
+}
+
+Json FindingJson(const PackageFinding& package) {
+  return {{"package", package.package},
+          {"title", package.title},
+          {"value", package.value},
+          {"rows", ListOf(package.rows, RowJson)},
+          {"rows_total", package.rows_total}};
+}
+
+Json TableJson(const restore::TableFinding& table) {
+  return {{"name", table.name.Display()},
+          {"rows", table.rows},
+          {"identical", table.identical},
+          {"differing", table.differing},
+          {"missing", table.missing},
+          {"extra", table.extra},
+          {"absent", table.absent},
+          {"columns_missing", table.columns_missing},
+          {"columns_extra", table.columns_extra}};
+}
+
+// Groups the rows of a table that differ in the same way: "jadwal 3 rows: dtj_tglakhir".
+std::string WhatOf(const Json& package) {
+  if (package["rows"].is_number()) return Line("{rows} rows")(package);
+  Json groups = Json::object();  // "TABLE\nHOW" to the rows' keys
+  for (const Json& row : package["rows"]) {
+    const std::string table = row["table"].get<std::string>();
+    const std::string state = row["state"].get<std::string>();
+    std::string how = state == "differs" ? "" : " " + state;
+    for (const Json& column : row["columns"]) {
+      how += (how.find(':') == how.npos ? ": " : ", ") + column.get<std::string>();
+    }
+    groups[table.substr(table.find('.') + 1) + "\n" + how].push_back(row["key"]);
+  }
+  std::string text;
+  size_t shown = 0;
+  for (const auto& [name, keys] : groups.items()) {
+    if (!text.empty()) text += "; ";
+    if (++shown > kGroupsShown) return text + "and more";
+    const size_t end = name.find('\n');
+    text += name.substr(0, end) + " " +
+            (keys.size() == 1 ? keys[0].get<std::string>() : FormatCount(keys.size()) + " rows") +
+            name.substr(end + 1);
+  }
+  return text;
+}
+
 Result<Answer> RunComparePostgres(Context* context, const CompareOptions& options) {
   // Today is the date in the machine's time zone.
   const std::string date = options.date.empty() ? FormatTime(WallUs()).substr(0, 10) : options.date;
   if (!IsDate(date)) {
     return context->WrongUsage("--date " + date + " is not a date", "such as 2026-11-24");
   }
-  for (std::string& package : context->selected.packages) {
-    ASSIGN_OR_RETURN(package, CompletePackage(context, package));
-  }
+  RETURN_IF_ERROR(CompletePackages(context));
   restore::Thresholds thresholds = restore::Thresholds::BuiltIn();
   if (const std::string& path = options.thresholds; !path.empty()) {
     ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
     ASSIGN_OR_RETURN(thresholds, restore::Thresholds::Parse(text, path));
   }
-  restore::CompareOptions comparing{.dsn = options.dsn,
-                                    .as_of = {},
-                                    .source = context->selected.source,
-                                    .packages = context->selected.packages};
-  ASSIGN_OR_RETURN(comparing.as_of, AsOf(context));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  const restore::CompareOptions comparing{options.dsn, as_of, context->selected.source,
+                                          context->selected.packages};
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   ASSIGN_OR_RETURN(
       const restore::CompareReport report,
@@ -66,11 +122,8 @@ FileState StateOf(const std::set<FileState>& files) {
 }
 
 Json FindingsJson(const std::vector<FileFinding>& findings) {
-  struct Package {
-    std::set<FileState> states;
-    Json documents;  // those that are not identical
-  };
-  std::map<std::string, Package> packages;
+  std::map<std::string, std::set<FileState>> states;  // of the files of each package
+  std::map<std::string, Json> files;                  // those that are not identical
   Json json = {{"identical", 0},
                {"differing", Json::array()},
                {"missing", Json::array()},
@@ -80,19 +133,18 @@ Json FindingsJson(const std::vector<FileFinding>& findings) {
   for (const FileFinding& file : findings) {
     const std::string state = GroupOf(file.state);
     count(&json["documents"][state]);
-    Package& package = packages[file.package];
-    package.states.insert(file.state);
+    states[file.package].insert(file.state);
     if (file.state == FileState::kIdentical) continue;
-    package.documents.push_back({{"path", JsonPath(file.path)},
-                                 {"state", state == "differing" ? "differs" : state},
-                                 {"what", file.what}});
+    files[file.package].push_back({{"path", JsonPath(file.path)},
+                                   {"state", state == "differing" ? "differs" : state},
+                                   {"what", file.what}});
   }
-  for (auto& [name, package] : packages) {
-    const FileState state = StateOf(package.states);
+  for (const auto& [name, of_files] : states) {
+    const FileState state = StateOf(of_files);
     if (state == FileState::kIdentical) {
       count(&json["identical"]);
     } else {
-      json[GroupOf(state)].push_back({{"package", name}, {"documents", package.documents}});
+      json[GroupOf(state)].push_back({{"package", name}, {"documents", files[name]}});
     }
   }
   return json;
@@ -134,6 +186,97 @@ Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& optio
 }
 
 }  // namespace
+
+Json SplitMissing(const restore::CompareReport& report, const restore::Thresholds& thresholds,
+                  const std::string& date) {
+  const Json nothing = {{"count", 0}, {"value", "0"}};
+  Json missing = {{"total", "0"},
+                  {"tender_needed", nothing},
+                  {"direct_procurement_possible", nothing},
+                  {"unknown", nothing}};
+  for (const PackageFinding& package : report.missing) {
+    static constexpr const char* kShares[] = {"unknown", "tender_needed",
+                                              "direct_procurement_possible"};  // as Procurement
+    const std::string share =
+        kShares[static_cast<size_t>(thresholds.Judge(package.value, package.category, date))];
+    for (Json* sum : {&missing["total"], &missing[share]["value"]}) {
+      if (IsDecimal(package.value)) *sum = AddDecimals(sum->get<std::string>(), package.value);
+    }
+    missing[share]["count"] = missing[share]["count"].get<uint64_t>() + 1;
+  }
+  return missing;
+}
+
+Layout NotInLog() {
+  return If("tables_not_in_log",
+            Line("not compared, because the log does not have them: {tables_not_in_log}"));
+}
+
+Json CompareJson(const restore::CompareReport& report, Json missing_value) {
+  const auto rows = [&report](uint64_t restore::TableFinding::*count) {
+    uint64_t sum = 0;
+    for (const restore::TableFinding& table : report.tables) sum += table.*count;
+    return sum;
+  };
+  const auto missing = [](const PackageFinding& package) -> Json {
+    return {{"package", package.package},   {"title", package.title},     {"value", package.value},
+            {"category", package.category}, {"rows", package.rows_total}, {"whole", true}};
+  };
+  const auto sequence = [](const restore::LowSequence& low) -> Json {
+    return {{"name", low.name.Display()}, {"needed", low.needed}, {"database", low.database}};
+  };
+  return WithBoundary(report.boundary,
+                      {{"identical", report.identical},
+                       {"differing", ListOf(report.differing, FindingJson)},
+                       {"missing", ListOf(report.missing, missing)},
+                       {"extra", ListOf(report.extra, FindingJson)},
+                       {"tables", ListOf(report.tables, TableJson)},
+                       {"tables_not_in_log", ListOf(report.tables_not_in_log, &TableName::Display)},
+                       {"sequences_behind", ListOf(report.sequences_behind, sequence)},
+                       {"rows",
+                        {{"compared", rows(&restore::TableFinding::rows)},
+                         {"identical", rows(&restore::TableFinding::identical)},
+                         {"differing", rows(&restore::TableFinding::differing)},
+                         {"missing", rows(&restore::TableFinding::missing)},
+                         {"extra", rows(&restore::TableFinding::extra)}}},
+                       {"missing_value", std::move(missing_value)}});
+}
+
+std::string CompareText(const Json& json) {
+  Json packages = Json::array();
+  for (const char* state : {"missing", "differing", "extra"}) {
+    for (const Json& package : json[state]) {
+      packages.emplace_back(package).update({{"state", state}, {"what", WhatOf(package)}});
+    }
+  }
+  const Layout table = Rows(
+      "PACKAGE {package} | STATE {state} | TITLE {title} | VALUE {value:rupiah} | "
+      "WHAT {what}");
+  const Layout rest = Stack({
+      Each("tables",
+           Stack(
+               {If("absent", Line("table {name} is not in the database")),
+                If("columns_missing", Line("table {name} lacks columns: {columns_missing}")),
+                If("columns_extra",
+                   Line("table {name} has columns that the log does not know: {columns_extra}"))})),
+      NotInLog(),
+      Each("sequences_behind",
+           Line("sequence {name} is at {database}, and would give out numbers again "
+                "up to {needed}")),
+      Line(std::string("identical {identical}, differing {differing:size}, missing {missing:size}, "
+                       "extra {extra:size} packages; {rows.compared} rows compared, as of ") +
+           kBoundary),
+      If("missing",
+         Line("missing value {missing_value.total:rupiah}\n"
+              "  tender needed                {missing_value.tender_needed.count} packages, "
+              "{missing_value.tender_needed.value:rupiah}\n"
+              "  direct procurement possible  {missing_value.direct_procurement_possible.count} "
+              "packages, {missing_value.direct_procurement_possible.value:rupiah}\n"
+              "  category or value unknown    {missing_value.unknown.count} packages, "
+              "{missing_value.unknown.value:rupiah}")),
+  });
+  return table(packages) + rest(json);
+}
 
 void AddCompareCommands(CommandLine* line) {
   const auto o = std::make_shared<CompareOptions>();

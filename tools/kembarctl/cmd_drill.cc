@@ -1,19 +1,265 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_drill.cc — `drill run` and `drill list`: test restores, whose results are recorded in the
 // log. `recovery`: what could be restored of each log if its primary site were lost now.
+#include <absl/strings/str_join.h>
+#include <fmt/core.h>
+
 #include <algorithm>
+#include <cmath>
 #include <cstdlib>
+#include <filesystem>
+#include <optional>
 #include <set>
 
+#include "node/service/config_file.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/items.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/drill.h"
 #include "tools/kembarctl/status_view.h"
+#include "tools/postgres/scratch.h"
+#include "tools/restore/compare.h"
+#include "tools/restore/restore.h"
 
 namespace kembar::ctl {
 namespace {
+
+namespace fs = std::filesystem;
+
+constexpr size_t kTroublesMax = 20;
+// The drill restores as this plain role, so it leaves out what a real restore would leave out.
+constexpr char kOwner[] = "kembar_drill";
+constexpr uint64_t kServerBytes = uint64_t{256} << 20;
+
+struct DrillOptions {
+  std::string config;
+  std::string directory;  // where it restores to; it needs room for twice the log
+  std::string programs;   // of the PostgreSQL server; empty: of the newest that is installed
+  bool due = false;       // run only the drills that are due; the timer sets this
+};
+
+// Errors after which it is not known whether the log can be restored.
+bool SaysNothing(const Status& status) {
+  const Code code = status.code();
+  return code == Code::kUnavailable || code == Code::kTimeout || code == Code::kFull ||
+         code == Code::kIo || code == Code::kCancelled;
+}
+
+// As psql -At prints it.
+std::string TextOf(const postgres::Rows& rows) {
+  return absl::StrJoin(rows, "\n", [](std::string* text, const auto& row) {
+    for (const postgres::Value& value : row)
+      *text += (&value == &row.front() ? "" : "|") + postgres::Text(value);
+  });
+}
+
+// Restores the copy of the site that --at names into a temporary database and directory, compares
+// them with the log, and deletes them.
+class Driller {
+ public:
+  Driller(Context* context, const DrillOptions& options) : context_(context), options_(options) {}
+
+  // Errors are part of the result.
+  Drill Run() {
+    const int64_t start_ns = MonoNs();
+    Status status = Prepare();
+    const bool prepared = status.ok();
+    if (prepared && database_) status = RestoreRows(*database_).Prepend(database_->source);
+    if (status.ok()) status = RestoreFiles().Prepend("documents");
+    drill_.seconds = SecondsSince(start_ns);
+    if (prepared) CheckLimits();
+    if (status.ok()) return drill_;
+    const bool failed = drill_.result == DrillResult::kFailed || (prepared && !SaysNothing(status));
+    drill_.result = failed ? DrillResult::kFailed : DrillResult::kImpossible;
+    drill_.troubles.insert(drill_.troubles.begin(), status.ToString());
+    return drill_;
+  }
+
+ private:
+  // Prepares everything that the drill needs. A failure here says nothing about the log.
+  Status Prepare() {
+    ASSIGN_OR_RETURN(config_, ReadDrillConfig(options_.config));
+    RETURN_IF_ERROR(context_->Open());
+    const std::string& name = context_->log();
+    const client::NodeView* const node = context_->cluster()->Find(drill_.site);
+    const v1::LogStatus* const status = node == nullptr ? nullptr : node->Log(name);
+    if (status == nullptr) {
+      return {Code::kUnavailable, drill_.site + " does not answer, or does not hold " + name};
+    }
+    RETURN_IF_ERROR(CheckRoom(status->stored_bytes()));
+    const LogView view = MakeLogView(context_->cluster()->nodes(), name);
+    ASSIGN_OR_RETURN(log_, OpenLog(context_));
+    // Restore rows and documents as of the same index, even if new records arrive meanwhile.
+    drill_.as_of = status->commit_index();
+    context_->selected.as_of = std::to_string(drill_.as_of);
+    RETURN_IF_ERROR(FindDatabase(view));
+    for (const NodeRow& row : view.nodes) {
+      if (row.name == drill_.site) moment_us_ = row.data_to_us.value_or(drill_.time_us);
+    }
+    std::string programs = database_ ? options_.programs : "";
+    if (database_ && programs.empty()) {
+      ASSIGN_OR_RETURN(programs, postgres::FindServerPrograms());
+    }
+    ASSIGN_OR_RETURN(scratch_, postgres::Scratch::Make(options_.directory, programs));
+    return {};
+  }
+
+  void CheckLimits() {
+    const int64_t age_ms = (drill_.time_us - moment_us_) / 1'000;
+    drill_.age_seconds = static_cast<double>(std::max<int64_t>(age_ms, 0)) / 1000;
+    const auto limit = [this](const std::string& what, double value, int64_t allowed) {
+      if (allowed == 0 || value <= static_cast<double>(allowed)) return;
+      AddTrouble(fmt::format("{} {:.0f} s, and {} are allowed", what, std::floor(value), allowed));
+    };
+    limit("restoring took", drill_.seconds, config_.seconds_max);
+    limit("the age of the restored moment was", drill_.age_seconds, config_.age_seconds_max);
+    if (troubles_ <= kTroublesMax) return;
+    drill_.troubles.push_back(fmt::format("and {} more", troubles_ - kTroublesMax));
+  }
+
+  Status FindDatabase(const LogView& view) {
+    Result<restore::Boundary> newest =
+        restore::FindBoundary(log_.get(), restore::AtIndex(drill_.as_of), "");
+    if (newest.status().code() == Code::kNotFound) return {};
+    RETURN_IF_ERROR(newest.status());
+    for (const v1::SourceStatus& source : view.sources) {
+      if (source.retired() && source.source() == newest->source) return {};
+    }
+    database_ = *std::move(newest);
+    return {};
+  }
+
+  void AddTrouble(std::string text) {
+    drill_.result = DrillResult::kFailed;
+    if (++troubles_ <= kTroublesMax) drill_.troubles.push_back(std::move(text));
+  }
+
+  // A full disk would also stop the node, if its data is on that disk.
+  Status CheckRoom(uint64_t stored_bytes) const {
+    std::error_code error;
+    const fs::space_info space = fs::space(options_.directory, error);
+    if (error) return {Code::kIo, options_.directory + ": " + error.message()};
+    const uint64_t needed = 2 * stored_bytes + kServerBytes;
+    if (space.available >= needed) return {};
+    return {Code::kFull,
+            options_.directory + " has " + BytesText(space.available, ReaderLanguage()) +
+                " free, and " + BytesText(needed, ReaderLanguage()) + " are needed",
+            "--dir names another directory"};
+  }
+
+  // ---- Rows ----
+
+  // Creates a database for kOwner, and the source's roles, because policies refer to them.
+  Status MakeDatabase(const std::string& source, const restore::Captured& captured) {
+    ASSIGN_OR_RETURN(const auto server,
+                     postgres::Connection::Open(
+                         {.dsn = scratch_->Dsn(postgres::Scratch::kSuperuser, "postgres")}));
+    std::set<std::string> roles = {kOwner};
+    for (const restore::SchemaObject& role : restore::SplitSchema(captured.pre_data).roles) {
+      if (role.sql.starts_with("CREATE ROLE ")) roles.insert(role.name);
+    }
+    ASSIGN_OR_RETURN(const postgres::Rows known, server->Query("SELECT rolname FROM pg_roles"));
+    for (const auto& row : known) roles.erase(postgres::Text(row[0]));
+    for (const std::string& role : roles) {
+      RETURN_IF_ERROR(server->Execute("CREATE ROLE " + postgres::QuoteIdent(role) +
+                                      (role == kOwner ? " LOGIN" : "")));
+    }
+    return server->Execute("CREATE DATABASE " + postgres::QuoteIdent(source) + " OWNER " + kOwner);
+  }
+
+  Status RestoreRows(const restore::Boundary& boundary) {
+    const std::string& source = boundary.source;
+    ASSIGN_OR_RETURN(const restore::Captured captured, restore::ReadCaptured(log_.get(), boundary));
+    RETURN_IF_ERROR(MakeDatabase(source, captured));
+    moment_us_ = std::min(moment_us_, boundary.time_us);
+    const std::string dsn = scratch_->Dsn(kOwner, source);
+    const auto on_refused = [this](const restore::Refused& refused) {
+      AddTrouble((refused.not_valid ? "rows violate " : refused.object.type + " ") +
+                 refused.object.name + ": " + refused.reason);
+      return Status();
+    };
+    const v1::AsOf as_of = restore::AtIndex(boundary.index);
+    const restore::RestoreOptions rules{
+        .dsn = dsn, .as_of = as_of, .source = source, .on_refused = on_refused};
+    ASSIGN_OR_RETURN(
+        const auto restored,
+        restore::RestoreDatabase(log_.get(), rules, ShowProgress("restore " + source)));
+    for (const TableName& table : restored.incomplete) {
+      AddTrouble("table " + table.Display() + " was not captured completely at that moment");
+    }
+    RETURN_IF_ERROR(CompareRows({.dsn = dsn, .as_of = as_of, .source = source}));
+    return Ask(dsn);
+  }
+
+  Status CompareRows(const restore::CompareOptions& what) {
+    ASSIGN_OR_RETURN(const auto report,
+                     restore::Compare(log_.get(), what, ShowProgress("compare " + what.source)));
+    for (const restore::TableFinding& table : report.tables) {
+      drill_.rows += table.rows;
+      if (table.Equal()) continue;
+      AddTrouble(
+          fmt::format("table {} is not as in the log: {} rows are missing, {} differ, {} are extra",
+                      table.name.Display(), table.missing, table.differing, table.extra));
+    }
+    for (const restore::LowSequence& sequence : report.sequences_behind) {
+      AddTrouble("sequence " + sequence.name.Display() + " would give out numbers again");
+    }
+    return {};
+  }
+
+  Status Ask(const std::string& dsn) {
+    ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
+    RETURN_IF_ERROR(restore::FindNames(connection.get()));
+    for (const DrillCheck& check : config_.checks) {
+      if (!check.log.empty() && check.log != context_->log()) continue;
+      const Result<postgres::Rows> rows = connection->Query(check.sql);
+      const std::string answer = rows.ok() ? TextOf(*rows) : rows.status().message();
+      if (rows.ok() && answer == check.expect) continue;
+      AddTrouble(check.sql + " gives " + answer + ", not " + check.expect);
+    }
+    return {};
+  }
+
+  // ---- Documents ----
+
+  // Restores only from this site, because the other one may be lost.
+  Status RestoreFiles() {
+    ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context_));
+    documents::Fetcher fetcher(context_->log(), {found.node});
+    const std::string directory = scratch_->directory() + "/documents";
+    ASSIGN_OR_RETURN(const auto report, documents::RestoreDocuments(
+                                            &fetcher, found.documents, directory, {.sync = false},
+                                            ShowProgress("restore documents")));
+    std::set<std::string> told;
+    for (const auto* troubles : {&report.missing, &report.refused, &found.unreadable}) {
+      for (const documents::Trouble& trouble : *troubles) {
+        AddTrouble("document " + JsonPath(trouble.path) + ": " + trouble.why);
+        told.insert(trouble.path);
+      }
+    }
+    ASSIGN_OR_RETURN(const auto findings,
+                     documents::CompareDocuments(found.documents, directory, true,
+                                                 ShowProgress("compare documents")));
+    for (const documents::FileFinding& file : findings) {
+      if (file.state == documents::FileState::kIdentical) {
+        ++drill_.files;
+      } else if (!told.contains(file.path)) {
+        AddTrouble("document " + JsonPath(file.path) + " is not as in the log: " + file.what);
+      }
+    }
+    return {};
+  }
+
+  Context* const context_;
+  const DrillOptions& options_;
+  Drill drill_{.site = context_->selected.at, .time_us = WallUs()};
+  DrillConfig config_;
+  std::unique_ptr<restore::LogReader> log_;
+  std::optional<restore::Boundary> database_;
+  std::unique_ptr<postgres::Scratch> scratch_;
+  int64_t moment_us_ = 0;  // up to which everything was restored
+  uint64_t troubles_ = 0;  // also those that are not named
+};
 
 Layout ShowDrills() {
   return Stack({Rows("BEGAN {time:time} | SITE {site} | RESULT {result:word} | SECONDS {seconds} | "
@@ -33,10 +279,9 @@ Result<std::string> SiteToTry(Context* context) {
 
 // Runs the drill, and records the result in the log, where all sites see it.
 Result<Json> DrillAndRecord(Context* context, const DrillOptions& options) {
-  ASSIGN_OR_RETURN(const std::string site, SiteToTry(context));
-  const Drill drill = RunDrill(context, options, site);
-  const Result<v1::AppendResponse> recorded = context->Append(
-      client::MakeDraft(v1::RECORD_KIND_PUT, kNoPackage, DrillItem(site), EncodeDrill(drill)));
+  ASSIGN_OR_RETURN(context->selected.at, SiteToTry(context));
+  const Drill drill = Driller(context, options).Run();
+  const auto recorded = context->Put(kNoPackage, DrillItem(drill.site), EncodeDrill(drill));
   RETURN_IF_ERROR(recorded.status().Prepend("the drill " + std::string(DrillWord(drill.result)) +
                                             ", but cannot be recorded"));
   return DrillJson(drill);
@@ -85,36 +330,29 @@ Result<Answer> RunDueDrills(Context* context, const DrillOptions& options) {
 
 Result<Answer> RunDrillRun(Context* context, const DrillOptions& options) {
   if (options.due) return RunDueDrills(context, options);
-  ASSIGN_OR_RETURN(Json drill, DrillAndRecord(context, options));
-  const int code = CodeOf(drill);
-  return Answer{
-      std::move(drill),
-      Stack({Line("The drill: {result:word}."),
-             If("as_of", Line("From {site}, {rows} rows and {files} files were restored and "
-                              "compared in {seconds} s.\n"
-                              "The restored moment was {age_seconds} s old.")),
-             Each("troubles", Line("- {}"))}),
-      code};
+  ASSIGN_OR_RETURN(const Json drill, DrillAndRecord(context, options));
+  const Layout restored = Line(
+      "From {site}, {rows} rows and {files} files were restored and compared in {seconds} s.\n"
+      "The restored moment was {age_seconds} s old.");
+  return Answer{drill,
+                Stack({Line("The drill: {result:word}."), If("as_of", restored),
+                       Each("troubles", Line("- {}"))}),
+                CodeOf(drill)};
 }
 
 Result<Answer> RunDrillList(Context* context) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  std::vector<std::pair<uint64_t, Drill>> drills;
+  std::map<uint64_t, Json, std::greater<>> drills;  // by index, the newest first
   const restore::ItemQuery query{.package = kNoPackage,
                                  .item_prefix = kDrillPrefix,
                                  .versions_max = restore::kAllVersions,
                                  .with_payload = true};
   RETURN_IF_ERROR(log->List(query, [&drills](const restore::Version& version) {
-    drills.emplace_back(version.index, DecodeDrill(version.payload, version.time_us));
+    drills[version.index] = DrillJson(DecodeDrill(version.payload, version.time_us));
+    drills[version.index]["index"] = version.index;
     return Status::Ok();
   }));
-  std::ranges::sort(drills, std::greater{}, &std::pair<uint64_t, Drill>::first);
-  Json list = Json::array();
-  for (const auto& [index, drill] : drills) {
-    list.push_back(DrillJson(drill));
-    list.back()["index"] = index;
-  }
-  return Answer{std::move(list), ShowDrills()};
+  return Answer{ListOf(drills, [](const auto& drill) { return drill.second; }), ShowDrills()};
 }
 
 // ---- recovery ----------------------------------------------------------------------------------
@@ -133,12 +371,11 @@ Result<int64_t> FirstMoment(client::Cluster* cluster, const client::NodeView& no
   return first_us == 0 ? status.begun_us() : first_us;
 }
 
-// The site with the newest data if the primary were lost. Null: no other site answers.
-const NodeRow* BestOther(const LogView& view) {
-  const NodeRow* best = nullptr;
+// The site with the newest data if the primary were lost. An empty row: no other site answers.
+NodeRow BestOther(const LogView& view) {
+  NodeRow best;
   for (const NodeRow& row : view.nodes) {
-    if (!row.counts || row.name == view.primary || !row.data_to_us) continue;
-    if (best == nullptr || *row.data_to_us > *best->data_to_us) best = &row;
+    if (row.counts && row.name != view.primary && row.data_to_us > best.data_to_us) best = row;
   }
   return best;
 }
@@ -163,22 +400,21 @@ Result<Json> RecoveryOf(client::Cluster* cluster, const std::string& log, const 
   if (reader == nullptr || reader->Log(log) == nullptr) reader = cluster->BestReader(log);
   if (reader == nullptr) return Status(Code::kUnavailable, "no reachable node holds it");
   ASSIGN_OR_RETURN(const int64_t from_us, FirstMoment(cluster, *reader, *reader->Log(log)));
-  const NodeRow* const other = BestOther(view);
-  const int64_t unprotected_ms =
-      other == nullptr ? 0 : std::max<int64_t>(WallUs() - *other->data_to_us, 0) / 1'000;
+  const NodeRow other = BestOther(view);
+  const int64_t to_us = other.data_to_us.value_or(0);
+  const int64_t unprotected_ms = std::max<int64_t>(WallUs() - to_us, 0) / 1'000;
   const Drill& last = view.drills.last;
   return Json{
       {"log", log},
-      {"site", other == nullptr ? Json() : Json(other->name)},
+      {"site", OrNull(to_us != 0, other.name)},
       {"from", JsonTime(from_us)},
-      {"to", other == nullptr ? Json() : Json(JsonTime(*other->data_to_us))},
-      {"unprotected_seconds",
-       other == nullptr ? Json() : Json(static_cast<double>(unprotected_ms) / 1000)},
-      {"age_seconds_max", config.age_seconds_max == 0 ? Json() : Json(config.age_seconds_max)},
-      {"restore_seconds", last.as_of == 0 ? Json() : Json(last.seconds)},
-      {"restore_seconds_max", config.seconds_max == 0 ? Json() : Json(config.seconds_max)},
+      {"to", TimeOrNull(to_us)},
+      {"unprotected_seconds", OrNull(to_us != 0, static_cast<double>(unprotected_ms) / 1000)},
+      {"age_seconds_max", OrNull(config.age_seconds_max != 0, config.age_seconds_max)},
+      {"restore_seconds", OrNull(last.as_of != 0, last.seconds)},
+      {"restore_seconds_max", OrNull(config.seconds_max != 0, config.seconds_max)},
       {"room_days", RoomOf(cluster->nodes(), log)},
-      {"drill", last.time_us == 0 ? Json() : DrillJson(last)}};
+      {"drill", OrNull(last.time_us != 0, DrillJson(last))}};
 }
 
 Result<Answer> RunRecovery(Context* context) {
@@ -203,6 +439,29 @@ Result<Answer> RunRecovery(Context* context) {
 }
 
 }  // namespace
+
+Result<DrillConfig> ReadDrillConfig(const std::string& file) {
+  DrillConfig config;
+  std::error_code error;
+  if (file.empty() && !fs::exists(kDrillConfig, error)) return config;
+  const std::string path = file.empty() ? kDrillConfig : file;
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
+  ASSIGN_OR_RETURN(const ConfigFile toml,
+                   ConfigFile::Parse(text, path, {"[drill]", "[[drill_check]]"}));
+  RETURN_IF_ERROR(toml.One("drill").Read(
+      {{"every_days", &config.every_days, Between(1, 365), "how often the mirror tries a restore"},
+       {"seconds_max", &config.seconds_max, Between(0, INT64_MAX), "how long it may take"},
+       {"age_seconds_max", &config.age_seconds_max, Between(0, INT64_MAX),
+        "how old the restored moment may be"}}));
+  for (const ConfigSection& section : toml.All("drill_check")) {
+    DrillCheck& check = config.checks.emplace_back();
+    RETURN_IF_ERROR(
+        section.Read({{"sql", &check.sql, kNotEmpty, "a query", "SELECT count(*) > 100 FROM paket"},
+                      {"expect", &check.expect, kAnyText, "its answer"},
+                      {"log", &check.log, kAnyText, "only of this log"}}));
+  }
+  return config;
+}
 
 void AddDrillCommands(CommandLine* line) {
   const auto o = std::make_shared<DrillOptions>();

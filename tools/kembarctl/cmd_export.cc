@@ -40,7 +40,7 @@ Status CopyRecords(client::NodeStubs* node, const std::string& log, LogCopy* cop
 // Copies the contents of documents. Skips chunks that the node itself lacks.
 Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy) {
   const std::vector<Digest> missing = copy->Missing();
-  const Progress progress = ShowProgress("documents");
+  const ProgressFn progress = ShowProgress("documents");
   for (size_t next = 0; next < missing.size();) {
     const size_t count = std::min(kChunksAtOnce, missing.size() - next);
     Status added;

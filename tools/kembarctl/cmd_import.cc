@@ -189,7 +189,7 @@ v1::Draft ToDraft(const import::Draft& row, bool manual, const KnownVersions& kn
 }
 
 Status AppendFile(Context* context, const ImportOptions& options, const import::ImportFile& file,
-                  KnownVersions* known, Totals* totals, const Progress& progress) {
+                  KnownVersions* known, Totals* totals, const ProgressFn& progress) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
   documents::Uploader uploader(follower, {.timeout = context->timeout()}, /*stop=*/{});
   client::Appender appender(context->cluster(),
@@ -238,7 +238,7 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) {
     totals.read += file.rows;
     totals.rejected.insert(totals.rejected.end(), file.rejected.begin(), file.rejected.end());
   }
-  Progress progress = ShowProgress("import");
+  ProgressFn progress = ShowProgress("import");
   for (const import::ImportFile& file : files) {
     const Status status = AppendFile(context, options, file, &known, &totals, progress);
     RETURN_IF_ERROR(

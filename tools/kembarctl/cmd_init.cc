@@ -109,12 +109,6 @@ Status AskFor(const Context& context, const std::string& question, const char* o
   return {Code::kInvalid, std::string(option) + " is missing", "see kembarctl init --help"};
 }
 
-std::string HostName() {
-  std::string name(256, '\0');
-  if (::gethostname(name.data(), name.size() - 1) != 0) return {};
-  return name.substr(0, name.find_first_of(std::string(".\0", 2)));
-}
-
 // The first address that other machines can reach, with Kembar's port.
 std::string OwnAddress() {
   ifaddrs* all = nullptr;
@@ -139,7 +133,8 @@ std::string IfThere(const char* path, const char* answer) {
 }
 
 Status AskAll(Context* context, InitOptions* site) {
-  RETURN_IF_ERROR(AskFor(*context, "This site", "--site", HostName(), &site->site));
+  const std::string host = HostName().substr(0, HostName().find('.'));
+  RETURN_IF_ERROR(AskFor(*context, "This site", "--site", host, &site->site));
   RETURN_IF_ERROR(AskFor(*context, "Domain of its institution", "--institution",
                          site->site + ".go.id", &site->institution));
   RETURN_IF_ERROR(AskFor(*context, "Address for the other site (HOST:PORT)", "--address",

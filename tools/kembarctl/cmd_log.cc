@@ -5,7 +5,6 @@
 #include "replicator/base/config_text.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/items.h"
 #include "tools/import/import.h"
 #include "tools/kembarctl/commands.h"
 
@@ -195,8 +194,7 @@ Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
   draft.set_title(options.title);
   draft.set_value(options.value);
   draft.set_unit(options.unit);
-  const std::string source =
-      options.source.empty() ? kPersonSource + Context::Actor() : options.source;
+  const std::string source = options.source.empty() ? Context::OwnSource() : options.source;
   ASSIGN_OR_RETURN(const v1::AppendResponse answer,
                    context->Append(std::move(draft), source, options.position));
   return Answer{{{"index", answer.index()},
@@ -265,24 +263,24 @@ Result<Member> ParseMember(std::string_view text) {
 void AddLogCommands(CommandLine* line) {
   const auto c = std::make_shared<ConfigOptions>();
   const auto r = std::make_shared<RecordOptions>();
-  const auto add_protection = [c](CommandLine& command) {
-    command
-        .Option("--mode", &c->mode, "Protection mode (a new log: max-protection)",
-                {.choices = {"max-protection", "max-availability", "max-performance"}})
+  const auto add_protection = [line, c] {
+    line->Option("--mode", &c->mode, "Protection mode (a new log: max-protection)",
+                 {.choices = {"max-protection", "max-availability", "max-performance"}})
         .Option("--sync-mirrors", &c->sync_mirrors,
                 "Mirrors that must hold a record before it is acknowledged (a new log: 1)",
                 {.min = 1, .max = 1'000})
         .Option("--solo-after", &c->solo_after_s,
                 "max-availability: seconds until the primary works alone (a new log: 30)",
-                {.min = 1, .max = 86'400});
+                {.min = 1, .max = 86'400})
+        .Shared({"--reason"});
   };
   line->Add("log", "List the logs, read one, create or remove one");
-  add_protection(line->Add("log create", "Create a log on a primary and its mirrors", RunCreate, c)
-                     .Option("id", &c->log, "The log's name, such as lpse-tebo", kRequired)
-                     .Option("--primary", &c->primary, "NAME=HOST:PORT", kRequired)
-                     .Option("--mirror", &c->mirrors, "NAME=HOST:PORT; may be repeated",
-                             {.required = true, .one_value = true})
-                     .Shared({"--reason"}));
+  line->Add("log create", "Create a log on a primary and its mirrors", RunCreate, c)
+      .Option("id", &c->log, "The log's name, such as lpse-tebo", kRequired)
+      .Option("--primary", &c->primary, "NAME=HOST:PORT", kRequired)
+      .Option("--mirror", &c->mirrors, "NAME=HOST:PORT; may be repeated",
+              {.required = true, .one_value = true});
+  add_protection();
   line->Add("log read", "Print committed records, one JSON object each", RunRead, r)
       .Option("--from", &r->from, "First index")
       .Option("--to", &r->to, "Last index (default: the last committed)")
@@ -300,11 +298,10 @@ void AddLogCommands(CommandLine* line) {
               "Its position, which must grow; a repeated one is not appended (default: the clock)",
               {.min = 1, .needs = "--source"});
   line->Add("config", "Change a log's protection while it runs");
-  add_protection(line->Add("config set", "Change the protection mode and its numbers", RunSet, c)
-                     .Shared({"--reason"}));
+  line->Add("config set", "Change the protection mode and its numbers", RunSet, c);
+  add_protection();
   line->Add("member", "Add a mirror to a log, or remove one");
-  line->Add("member add", "Add a mirror; it counts as soon as it holds all records", RunAddMember,
-            c)
+  line->Add("member add", "Add a mirror; it counts when it holds all records", RunAddMember, c)
       .Option("member", &c->member, "NAME=HOST:PORT", kRequired)
       .Shared({"--reason"});
   line->Add("member remove", "Remove a mirror", RunRemoveMember, c)

@@ -2,6 +2,7 @@
 // cmd_restore.cc — `restore postgres`, `restore documents`, `sink promote` and `cut list`: restore
 // data from the log, as it was at any moment.
 #include <fstream>
+#include <functional>
 #include <set>
 
 #include "tools/documents/directory_sink.h"
@@ -18,7 +19,7 @@ namespace {
 constexpr char kTrustSchemaHelp[] =
     "Work as a superuser: functions in the captured schema can then do anything on the server";
 
-struct RestoreOptions {
+struct TargetOptions {
   std::string dsn, dir;
   std::vector<std::string> tables;
   std::string left_out = "kembar-left-out.sql";
@@ -30,45 +31,44 @@ struct RestoreOptions {
 
 Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | WHY {reason}"); }
 
-// Writes what the server refused to an SQL file, which can be run after the causes are fixed.
+// Collects what the server refused, and writes its SQL to a file that can be run after the causes
+// are fixed.
 class LeftOut {
  public:
-  LeftOut(std::string path, bool strict) : path_(std::move(path)), strict_(strict) {}
+  explicit LeftOut(const TargetOptions& options)
+      : path_(options.left_out), strict_(options.strict) {}
 
-  Status Add(const restore::Refused& refused) {
+  Status operator()(const restore::Refused& refused) {
     const std::string what = refused.object.type + " " + refused.object.name;
     if (strict_) {
-      return Status(Code::kPrecondition, what + ": " + refused.reason,
-                    "without --strict, everything else is restored");
+      return {Code::kPrecondition, what + ": " + refused.reason,
+              "without --strict, everything else is restored"};
     }
-    const Json entry = {
-        {"type", refused.object.type}, {"name", refused.object.name}, {"reason", refused.reason}};
-    if (refused.not_valid) {
-      not_valid_.push_back(entry);
-      return {};
+    Json& list = refused.not_valid ? not_valid_ : list_;
+    if (refused.not_valid || ++count_ <= kListed) {
+      list.push_back({{"type", refused.object.type},
+                      {"name", refused.object.name},
+                      {"reason", refused.reason}});
     }
-    ++count_;
-    if (list_.size() < kListed) list_.push_back(entry);
+    if (refused.not_valid) return {};
     if (!file_.is_open()) file_.open(path_);
-    file_ << "-- " << what << "\n-- " << refused.reason << "\n" << refused.object.sql << "\n";
-    file_.flush();
-    return {};  // a write error must not stop the restore; see Trouble
+    file_ << "-- " << what << "\n-- " << refused.reason << "\n" << refused.object.sql << std::endl;
+    return {};  // a write error must not stop the restore; AddTo reports it
   }
 
-  void Show(Json* json) const {
-    (*json)["left_out"] = list_;
-    (*json)["left_out_file"] = file_.is_open() && file_ ? Json(path_) : Json();
-    (*json)["not_valid"] = not_valid_;
-  }
-  Status Trouble() const {
-    if (count_ == 0) return {};
-    const std::string first = list_[0]["name"].get<std::string>();
-    return Status(Code::kDiverged,
-                  "restore: everything else is in the database, but the server refused " +
-                      FormatCount(count_) + " parts, such as " + first + ": " +
-                      list_[0]["reason"].get<std::string>(),
-                  file_ ? "fix the causes, then run " + path_ + " with psql"
-                        : "their SQL cannot be written to " + path_ + ", see --left-out");
+  Answer AddTo(Answer answer) const {
+    answer.json["left_out"] = list_;
+    answer.json["left_out_file"] = OrNull(file_.is_open() && file_, path_);
+    answer.json["not_valid"] = not_valid_;
+    if (count_ == 0) return answer;
+    answer.trouble =
+        Status(Code::kDiverged,
+               "restore: everything else is in the database, but the server refused " +
+                   FormatCount(count_) + " parts, such as " + list_[0]["name"].get<std::string>() +
+                   ": " + list_[0]["reason"].get<std::string>(),
+               file_ ? "fix the causes, then run " + path_ + " with psql"
+                     : "their SQL cannot be written to " + path_ + ", see --left-out");
+    return answer;
   }
 
  private:
@@ -88,42 +88,37 @@ Json TablesJson(const std::map<TableName, uint64_t>& tables) {
   });
 }
 
-Json RestoredJson(const restore::Restored& restored, double seconds) {
-  Json json;
-  SetBoundary(restored.boundary, &json);
-  json["tables"] = TablesJson(restored.rows.tables);
-  json["sequences"] = restored.sequences;
-  json["large_objects"] = restored.large_objects;
-  json["left_out_columns"] = ListOf(restored.rows.left_out_columns, [](const auto& left) -> Json {
-    const auto& [column, rows] = left;
-    return {{"table", column.first.Display()}, {"column", column.second}, {"rows", rows}};
-  });
-  json["left_out_tables"] = TablesJson(restored.rows.left_out_tables);
-  json["incomplete_tables"] =
-      ListOf(restored.incomplete, [](const TableName& table) { return table.Display(); });
-  json["seconds"] = seconds;
-  return json;
+Json ColumnJson(const std::pair<const std::pair<TableName, std::string>, uint64_t>& left_out) {
+  const auto& [column, rows] = left_out;
+  return {{"table", column.first.Display()}, {"column", column.second}, {"rows", rows}};
 }
 
-Result<Answer> RestoreDatabase(Context* context, const RestoreOptions& options,
+Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                                const v1::AsOf& as_of) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  LeftOut left_out(options.left_out, options.strict);
+  LeftOut left_out(options);
+  const restore::RestoreOptions rules{.dsn = options.dsn,
+                                      .as_of = as_of,
+                                      .source = context->selected.source,
+                                      .roles = options.roles,
+                                      .trust_schema = options.trust_schema,
+                                      .on_refused = std::ref(left_out)};
   ASSIGN_OR_RETURN(
       const restore::Restored restored,
-      restore::RestoreDatabase(
-          log.get(),
-          {.dsn = options.dsn,
-           .as_of = as_of,
-           .source = context->selected.source,
-           .roles = options.roles,
-           .trust_schema = options.trust_schema,
-           .on_refused = [&](const restore::Refused& refused) { return left_out.Add(refused); }},
-          ShowProgress("restore"))
-          .Prepend("restore"));
-  Json json = RestoredJson(restored, SecondsSince(start_ns));
-  left_out.Show(&json);
+      restore::RestoreDatabase(log.get(), rules, ShowProgress("restore")).Prepend("restore"));
+  const Json counts = {{"tables", TablesJson(restored.rows.tables)},
+                       {"sequences", restored.sequences},
+                       {"large_objects", restored.large_objects},
+                       {"left_out_columns", ListOf(restored.rows.left_out_columns, ColumnJson)},
+                       {"left_out_tables", TablesJson(restored.rows.left_out_tables)},
+                       {"incomplete_tables", ListOf(restored.incomplete, &TableName::Display)},
+                       {"seconds", SecondsSince(start_ns)}};
+  const Layout layout = Stack({Rows("tables", "TABLE {name} | ROWS {rows}"), ShowLeftOut(),
+                               Line(std::string("restored as of ") + kBoundary +
+                                    ": {tables:size} tables, {sequences} sequences, "
+                                    "{large_objects} large objects, in {seconds} s")});
+  Answer answer = left_out.AddTo({WithBoundary(restored.boundary, counts), layout});
   const Layout warnings = Stack(
       {Each("left_out_columns",
             Line("warning: table {table} has no column {column} any more: it is left out of {rows} "
@@ -134,17 +129,12 @@ Result<Answer> RestoreDatabase(Context* context, const RestoreOptions& options,
           Line("warning: rows may be missing in {incomplete_tables}: the capture had not read them "
                "yet at that moment")),
        Each("not_valid", Line("warning: rows violate {name}: it is restored as NOT VALID"))});
-  Note(warnings(json));
+  Note(warnings(answer.json));
   if (context->globals.output != "json") {
     Note("documents of that moment: kembarctl restore documents --to DIR --as-of " +
          std::to_string(restored.boundary.index));
   }
-  return Answer{std::move(json),
-                Stack({Rows("tables", "TABLE {name} | ROWS {rows}"), ShowLeftOut(),
-                       Line(std::string("restored as of ") + kBoundary +
-                            ": {tables:size} tables, {sequences} sequences, {large_objects} large "
-                            "objects, in {seconds} s")}),
-                kExitOk, left_out.Trouble()};
+  return answer;
 }
 
 Json NotesJson(const std::vector<restore::RowNote>& notes) {
@@ -157,9 +147,7 @@ Json NotesJson(const std::vector<restore::RowNote>& notes) {
 }
 
 Json RepairedJson(const restore::RepairReport& report, double seconds) {
-  Json json;
-  SetBoundary(report.boundary, &json);
-  json["tables"] = ListOf(report.tables, [](const auto& repaired) -> Json {
+  const Json tables = ListOf(report.tables, [](const auto& repaired) -> Json {
     const auto& [name, table] = repaired;
     return {{"name", name.Display()},
             {"inserted", table.inserted},
@@ -167,18 +155,17 @@ Json RepairedJson(const restore::RepairReport& report, double seconds) {
             {"deleted", table.deleted},
             {"unchanged", table.unchanged}};
   });
-  json["refused"] = NotesJson(report.refused);
-  json["deleted_in_log"] = NotesJson(report.deleted_in_log);
-  json["sequences_raised"] = report.sequences_raised;
-  json["seconds"] = seconds;
-  return json;
+  return WithBoundary(report.boundary, {{"tables", tables},
+                                        {"refused", NotesJson(report.refused)},
+                                        {"deleted_in_log", NotesJson(report.deleted_in_log)},
+                                        {"sequences_raised", report.sequences_raised},
+                                        {"seconds", seconds}});
 }
 
 Layout ShowNotes(const std::string& path, const std::string& title) {
-  return If(
-      path,
-      Stack({Line(title),
-             Rows(path, "PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}")}));
+  const Layout notes =
+      Rows(path, "PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}");
+  return If(path, Stack({Line(title), notes}));
 }
 
 Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& options) {
@@ -190,13 +177,11 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
   const Layout deleted =
       ShowNotes("deleted_in_log", "Deleted in the log, but still in the database (they stay):");
   if (report.refused.empty()) {
-    return Answer{
-        std::move(json),
-        Stack({deleted,
-               Rows("tables",
-                    "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED {deleted} | "
-                    "UNCHANGED {unchanged}"),
-               Line(std::string("repaired as of ") + kBoundary + ", in {seconds} s")})};
+    const Layout tables = Rows("tables",
+                               "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED "
+                               "{deleted} | UNCHANGED {unchanged}");
+    const Layout done = Line(std::string("repaired as of ") + kBoundary + ", in {seconds} s");
+    return Answer{std::move(json), Stack({deleted, tables, done})};
   }
   const restore::RowNote& first = report.refused.front();
   const Status trouble(Code::kDiverged,
@@ -205,17 +190,13 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
                            first.table.Display() + " " + first.key + " (" + first.package +
                            "); nothing was written to the database",
                        "--overwrite takes the log's state for all of them");
-  return Answer{
-      std::move(json),
-      Stack({deleted,
-             ShowNotes("refused", "In a state that the log does not know (newer, or not ours):")}),
-      kExitFailed, trouble};
+  const Layout refused =
+      ShowNotes("refused", "In a state that the log does not know (newer, or not ours):");
+  return Answer{std::move(json), Stack({deleted, refused}), kExitFailed, trouble};
 }
 
-Result<Answer> RunRestorePostgres(Context* context, const RestoreOptions& options) {
-  for (std::string& package : context->selected.packages) {
-    ASSIGN_OR_RETURN(package, CompletePackage(context, package));
-  }
+Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {
+  RETURN_IF_ERROR(CompletePackages(context));
   const Selection& selected = context->selected;
   std::set<TableName> tables;
   for (const std::string& text : options.tables) {
@@ -267,7 +248,7 @@ Layout ShowDocuments() {
                                       "recorded later, or deleted before"))});
 }
 
-Result<Answer> RunRestoreDocuments(Context* context, const RestoreOptions& options) {
+Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context));
   documents::Fetcher fetcher(context->log(), NodesOf(context, found));
@@ -293,34 +274,27 @@ Result<Answer> RunRestoreDocuments(Context* context, const RestoreOptions& optio
 
 // ---- sink promote ------------------------------------------------------------------------------
 
-Result<Answer> PromoteDatabase(Context* context, const RestoreOptions& options) {
+Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  LeftOut left_out(options.left_out, /*strict=*/false);
-  ASSIGN_OR_RETURN(
-      const restore::Promoted promoted,
-      restore::PromoteStandby(
-          log.get(),
-          {.dsn = options.dsn,
-           .source = context->selected.source,
-           .timeout = context->timeout(),
-           .accept_behind = options.accept_behind,
-           .trust_schema = options.trust_schema,
-           .on_refused = [&](const restore::Refused& refused) { return left_out.Add(refused); }})
-          .Prepend("promote"));
-  Json json = {{"sequences", promoted.sequences}};
-  SetBoundary(promoted.boundary, &json);
-  left_out.Show(&json);
-  return Answer{
-      std::move(json),
-      Stack({ShowLeftOut(),
-             Line(std::string("the database is at ") + kBoundary +
-                  ", and no sink writes to it any more.\nNow give its roles passwords, point "
-                  "the application at it, and capture it: kembar-agent with [postgres]\nand "
-                  "--accept-new-database, under the name of {source}")}),
-      kExitOk, left_out.Trouble()};
+  LeftOut left_out(options);
+  const restore::PromoteOptions rules{.dsn = options.dsn,
+                                      .source = context->selected.source,
+                                      .timeout = context->timeout(),
+                                      .accept_behind = options.accept_behind,
+                                      .trust_schema = options.trust_schema,
+                                      .on_refused = std::ref(left_out)};
+  ASSIGN_OR_RETURN(const restore::Promoted promoted,
+                   restore::PromoteStandby(log.get(), rules).Prepend("promote"));
+  const Layout next =
+      Line(std::string("the database is at ") + kBoundary +
+           ", and no sink writes to it any more.\nNow give its roles passwords, point "
+           "the application at it, and capture it: kembar-agent with [postgres]\nand "
+           "--accept-new-database, under the name of {source}");
+  return left_out.AddTo({WithBoundary(promoted.boundary, {{"sequences", promoted.sequences}}),
+                         Stack({ShowLeftOut(), next})});
 }
 
-Result<Json> PromoteDirectory(Context* context, const RestoreOptions& options) {
+Result<Json> PromoteDirectory(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
   ASSIGN_OR_RETURN(const documents::Standing standing,
                    documents::TakeOver(options.dir, node->Log(context->log())->commit_index(),
@@ -328,7 +302,7 @@ Result<Json> PromoteDirectory(Context* context, const RestoreOptions& options) {
   return Json{{"dir", options.dir}, {"index", standing.index}, {"incomplete", standing.waiting}};
 }
 
-Result<Answer> RunPromote(Context* context, const RestoreOptions& options) {
+Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) {
     return context->WrongUsage("nothing to promote", "name the standby with --dsn, --dir or both");
   }
@@ -371,7 +345,7 @@ Result<Answer> RunCutList(Context* context) {
 }  // namespace
 
 void AddRestoreCommands(CommandLine* line) {
-  const auto o = std::make_shared<RestoreOptions>();
+  const auto o = std::make_shared<TargetOptions>();
   std::vector<std::string>* const packages = &line->selected()->packages;
   line->Add("restore", "Restore a database or documents from the log")
       .Footer(

@@ -2,7 +2,7 @@
 // compare_view.h — shows a comparison as JSON, and as text for the Pokja (the tender committee):
 // the packages with their titles and values, and which of them must be tendered again.
 //
-// Pure.
+// Pure. The functions are in cmd_compare.cc.
 #pragma once
 
 #include <string>

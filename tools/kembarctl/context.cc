@@ -3,15 +3,13 @@
 #include "tools/kembarctl/context.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 #include <pwd.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include <iostream>
 #include <sstream>
-
-#include "replicator/schema/items.h"
 
 namespace kembar::ctl {
 
@@ -72,9 +70,9 @@ Result<std::shared_ptr<client::NodeStubs>> Context::Primary() {
   return follower->Get(deadline());
 }
 
-Result<v1::AppendResponse> Context::Append(v1::Draft draft, std::string source, uint64_t position) {
+Result<v1::AppendResponse> Context::Append(v1::Draft draft, const std::string& source,
+                                           uint64_t position) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, Follower());
-  if (source.empty()) source = kPersonSource + Actor();
   if (position == 0) {
     return client::AppendNext(follower, source, {std::move(draft)}, &positions_[source], timeout());
   }
@@ -85,6 +83,11 @@ Result<v1::AppendResponse> Context::Append(v1::Draft draft, std::string source, 
   return client::AppendOnce(follower, request, timeout());
 }
 
+Result<v1::AppendResponse> Context::Put(const std::string& package, const std::string& item,
+                                        std::string payload) {
+  return Append(client::MakeDraft(v1::RECORD_KIND_PUT, package, item, std::move(payload)));
+}
+
 Status Context::Confirm(std::string_view question, const std::string& word,
                         const std::string& refusal) const {
   if (globals.yes) return {};
@@ -92,9 +95,8 @@ Status Context::Confirm(std::string_view question, const std::string& word,
   std::fprintf(stderr, "%s ", Translate(question, ReaderLanguage()).c_str());
   std::string typed;
   std::getline(std::cin, typed);
-  absl::StripAsciiWhitespace(&typed);
-  return strcasecmp(typed.c_str(), word.c_str()) == 0 ? Status()
-                                                      : Status(Code::kCancelled, refusal);
+  if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(typed), word)) return {};
+  return {Code::kCancelled, refusal};
 }
 
 Status Context::WrongUsage(const std::string& message, const std::string& hint) {
@@ -109,10 +111,13 @@ client::Millis Context::timeout() const {
 std::string Context::Actor() {
   if (const Identity* self = OwnIdentity()) return self->ToString();
   const passwd* user = getpwuid(geteuid());
-  char host[256] = "";
-  if (gethostname(host, sizeof host - 1) != 0) host[0] = '\0';
   const std::string name = user != nullptr ? user->pw_name : std::to_string(geteuid());
-  return name + "@" + (host[0] != '\0' ? host : "unknown-host");
+  return name + "@" + (HostName().empty() ? "unknown-host" : HostName());
+}
+
+std::string HostName() {
+  char host[256] = "";
+  return gethostname(host, sizeof host - 1) == 0 ? host : "";
 }
 
 double SecondsSince(int64_t start_ns) {

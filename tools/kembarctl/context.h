@@ -18,6 +18,7 @@
 #include "node/service/clock.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/rpc_status.h"
+#include "replicator/schema/items.h"
 #include "tools/client/cluster.h"
 #include "tools/client/follower.h"
 #include "tools/client/reader.h"
@@ -71,10 +72,12 @@ class Context {
   // Finds the primary, for appends. Valid as long as the context.
   Result<client::PrimaryFollower*> Follower();
   Result<std::shared_ptr<client::NodeStubs>> Primary();
-  // Appends one item and waits until it is acknowledged. If `source` is empty, this operator is the
-  // source. If `position` is 0, a new position is chosen.
-  Result<v1::AppendResponse> Append(v1::Draft draft, std::string source = "",
+  // Appends one record and waits until it is acknowledged. If `position` is 0, chooses a new one.
+  Result<v1::AppendResponse> Append(v1::Draft draft, const std::string& source = OwnSource(),
                                     uint64_t position = 0);
+  // The same for a new version of an item, from this operator.
+  Result<v1::AppendResponse> Put(const std::string& package, const std::string& item,
+                                 std::string payload);
 
   client::Millis timeout() const;
   client::Deadline deadline() const { return client::Deadline::After(timeout()); }  // from now on
@@ -90,6 +93,7 @@ class Context {
   Status WrongUsage(const std::string& message, const std::string& hint);
   // Who the operator is, to be recorded in the log: as his certificate says, otherwise "user@host".
   static std::string Actor();
+  static std::string OwnSource() { return kPersonSource + Actor(); }
 
  private:
   std::unique_ptr<client::Cluster> cluster_;
@@ -122,6 +126,8 @@ void Note(std::string_view english);
 // Prints "error: …" and "hint: …" like Note. In a pipe, both are on one line.
 void PrintError(const Status& status);
 
+// The name of this machine; empty: it is not known.
+std::string HostName();
 // Splits "a,b , c" at the commas. Removes blanks and empty parts.
 std::vector<std::string> SplitList(const std::string& text);
 

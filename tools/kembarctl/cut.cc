@@ -164,13 +164,17 @@ Result<std::string> CompletePackage(Context* context, const std::string& name) {
   return found.front();
 }
 
-Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context) {
-  std::vector<std::string>& packages = context->selected.packages;
-  for (std::string& package : packages) {
+Status CompletePackages(Context* context) {
+  for (std::string& package : context->selected.packages) {
     ASSIGN_OR_RETURN(package, CompletePackage(context, package));
   }
+  return {};
+}
+
+Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context) {
+  RETURN_IF_ERROR(CompletePackages(context));
+  const std::vector<std::string>& packages = context->selected.packages;
   DocumentsOfMoment found;
-  RETURN_IF_ERROR(context->Open());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
   ASSIGN_OR_RETURN(found.node, context->Reader());
   const std::string& log = context->log();
@@ -187,11 +191,13 @@ std::string JsonPath(const std::string& path) {
   return IsPlainPath(path) ? EncodePath(path) : path;
 }
 
-void SetBoundary(const restore::Boundary& boundary, Json* json) {
-  (*json)["source"] = boundary.source;
-  (*json)["as_of"] = boundary.index;
-  (*json)["boundary_lsn"] = capture::FormatLsn(boundary.marker.lsn);
-  (*json)["boundary_time"] = JsonTime(boundary.time_us);
+Json WithBoundary(const restore::Boundary& boundary, const Json& more) {
+  Json json = {{"source", boundary.source},
+               {"as_of", boundary.index},
+               {"boundary_lsn", capture::FormatLsn(boundary.marker.lsn)},
+               {"boundary_time", JsonTime(boundary.time_us)}};
+  json.update(more);
+  return json;
 }
 
 }  // namespace kembar::ctl

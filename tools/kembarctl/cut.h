@@ -40,6 +40,8 @@ Result<v1::AsOf> AsOf(Context* context);
 
 // Completes "10074391000" to "paket/10074391000". kNotFound: no match. kInvalid: several.
 Result<std::string> CompletePackage(Context* context, const std::string& name);
+// The same for all names of --package.
+Status CompletePackages(Context* context);
 
 struct DocumentsOfMoment {
   std::shared_ptr<client::NodeStubs> node;           // the node that was asked
@@ -53,9 +55,9 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context);
 // Encodes a document's path for JSON. For an unreadable record, `path` may not be a real path.
 std::string JsonPath(const std::string& path);
 
-// Sets "source", "as_of", "boundary_lsn" and "boundary_time".
-void SetBoundary(const restore::Boundary& boundary, Json* json);
-// Shows the fields of SetBoundary in a Line.
+// Returns "source", "as_of", "boundary_lsn" and "boundary_time", and then the fields of `more`.
+Json WithBoundary(const restore::Boundary& boundary, const Json& more);
+// Shows the fields of WithBoundary in a Line.
 inline constexpr char kBoundary[] = "record {as_of}, {boundary_lsn}, {boundary_time:time}";
 
 }  // namespace kembar::ctl

@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill.h — a test restore. It restores one site's copy of a log into a temporary database and
-// directory, and compares them with the log (docs/restore.md, "Drill").
-//
-// Thread-safety: none; kembarctl runs one command on one thread.
+// drill.h — the settings of a site for its test restores (docs/restore.md, "Drill").
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "replicator/health/drill.h"
-#include "tools/kembarctl/context.h"
+#include "replicator/base/status.h"
 
 namespace kembar::ctl {
 
@@ -30,14 +26,5 @@ struct DrillConfig {
 inline constexpr char kDrillConfig[] = "/etc/kembar/drill.toml";
 // If `file` is empty, reads kDrillConfig if it exists.
 Result<DrillConfig> ReadDrillConfig(const std::string& file);
-
-struct DrillOptions {
-  std::string config;
-  std::string directory;  // where it restores to; it needs room for twice the log
-  std::string programs;   // of the PostgreSQL server; empty: of the newest that is installed
-  bool due = false;       // run only the drills that are due; the timer sets this
-};
-// Restores from `site`, and then deletes everything. Errors are part of the result.
-Drill RunDrill(Context* context, const DrillOptions& options, const std::string& site);
 
 }  // namespace kembar::ctl

@@ -223,7 +223,7 @@ std::string ProgressText(const std::string& label, uint64_t done, uint64_t total
   return line + "  " + Say("{} left", {DurationText(left_ms + 999, ReaderLanguage())});
 }
 
-Progress DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms) {
+ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms) {
   const auto line = std::make_shared<ProgressLine>();
   line->next_ms = MonoMs() + delay_ms;
   return [label, out, line, start_ms = MonoMs()](uint64_t done, uint64_t total) {
@@ -237,7 +237,7 @@ Progress DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms
   };
 }
 
-Progress ShowProgress(const std::string& label) {
+ProgressFn ShowProgress(const std::string& label) {
   return DrawProgress(label, isatty(STDOUT_FILENO) != 0 ? stderr : nullptr, 2'000);
 }
 

@@ -67,9 +67,9 @@ std::string ProgressText(const std::string& label, uint64_t done, uint64_t total
 // Returns a function that draws the progress on `out`, at most ten times a second, after
 // `delay_ms`. The line is erased when the last copy of the function is destroyed. Null: nothing is
 // drawn.
-using Progress = std::function<void(uint64_t done, uint64_t total)>;
-Progress DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms);
+using ProgressFn = std::function<void(uint64_t done, uint64_t total)>;
+ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms);
 // The same on standard error after 2 s, but only if standard output is a terminal.
-Progress ShowProgress(const std::string& label);
+ProgressFn ShowProgress(const std::string& label);
 
 }  // namespace kembar

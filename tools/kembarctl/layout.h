@@ -51,12 +51,13 @@ Json OrNull(const std::optional<T>& value) {
 template <class Range, class Make>
 Json ListOf(const Range& range, const Make& make) {
   Json list = Json::array();
-  for (const auto& element : range) list.push_back(make(element));
+  for (const auto& element : range) list.push_back(std::invoke(make, element));
   return list;
 }
 
 // `value`, or null if it is not `known`.
 inline Json OrNull(bool known, Json value) { return known ? std::move(value) : Json(); }
+inline Json TimeOrNull(int64_t time_us) { return OrNull(time_us != 0, JsonTime(time_us)); }
 
 // Sets json["payload"] if the bytes are UTF-8 text, otherwise json["payload_base64"].
 void SetPayload(const std::string& payload, Json* json);

@@ -143,7 +143,7 @@ std::string Drawn(bool shown, int64_t delay_ms) {
   size_t size = 0;
   std::FILE* out = open_memstream(&text, &size);
   {
-    const Progress bar = DrawProgress("import", shown ? out : nullptr, delay_ms);
+    const ProgressFn bar = DrawProgress("import", shown ? out : nullptr, delay_ms);
     for (uint64_t i = 0; i <= 3; ++i) bar(i, 3);
   }
   std::fclose(out);
