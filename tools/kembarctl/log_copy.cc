@@ -52,18 +52,18 @@ Status WriteAt(int fd, const std::string& path, uint64_t at, std::string_view by
 
 }  // namespace
 
-Result<LogCopy::File> LogCopy::OpenFile(const std::string& path, bool write, const Part& each) {
+Status LogCopy::OpenFile(const std::string& path, bool write, File* file, const Part& each) {
   const int flags = (write ? O_RDWR | O_CREAT : O_RDONLY) | O_CLOEXEC;
-  File file{.path = path, .fd = Fd(open(path.c_str(), flags, 0600))};
-  if (!file.fd.ok()) return CopyFileError("open", path);
+  *file = {.path = path, .fd = Fd(open(path.c_str(), flags, 0600))};
+  if (!file->fd.ok()) return CopyFileError("open", path);
   // Drop the page cache, so that we read from the disk and not what an export has just written.
-  posix_fadvise(file.fd.get(), 0, 0, POSIX_FADV_DONTNEED);
-  RETURN_IF_ERROR(ReadParts(&file, each));
+  posix_fadvise(file->fd.get(), 0, 0, POSIX_FADV_DONTNEED);
+  RETURN_IF_ERROR(ReadParts(file, each));
   // An interrupted export may leave an incomplete part at the end.
-  if (write && ftruncate(file.fd.get(), static_cast<off_t>(file.bytes)) != 0) {
+  if (write && ftruncate(file->fd.get(), static_cast<off_t>(file->bytes)) != 0) {
     return CopyFileError("cut", path);
   }
-  return file;
+  return {};
 }
 
 Status LogCopy::ReadParts(File* file, const Part& each) {
@@ -100,15 +100,14 @@ Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bo
   if (error) return Status(Code::kIo, "create " + dir + ": " + error.message());
   LogCopy copy;
   copy.end_path_ = dir + "/" + log + ".end";
-  ASSIGN_OR_RETURN(copy.records_, OpenFile(dir + "/" + log + ".records", write,
-                                           [&](std::string_view frame, uint64_t) {
-                                             return copy.TakeRecord(frame);
-                                           }));
-  ASSIGN_OR_RETURN(copy.chunks_, OpenFile(dir + "/" + log + ".chunks", write,
-                                          [&](std::string_view chunk, uint64_t begin) {
-                                            copy.held_[Sha256({chunk})] = {begin, chunk.size()};
-                                            return Status();
-                                          }));
+  std::ifstream(copy.end_path_) >> copy.end_records_ >> copy.end_root_;
+  const auto record = [&](std::string_view frame, uint64_t) { return copy.TakeRecord(frame); };
+  RETURN_IF_ERROR(OpenFile(dir + "/" + log + ".records", write, &copy.records_, record));
+  const auto chunk = [&](std::string_view bytes, uint64_t begin) {
+    copy.held_[Sha256({bytes})] = {begin, bytes.size()};
+    return Status();
+  };
+  RETURN_IF_ERROR(OpenFile(dir + "/" + log + ".chunks", write, &copy.chunks_, chunk));
   return copy;
 }
 
@@ -125,6 +124,8 @@ Status LogCopy::TakeRecord(std::string_view frame) {
   }
   std::vector<merkle::Node> completed;
   tree_.Append(merkle::HashLeaf(frame), &completed);
+  // An export that was interrupted may have left more records after the end.
+  if (records() == end_records_) root_at_end_ = root();
   return {};
 }
 
@@ -153,25 +154,14 @@ Status LogCopy::Sync() {
   return WriteSynced(end_path_, std::to_string(records()) + " " + ToHex(root()) + "\n");
 }
 
-Status LogCopy::CheckEnd() {
-  uint64_t expected = 0;
-  std::string root;
-  std::ifstream(end_path_) >> expected >> root;
-  if (root.empty()) {
+Status LogCopy::CheckEnd() const {
+  if (end_root_.empty()) {
     return {Code::kCorrupt, end_path_ + " cannot be read: no export into this copy has finished"};
   }
-  // An export that was interrupted may have left more records after the end.
-  merkle::Frontier tree;
-  std::vector<merkle::Node> completed;
-  RETURN_IF_ERROR(ForEachRecord([&](std::string_view frame) {
-    if (tree.size() < expected) tree.Append(merkle::HashLeaf(frame), &completed);
-    completed.clear();
-    return Status();
-  }));
-  if (tree.size() == expected && ToHex(tree.Root()) == root) return {};
+  if (records() >= end_records_ && ToHex(root_at_end_) == end_root_) return {};
   return {Code::kCorrupt, records_.path + " was cut or changed: it has " +
-                              std::to_string(tree.size()) + " of " + std::to_string(expected) +
-                              " records"};
+                              std::to_string(std::min(records(), end_records_)) + " of " +
+                              std::to_string(end_records_) + " records"};
 }
 
 Status LogCopy::ForEachRecord(const std::function<Status(std::string_view frame)>& each) {

@@ -46,8 +46,9 @@ class LogCopy {
   Status AddChunk(std::string_view chunk);
   // Writes LOG.end. Returns when everything is on the disk.
   Status Sync();
-  // kCorrupt: the copy lacks records that the last finished export had, or has others.
-  Status CheckEnd();
+  // kCorrupt: the copy lacks records that the last finished export had, or has others. It
+  // judges the files as Open has found them.
+  Status CheckEnd() const;
 
   // Every frame, in order.
   Status ForEachRecord(const std::function<Status(std::string_view frame)>& each);
@@ -62,12 +63,15 @@ class LogCopy {
   };
   using Part = std::function<Status(std::string_view part, uint64_t offset)>;
 
-  static Result<File> OpenFile(const std::string& path, bool write, const Part& each);
+  static Status OpenFile(const std::string& path, bool write, File* file, const Part& each);
   static Status ReadParts(File* file, const Part& each);
   static Status AddPart(File* file, std::string_view part);
   Status TakeRecord(std::string_view frame);
 
   std::string end_path_;
+  uint64_t end_records_ = 0;                  // as LOG.end says
+  std::string end_root_;                      // likewise
+  Digest root_at_end_ = merkle::EmptyRoot();  // of the first `end_records_` records
   File records_;
   File chunks_;
   merkle::Frontier tree_;

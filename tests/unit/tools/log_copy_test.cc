@@ -105,6 +105,13 @@ TEST_F(LogCopyTest, ACopyThatWasCutIsNotWhole) {
   }
 }
 
+TEST_F(LogCopyTest, ADamagedRecordIsNamedWithItsFile) {
+  ASSERT_TRUE(Open().AddRecord(Frame(1, "row", "isi")).ok());
+  std::ofstream(Path("records"), std::ios::app) << std::string("\0\0\0\1x", 5);
+  EXPECT_EQ(LogCopy::Open(dir_, "tebo", false).status().message(),
+            "record 2 in " + Path("records") + " is damaged");
+}
+
 TEST_F(LogCopyTest, DamageIsFound) {
   {
     LogCopy copy = Open();
