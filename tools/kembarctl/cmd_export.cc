@@ -7,7 +7,6 @@
 #include "replicator/base/bytes.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
-#include "tools/client/appender.h"
 #include "tools/documents/upload.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/import_plan.h"
@@ -44,13 +43,13 @@ Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy
   for (size_t next = 0; next < missing.size();) {
     const size_t count = std::min(kChunksAtOnce, missing.size() - next);
     Status added;
-    const Status status =
-        client::GetChunks(node, log, std::span(missing).subspan(next, count),
-                          client::Deadline::Never(), [&](const v1::GetResponse& response) {
-                            added = copy->AddChunk(response.chunk());
-                            progress(++next, missing.size());
-                            return added.ok();
-                          });
+    const auto add = [&](const v1::GetResponse& response) {
+      added = copy->AddChunk(response.chunk());
+      progress(++next, missing.size());
+      return added.ok();
+    };
+    const Status status = client::GetChunks(node, log, std::span(missing).subspan(next, count),
+                                            client::Deadline::Never(), add);
     RETURN_IF_ERROR(added);
     if (status.code() == Code::kNotFound || status.code() == Code::kCorrupt) {
       ++next;
@@ -62,7 +61,8 @@ Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy
 }
 
 // Brings the copy up to date with the node, and verifies it by reading it again from the disk.
-Result<Json> ExportLog(Context* context, const std::string& dir) {
+Result<Answer> RunExport(Context* context, const CopyOptions& options) {
+  const std::string& dir = options.dir;
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->Reader());
   const std::string& log = context->log();
   ASSIGN_OR_RETURN(LogCopy copy, LogCopy::Open(dir, log, /*write=*/true));
@@ -79,49 +79,39 @@ Result<Json> ExportLog(Context* context, const std::string& dir) {
     return Status(Code::kCorrupt, dir + " does not hold what was written to it",
                   "use another disk");
   }
-  return Json{{"log", log},
-              {"dir", dir},
-              {"records", proven.records()},
-              {"root", ToHex(proven.root())},
-              {"bytes", proven.bytes()},
-              {"missing_chunks", proven.Missing().size()}};
-}
-
-Layout CopyText() {
-  return Stack(
-      {Line("{dir} has all {records} records of log {log} and their documents, {bytes:bytes}. "
-            "Everything was read again and is intact."),
-       If("missing_chunks", Line("{missing_chunks} parts of documents were missing at the "
-                                 "node too."))});
-}
-
-Result<Answer> RunExport(Context* context, const CopyOptions& options) {
-  ASSIGN_OR_RETURN(Json exported, ExportLog(context, options.dir));
-  return Answer{std::move(exported), CopyText()};
+  return Answer{
+      {{"log", log},
+       {"dir", dir},
+       {"records", proven.records()},
+       {"root", ToHex(proven.root())},
+       {"bytes", proven.bytes()},
+       {"missing_chunks", proven.Missing().size()}},
+      Stack({Line("{dir} has all {records} records of log {log} and their documents, "
+                  "{bytes:bytes}. Everything was read again and is intact."),
+             If("missing_chunks",
+                Line("{missing_chunks} parts of documents were missing at the node too."))})};
 }
 
 Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
-  ASSIGN_OR_RETURN(Json exported, ExportLog(context, options.dir));
+  ASSIGN_OR_RETURN(Answer exported, RunExport(context, options));
   const std::string& node = context->selected.at;
-  exported["removed_from"] = node;
+  exported.json["removed_from"] = node;
+  exported.layout = Stack({exported.layout, Line("Log {log} is deleted from {removed_from}.")});
   RETURN_IF_ERROR(context->Confirm(
       "The copy is complete. Type the name of the log to delete it from " + node + ":",
       context->log(), "not confirmed; the log was copied, and nothing was deleted"));
   auto request = client::RequestFor<v1::RemoveLogRequest>(context->log());
-  request.set_records(exported["records"]);
-  request.set_root(*FromHex(std::string(exported["root"])));
+  request.set_records(exported.json["records"]);
+  request.set_root(*FromHex(std::string(exported.json["root"])));
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> stubs, context->Reader());
   client::Backoff backoff;
   const client::Deadline give_up = context->deadline();
   while (true) {
-    const Status status = Call(stubs->admin.get(), &v1::Admin::Stub::RemoveLog, request,
-                               context->timeout(), "nothing was deleted")
-                              .status();
-    if (status.ok()) break;
-    if (status.code() != Code::kUnavailable || !backoff.Wait(give_up)) return status;
+    const auto done = Call(stubs->admin.get(), &v1::Admin::Stub::RemoveLog, request,
+                           context->timeout(), "nothing was deleted");
+    if (done.ok()) return exported;
+    if (done.status().code() != Code::kUnavailable || !backoff.Wait(give_up)) return done.status();
   }
-  return Answer{std::move(exported),
-                Stack({CopyText(), Line("Log {log} is deleted from {removed_from}.")})};
 }
 
 // Finds out which records of the copy the log lacks.
@@ -145,94 +135,75 @@ Result<CopyPlan> PlanCopy(Context* context, LogCopy* copy) {
   return plan;
 }
 
-// Appends what the log lacks. Each record keeps its source and position, so that an import that was
-// interrupted goes on.
-class CopyImporter {
- public:
-  CopyImporter(Context* context, client::PrimaryFollower* follower, LogCopy* copy,
-               const CopyPlan* plan)
-      : context_(context),
-        copy_(copy),
-        plan_(plan),
-        uploader_(follower, {.timeout = context->timeout()}, /*stop=*/{}) {}
+// Uploads a document's chunks. Chunks that the copy lacks are shown as missing in the log.
+Status UploadDocument(const LogCopy& copy, std::string_view payload,
+                      documents::Uploader* uploader) {
+  const Result<Document> document = DecodeDocument(payload);
+  if (!document.ok()) return {};
+  for (const Digest& digest : document->chunks) {
+    Result<std::string> chunk = copy.ReadChunk(digest);
+    if (chunk.status().code() == Code::kNotFound) continue;
+    RETURN_IF_ERROR(chunk.status());
+    RETURN_IF_ERROR(uploader->Add(digest, *std::move(chunk)));
+  }
+  return {};
+}
 
-  Status Take(std::string_view frame) {
+// Appends what the log lacks, and counts the records. Each record keeps its source and position, so
+// that an import that was interrupted goes on.
+Status AppendCopy(Context* context, LogCopy* copy, uint64_t* read, uint64_t* appended) {
+  ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(context, copy));
+  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
+  documents::Uploader uploader(follower, {.timeout = context->timeout()}, /*stop=*/{});
+  std::unique_ptr<client::Appender> appender;
+  std::string source;  // of the appender
+  std::vector<v1::Draft> batch;
+  const auto take = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView view, ViewRecord(frame));
     const bool is_put = view.kind == RecordKind::kPut;
     if (!is_put && view.kind != RecordKind::kDelete) return {};  // concerned only the old log
-    ++read;
-    if (plan_->Lacks(view)) {
+    ++*read;
+    if (plan.Lacks(view)) {
       v1::Record record;
       RETURN_IF_ERROR(FrameToProto(std::string(frame), /*with_frame=*/false, &record));
-      if (is_put && IsDocument(record.item())) RETURN_IF_ERROR(Upload(record.payload()));
-      batch_.push_back(client::MakeDraft(record));
+      if (is_put && IsDocument(view.item))
+        RETURN_IF_ERROR(UploadDocument(*copy, view.payload, &uploader));
+      batch.push_back(client::MakeDraft(record));
     }
-    if (!view.batch_end || batch_.empty()) return {};
-    RETURN_IF_ERROR(UseSource(std::string(view.source)));
-    std::vector<v1::Draft> drafts = std::exchange(batch_, {});
-    if (view.position <= appender_->last_position()) return {};
-    RETURN_IF_ERROR(uploader_.Ensure());
-    appended += drafts.size();
-    return appender_->Append(view.position, std::move(drafts));
-  }
-  Status Finish() { return appender_ ? appender_->Finish() : Status(); }
-
-  uint64_t read = 0;
-  uint64_t appended = 0;
-
- private:
-  Status UseSource(const std::string& source) {
-    if (appender_ && source == source_) return {};
-    RETURN_IF_ERROR(Finish());  // so that the records keep their order
-    source_ = source;
-    const client::AppenderOptions options{
-        .log = context_->log(), .source = SourceOfImported(source), .timeout = context_->timeout()};
-    appender_ = std::make_unique<client::Appender>(context_->cluster(), options, nullptr);
-    return appender_->Start();
-  }
-
-  // Uploads a document's chunks. Chunks that the copy lacks are shown as missing in the log.
-  Status Upload(const std::string& payload) {
-    const Result<Document> document = DecodeDocument(payload);
-    if (!document.ok()) return {};
-    for (const Digest& digest : document->chunks) {
-      Result<std::string> chunk = copy_->ReadChunk(digest);
-      if (chunk.status().code() == Code::kNotFound) continue;
-      RETURN_IF_ERROR(chunk.status());
-      RETURN_IF_ERROR(uploader_.Add(digest, *std::move(chunk)));
+    if (!view.batch_end || batch.empty()) return {};
+    if (!appender || view.source != source) {
+      if (appender) RETURN_IF_ERROR(appender->Finish());  // so that the records keep their order
+      source = view.source;
+      ASSIGN_OR_RETURN(appender, context->StartAppender(SourceOfImported(source), nullptr));
     }
-    return {};
-  }
-
-  Context* const context_;
-  LogCopy* const copy_;
-  const CopyPlan* const plan_;
-  documents::Uploader uploader_;
-  std::vector<v1::Draft> batch_;
-  std::string source_;
-  std::unique_ptr<client::Appender> appender_;
-};
+    std::vector<v1::Draft> drafts = std::exchange(batch, {});
+    if (view.position <= appender->last_position()) return {};
+    RETURN_IF_ERROR(uploader.Ensure());
+    *appended += drafts.size();
+    return appender->Append(view.position, std::move(drafts));
+  };
+  RETURN_IF_ERROR(copy->ForEachRecord(take));
+  return appender ? appender->Finish() : Status();
+}
 
 Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
-  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
+  RETURN_IF_ERROR(context->Open());
   const std::string& from = options.from.empty() ? context->log() : options.from;
   ASSIGN_OR_RETURN(LogCopy copy, LogCopy::Open(options.dir, from, /*write=*/false));
-  if (!options.incomplete) {
-    RETURN_IF_ERROR(copy.CheckEnd()
-                        .Prepend("nothing was imported")
-                        .WithHint("copy the files again from an intact copy, or export the "
-                                  "log again; to import what is left: --incomplete"));
+  if (const Status end = copy.CheckEnd(); !end.ok() && !options.incomplete) {
+    return end.Prepend("nothing was imported")
+        .WithHint(
+            "copy the files again from an intact copy, or export the log again; to import what is "
+            "left: --incomplete");
   }
-  ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(context, &copy));
-  CopyImporter importer(context, follower, &copy, &plan);
-  Status status = copy.ForEachRecord([&](std::string_view frame) { return importer.Take(frame); });
-  if (status.ok()) status = importer.Finish();
-  RETURN_IF_ERROR(status.Prepend("import " + options.dir)
+  uint64_t read = 0, appended = 0;
+  RETURN_IF_ERROR(AppendCopy(context, &copy, &read, &appended)
+                      .Prepend("import " + options.dir)
                       .WithHint("run the same import again: it continues where it stopped"));
   const size_t missing = copy.Missing().size();
-  return Answer{{{"read", importer.read},
-                 {"appended", importer.appended},
-                 {"unchanged", importer.read - importer.appended},
+  return Answer{{{"read", read},
+                 {"appended", appended},
+                 {"unchanged", read - appended},
                  {"missing_chunks", missing}},
                 Stack({Line("read {read}, appended {appended}, unchanged {unchanged}"),
                        If("missing_chunks", Line("{missing_chunks} parts of documents are missing "

@@ -2,7 +2,6 @@
 // cmd_import.cc — `import rup|ocds|isb|manual`: appends the rows of files, each row once. `manual
 // list` and `manual entered`: contracts that were made by hand.
 #include <algorithm>
-#include <atomic>
 #include <filesystem>
 #include <set>
 
@@ -10,7 +9,6 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/capture/path_pattern.h"
-#include "tools/client/appender.h"
 #include "tools/documents/tree.h"
 #include "tools/documents/upload.h"
 #include "tools/kembarctl/commands.h"
@@ -20,11 +18,6 @@ namespace kembar::ctl {
 namespace {
 
 // ---- Attachments of rows: documents of the row's package (docs/manual-procurement.md) ----------
-
-std::string FolderOf(const std::string& path) {
-  const std::string folder = std::filesystem::path(path).parent_path().string();
-  return folder.empty() ? "." : folder;
-}
 
 // Reads the attachment `name` of a row. The imported file comes from somebody else, and an
 // attachment stays in the log for ever. So only files beside the imported file are read, and no
@@ -57,8 +50,10 @@ Result<Document> ReadAttachment(const std::string& folder, const import::Draft& 
 
 // Returns the row's payload with a description of its attachments. Passes their contents to `each`,
 // and adds their records to `drafts` (may be null).
-Result<std::string> Describe(const std::string& folder, const import::Draft& row,
+Result<std::string> Describe(const import::ImportFile& file, const import::Draft& row,
                              const documents::ChunkFn& each, std::vector<v1::Draft>* drafts) {
+  const std::string parent = std::filesystem::path(file.path).parent_path();
+  const std::string folder = parent.empty() ? "." : parent;
   Json payload = Json::parse(row.payload);
   payload["attachments"] = Json::array();
   std::set<std::string> paths;
@@ -79,21 +74,6 @@ Result<std::string> Describe(const std::string& folder, const import::Draft& row
   return Dump(payload);
 }
 
-// Uploads the attachments of a row of `file`, after DescribeAttachments, to as many sites as an
-// append needs. Adds the records of the documents to `drafts`.
-Status UploadAttachments(const import::ImportFile& file, const import::Draft& row,
-                         documents::Uploader* uploader, std::vector<v1::Draft>* drafts) {
-  if (row.attachments.empty()) return Status::Ok();
-  const auto add = [uploader](const Digest& digest, std::string bytes) {
-    return uploader->Add(digest, std::move(bytes));
-  };
-  ASSIGN_OR_RETURN(const std::string payload, Describe(FolderOf(file.path), row, add, drafts));
-  if (payload != row.payload) {
-    return {Code::kUnavailable, "an attachment changed while it was read"};
-  }
-  return uploader->Ensure().Prepend("attachments");
-}
-
 // ---- import ------------------------------------------------------------------------------------
 
 struct ImportOptions {
@@ -104,23 +84,11 @@ struct ImportOptions {
 };
 
 struct Totals {
-  uint64_t read = 0;
-  uint64_t passed = 0;  // rows of the files before this one
+  uint64_t rows = 0;    // that were not rejected
+  uint64_t passed = 0;  // those of the files before this one
+  uint64_t appended = 0;
   uint64_t documents = 0;
-  std::atomic<uint64_t> appended = 0;  // rows
-  std::vector<import::Reject> rejected;
 };
-
-// Reads all files before anything is appended, so that a truncated file stops the whole import.
-Result<std::vector<import::ImportFile>> ReadFiles(const ImportOptions& options) {
-  std::vector<import::ImportFile> files;
-  for (const std::string& path : options.files) {
-    ASSIGN_OR_RETURN(files.emplace_back(),
-                     import::ReadImportFile(options.format, path).Prepend("nothing was imported"));
-    if (options.manual()) DescribeAttachments(&files.back());
-  }
-  return files;
-}
 
 // Sets who recorded a manual row. If `actor` is empty, removes that information.
 std::string WithRecorder(const std::string& payload, const std::string& actor) {
@@ -140,23 +108,22 @@ Digest DigestOf(const v1::ItemVersion& version) {
 }
 
 // Reads the versions that the log holds of the items in the files.
-Result<KnownVersions> AskKnown(client::NodeStubs* node, const std::string& log, bool manual,
+Result<KnownVersions> AskKnown(Context* context, bool manual,
                                const std::vector<import::ImportFile>& files) {
-  auto request = client::RequestFor<v1::ListItemsRequest>(log);
-  uint32_t needed = 1;
-  for (const import::ImportFile& file : files) needed = std::max(needed, VersionsNeeded(file));
-  request.set_versions_max(needed);
+  ASSIGN_OR_RETURN(const auto node, context->Primary());
+  auto request = client::RequestFor<v1::ListItemsRequest>(context->log());
   request.set_with_payload(manual);
   request.set_package_prefix(CommonPackagePrefix(files));
   // A manual import has few packages, but the log may have many. So ask for each package.
   std::set<std::string> packages;
   for (const import::ImportFile& file : files) {
+    request.set_versions_max(std::max(request.versions_max(), VersionsNeeded(file)));
     for (const import::Draft& draft : file.drafts) packages.insert(manual ? draft.package : "");
   }
   KnownVersions known;
   for (const std::string& package : packages) {
     request.set_package(package);
-    const Status status = client::ListItems(node, request, [&](const v1::ItemVersion& version) {
+    const Status status = client::ListItems(node.get(), request, [&](const auto& version) {
       auto& versions = known[{version.package(), version.item()}];
       versions.insert(versions.begin(), DigestOf(version));  // the newest comes first
       return true;
@@ -166,13 +133,17 @@ Result<KnownVersions> AskKnown(client::NodeStubs* node, const std::string& log, 
   return known;
 }
 
+bool IsOfManual(const std::string& item) {
+  return item.starts_with(kManualPrefix) || item.starts_with(kEnteredPrefix);
+}
+
 // Whether the log holds other items of a package than those of manual imports, such as captured
 // rows. Then the title, value and unit from those items are kept.
 bool IsKnownOtherwise(const KnownVersions& known, const std::string& package) {
   for (auto at = known.lower_bound({package, ""}); at != known.end(); ++at) {
     const auto& [name, item] = at->first;
     if (name != package) break;
-    if (!item.starts_with("manual") && !IsDocument(item)) return true;
+    if (!IsOfManual(item) && !IsDocument(item)) return true;
   }
   return false;
 }
@@ -192,62 +163,64 @@ Status AppendFile(Context* context, const ImportOptions& options, const import::
                   KnownVersions* known, Totals* totals, const ProgressFn& progress) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
   documents::Uploader uploader(follower, {.timeout = context->timeout()}, /*stop=*/{});
-  client::Appender appender(context->cluster(),
-                            {.log = context->log(),
-                             .source = ImportSource(options.name, file),
-                             .timeout = context->timeout()},
-                            [totals](const v1::AppendResponse&) { ++totals->appended; });
-  RETURN_IF_ERROR(appender.Start());
-  for (const size_t i : PlanImport(file, appender.last_position(), known)) {
+  const auto upload = [&uploader](const Digest& digest, std::string bytes) {
+    return uploader.Add(digest, std::move(bytes));
+  };
+  const auto count = [totals](const v1::AppendResponse&) { ++totals->appended; };
+  ASSIGN_OR_RETURN(const auto appender,
+                   context->StartAppender(ImportSource(options.name, file), count));
+  for (const size_t i : PlanImport(file, appender->last_position(), known)) {
     const import::Draft& row = file.drafts[i];
     std::vector<v1::Draft> drafts;
-    RETURN_IF_ERROR(UploadAttachments(file, row, &uploader, &drafts));
+    if (!row.attachments.empty()) {
+      ASSIGN_OR_RETURN(const std::string payload, Describe(file, row, upload, &drafts));
+      if (payload != row.payload)
+        return {Code::kUnavailable, "an attachment changed while it was read"};
+      RETURN_IF_ERROR(uploader.Ensure().Prepend("attachments"));
+    }
     totals->documents += drafts.size();
     drafts.push_back(ToDraft(row, options.manual(), *known));
-    RETURN_IF_ERROR(appender.Append(row.row, std::move(drafts)));
-    progress(totals->passed + i + 1, totals->read - totals->rejected.size());
+    RETURN_IF_ERROR(appender->Append(row.row, std::move(drafts)));
+    progress(totals->passed + i + 1, totals->rows);
   }
   totals->passed += file.drafts.size();
-  return appender.Finish();
-}
-
-Answer ToAnswer(const ImportOptions& options, const Totals& totals) {
-  Json rejected = ListOf(totals.rejected, [](const import::Reject& reject) -> Json {
-    return {{"file", reject.file}, {"row", reject.row}, {"reason", reject.reason}};
-  });
-  Note(Rows("FILE {file} | ROW {row} | REJECTED BECAUSE {reason}")(rejected));
-  const uint64_t appended = totals.appended;
-  Json json = {{"read", totals.read},
-               {"appended", appended},
-               {"unchanged", totals.read - totals.rejected.size() - appended},
-               {"rejected", std::move(rejected)}};
-  if (options.manual()) json["documents"] = totals.documents;
-  return Answer{std::move(json),
-                Line("read {read}, appended {appended}, unchanged {unchanged}, rejected "
-                     "{rejected:size}"),
-                totals.rejected.empty() ? kExitOk : kExitFailed};
+  return appender->Finish();
 }
 
 Result<Answer> RunImport(Context* context, const ImportOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<import::ImportFile> files, ReadFiles(options));
-  ASSIGN_OR_RETURN(const auto node, context->Primary());
-  ASSIGN_OR_RETURN(KnownVersions known,
-                   AskKnown(node.get(), context->log(), options.manual(), files));
+  // Read all files before anything is appended, so that a truncated file stops the whole import.
+  std::vector<import::ImportFile> files;
   Totals totals;
-  for (const import::ImportFile& file : files) {
-    totals.read += file.rows;
-    totals.rejected.insert(totals.rejected.end(), file.rejected.begin(), file.rejected.end());
+  Json rejected = Json::array();
+  for (const std::string& path : options.files) {
+    import::ImportFile& file = files.emplace_back();
+    ASSIGN_OR_RETURN(file, ReadImportFile(options.format, path).Prepend("nothing was imported"));
+    if (options.manual()) DescribeAttachments(&file);
+    totals.rows += file.drafts.size();
+    for (const import::Reject& reject : file.rejected) {
+      rejected.push_back({{"file", reject.file}, {"row", reject.row}, {"reason", reject.reason}});
+    }
   }
+  ASSIGN_OR_RETURN(KnownVersions known, AskKnown(context, options.manual(), files));
   ProgressFn progress = ShowProgress("import");
   for (const import::ImportFile& file : files) {
     const Status status = AppendFile(context, options, file, &known, &totals, progress);
-    RETURN_IF_ERROR(
-        status
-            .Prepend("import " + file.path + ", after " + std::to_string(totals.appended) + " rows")
-            .WithHint("run the same import again: it continues where it stopped"));
+    if (status.ok()) continue;
+    return status
+        .Prepend("import " + file.path + ", after " + std::to_string(totals.appended) + " rows")
+        .WithHint("run the same import again: it continues where it stopped");
   }
   progress = nullptr;  // erases its line
-  return ToAnswer(options, totals);
+  Note(Rows("FILE {file} | ROW {row} | REJECTED BECAUSE {reason}")(rejected));
+  Json json = {{"read", totals.rows + rejected.size()},
+               {"appended", totals.appended},
+               {"unchanged", totals.rows - totals.appended},
+               {"rejected", rejected}};
+  if (options.manual()) json["documents"] = totals.documents;
+  return Answer{
+      std::move(json),
+      Line("read {read}, appended {appended}, unchanged {unchanged}, rejected {rejected:size}"),
+      rejected.empty() ? kExitOk : kExitFailed};
 }
 
 // ---- manual list, manual entered ---------------------------------------------------------------
@@ -273,16 +246,15 @@ using Contracts = std::map<std::pair<std::string, std::string>, Contract>;
 Result<Contracts> ReadContracts(client::NodeStubs* node, const std::string& log,
                                 const std::string& package) {
   Contracts contracts;
-  const Status status = client::ForEachLiving(
-      node, log, v1::AsOf(), package, "manual", [&contracts](const v1::ItemVersion& version) {
-        const bool entered = version.item().starts_with(kEnteredPrefix);
-        if (!entered && !version.item().starts_with(kManualPrefix)) return Status::Ok();
-        Contract& contract =
-            contracts[{version.package(), version.item().substr(version.item().find('/') + 1)}];
-        (entered ? contract.entered : contract.record) = version;
-        return Status::Ok();
-      });
-  RETURN_IF_ERROR(status.Prepend("read manual procurement"));
+  for (const std::string_view prefix : {kManualPrefix, kEnteredPrefix}) {
+    const auto add = [&](const v1::ItemVersion& version) {
+      Contract& contract = contracts[{version.package(), version.item().substr(prefix.size())}];
+      (prefix == kManualPrefix ? contract.record : contract.entered) = version;
+      return Status::Ok();
+    };
+    RETURN_IF_ERROR(client::ForEachLiving(node, log, {}, package, prefix, add)
+                        .Prepend("read manual procurement"));
+  }
   std::erase_if(contracts, [](const auto& entry) { return entry.second.record.index() == 0; });
   return contracts;
 }
@@ -340,15 +312,12 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
   if (changed) {
     json = {
         {"entered_by", Context::Actor()}, {"entered_at", JsonTime(WallUs())}, {"spse_code", code}};
-    RETURN_IF_ERROR(context
-                        ->Append(client::MakeDraft(v1::RECORD_KIND_PUT, options.package,
-                                                   std::string(kEnteredPrefix) + key, Dump(json)))
-                        .status());
+    RETURN_IF_ERROR(context->Put(options.package, kEnteredPrefix + key, Dump(json)).status());
   }
-  json["package"] = options.package;
-  json["contract_number"] = options.contract;
-  json["entered"] = true;
-  json["changed"] = changed;
+  json.update({{"package", options.package},
+               {"contract_number", options.contract},
+               {"entered", true},
+               {"changed", changed}});
   return Answer{std::move(json),
                 Line("contract {contract_number} of {package} is marked as entered in SPSE")};
 }
@@ -356,11 +325,10 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
 }  // namespace
 
 void DescribeAttachments(import::ImportFile* file) {
-  const std::string folder = FolderOf(file->path);
   std::string described = file->sha256_hex;
   std::vector<import::Draft> good;
   for (import::Draft& row : file->drafts) {
-    Result<std::string> payload = Describe(folder, row, nullptr, nullptr);
+    Result<std::string> payload = Describe(*file, row, nullptr, nullptr);
     if (!payload.ok()) {
       file->rejected.push_back(
           {file->path, row.row, "column \"attachments\": " + payload.status().message()});

@@ -88,6 +88,14 @@ Result<v1::AppendResponse> Context::Put(const std::string& package, const std::s
   return Append(client::MakeDraft(v1::RECORD_KIND_PUT, package, item, std::move(payload)));
 }
 
+Result<std::unique_ptr<client::Appender>> Context::StartAppender(const std::string& source,
+                                                                 client::Appender::AckFn on_ack) {
+  const client::AppenderOptions options{.log = log_, .source = source, .timeout = timeout()};
+  auto appender = std::make_unique<client::Appender>(cluster(), options, std::move(on_ack));
+  RETURN_IF_ERROR(appender->Start());
+  return appender;
+}
+
 Status Context::Confirm(std::string_view question, const std::string& word,
                         const std::string& refusal) const {
   if (globals.yes) return {};

@@ -19,6 +19,7 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/schema/items.h"
+#include "tools/client/appender.h"
 #include "tools/client/cluster.h"
 #include "tools/client/follower.h"
 #include "tools/client/reader.h"
@@ -50,6 +51,19 @@ struct Selection {
   std::string reason;                 // why the operator makes a change; it is recorded in the log
 };
 
+// One call to a node's service, with the operator's timeout. `what` begins the message of an error.
+template <class Stub, class Request, class Response>
+Result<Response> Call(Stub* stub,
+                      grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
+                      const Request& request, client::Millis timeout, const std::string& what) {
+  grpc::ClientContext context;
+  client::Deadline::After(timeout).ApplyTo(&context);
+  Response response;
+  const grpc::Status status = (stub->*method)(&context, request, &response);
+  if (!status.ok()) return FromGrpc(status, context).Prepend(what);
+  return response;
+}
+
 class Context {
  public:
   Globals globals;
@@ -78,6 +92,9 @@ class Context {
   // The same for a new version of an item, from this operator.
   Result<v1::AppendResponse> Put(const std::string& package, const std::string& item,
                                  std::string payload);
+  // Returns an appender for `source` that knows the source's last position. Call Open first.
+  Result<std::unique_ptr<client::Appender>> StartAppender(const std::string& source,
+                                                          client::Appender::AckFn on_ack);
 
   client::Millis timeout() const;
   client::Deadline deadline() const { return client::Deadline::After(timeout()); }  // from now on
@@ -101,19 +118,6 @@ class Context {
   std::unique_ptr<client::PrimaryFollower> follower_;
   std::map<std::string, uint64_t> positions_;  // source -> the last position that Append chose
 };
-
-// One call to a node's service, with the operator's timeout. `what` begins the message of an error.
-template <class Stub, class Request, class Response>
-Result<Response> Call(Stub* stub,
-                      grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
-                      const Request& request, client::Millis timeout, const std::string& what) {
-  grpc::ClientContext context;
-  client::Deadline::After(timeout).ApplyTo(&context);
-  Response response;
-  const grpc::Status status = (stub->*method)(&context, request, &response);
-  if (!status.ok()) return FromGrpc(status, context).Prepend(what);
-  return response;
-}
 
 // Writes data to standard output; the write is checked when the program ends.
 void Print(std::string_view text);

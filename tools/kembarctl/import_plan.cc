@@ -3,6 +3,7 @@
 #include "tools/kembarctl/import_plan.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "replicator/schema/items.h"
 
@@ -21,17 +22,10 @@ size_t Overlap(const std::vector<Digest>& versions, const std::vector<Digest>& r
 
 constexpr std::string_view kImportPrefix = "import/";
 
-// Undoes SourceOfImported.
-std::string_view OriginalSource(std::string_view source) {
-  const bool renamed = source.starts_with(kImportPrefix) &&
-                       source.substr(kImportPrefix.size()).starts_with(kPersonSource);
-  return renamed ? source.substr(kImportPrefix.size()) : source;
-}
-
 // A hash of the record that stays the same when the record is imported into another log.
 Digest IdentityOf(const RecordView& record) {
-  return Sha256(
-      {OriginalSource(record.source), " ", std::to_string(record.position), " ", record.payload});
+  const std::string source = SourceOfImported(std::string(record.source));
+  return Sha256({source, " ", std::to_string(record.position), " ", record.payload});
 }
 
 }  // namespace
@@ -72,18 +66,14 @@ uint32_t VersionsNeeded(const import::ImportFile& file) {
 }
 
 std::string CommonPackagePrefix(const std::vector<import::ImportFile>& files) {
-  bool first = true;
-  std::string prefix;
+  std::optional<std::string_view> prefix;
   for (const import::ImportFile& file : files) {
     for (const import::Draft& draft : file.drafts) {
-      if (first) prefix = draft.package;
-      first = false;
-      const auto end =
-          std::mismatch(prefix.begin(), prefix.end(), draft.package.begin(), draft.package.end());
-      prefix.erase(end.first, prefix.end());
+      if (!prefix) prefix = draft.package;
+      while (!draft.package.starts_with(*prefix)) prefix->remove_suffix(1);
     }
   }
-  return prefix;
+  return std::string(prefix.value_or(""));
 }
 
 Status CopyPlan::AddNewest(std::string_view frame) {
