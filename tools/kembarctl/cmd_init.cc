@@ -126,12 +126,6 @@ std::string OwnAddress() {
   return {};
 }
 
-// What is there of SPSE, by its usual paths.
-std::string IfThere(const char* path, const char* answer) {
-  std::error_code error;
-  return fs::exists(path, error) ? answer : "";
-}
-
 Status AskAll(Context* context, InitOptions* site) {
   const std::string host = HostName().substr(0, HostName().find('.'));
   RETURN_IF_ERROR(AskFor(*context, "This site", "--site", host, &site->site));
@@ -149,10 +143,12 @@ Status AskAll(Context* context, InitOptions* site) {
   ASSIGN_OR_RETURN(site->code, ParseJoinCode(site->code));
   if (site->log.empty()) site->log = site->site;
   if (!site->join.empty()) return {};
-  if (site->database.empty()) site->database = IfThere("/var/run/postgresql", "epns_prod");
-  if (site->documents.empty()) {
-    site->documents = IfThere("/home/file/file_prod", "/home/file/file_prod");
-  }
+  // SPSE is recognised by its usual paths.
+  constexpr char kFiles[] = "/home/file/file_prod";
+  std::error_code error;
+  if (site->database.empty() && fs::exists("/var/run/postgresql", error))
+    site->database = "epns_prod";
+  if (site->documents.empty() && fs::exists(kFiles, error)) site->documents = kFiles;
   return {};
 }
 
@@ -205,23 +201,17 @@ Status WriteAccess(const InitOptions& site, const std::string& institution) {
     return "[[caller]]\nwho = " + Quoted("spiffe://" + institution + "/" + kind + "/*") +
            "\nmay = [\"status\", " + may + "]\nlogs = [" + Quoted(site.log) + "]\n";
   };
-  std::string text =
+  std::string text = Fill(
       "# Written by kembarctl init. Who may do what at this site: docs/security.md\n"
-      "# A change counts from the next call on. Nothing has to be restarted.\n"
-      "#\n"
+      "# A change counts from the next call on. Nothing has to be restarted.\n#\n"
       "# Has somebody left, or is a laptop lost? Write that person above all others:\n"
-      "#   [[caller]]\n"
-      "#   who = \"spiffe://" +
-      site.institution +
-      "/person/agus\"\n"
-      "#   may = []\n";
+      "#   [[caller]]\n#   who = \"spiffe://{}/person/agus\"\n#   may = []\n",
+      {site.institution});
   if (institution != site.institution) {
     text +=
-        "\n# It is for your institution to decide what the people of the other one may do here. "
-        "The\n"
-        "# runbook needs these rights: \"administer\" to make the other site the primary one, to\n"
-        "# repair and to verify, \"append\" to add records again, and \"read\" to find a "
-        "package.\n" +
+        "\n# Your institution decides what the people of the other one may do here. The runbook\n"
+        "# needs these rights: \"administer\" to make the other site the primary one, to repair\n"
+        "# and to verify, \"append\" to add records again, and \"read\" to find a package.\n" +
         entry("person", R"("read", "append", "administer")") +
         "\n# Its agents record here when this site is the primary one, and so do its drills.\n" +
         entry("agent", R"("read", "append")") +
@@ -283,19 +273,10 @@ Status WriteConfiguration(const InitOptions& site, const v1::Site& self, const v
   return WriteNode(site, other, institution);  // last: with this file the server counts as set up
 }
 
-Status StartNode() {
-  if (!fs::exists("/run/systemd/system")) {
-    Note("start kembard now");
-    return {};
-  }
-  return MustRun({"systemctl", "restart", "kembard"});
-}
-
 // The log begins when both nodes run.
 Status CreateLog(const InitOptions& site, const v1::Site& other) {
   const client::Deadline deadline = client::Deadline::After(client::Millis(kStartMs));
   client::Backoff backoff(client::Millis(500), client::Millis(2'000));
-
   const std::string primary = site.site + "=" + site.address;
   const std::string mirror = other.name() + "=" + other.address();
   while (true) {
@@ -304,9 +285,8 @@ Status CreateLog(const InitOptions& site, const v1::Site& other) {
                            "create", site.log, "--primary", primary, "--mirror", mirror});
     if (made.ok()) return made;
     if (backoff.Wait(deadline)) continue;
-    return {made.code(), made.message(),
-            "when both nodes run: kembarctl log create " + site.log + " --primary " + primary +
-                " --mirror " + mirror};
+    return made.WithHint("when both nodes run: kembarctl log create " + site.log + " --primary " +
+                         primary + " --mirror " + mirror);
   }
 }
 
@@ -340,7 +320,11 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   self.set_authority(authority);
   ASSIGN_OR_RETURN(const v1::Site other, Meet(&site, self));
   RETURN_IF_ERROR(WriteConfiguration(site, self, other));
-  RETURN_IF_ERROR(StartNode());
+  if (fs::exists("/run/systemd/system")) {
+    RETURN_IF_ERROR(MustRun({"systemctl", "restart", "kembard"}));
+  } else {
+    Note("start kembard now");
+  }
   if (site.join.empty()) RETURN_IF_ERROR(CreateLog(site, other));
   return Answer{
       {{"site", site.site}, {"other", other.name()}, {"log", site.log}, {"dir", site.dir}},
@@ -450,11 +434,10 @@ Status UseSavedSites(const std::string& path, Globals* globals, bool drill) {
   std::string drill_certificate;
   RETURN_IF_ERROR(
       file.One("sites").Read({{"node", &saved.node, kAnyText, "as --node"},
-                              {"here", &saved.here, kAnyText, "the node of this server"},
+                              {"here", &globals->here, kAnyText, "the node of this server"},
                               {"tls-cert", &saved.tls.certificate, kAnyText, "as --tls-cert"},
                               {"drill-cert", &drill_certificate, kAnyText, "for drill run"},
                               {"tls-ca", &saved.tls.authorities, kAnyText, "as --tls-ca"}}));
-  globals->here = saved.here;
   // The primary may belong to another institution, where a person of this one may record nothing.
   if (drill && ::access(drill_certificate.c_str(), R_OK) == 0) {
     saved.tls.certificate = drill_certificate;

@@ -8,9 +8,9 @@
 #include <strings.h>
 
 #include <array>
+#include <atomic>
 #include <cctype>
 #include <future>
-#include <mutex>
 
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
@@ -40,12 +40,10 @@ std::string KeyOf(const std::string& code) {
   return {key.begin(), key.end()};
 }
 
-std::string Proof(const std::string& key, std::string_view who, const std::string& nonce,
+std::string Proof(const std::string& key, const std::string& who, const std::string& nonce,
                   const v1::Site& site, const std::string& log) {
   std::string text;
-  for (const std::string_view part : {who, std::string_view(nonce), std::string_view(site.name()),
-                                      std::string_view(site.address()),
-                                      std::string_view(site.authority()), std::string_view(log)}) {
+  for (const std::string& part : {who, nonce, site.name(), site.address(), site.authority(), log}) {
     AppendBigEndian64(&text, part.size());
     text += part;
   }
@@ -69,27 +67,27 @@ class Service final : public v1::Join::Service {
 
   grpc::Status Exchange(grpc::ServerContext* /*context*/, const v1::JoinRequest* request,
                         v1::JoinResponse* response) override {
-    const std::lock_guard lock(mutex_);
-    if (!Same(request->proof(), Proof(key_, "joins", request->nonce(), request->site(), ""))) {
+    const v1::Site& other = request->site();
+    if (!Same(request->proof(), Proof(key_, "joins", request->nonce(), other, ""))) {
       return {grpc::StatusCode::PERMISSION_DENIED, "this is not the code that is shown there"};
     }
-    if (std::abs(request->site().wall_us() - WallUs()) > kClocksApartUs) {
+    if (std::abs(other.wall_us() - WallUs()) > kClocksApartUs) {
       return {grpc::StatusCode::FAILED_PRECONDITION,
-              "the clock of " + request->site().name() + " says " +
-                  FormatTime(request->site().wall_us()) + ", and in " + self_.name() + " it is " +
-                  FormatTime(WallUs()) + ": sudo timedatectl set-ntp true"};
+              "the clock of " + other.name() + " says " + FormatTime(other.wall_us()) +
+                  ", and in " + self_.name() + " it is " + FormatTime(WallUs()) +
+                  ": sudo timedatectl set-ntp true"};
     }
-    if (strcasecmp(request->site().name().c_str(), self_.name().c_str()) == 0) {
+    if (strcasecmp(other.name().c_str(), self_.name().c_str()) == 0) {
       return {grpc::StatusCode::FAILED_PRECONDITION,
               "both sites are called " + self_.name() + ": choose another name here with --site"};
     }
-    if (joined_) return {grpc::StatusCode::ALREADY_EXISTS, "another site has joined already"};
-    joined_ = true;
+    if (joined_.exchange(true))
+      return {grpc::StatusCode::ALREADY_EXISTS, "another site has joined already"};
     *response->mutable_site() = self_;
     response->mutable_site()->set_wall_us(WallUs());
     response->set_log(log_);
     response->set_proof(Proof(key_, "waits", request->nonce(), response->site(), log_));
-    site_.set_value(request->site());
+    site_.set_value(other);
     return grpc::Status::OK;
   }
 
@@ -99,20 +97,16 @@ class Service final : public v1::Join::Service {
   const std::string key_;
   const v1::Site self_;
   const std::string log_;
-  std::mutex mutex_;
-  bool joined_ = false;
+  std::atomic<bool> joined_ = false;
   std::promise<v1::Site> site_;
 };
 
 }  // namespace
 
 std::string NewJoinCode() {
-  std::string code;
-  for (const char byte : RandomBytes(kCodeLetters)) {
-    if (code.size() % (kGroupLetters + 1) == kGroupLetters) code += '-';
-    code += kLetters[static_cast<unsigned char>(byte) % kLetters.size()];
-  }
-  return code;
+  std::string letters = RandomBytes(kCodeLetters);
+  for (char& byte : letters) byte = kLetters[static_cast<unsigned char>(byte) % kLetters.size()];
+  return *ParseJoinCode(letters);
 }
 
 Result<std::string> ParseJoinCode(std::string_view typed) {
