@@ -5,11 +5,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <thread>
+#include <future>
 
 #include "proto/wire/convert.h"
 #include "replicator/failover/proposer.h"
 #include "replicator/log/epoch_history.h"
+#include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
 
 namespace kembar::ctl {
@@ -48,18 +49,6 @@ void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
   Status readable = FromProto(answer.history(), &held.history);
   if (readable.ok()) readable = FromProto(answer.control(), &held.control);
   if (!readable.ok()) held.alarm = "what it says cannot be read: " + readable.message();
-}
-
-NodeFact FactOf(const client::NodeView& view, const std::string& log) {
-  NodeFact fact{.name = view.label(), .address = view.address, .reachable = view.reachable};
-  const v1::LogStatus* status = view.Log(log);
-  if (status == nullptr) return fact;
-  fact.is_primary = status->role() == v1::ROLE_PRIMARY;
-  fact.epoch = status->epoch();
-  fact.last_index = status->last_index();
-  fact.contact_ms_ago = status->primary_contact_ms_ago();
-  fact.in_sync_ms_ago = status->level_ms_ago();
-  return fact;
 }
 
 // Describes a package by its name, title and value.
@@ -157,8 +146,14 @@ class FailoverRun {
   // Asks for the same facts that the node reports with a promise. So the summary before the
   // question and the decision after it are based on the same facts.
   NodeFact Look(const client::NodeView& view) {
-    NodeFact fact = FactOf(view, log_);
-    if (view.Log(log_) == nullptr) return fact;
+    NodeFact fact{.name = view.label(), .address = view.address, .reachable = view.reachable};
+    const v1::LogStatus* status = view.Log(log_);
+    if (status == nullptr) return fact;
+    fact.is_primary = status->role() == v1::ROLE_PRIMARY;
+    fact.epoch = status->epoch();
+    fact.last_index = status->last_index();
+    fact.contact_ms_ago = status->primary_contact_ms_ago();
+    fact.in_sync_ms_ago = status->level_ms_ago();
     const Status asked = AskPromise({}, &fact);
     if (asked.ok()) return fact;
     if (asked.code() == Code::kDenied) {
@@ -219,10 +214,8 @@ class FailoverRun {
     Note(std::string(request_.switchover ? "switchover" : "failover") + " of log " + log_ + " to " +
          request_.to + ": what is known");
     for (const std::string& line : answer.account) Note("  " + line);
-    answer.yes =
-        context_
-            ->Confirm("type the name of the site that becomes primary to continue:", request_.to)
-            .ok();
+    constexpr char kQuestion[] = "type the name of the site that becomes primary to continue:";
+    answer.yes = context_->Confirm(kQuestion, request_.to).ok();
     confirmed_ns_ = MonoNs();
     return answer;
   }
@@ -246,9 +239,6 @@ class FailoverRun {
   }
 
   failover::Answer CarryOut(const failover::Fence& action) {
-    std::vector<Result<NodeFact>> answers(action.nodes.size(),
-                                          Status(Code::kInternal, "not asked"));
-    std::vector<std::thread> threads;
     const auto ask = [&](const std::string& node) -> Result<NodeFact> {
       NodeFact fact{.name = node, .reachable = true};
       RETURN_IF_ERROR(AskPromise(action, &fact));
@@ -257,10 +247,11 @@ class FailoverRun {
       fact.last_index = fact.held.durable_index;
       return fact;
     };
-    for (size_t i = 0; i < answers.size(); ++i) {
-      threads.emplace_back([&, i] { answers[i] = ask(action.nodes[i]); });
-    }
-    for (std::thread& thread : threads) thread.join();
+    std::vector<std::future<Result<NodeFact>>> calls;
+    for (const auto& node : action.nodes)
+      calls.push_back(std::async(std::launch::async, ask, node));
+    std::vector<Result<NodeFact>> answers;
+    for (auto& call : calls) answers.push_back(call.get());
     return failover::Fenced{std::move(answers)};
   }
 
@@ -293,16 +284,15 @@ Result<Answer> RunApprove(Context* context, const FailoverOptions& options) {
 
 Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
   RETURN_IF_ERROR(context->Open());
-  failover::Request request;
-  request.to = context->cluster()->NameOf(options.to);
-  for (const std::string& typed : options.without) {
+  failover::Request request{
+      .to = context->cluster()->NameOf(options.to),
+      .accept_loss = options.accept_loss,
+      .emergency = options.emergency,
+      .switchover = options.switchover,
+      .reason = context->ReasonOr(options.switchover ? "switchover" : "failover"),
+      .actor = Context::Actor()};
+  for (const auto& typed : options.without)
     request.without.insert(context->cluster()->NameOf(typed));
-  }
-  request.accept_loss = options.accept_loss;
-  request.emergency = options.emergency;
-  request.switchover = options.switchover;
-  request.actor = Context::Actor();
-  request.reason = context->ReasonOr(options.switchover ? "switchover" : "failover");
   return FailoverRun(context, std::move(request)).Run();
 }
 
@@ -317,7 +307,7 @@ std::vector<std::string> PackagesOf(client::NodeStubs* node, const std::string& 
   const client::Deadline deadline = client::Deadline::After(client::Millis(3'000));
   std::vector<std::string> names;
   const Status read = client::ReadRecords(node, request, deadline, [&](const v1::Record& record) {
-    if (record.package() == "-") return true;
+    if (record.package() == kNoPackage) return true;
     std::erase(names, record.package());
     names.insert(names.begin(), record.package());
     return true;

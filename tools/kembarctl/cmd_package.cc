@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_package.cc — `package list`, `find`, `show` and `history`.
+#include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
-#include <cctype>
 #include <set>
 
 #include "proto/wire/convert.h"
@@ -65,40 +65,24 @@ Result<Request> Prepare(Context* context) {
 }
 
 // Whether `text` contains `part`, in upper or lower case.
-bool Says(std::string_view text, std::string_view part) {
-  const auto same = [](unsigned char a, unsigned char b) {
-    return std::tolower(a) == std::tolower(b);
-  };
-  return part.empty() ||
-         std::search(text.begin(), text.end(), part.begin(), part.end(), same) != text.end();
+bool Says(const std::string& text, const std::string& part) {
+  return absl::AsciiStrToLower(text).find(absl::AsciiStrToLower(part)) != std::string::npos;
 }
 
 // ---- package list, package find ----------------------------------------------------------------
 
-Result<Json> ListMatching(Context* context, const PackageFilter& filter) {
+Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
   ASSIGN_OR_RETURN(auto request, Prepare<v1::ListPackagesRequest>(context));
   ASSIGN_OR_RETURN(const auto node, context->Reader());
-  ASSIGN_OR_RETURN(const std::vector<v1::Package> all, client::ListPackages(node.get(), request));
-  Json packages = Json::array();
-  for (const v1::Package& package : all) {
-    if (Matches(filter, package)) packages.push_back(PackageJson(package));
-  }
-  return packages;
-}
-
-Answer ToAnswer(Json packages) {
+  ASSIGN_OR_RETURN(std::vector<v1::Package> packages, client::ListPackages(node.get(), request));
+  std::erase_if(packages, [&filter](const v1::Package& one) { return !Matches(filter, one); });
   const Layout next = packages.size() == 1 ? Each("", Next("kembarctl package show {package}"))
                                            : Next("kembarctl package show CODE");
   return Answer{
-      std::move(packages),
+      ListOf(packages, PackageJson),
       Stack({Rows("CODE {package} | PACKAGE {title} | UNIT {unit} | VALUE {value:rupiah} | "
                   "MISSING {missing_documents} | STATE {state:word}"),
              Line("{:size} packages"), If("", next)})};
-}
-
-Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  ASSIGN_OR_RETURN(Json packages, ListMatching(context, filter));
-  return ToAnswer(std::move(packages));
 }
 
 // SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the codes of tenders, the
@@ -113,11 +97,11 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
   ASSIGN_OR_RETURN(const auto node, context->Reader());
   std::set<std::string> packages;
   const auto list = [&](const std::string& prefix, auto take) {
-    return client::ForEachLiving(node.get(), context->log(), as_of, "", prefix,
-                                 [&](const v1::ItemVersion& item) {
-                                   if (take(item)) packages.insert(item.package());
-                                   return Status::Ok();
-                                 });
+    const auto each = [&](const v1::ItemVersion& item) {
+      if (take(item)) packages.insert(item.package());
+      return Status::Ok();
+    };
+    return client::ForEachLiving(node.get(), context->log(), as_of, "", prefix, each);
   };
   for (const char* table : kTenderTables) {
     const std::string item = kRowPrefix + std::string(table) + "/" + text;
@@ -141,18 +125,15 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
 }
 
 Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
-  const std::string& text = filter.text;
-  ASSIGN_OR_RETURN(Json packages, ListMatching(context, {.text = text}));
-  if (packages.empty()) {
-    PackageFilter inside;
-    ASSIGN_OR_RETURN(inside.packages, FindInside(context, text));
-    if (!inside.packages.empty()) {
-      ASSIGN_OR_RETURN(packages, ListMatching(context, inside));
-    }
+  ASSIGN_OR_RETURN(Answer answer, RunPackageList(context, filter));
+  if (!answer.json.empty()) return answer;
+  ASSIGN_OR_RETURN(const std::set<std::string> inside, FindInside(context, filter.text));
+  if (!inside.empty()) {
+    ASSIGN_OR_RETURN(answer, RunPackageList(context, {.packages = inside}));
   }
-  if (!packages.empty()) return ToAnswer(std::move(packages));
+  if (!answer.json.empty()) return answer;
   return Status(Code::kNotFound,
-                "no package has \"" + text + "\" in its code, title, unit or vendor",
+                "no package has \"" + filter.text + "\" in its code, title, unit or vendor",
                 "try one word of the title. Done on paper? kembarctl import manual FILE.csv");
 }
 
@@ -163,15 +144,14 @@ Json AskSite(client::Cluster* cluster, const client::NodeView& view,
              const v1::ShowPackageRequest& request) {
   v1::Package package;
   std::vector<std::string> missing;
-  const Status status =
-      !view.reachable
-          ? view.error
-          : client::ShowPackage(cluster->Stubs(view.address).get(), request,
-                                client::Deadline::Never(), &package, [&](const v1::Item& item) {
-                                  missing.insert(missing.end(), item.missing().begin(),
-                                                 item.missing().end());
-                                  return true;
-                                });
+  const auto add = [&missing](const v1::Item& item) {
+    missing.insert(missing.end(), item.missing().begin(), item.missing().end());
+    return true;
+  };
+  const Status status = !view.reachable
+                            ? view.error
+                            : client::ShowPackage(cluster->Stubs(view.address).get(), request,
+                                                  client::Deadline::Never(), &package, add);
   return {{"name", view.label()},
           {"state", PackageStateText(package.state())},
           {"missing_documents", package.missing_documents()},
@@ -278,15 +258,14 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   ASSIGN_OR_RETURN(const auto node, context->Reader());
   v1::Package package;
   Json items = Json::array();
-  const Status status = client::ShowPackage(node.get(), request, client::Deadline::Never(),
-                                            &package, [&](const v1::Item& item) {
-                                              items.push_back(ItemJson(item, options.payload));
-                                              return true;
-                                            });
-  RETURN_IF_ERROR(status.Prepend("show package " + name));
+  const auto add = [&](const v1::Item& item) {
+    items.push_back(ItemJson(item, options.payload));
+    return true;
+  };
+  RETURN_IF_ERROR(client::ShowPackage(node.get(), request, client::Deadline::Never(), &package, add)
+                      .Prepend("show package " + name));
   Json json = PackageJson(package);
-  json["rows"] = json["items"];
-  json["items"] = std::move(items);
+  json.update({{"items", std::move(items)}, {"rows", package.items()}});
   json["sites"] = Json::array();
   request.set_with_payload(false);
   for (const client::NodeView& view : client::OfLog(context->cluster()->nodes(), request.log())) {

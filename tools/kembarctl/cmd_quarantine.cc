@@ -11,10 +11,6 @@
 namespace kembar::ctl {
 namespace {
 
-bool IsCapture(const std::string& source) {
-  return source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
-}
-
 Status ReadNode(Context* context, client::NodeStubs* stubs, const std::string& name,
                 const QuarantineOptions& options, std::vector<SetAside>* asides) {
   const std::string& log = context->log();
@@ -28,9 +24,7 @@ Status ReadNode(Context* context, client::NodeStubs* stubs, const std::string& n
     auto request = client::RequestFor<v1::ReadQuarantineRequest>(log);
     request.set_id(entry.id());
     const Status status = client::ReadQuarantine(stubs, request, [&](const v1::Record& record) {
-      if (options.package.empty() || record.package() == options.package) {
-        AddRecord(record, &aside);
-      }
+      if (options.package.empty() || record.package() == options.package) AddRecord(record, &aside);
       return true;
     });
     RETURN_IF_ERROR(status.Prepend("quarantine " + std::to_string(entry.id()) + " of " + name));
@@ -49,15 +43,14 @@ Result<std::vector<SetAside>> ReadAsides(Context* context, const QuarantineOptio
   std::vector<SetAside> asides;
   for (const client::NodeView& view : cluster->nodes()) {
     if (!only.empty() && view.name != only) continue;
-    if (!view.reachable) {
+    if (!view.reachable)
       Note("note: node " + view.label() + " does not answer; its quarantine is not shown");
-    } else if (view.Log(context->log()) != nullptr) {
-      const Status read =
-          ReadNode(context, cluster->Stubs(view.address).get(), view.name, options, &asides);
-      const bool may_lack = read.code() == Code::kDenied && options.node.empty();
-      if (!may_lack) RETURN_IF_ERROR(read);
-      if (may_lack) Note("note: not allowed there, and not shown: " + read.message());
-    }
+    if (view.Log(context->log()) == nullptr) continue;
+    const Status read =
+        ReadNode(context, cluster->Stubs(view.address).get(), view.name, options, &asides);
+    if (read.ok()) continue;
+    if (read.code() != Code::kDenied || !options.node.empty()) return read;
+    Note("note: not allowed there, and not shown: " + read.message());
   }
   return asides;
 }
@@ -130,25 +123,24 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
              Line("{:size} in quarantine")})};
 }
 
-Json SetAsideJson(const SetAside& aside, const v1::Record& record) {
-  Json json = RecordJson(record);
-  json["node"] = aside.node;
-  json["quarantine"] = aside.entry.id();
-  json["origin"] = aside.entry.origin();
-  json["acknowledged"] = record.index() <= aside.entry.acknowledged_to();
-  return json;
+Result<Json> RecordsInQuarantine(Context* context, const QuarantineOptions& options) {
+  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context, options));
+  Json list = Json::array();
+  for (const auto& [node, entry, records, control_records] : asides) {
+    for (const v1::Record& record : records) {
+      list.emplace_back(RecordJson(record))
+          .update({{"node", node},
+                   {"quarantine", entry.id()},
+                   {"origin", entry.origin()},
+                   {"acknowledged", record.index() <= entry.acknowledged_to()}});
+    }
+  }
+  return list;
 }
 
 Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context, options));
-  Json list = Json::array();
-  for (const SetAside& aside : asides) {
-    for (const v1::Record& record : aside.records) {
-      Json& json = list.emplace_back(SetAsideJson(aside, record));
-      json.erase("payload");
-      json.erase("payload_base64");
-    }
-  }
+  ASSIGN_OR_RETURN(Json list, RecordsInQuarantine(context, options));
+  for (Json& record : list) record.erase(record.contains("payload") ? "payload" : "payload_base64");
   return Answer{std::move(list),
                 Rows("NODE {node} | ID {quarantine} | RECORD {index} | TIME {time:time} | "
                      "KIND {kind} | PACKAGE {package} | ITEM {item}")};
@@ -225,7 +217,10 @@ std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides) {
 
 Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index) {
   if (latest == nullptr || latest->index() < newest.parted_at) {
-    const bool went_on = IsCapture(newest.record->source()) && source_index >= newest.parted_at;
+    const std::string& source = newest.record->source();
+    const bool capture =
+        source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
+    const bool went_on = capture && source_index >= newest.parted_at;
     return went_on ? Standing::kSuperseded : Standing::kAbsent;
   }
   const bool same = latest->kind() == newest.record->kind() &&
@@ -234,13 +229,9 @@ Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_
 }
 
 Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context, options));
+  ASSIGN_OR_RETURN(const Json records, RecordsInQuarantine(context, options));
   std::string lines;
-  for (const SetAside& aside : asides) {
-    for (const v1::Record& record : aside.records) {
-      lines += Dump(SetAsideJson(aside, record)) + "\n";
-    }
-  }
+  for (const Json& record : records) lines += Dump(record) + "\n";
   return lines;
 }
 

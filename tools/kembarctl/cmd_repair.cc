@@ -17,106 +17,79 @@ constexpr char kRepairFooter[] =
 // How long we wait until the note about the repair is committed. The repair itself is done before.
 constexpr client::Millis kNoteWait{10'000};
 
-struct Parties {
-  const client::NodeView* node = nullptr;
-  const client::NodeView* primary = nullptr;
-  const v1::LogStatus* status = nullptr;  // of the node
-};
-
 // The node checks all this, too. Check it here, so that errors come before the question.
-Result<Parties> FindParties(Context* context, const std::string& name) {
-  Parties parties;
-  ASSIGN_OR_RETURN(parties.node, context->Site(name));
-  const std::string& log = context->log();
-  parties.primary = context->cluster()->Primary(log);
-  parties.status = parties.node->Log(log);
-  if (parties.status == nullptr) {
-    return Status(Code::kNotFound, "node " + name + " does not hold log " + log);
+Status CheckRepair(const client::NodeView& node, const client::NodeView* primary,
+                   const std::string& log) {
+  const std::string name = "node " + node.name;
+  if (node.Log(log) == nullptr) return {Code::kNotFound, name + " does not hold log " + log};
+  if (primary == &node) {
+    return {Code::kPrecondition, name + " is the primary of log " + log,
+            "repair gives other nodes the primary's log; if another node's log is right: "
+            "kembarctl failover --to NAME --accept-loss"};
   }
-  if (parties.primary == parties.node) {
-    return Status(Code::kPrecondition, "node " + name + " is the primary of log " + log,
-                  "repair gives other nodes the primary's log; if another node's log is right: "
-                  "kembarctl failover --to NAME --accept-loss");
+  if (node.Log(log)->hard().alarm().empty()) {
+    return {Code::kPrecondition,
+            name + " has no alarm in log " + log + ": there is nothing to repair",
+            "for a damaged disk, restart the node with kembard --config FILE --rebuild"};
   }
-  if (parties.status->hard().alarm().empty()) {
-    return Status(Code::kPrecondition,
-                  "node " + name + " has no alarm in log " + log + ": there is nothing to repair",
-                  "for a damaged disk, restart the node with kembard --config FILE --rebuild");
-  }
-  if (parties.primary == nullptr) {
-    return Status(Code::kUnavailable, "log " + log + " has no reachable primary",
-                  "bring it back or fail over first: kembarctl failover --to NAME");
-  }
-  return parties;
+  if (primary != nullptr) return {};
+  return {Code::kUnavailable, "log " + log + " has no reachable primary",
+          "bring it back or fail over first: kembarctl failover --to NAME"};
 }
 
-// Prints the packages of one node's records, from the first record that differs.
-void PrintPackages(client::Cluster* cluster, const std::string& log, const client::NodeView& node,
-                   uint64_t from) {
-  const uint64_t to = node.Log(log)->commit_index();
-  if (from == 0 || from > to) return;
-  Note(fmt::format("  records {} to {} of {} concern:", from, to, node.name));
-  for (const std::string& package : PackagesOf(cluster->Stubs(node.address).get(), log, from, to)) {
-    Note("    " + package);
-  }
-}
-
-void PrintAccount(client::Cluster* cluster, const std::string& log, const Parties& parties) {
-  const v1::LogStatus& own = *parties.status;
-  const v1::LogStatus& theirs = *parties.primary->Log(log);
+void PrintAccount(client::Cluster* cluster, const std::string& log, const client::NodeView& node,
+                  const client::NodeView& primary) {
+  const v1::LogStatus& own = *node.Log(log);
+  const v1::LogStatus& theirs = *primary.Log(log);
   const uint64_t from = own.hard().alarm_index();
-  Note("repair of log " + log + " on " + parties.node->name);
-  Note("  alarm: " + own.hard().alarm());
-  const std::string& name = parties.node->name;
-  Note(fmt::format("  {} holds records 1 to {}, committed {}", name, own.durable_index(),
+  Note(fmt::format("repair of log {} on {}\n  alarm: {}\n  {} holds records 1 to {}, committed {}",
+                   log, node.name, own.hard().alarm(), node.name, own.durable_index(),
                    own.commit_index()));
   Note(fmt::format(
       "  primary {}, epoch {}, holds records 1 to {}, committed {}; its log is taken as correct",
-      parties.primary->name, EpochText(theirs.epoch()), theirs.durable_index(),
-      theirs.commit_index()));
-  Note(from == 0 ? "  the first differing record is not known: ALL records of " + name +
+      primary.name, EpochText(theirs.epoch()), theirs.durable_index(), theirs.commit_index()));
+  Note(from == 0 ? "  the first differing record is not known: ALL records of " + node.name +
                        " go to quarantine"
-                 : fmt::format("  records of {} from {} on go to quarantine", name, from));
+                 : fmt::format("  records of {} from {} on go to quarantine", node.name, from));
   if (own.commit_index() >= std::max<uint64_t>(from, 1)) {
     Note("  among them are records that were COMMITTED, perhaps acknowledged to a client");
   }
-  PrintPackages(cluster, log, *parties.node, from);
-  PrintPackages(cluster, log, *parties.primary, from);
-}
-
-std::string NoteText(const Parties& parties, const v1::RepairResponse& done,
-                     const std::string& reason) {
-  return fmt::format(
-      "repair of node {} by {}: {}\nalarm: {}\nquarantined there: {} records from {}",
-      parties.node->name, Context::Actor(), reason.empty() ? "no reason given" : reason,
-      parties.status->hard().alarm(), done.quarantined(), done.from_index());
-}
-
-void AppendNote(client::NodeStubs* primary, const std::string& log, const std::string& text) {
-  auto request = client::RequestFor<v1::AppendNoteRequest>(log);
-  request.set_text(text);
-  const auto noted =
-      Call(primary->admin.get(), &v1::Admin::Stub::AppendNote, request, kNoteWait, "the log");
-  if (noted.ok()) return;
-  const bool refused = noted.status().code() == Code::kDenied;
-  Note(std::string("note: the repair is done, but its note in the log is ") +
-       (refused ? "refused: " : "not committed yet: ") + noted.status().ToString());
+  for (const client::NodeView* side : {&node, &primary}) {
+    const uint64_t to = side->Log(log)->commit_index();
+    if (from == 0 || from > to) continue;
+    Note(fmt::format("  records {} to {} of {} concern:", from, to, side->name));
+    for (const auto& package : PackagesOf(cluster->Stubs(side->address).get(), log, from, to))
+      Note("    " + package);
+  }
 }
 
 Result<Answer> RunRepair(Context* context, const std::string& name) {
-  ASSIGN_OR_RETURN(const Parties parties, FindParties(context, name));
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->Site(name));
   client::Cluster* const cluster = context->cluster();
   const std::string& log = context->log();
-  PrintAccount(cluster, log, parties);
+  const client::NodeView* const primary = cluster->Primary(log);
+  RETURN_IF_ERROR(CheckRepair(*node, primary, log));
+  PrintAccount(cluster, log, *node, *primary);
   RETURN_IF_ERROR(context->Confirm("type the name of the node to repair:", name));
   auto request = client::RequestFor<v1::RepairRequest>(log);
   request.set_actor(Context::Actor());
   request.set_reason(context->selected.reason);
   ASSIGN_OR_RETURN(const v1::RepairResponse done,
-                   Call(cluster->Stubs(parties.node->address)->admin.get(),
-                        &v1::Admin::Stub::Repair, request, context->timeout(), "repair " + name));
-  AppendNote(cluster->Stubs(parties.primary->address).get(), log,
-             NoteText(parties, done, context->selected.reason));
+                   Call(cluster->Stubs(node->address)->admin.get(), &v1::Admin::Stub::Repair,
+                        request, context->timeout(), "repair " + name));
+  auto note = client::RequestFor<v1::AppendNoteRequest>(log);
+  note.set_text(
+      fmt::format("repair of node {} by {}: {}\nalarm: {}\nquarantined there: {} records from {}",
+                  node->name, Context::Actor(), context->ReasonOr("no reason given"),
+                  node->Log(log)->hard().alarm(), done.quarantined(), done.from_index()));
+  const auto noted = Call(cluster->Stubs(primary->address)->admin.get(),
+                          &v1::Admin::Stub::AppendNote, note, kNoteWait, "the log");
+  if (!noted.ok()) {
+    const std::string why =
+        noted.status().code() == Code::kDenied ? "refused" : "not committed yet";
+    Note("note: the repair is done, but its note in the log is " + why + ": " +
+         noted.status().ToString());
+  }
   return Answer{{{"node", name},
                  {"log", log},
                  {"quarantined", done.quarantined()},
