@@ -9,7 +9,6 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/items.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/status_view.h"
 
@@ -36,10 +35,12 @@ struct HubLog {
   std::string name() const { return status->log().empty() ? node->name : status->log(); }
 };
 
-// The worst first. Points into the cluster's nodes.
-std::vector<HubLog> LogsOf(const client::Cluster& cluster) {
+// All logs, whichever one is chosen, the worst first. Points into the cluster's nodes.
+Result<std::vector<HubLog>> AllLogs(Context* context) {
+  context->globals.log.clear();
+  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
   std::vector<HubLog> logs;
-  for (const client::NodeView& node : cluster.nodes()) {
+  for (const client::NodeView& node : cluster->nodes()) {
     std::map<std::string, size_t> places;
     for (const v1::LogStatus& log : node.status.logs()) {
       places[log.log()] = logs.size();
@@ -63,17 +64,17 @@ size_t Count(const std::vector<HubLog>& logs, Severity severity) {
 Json HubJson(const std::vector<HubLog>& logs) {
   return ListOf(logs, [](const HubLog& log) -> Json {
     const v1::LogStatus& status = *log.status;
-    const int64_t since_us = log.alarm == nullptr ? 0 : log.alarm->since_us();
+    const v1::Alarm& alarm = log.alarm == nullptr ? v1::Alarm::default_instance() : *log.alarm;
+    const v1::PackageTotals& count = status.packages();
     return {{"log", status.log()},
             {"node", log.node->name},
             {"primary", status.primary()},
             {"state", LogStateText(status.state())},
             {"severity", SeverityName(log.severity())},
-            {"alarm", log.alarm == nullptr ? "" : log.alarm->text()},
-            {"since", since_us == 0 ? Json() : Json(JsonTime(since_us))},
-            {"packages", status.packages().complete() + status.packages().incomplete() +
-                             status.packages().at_risk()},
-            {"incomplete", status.packages().incomplete()}};
+            {"alarm", alarm.text()},
+            {"since", TimeOrNull(alarm.since_us())},
+            {"packages", count.complete() + count.incomplete() + count.at_risk()},
+            {"incomplete", count.incomplete()}};
   });
 }
 
@@ -99,30 +100,22 @@ std::string HubText(const std::vector<HubLog>& logs) {
          Say("Next: {}", {"kembarctl --log " + logs.front().name() + " status"}) + "\n";
 }
 
-// It does not matter which log is chosen, for example by KEMBAR_LOG.
-Result<client::Cluster*> ConnectForAllLogs(Context* context) {
-  context->globals.log.clear();
-  return context->Connect();
-}
-
 Result<Answer> RunLogList(Context* context) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, ConnectForAllLogs(context));
+  ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
   return Answer{
-      HubJson(LogsOf(*cluster)),
+      HubJson(logs),
       Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages}"),
              Line("{:size} logs")})};
 }
 
 // `status` gives the same answer if there are several logs and none is named.
 Result<Answer> RunHubStatus(Context* context) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, ConnectForAllLogs(context));
-  const std::vector<HubLog> logs = LogsOf(*cluster);
+  ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
   return Answer{HubJson(logs), Fixed(HubText(logs))};
 }
 
 Result<int> CheckHub(Context* context) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, ConnectForAllLogs(context));
-  const std::vector<HubLog> logs = LogsOf(*cluster);
+  ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
   const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
   const size_t troubled = Count(logs, worst);
   std::string text = worst == Severity::kOk ? "all " : std::to_string(troubled) + " of ";
@@ -139,14 +132,18 @@ Result<int> CheckHub(Context* context) {
 
 // ---- status, check, verify ---------------------------------------------------------------------
 
-Result<LogView> ViewOfLog(Context* context, const Limits& limits = {}) {
+Result<LogView> ViewOfLog(Context* context, Limits limits = {}) {
   RETURN_IF_ERROR(context->Open());
-  Limits all = limits;
   // Nodes and agents raise an alarm about their own certificates.
   const Identity* self = OwnIdentity();
   const bool is_person = self != nullptr && self->kind == Identity::Kind::kPerson;
-  if (is_person) all.certificate_s = OwnSecondsValid();
-  return MakeLogView(context->cluster()->nodes(), context->log(), all);
+  if (is_person) limits.certificate_s = OwnSecondsValid();
+  return MakeLogView(context->cluster()->nodes(), context->log(), limits);
+}
+
+Result<Answer> ShowStatus(Context* context) {
+  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
+  return Answer{StatusJson(view), Fixed(StatusText(view))};
 }
 
 Result<Answer> RunStatus(Context* context) {
@@ -172,12 +169,13 @@ Result<Answer> RunCheck(Context* context, const CheckOptions& limits) {
   return Answer{.code = static_cast<int>(view.ok() ? WorstOf(*view) : Severity::kUnknown)};
 }
 
-Json VerifyNode(client::NodeStubs* stubs, const v1::VerifyRequest& request,
-                const client::NodeView& view) {
+Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::NodeView& view) {
+  const auto stubs = cluster->Stubs(view.address);
+  const auto request = client::RequestFor<v1::VerifyRequest>(log);
   v1::VerifyResponse last;  // has the latest counts
   std::vector<std::string> errors;
   const Status status =
-      !view.reachable ? view.error : client::Verify(stubs, request, [&](const auto& answer) {
+      !view.reachable ? view.error : client::Verify(stubs.get(), request, [&](const auto& answer) {
         errors.insert(errors.end(), answer.errors().begin(), answer.errors().end());
         last = answer;
         return true;
@@ -193,13 +191,10 @@ Json VerifyNode(client::NodeStubs* stubs, const v1::VerifyRequest& request,
 
 Result<Answer> RunVerify(Context* context) {
   RETURN_IF_ERROR(context->Open());
-  const auto request = client::RequestFor<v1::VerifyRequest>(context->log());
+  client::Cluster* const cluster = context->cluster();
   std::vector<std::future<Json>> checks;
-  for (const client::NodeView& view : client::OfLog(context->cluster()->nodes(), context->log())) {
-    checks.push_back(std::async(std::launch::async,
-                                [&request, view, stubs = context->cluster()->Stubs(view.address)] {
-                                  return VerifyNode(stubs.get(), request, view);
-                                }));
+  for (const client::NodeView& view : client::OfLog(cluster->nodes(), context->log())) {
+    checks.push_back(std::async(std::launch::async, VerifyNode, cluster, context->log(), view));
   }
   Json nodes = Json::array();
   int code = kExitOk;
@@ -207,19 +202,16 @@ Result<Answer> RunVerify(Context* context) {
     nodes.push_back(check.get());
     if (!nodes.back()["errors"].empty()) code = kExitFailed;
   }
-  return Answer{
-      {{"log", context->log()}, {"nodes", std::move(nodes)}},
-      Stack(
-          {Rows("nodes", "NODE {name} | RECORDS {records} | CHUNKS {blobs} | ERRORS {errors:size}"),
-           Each("nodes", If("errors", Line("{name}: {errors}")))}),
-      code};
+  const Layout table =
+      Rows("nodes", "NODE {name} | RECORDS {records} | CHUNKS {blobs} | ERRORS {errors:size}");
+  const Layout errors = Each("nodes", If("errors", Line("{name}: {errors}")));
+  return Answer{{{"log", context->log()}, {"nodes", nodes}}, Stack({table, errors}), code};
 }
 
 // Appends an operator's statement. Its payload has only his name and his reason.
 Result<v1::AppendResponse> State(Context* context, const std::string& item) {
-  return context->Append(
-      client::MakeDraft(v1::RECORD_KIND_PUT, kNoPackage, item,
-                        Dump({{"by", Context::Actor()}, {"reason", context->selected.reason}})));
+  return context->Put(kNoPackage, item,
+                      Dump({{"by", Context::Actor()}, {"reason", context->selected.reason}}));
 }
 
 Result<Answer> RunAcknowledge(Context* context, const std::string& node) {
@@ -251,21 +243,17 @@ Result<Answer> RunSourceList(Context* context) {
                        Each("", Each("troubles", Line("{}")))})};
 }
 
-// Checks that the source exists. A source that is not listed, such as a directory without a canary,
-// may still have records in the log.
-Status CheckFeeds(Context* context, const std::string& source) {
-  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
-  if (std::ranges::count(view.sources, source, &v1::SourceStatus::source) > 0) return {};
-  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
-  ASSIGN_OR_RETURN(const v1::SourcePositionResponse ever,
-                   client::ReadSourcePosition(follower, source, context->deadline()));
-  if (ever.position() > 0) return Status::Ok();
-  return {Code::kNotFound, "no capture called " + source + " feeds log " + view.log,
-          "see kembarctl source list"};
-}
-
 Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
-  RETURN_IF_ERROR(CheckFeeds(context, source));
+  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
+  if (std::ranges::count(view.sources, source, &v1::SourceStatus::source) == 0) {
+    // A source that is not listed, such as a directory without a canary, may still have records.
+    ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
+    ASSIGN_OR_RETURN(const auto last, ReadSourcePosition(follower, source, context->deadline()));
+    if (last.position() == 0) {
+      return Status(Code::kNotFound, "no capture called " + source + " feeds log " + view.log,
+                    "see kembarctl source list");
+    }
+  }
   ASSIGN_OR_RETURN(const v1::AppendResponse answer, State(context, RetiredItem(source)));
   return Answer{
       {{"source", source}, {"index", answer.index()}},
@@ -274,29 +262,27 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
 
 // ---- report ------------------------------------------------------------------------------------
 
-// Who chose the current primary, when, and why.
-Result<Json> LastChange(Context* context) {
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
-  const v1::LogStatus& status = *node->Log(context->log());
-  Json change{{"primary", status.control().primary()},
-              {"actor", status.control().actor()},
-              {"reason", status.control().reason()},
-              {"word", status.control().word()},
-              {"time", nullptr}};
-  auto request = client::RequestFor<v1::ReadRequest>(context->log());
-  request.set_from(status.control_index());
-  request.set_to(status.control_index());
-  RETURN_IF_ERROR(client::ReadRecords(context->cluster()->Stubs(node->address).get(), request,
-                                      context->deadline(), [&change](const v1::Record& record) {
-                                        change["time"] = JsonTime(record.time_us());
-                                        return true;
-                                      }));
-  return change;
-}
-
+// The status, and who chose the current primary, when, and why.
 Result<Answer> DescribeLog(Context* context) {
   ASSIGN_OR_RETURN(Answer status, ShowStatus(context));
-  ASSIGN_OR_RETURN(status.json["last_change"], LastChange(context));
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
+  const v1::LogStatus& log = *node->Log(context->log());
+  auto request = client::RequestFor<v1::ReadRequest>(log.log());
+  request.set_from(log.control_index());
+  request.set_to(log.control_index());
+  int64_t time_us = 0;
+  const auto take = [&time_us](const v1::Record& record) {
+    time_us = record.time_us();
+    return true;
+  };
+  const auto stubs = context->cluster()->Stubs(node->address);
+  RETURN_IF_ERROR(client::ReadRecords(stubs.get(), request, context->deadline(), take));
+  const v1::ControlState& control = log.control();
+  status.json["last_change"] = {{"primary", control.primary()},
+                                {"actor", control.actor()},
+                                {"reason", control.reason()},
+                                {"word", control.word()},
+                                {"time", TimeOrNull(time_us)}};
   status.layout = Stack({status.layout,
                          Line("\n{last_change.primary} is the primary site since "
                               "{last_change.time:time}: {last_change.reason}"),
@@ -319,11 +305,6 @@ Result<Answer> RunReport(Context* context, const std::string& package) {
 }
 
 }  // namespace
-
-Result<Answer> ShowStatus(Context* context) {
-  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
-  return Answer{StatusJson(view), Fixed(StatusText(view))};
-}
 
 void AddStatusCommands(CommandLine* line) {
   const auto check = std::make_shared<CheckOptions>();

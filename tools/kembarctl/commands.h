@@ -74,8 +74,7 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
     AddDrillCommands, AddFailoverCommands, AddQuarantineCommands, AddRepairCommands;
 
-// The answers of `status` and `package show`.
-Result<Answer> ShowStatus(Context* context);
+// The answer of `package show`.
 Result<Answer> ShowPackage(Context* context, const std::string& package);
 
 // Reads "tebo=10.0.0.1:7301".

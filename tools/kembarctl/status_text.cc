@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // status_text.cc — a log's state as people read it (`status`), and as monitoring systems do
 // (`check`). See status_view.h.
+#include <absl/strings/str_join.h>
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
+#include "node/service/clock.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
-#include "tools/kembarctl/context.h"
+#include "tools/kembarctl/format.h"
 #include "tools/kembarctl/status_view.h"
 
 namespace kembar::ctl {
@@ -114,13 +116,6 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
                                          : InSites(row.nodes, ReaderLanguage()) + ": " + text;
 }
 
-Story TellAlarm(const LogView& view) {
-  const AlarmRow& worst = view.alarms.front();
-  Story story{.verdict = AlarmOf(worst, view)};
-  if (worst.alarm) story.next = InfoOf(worst.alarm->condition).advice.In(ReaderLanguage());
-  return story;
-}
-
 Story Tell(const LogView& view) {
   if (view.alarms.empty()) return TellSafe(view);
   for (const AlarmRow& row : view.alarms) {
@@ -139,68 +134,60 @@ Story Tell(const LogView& view) {
       return TellLostMirror(view, row);
     }
   }
-  return TellAlarm(view);
+  const AlarmRow& worst = view.alarms.front();
+  Story story{.verdict = AlarmOf(worst, view)};
+  if (worst.alarm) story.next = InfoOf(worst.alarm->condition).advice.In(ReaderLanguage());
+  return story;
 }
 
 std::string OtherAlarms(const LogView& view, const Story& story) {
   std::string text;
   size_t shown = 0;
-  size_t more = 0;
   for (const AlarmRow& row : view.alarms) {
     const bool is_verdict = story.told.empty() && &row == &view.alarms.front();
     if (is_verdict || (row.alarm && story.told.contains(row.alarm->condition))) continue;
-    if (++shown > kAlarmsShown) {
-      ++more;
-    } else {
-      text += SeverityWord(row.severity, ReaderLanguage()) + ": " + AlarmOf(row, view) + ".\n";
-    }
+    if (++shown > kAlarmsShown) continue;
+    text += SeverityWord(row.severity, ReaderLanguage()) + ": " + AlarmOf(row, view) + ".\n";
   }
-  if (more > 0)
-    text += Say("{} more: {}", {FormatCount(more), "kembarctl --output json status"}) + "\n";
-  return text;
+  if (shown <= kAlarmsShown) return text;
+  const std::string more = FormatCount(shown - kAlarmsShown);
+  return text + Say("{} more: {}", {more, "kembarctl --output json status"}) + "\n";
 }
 
-void AddSites(const LogView& view, std::vector<Cells>* table) {
+// The sites, the captures, the packages and the last drill, in four columns.
+std::vector<Cells> Facts(const LogView& view) {
   static constexpr std::string_view kRoles[] = {"unknown", "primary site", "mirror site",
                                                 "left out", "removed"};  // as NodeRole
+  std::vector<Cells> table;
   for (const NodeRow& row : view.nodes) {
     const std::string silent = row.linked ? "does not answer here" : "does not answer";
-    table->push_back({SiteName(row.name), Say(kRoles[static_cast<size_t>(row.role)]),
-                      row.data_to_us ? Say("data up to {}", {FormatMoment(*row.data_to_us)}) : "",
-                      row.reachable ? "" : Say(silent)});
+    table.push_back({SiteName(row.name), Say(kRoles[static_cast<size_t>(row.role)]),
+                     row.data_to_us ? Say("data up to {}", {FormatMoment(*row.data_to_us)}) : "",
+                     row.reachable ? "" : Say(silent)});
   }
-}
-
-void AddSources(const LogView& view, std::vector<Cells>* table) {
   for (const v1::SourceStatus& source : view.sources) {
     if (source.retired()) continue;
     const std::string& name = source.source();
     const bool files = name.starts_with(kDocumentsSources);
-    table->push_back({Say(files ? "Documents" : "Database"), name.substr(name.find('/') + 1),
-                      Say("sent {} ago", {DurationText(source.silent_ms(), ReaderLanguage())}),
-                      ""});
+    table.push_back({Say(files ? "Documents" : "Database"), name.substr(name.find('/') + 1),
+                     Say("sent {} ago", {DurationText(source.silent_ms(), ReaderLanguage())}), ""});
   }
-}
-
-// Uses the counts of the primary, or else of the mirror with the most records.
-void AddPackages(const LogView& view, std::vector<Cells>* table) {
-  const NodeRow* row = FindRow(view, view.primary);
-  if (row == nullptr || !row->packages) row = BestMirror(view);
-  if (row == nullptr || !row->packages) return;
-  const v1::PackageTotals& tally = *row->packages;
-  const auto count = [](uint64_t number, std::string_view text) {
-    return number == 0 ? std::string() : Say(text, {FormatCount(number)});
-  };
-  table->push_back({Say("Packages"), Say("{} whole", {FormatCount(tally.complete())}),
-                    count(tally.incomplete(), "{} incomplete"),
-                    count(tally.at_risk(), "{} perhaps at one site only")});
-}
-
-void AddLastDrill(const LogView& view, int64_t now_us, std::vector<Cells>* table) {
-  const Drill& last = view.drills.last;
-  if (last.time_us == 0) return;
-  const std::string age = DurationText((now_us - last.time_us) / 1'000, ReaderLanguage());
-  table->push_back({Say("Restore drill"), Say(DrillWord(last.result)), Say("{} ago", {age}), ""});
+  // The primary counts the packages, or else the mirror with the most records.
+  const NodeRow* counter = FindRow(view, view.primary);
+  if (counter == nullptr || !counter->packages) counter = BestMirror(view);
+  if (counter != nullptr && counter->packages) {
+    const auto count = [](uint64_t number, std::string_view text) {
+      return number == 0 ? std::string() : Say(text, {FormatCount(number)});
+    };
+    table.push_back({Say("Packages"), Say("{} whole", {FormatCount(counter->packages->complete())}),
+                     count(counter->packages->incomplete(), "{} incomplete"),
+                     count(counter->packages->at_risk(), "{} perhaps at one site only")});
+  }
+  if (const Drill& last = view.drills.last; last.time_us != 0) {
+    const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());
+    table.push_back({Say("Restore drill"), Say(DrillWord(last.result)), Say("{} ago", {age}), ""});
+  }
+  return table;
 }
 
 // Labels are quoted because of the hyphens; U is the convention's "unknown".
@@ -214,14 +201,12 @@ std::string Figures(const LogView& view, const Limits& limits) {
     answering += row.reachable ? 1 : 0;
     quarantines += row.quarantines;
     if (row.name == view.primary || (!row.counts && row.role != NodeRole::kLeftOut)) continue;
-    const auto figure = [&](const std::string& name, const std::string& value,
-                            const std::string& rest) {
-      text += " '" + name + "_" + row.name + "'=" + value + rest;
-    };
-    figure("lag_seconds", row.lag_seconds ? FormatTenths(*row.lag_seconds) + "s" : "U",
-           ";" + FormatTenths(limits.warn_lag_s) + ";" + FormatTenths(limits.crit_lag_s) + ";0");
-    figure("lag_records", row.lag_records ? std::to_string(*row.lag_records) : "U", ";;;0");
-    figure("lag_bytes", row.lag_bytes ? std::to_string(*row.lag_bytes) + "B" : "U", ";;;0");
+    text += fmt::format(
+        " 'lag_seconds_{0}'={1};{2:.1f};{3:.1f};0 'lag_records_{0}'={4};;;0 "
+        "'lag_bytes_{0}'={5};;;0",
+        row.name, row.lag_seconds ? FormatTenths(*row.lag_seconds) + "s" : "U", limits.warn_lag_s,
+        limits.crit_lag_s, row.lag_records ? std::to_string(*row.lag_records) : "U",
+        row.lag_bytes ? std::to_string(*row.lag_bytes) + "B" : "U");
   }
   for (const v1::SourceStatus& source : view.sources) {
     if (source.retired()) continue;
@@ -245,14 +230,8 @@ std::string StatusText(const LogView& view) {
   std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + story.verdict + ".\n";
   for (const std::string& line : story.lines) text += line + "\n";
   text += OtherAlarms(view, story);
-  std::vector<Cells> table;
-  AddSites(view, &table);
-  AddSources(view, &table);
-  AddPackages(view, &table);
-  const int64_t now_us = WallUs();
-  AddLastDrill(view, now_us, &table);
-  text += "\n" + Say("Log {}, {}", {view.log, MomentText(now_us, 0, ReaderLanguage())}) + "\n" +
-          TableText(table, TerminalWidth());
+  text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
+          TableText(Facts(view), TerminalWidth());
   if (!story.next.empty()) text += "\n" + Say("Next: {}", {story.next}) + "\n";
   return text;
 }
@@ -269,9 +248,7 @@ std::string CheckLine(const LogView& view, const Limits& limits) {
   std::string text;
   for (const AlarmRow& alarm : view.alarms) {
     if (!text.empty()) text += "; ";
-    for (const std::string& node : alarm.nodes) {
-      text += node + (&node == &alarm.nodes.back() ? ": " : " and ");
-    }
+    if (!alarm.nodes.empty()) text += absl::StrJoin(alarm.nodes, " and ") + ": ";
     text += alarm.text;
   }
   if (text.empty()) {

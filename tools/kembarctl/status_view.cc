@@ -24,31 +24,29 @@ struct Voice {
   const v1::LogStatus* log = nullptr;
 };
 
-std::vector<Voice> Voices(const std::vector<NodeView>& nodes, const std::string& log) {
-  std::vector<Voice> voices;
-  for (const NodeView& node : nodes) {
-    if (const v1::LogStatus* status = node.Log(log)) voices.push_back({&node, status});
-  }
-  return voices;
-}
-
 bool IsPrimary(const Voice& voice) { return voice.log->role() == v1::ROLE_PRIMARY; }
 
-// Chooses the answer that describes the log: that of the primary, or of the best informed mirror.
-const Voice* Speaker(const std::vector<Voice>& voices) {
-  const auto rank = [](const Voice& v) {
+// Describes the log as its primary does, or else the best informed mirror. `voices` is not empty.
+void Describe(const std::vector<Voice>& voices, LogView* view) {
+  const Voice speaker = std::ranges::max(voices, {}, [](const Voice& v) {
     return std::tuple(IsPrimary(v), v.log->epoch(), v.log->state() != v1::LOG_STATE_NO_PRIMARY,
                       v.log->commit_index());
-  };
-  const auto best = std::ranges::max_element(voices, {}, rank);
-  return best == voices.end() ? nullptr : &*best;
-}
-
-v1::Config LatestConfig(const std::vector<Voice>& voices) {
-  const auto latest = std::ranges::max_element(voices, {}, [](const Voice& v) {
+  });
+  view->primary_reachable = IsPrimary(speaker);
+  view->primary = IsPrimary(speaker) ? speaker.node->name : speaker.log->primary();
+  view->state = speaker.log->state();
+  view->epoch = speaker.log->epoch();
+  view->commit_index = speaker.log->commit_index();
+  view->last_index = speaker.log->last_index();
+  view->drills = DrillsOf(*speaker.log);
+  for (const auto& [node, log] : voices) {
+    if (IsPrimary(speaker)) break;
+    view->last_index = std::max({view->last_index, log->last_index(), log->primary_last_index()});
+  }
+  const Voice latest = std::ranges::max(voices, {}, [](const Voice& v) {
     return std::tuple(v.log->control_index() != 0, v.log->epoch(), v.log->control_index());
   });
-  return latest == voices.end() ? v1::Config() : latest->log->control().config();
+  view->config = latest.log->control().config();
 }
 
 const v1::PeerStatus* PeerOf(const Voice& voice, const std::string& name) {
@@ -61,7 +59,7 @@ void SetContact(const std::vector<Voice>& voices, NodeRow* row) {
   const auto note = [&](const Voice& voice, int64_t ms_ago, bool connected) {
     if (ms_ago < 0) return;
     const int64_t time = voice.node->status.wall_us() - ms_ago * 1000;
-    if (!row->last_contact_us || time > *row->last_contact_us) row->last_contact_us = time;
+    row->last_contact_us = std::max(row->last_contact_us.value_or(time), time);
     if (connected && ms_ago <= kSilenceMs) row->linked = true;
   };
   for (const Voice& voice : voices) {
@@ -81,34 +79,22 @@ void AddTrouble(const std::string& text, NodeRow* row) {
   row->trouble += (row->trouble.empty() ? "" : "; ") + text;
 }
 
-void SetOwnWords(const Voice& voice, NodeRow* row) {
-  row->durable_index = voice.log->durable_index();
-  row->commit_index = voice.log->commit_index();
-  row->quarantines = voice.log->quarantines();
-  if (voice.log->has_packages()) row->packages = voice.log->packages();
-  AddTrouble(voice.log->trouble(), row);
-  AddTrouble(voice.log->hard().alarm(), row);
-}
-
-// Adds what the primary knows about a mirror.
-void SetPeerWords(const v1::PeerStatus& peer, NodeRow* row) {
-  AddTrouble(peer.trouble(), row);
-  row->lag_bytes = peer.lag_bytes();
-  if (peer.contact_ms_ago() < 0 && peer.durable_index() == 0) return;
-  if (!row->durable_index) row->durable_index = peer.durable_index();
-  if (!row->commit_index) row->commit_index = peer.commit_index();
-}
-
-// `now_us` is the time of the answers from which the lag is known.
-void SetDataTo(const Voice* own, int64_t now_us, NodeRow* row) {
-  if (!row->lag_seconds) return;
-  int64_t to_us = now_us - static_cast<int64_t>(*row->lag_seconds * 1e6);
+// Takes what the node says about itself, and adds what the primary knows about it.
+void SetReported(const Voice* own, const v1::PeerStatus* peer, NodeRow* row) {
   if (own != nullptr) {
-    for (const v1::SourceStatus& source : own->log->sources()) {
-      if (!source.retired()) to_us = std::min(to_us, source.last_time_us());
-    }
+    row->durable_index = own->log->durable_index();
+    row->commit_index = own->log->commit_index();
+    row->quarantines = own->log->quarantines();
+    if (own->log->has_packages()) row->packages = own->log->packages();
+    AddTrouble(own->log->trouble(), row);
+    AddTrouble(own->log->hard().alarm(), row);
   }
-  row->data_to_us = to_us;
+  if (peer == nullptr) return;
+  AddTrouble(peer->trouble(), row);
+  row->lag_bytes = peer->lag_bytes();
+  if (own != nullptr || (peer->contact_ms_ago() < 0 && peer->durable_index() == 0)) return;
+  row->durable_index = peer->durable_index();
+  row->commit_index = peer->commit_index();
 }
 
 void SetLag(const LogView& view, const Voice* own, const v1::PeerStatus* peer, NodeRow* row) {
@@ -122,19 +108,19 @@ void SetLag(const LogView& view, const Voice* own, const v1::PeerStatus* peer, N
     row->lag_seconds = 0;
     return;
   }
-  int64_t level_ms = own != nullptr ? own->log->level_ms_ago() : -1;
-  if (peer != nullptr && level_ms < 0) {
-    level_ms = peer->level_ms_ago();
+  int64_t in_sync_ms = own != nullptr ? own->log->level_ms_ago() : -1;
+  if (peer != nullptr && in_sync_ms < 0) {
+    in_sync_ms = peer->level_ms_ago();
   } else if (peer != nullptr && peer->level_ms_ago() >= 0 && row->linked) {
-    level_ms = std::min(level_ms, peer->level_ms_ago());
+    in_sync_ms = std::min(in_sync_ms, peer->level_ms_ago());
   }
-  if (level_ms < 0) return;
-  const bool level = *row->lag_records == 0 && row->linked && level_ms <= kSilenceMs;
-  row->lag_seconds = level ? 0.0 : static_cast<double>(level_ms) / 1000;
+  if (in_sync_ms < 0) return;
+  const bool in_sync = *row->lag_records == 0 && row->linked && in_sync_ms <= kSilenceMs;
+  row->lag_seconds = in_sync ? 0.0 : static_cast<double>(in_sync_ms) / 1000;
 }
 
-template <class Members>
-bool Contains(const Members& members, const std::string& name) {
+bool Contains(const google::protobuf::RepeatedPtrField<v1::Member>& members,
+              const std::string& name) {
   return std::ranges::count(members, name, &v1::Member::name) > 0;
 }
 
@@ -149,8 +135,7 @@ NodeRole RoleOf(const NodeRow& row, const Voice* own, const LogView& view) {
 }
 
 NodeRow MakeRow(const NodeView& node, const std::vector<Voice>& voices, const LogView& view) {
-  NodeRow row{.name = node.label(), .address = node.address};
-  row.reachable = node.reachable;
+  NodeRow row{.name = node.label(), .address = node.address, .reachable = node.reachable};
   row.misfit = !node.reachable && IsMisfit(node.error);
   row.version = node.status.version();
   row.counts = Contains(view.config.members(), row.name);
@@ -161,13 +146,18 @@ NodeRow MakeRow(const NodeView& node, const std::vector<Voice>& voices, const Lo
     if (IsPrimary(voice) && voice.node->name == view.primary) peer = PeerOf(voice, row.name);
   }
   row.role = RoleOf(row, own, view);
-  if (own != nullptr) SetOwnWords(*own, &row);
-  if (peer != nullptr) SetPeerWords(*peer, &row);
+  SetReported(own, peer, &row);
   if (!row.reachable) AddTrouble("does not answer", &row);
   SetContact(voices, &row);
   SetLag(view, own, peer, &row);
-  const Voice* known_by = own != nullptr || voices.empty() ? own : &voices.front();
-  if (known_by != nullptr) SetDataTo(own, known_by->node->status.wall_us(), &row);
+  if (!row.lag_seconds) return row;
+  // The lag is known as of the time of an answer.
+  const int64_t now_us = (own != nullptr ? *own : voices.front()).node->status.wall_us();
+  row.data_to_us = now_us - static_cast<int64_t>(*row.lag_seconds * 1e6);
+  if (own == nullptr) return row;
+  for (const v1::SourceStatus& source : own->log->sources()) {
+    if (!source.retired()) row.data_to_us = std::min(*row.data_to_us, source.last_time_us());
+  }
   return row;
 }
 
@@ -206,7 +196,7 @@ void JudgeEpochs(const std::vector<Voice>& voices, LogView* view) {
       Raise(Condition::kSecondPrimary, {node, EpochText(voice.log->epoch())}, view);
     }
     const v1::HardState& hard = voice.log->hard();
-    // A primary that restarts asks for promises, too. That is no failover.
+    // A primary that restarts asks for promises, too. That is not a failover.
     if (hard.promised_epoch() > view->epoch && !SamePrimary(hard.promised_epoch(), view->epoch)) {
       Raise(Condition::kFailoverUnfinished,
             {node, EpochText(hard.promised_epoch()), hard.promised_to()}, view);
@@ -247,16 +237,14 @@ void SortAlarms(std::vector<AlarmRow>* alarms) {
   });
 }
 
-std::string Seconds(double value) { return std::to_string(static_cast<int64_t>(value)); }
-
 void JudgeLag(const Limits& limits, LogView* view) {
   for (const NodeRow& row : view->nodes) {
     if (!row.counts || row.name == view->primary) continue;
     if (!row.lag_seconds) {
       Raise(Condition::kLagUnknown, {row.name}, view);
-    } else if (*row.lag_seconds >= limits.warn_lag_s || *row.lag_seconds >= limits.crit_lag_s) {
+    } else if (*row.lag_seconds >= std::min(limits.warn_lag_s, limits.crit_lag_s)) {
       Raise(*row.lag_seconds >= limits.crit_lag_s ? Condition::kFarBehind : Condition::kBehind,
-            {row.name, Seconds(*row.lag_seconds)}, view);
+            {row.name, std::to_string(static_cast<int64_t>(*row.lag_seconds))}, view);
     }
   }
 }
@@ -333,22 +321,11 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
                     const Limits& limits) {
   LogView view{.log = log};
   const std::vector<NodeView> nodes = client::OfLog(asked, log);
-  const std::vector<Voice> voices = Voices(nodes, log);
-  if (const Voice* speaker = Speaker(voices)) {
-    view.primary_reachable = IsPrimary(*speaker);
-    view.primary = view.primary_reachable ? speaker->node->name : speaker->log->primary();
-    view.state = speaker->log->state();
-    view.epoch = speaker->log->epoch();
-    view.commit_index = speaker->log->commit_index();
-    view.last_index = speaker->log->last_index();
-    view.drills = DrillsOf(*speaker->log);
+  std::vector<Voice> voices;
+  for (const NodeView& node : nodes) {
+    if (const v1::LogStatus* status = node.Log(log)) voices.push_back({&node, status});
   }
-  for (const Voice& voice : voices) {
-    if (view.primary_reachable) break;
-    view.last_index =
-        std::max({view.last_index, voice.log->last_index(), voice.log->primary_last_index()});
-  }
-  view.config = LatestConfig(voices);
+  if (!voices.empty()) Describe(voices, &view);
   SetSources(voices, &view);
   for (const NodeView& node : nodes) view.nodes.push_back(MakeRow(node, voices, view));
   AddNodeAlarms(nodes, &view);
@@ -389,17 +366,14 @@ Json SourcesJson(const LogView& view) {
   });
 }
 
-Json AlarmsJson(const LogView& view) {
-  return ListOf(view.alarms, [](const AlarmRow& row) -> Json {
+Json StatusJson(const LogView& view) {
+  const Json alarms = ListOf(view.alarms, [](const AlarmRow& row) -> Json {
     return {{"id", row.id},
             {"severity", SeverityName(row.severity)},
             {"text", row.text},
             {"nodes", row.nodes},
             {"advice", row.alarm ? InfoOf(row.alarm->condition).advice.english : ""}};
   });
-}
-
-Json StatusJson(const LogView& view) {
   static constexpr std::string_view kRoles[] = {"", "primary", "mirror", "left-out",
                                                 "removed"};  // as NodeRole
   Json nodes = ListOf(view.nodes, [](const NodeRow& row) -> Json {
@@ -412,8 +386,7 @@ Json StatusJson(const LogView& view) {
             {"lag_records", OrNull(row.lag_records)},
             {"lag_bytes", OrNull(row.lag_bytes)},
             {"lag_seconds", OrNull(row.lag_seconds)},
-            {"last_contact",
-             row.last_contact_us ? Json(JsonTime(*row.last_contact_us)) : Json(nullptr)},
+            {"last_contact", TimeOrNull(row.last_contact_us.value_or(0))},
             {"packages", PackagesJson(row.packages)},
             {"trouble", row.trouble},
             {"quarantines", row.quarantines},
@@ -422,17 +395,16 @@ Json StatusJson(const LogView& view) {
   return Json{{"log", view.log},
               {"epoch", EpochNumber(view.epoch)},
               {"restarts", EpochCount(view.epoch)},
-              {"primary", view.primary.empty() ? Json(nullptr) : Json(view.primary)},
+              {"primary", OrNull(!view.primary.empty(), view.primary)},
               {"mode", ModeText(view.config.mode())},
               {"state", LogStateText(view.state)},
               {"last_index", view.last_index},
               {"commit_index", view.commit_index},
               {"sync_mirrors", view.config.sync_mirrors()},
-              {"left_out", ListOf(view.config.left_out(),
-                                  [](const v1::Member& member) { return member.name(); })},
-              {"alarms", AlarmsJson(view)},
+              {"left_out", ListOf(view.config.left_out(), &v1::Member::name)},
+              {"alarms", alarms},
               {"sources", SourcesJson(view)},
-              {"drill", view.drills.last.time_us == 0 ? Json() : DrillJson(view.drills.last)},
+              {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
               {"nodes", std::move(nodes)}};
 }
 
