@@ -391,18 +391,15 @@ Result<Answer> RunDoctor(Context* context, const InitOptions& options) {
                       {"fault", fault},
                       {"hint", check["hint"]}});
   }
-  const size_t count = faults.size();
-  const Layout layout =
-      count == 0
-          ? Line("Safe: all {passed} checks passed.")
-          : Stack({Line("Warning: {count} faults, {passed} checks passed."),
-                   Each("faults",
-                        Stack({Line("\n{number}. {fault}."), If("hint", Line("   {hint}"))})),
-                   Line("\nNext: type the commands, then kembarctl doctor")});
+  const Json json = {
+      {"faults", faults}, {"count", faults.size()}, {"passed", checks.size() - faults.size()}};
+  if (faults.empty()) return Answer{json, Line("Safe: all {passed} checks passed.")};
+  const Layout fault = Stack({Line("\n{number}. {fault}."), If("hint", Line("   {hint}"))});
   return Answer{
-      {{"faults", std::move(faults)}, {"count", count}, {"passed", checks.size() - count}},
-      layout,
-      count == 0 ? kExitOk : kExitFailed};
+      json,
+      Stack({Line("Warning: {count} faults, {passed} checks passed."), Each("faults", fault),
+             Line("\nNext: type the commands, then kembarctl doctor")}),
+      kExitFailed};
 }
 
 }  // namespace

@@ -117,14 +117,13 @@ Result<Answer> Change(Context* context, const Config& config, const std::string&
   ASSIGN_OR_RETURN(const v1::ChangeConfigResponse changed,
                    Call(primary->admin.get(), &v1::Admin::Stub::ChangeConfig, request,
                         context->timeout(), "change log " + context->log()));
-  return Answer{
-      {{"index", changed.index()},
-       {"mode", ModeName(config.mode)},
-       {"sync_mirrors", config.sync_mirrors},
-       {"solo_after_seconds", config.solo_after_ms / 1000.0},
-       {"members", ListOf(config.members, [](const Member& member) { return member.name; })}},
-      Line("changed by record {index}: members {members}, mode {mode}, {sync_mirrors} sync "
-           "mirror(s)")};
+  return Answer{{{"index", changed.index()},
+                 {"mode", ModeName(config.mode)},
+                 {"sync_mirrors", config.sync_mirrors},
+                 {"solo_after_seconds", config.solo_after_ms / 1000.0},
+                 {"members", ListOf(config.members, &Member::name)}},
+                Line("changed by record {index}: members {members}, mode {mode}, {sync_mirrors} "
+                     "sync mirror(s)")};
 }
 
 Result<Answer> RunSet(Context* context, const ConfigOptions& options) {
@@ -137,10 +136,8 @@ Result<Answer> RunSet(Context* context, const ConfigOptions& options) {
   RETURN_IF_ERROR(Apply(options, &config));
   const std::string mode(ModeName(config.mode));
   if (was_strict && config.mode != Mode::kMaxProtection) {
-    RETURN_IF_ERROR(context->Confirm(
-        "In " + mode +
-            " acknowledged records can be lost with one site. Type the mode's name to continue:",
-        mode));
+    const std::string warning = "In " + mode + " acknowledged records can be lost with one site.";
+    RETURN_IF_ERROR(context->Confirm(warning + " Type the mode's name to continue:", mode));
   }
   return Change(context, config, "config set");
 }

@@ -76,8 +76,8 @@ Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
   ASSIGN_OR_RETURN(const auto node, context->Reader());
   ASSIGN_OR_RETURN(std::vector<v1::Package> packages, client::ListPackages(node.get(), request));
   std::erase_if(packages, [&filter](const v1::Package& one) { return !Matches(filter, one); });
-  const Layout next = packages.size() == 1 ? Each("", Next("kembarctl package show {package}"))
-                                           : Next("kembarctl package show CODE");
+  const std::string code = packages.size() == 1 ? Printable(packages[0].package()) : "CODE";
+  const Layout next = Fixed(NextText("kembarctl package show " + code));
   return Answer{
       ListOf(packages, PackageJson),
       Stack({Rows("CODE {package} | PACKAGE {title} | UNIT {unit} | VALUE {value:rupiah} | "
@@ -192,14 +192,13 @@ Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* j
   }
   Json& items = (*json)["items"];
   for (Json& item : items) {
-    const auto file = files.find(item["item"].get<std::string>());
-    absent.erase(item["item"].get<std::string>());
-    if (file == files.end()) continue;
-    item["stored_in"] = StoredIn((*json)["sites"], file->first);
-    item["record_bytes"] = item["bytes"];
-    item["record_sha256"] = item["sha256"];
-    item["bytes"] = file->second->size;
-    item["sha256"] = ToHex(file->second->sha256);
+    const std::string name = item["item"];
+    absent.erase(name);
+    if (!files.contains(name)) continue;
+    item.update({{"stored_in", StoredIn((*json)["sites"], name)},
+                 {"record_bytes", item["bytes"]},
+                 {"record_sha256", item["sha256"]}});
+    item.update({{"bytes", files[name]->size}, {"sha256", ToHex(files[name]->sha256)}});
   }
   // Documents that a row refers to and that never arrived become items of their own.
   for (const std::string& document : absent) {
@@ -208,10 +207,9 @@ Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* j
   return Status::Ok();
 }
 
-std::string ListSites(const std::vector<std::string>& nodes) {
-  return absl::StrJoin(nodes, ", ", [](std::string* text, const std::string& node) {
-    text->append(SiteName(node));
-  });
+std::string ListSites(std::vector<std::string> nodes) {
+  for (std::string& node : nodes) node = SiteName(node);
+  return absl::StrJoin(nodes, ", ");
 }
 
 std::string ShowText(const Json& json) {
@@ -246,8 +244,7 @@ std::string ShowText(const Json& json) {
               "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest} | "
               "STORED IN {sites}")(files);
   if (nowhere.empty()) return text;
-  return text + "\n" +
-         Say("Next: {}", {Say("ask the committee to upload {} again in SPSE.", {nowhere})}) + "\n";
+  return text + "\n" + NextText(Say("ask the committee to upload {} again in SPSE.", {nowhere}));
 }
 
 Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
@@ -296,9 +293,8 @@ Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
 }  // namespace
 
 bool Matches(const PackageFilter& filter, const v1::Package& package) {
-  const std::vector<std::string>& states = filter.states;
   const std::string state = PackageStateText(package.state());
-  if (!states.empty() && std::ranges::count(states, state) == 0) return false;
+  if (!filter.states.empty() && std::ranges::count(filter.states, state) == 0) return false;
   if (!filter.packages.empty() && !filter.packages.contains(package.package())) return false;
   if (!Says(package.unit(), filter.unit)) return false;
   if (!Says(package.package(), filter.text) && !Says(package.title(), filter.text) &&

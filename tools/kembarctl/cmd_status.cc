@@ -97,7 +97,7 @@ std::string HubText(const std::vector<HubLog>& logs) {
       ".\n";
   if (worst == Severity::kOk) return verdict;
   return verdict + "\n" + TableText(table, TerminalWidth()) + "\n" +
-         Say("Next: {}", {"kembarctl --log " + logs.front().name() + " status"}) + "\n";
+         NextText("kembarctl --log " + logs.front().name() + " status");
 }
 
 Result<Answer> RunLogList(Context* context) {
@@ -114,7 +114,7 @@ Result<Answer> RunHubStatus(Context* context) {
   return Answer{HubJson(logs), Fixed(HubText(logs))};
 }
 
-Result<int> CheckHub(Context* context) {
+Result<Answer> CheckHub(Context* context) {
   ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
   const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
   const size_t troubled = Count(logs, worst);
@@ -127,7 +127,7 @@ Result<int> CheckHub(Context* context) {
       fmt::format("'logs'={} 'critical'={} 'warning'={}", logs.size(),
                   Count(logs, Severity::kCritical), Count(logs, Severity::kWarning));
   Print(PluginLine(worst, text, figures) + "\n");
-  return static_cast<int>(worst);
+  return Answer{.code = static_cast<int>(worst)};
 }
 
 // ---- status, check, verify ---------------------------------------------------------------------
@@ -159,8 +159,7 @@ struct CheckOptions : Limits {
 // Always prints one line, because monitoring systems need that. --output is ignored.
 Result<Answer> RunCheck(Context* context, const CheckOptions& limits) {
   if (limits.all) {
-    const Result<int> code = CheckHub(context);
-    if (code.ok()) return Answer{.code = *code};
+    if (Result<Answer> all = CheckHub(context); all.ok()) return all;
   }
   const Result<LogView> view = ViewOfLog(context, limits);
   Print((view.ok() ? CheckLine(*view, limits)

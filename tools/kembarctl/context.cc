@@ -19,12 +19,10 @@ Result<client::Cluster*> Context::Connect() {
     return WrongUsage("no site is given",
                       "--node HOST:PORT, or once: export KEMBAR_NODE=HOST:PORT");
   }
-  cluster_ = std::make_unique<client::Cluster>(SplitList(globals.node));
-  cluster_->LookOnlyFor(globals.log);
-  if (Status status = cluster_->Refresh(); !status.ok()) {
-    cluster_.reset();
-    return status;
-  }
+  auto cluster = std::make_unique<client::Cluster>(SplitList(globals.node));
+  cluster->LookOnlyFor(globals.log);
+  RETURN_IF_ERROR(cluster->Refresh());
+  cluster_ = std::move(cluster);
   return cluster_.get();
 }
 
@@ -59,9 +57,8 @@ Result<std::shared_ptr<client::NodeStubs>> Context::Reader() {
 }
 
 Result<client::PrimaryFollower*> Context::Follower() {
-  if (follower_) return follower_.get();
   RETURN_IF_ERROR(Open());
-  follower_ = std::make_unique<client::PrimaryFollower>(cluster_.get(), log_);
+  if (!follower_) follower_ = std::make_unique<client::PrimaryFollower>(cluster_.get(), log_);
   return follower_.get();
 }
 

@@ -18,7 +18,7 @@ namespace {
 // that a row refers to but that are not there.
 Status Examine(client::NodeStubs* node, const std::string& log, const restore::Boundary& boundary,
                std::vector<Cut>* cuts) {
-  Cut& cut = cuts->emplace_back(Cut{.boundary = boundary, .example = ""});
+  Cut& cut = cuts->emplace_back(Cut{.boundary = boundary});
   auto request = client::RequestFor<v1::ListPackagesRequest>(log);
   request.mutable_as_of()->set_index(boundary.index);
   ASSIGN_OR_RETURN(const std::vector<v1::Package> packages, client::ListPackages(node, request));

@@ -25,6 +25,8 @@ namespace kembar {
 Language ReaderLanguage();
 // Translates the text and fills in the values: Say("{} of {}", {"1", "2"}).
 std::string Say(std::string_view english, const std::vector<std::string>& values = {});
+// The line that says what to do or to type next. It comes last.
+inline std::string NextText(const std::string& what) { return Say("Next: {}", {what}) + "\n"; }
 
 // "1234567890" → "Rp 1,234,567,890"; "" → "-". Sen are shown if there are any, never rounded. Text
 // that is not a decimal is returned as by Printable.

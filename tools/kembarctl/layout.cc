@@ -171,9 +171,4 @@ Layout Fixed(std::string text) {
   return [text = std::move(text)](const Json&) { return text; };
 }
 
-Layout Next(std::string command) {
-  return
-      [line = Line(std::move(command))](const Json& json) { return Say("Next: {}", {line(json)}); };
-}
-
 }  // namespace kembar::ctl

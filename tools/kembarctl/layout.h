@@ -4,8 +4,7 @@
 //
 //   return Answer{{{"log", log}, {"sites", sites}},
 //                 Stack({Line("{log} is stored at these sites:"),
-//                        Rows("sites", "SITE {name} | SIZE {bytes:bytes}"),
-//                        Next("kembarctl --log {log} status")})};
+//                        Rows("sites", "SITE {name} | SIZE {bytes:bytes}")})};
 //
 // A path such as "packages.incomplete" selects a part of the value; the empty path selects the
 // whole value. Numbers are grouped, true and false become "yes" and "NO", the elements of a list
@@ -21,7 +20,7 @@
 // Texts and headers are written in English. Those that replicator/health/texts.cc has are shown in
 // the reader's language. All values go through Printable. Tables are cut to the width of the
 // terminal. On a terminal with colours, the verdict at the beginning of a line ("Critical: …") and
-// the commands after Next are marked (format.h, Coloured).
+// the commands after "Next:" are marked (format.h, Coloured).
 #pragma once
 
 #include <functional>
@@ -80,8 +79,6 @@ Layout If(std::string path, Layout layout);
 Layout Stack(std::vector<Layout> layouts);
 // Text that is finished already.
 Layout Fixed(std::string text);
-// A Line that says which command to type next. It comes last.
-Layout Next(std::string command);
 
 // The result of a command. It is printed as JSON or by its layout. A null value is not printed.
 struct Answer {

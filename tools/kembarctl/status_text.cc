@@ -232,7 +232,7 @@ std::string StatusText(const LogView& view) {
   text += OtherAlarms(view, story);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
           TableText(Facts(view), TerminalWidth());
-  if (!story.next.empty()) text += "\n" + Say("Next: {}", {story.next}) + "\n";
+  if (!story.next.empty()) text += "\n" + NextText(story.next);
   return text;
 }
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// view_test.cc — a command's JSON value as people see it.
+// layout_test.cc — a command's JSON value as people see it.
 #include "tools/kembarctl/layout.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+
+#include "tools/kembarctl/format.h"
 
 namespace kembar::ctl {
 namespace {
@@ -37,8 +39,7 @@ TEST(Layout, SpeaksTheReadersLanguage) {
   setenv("KEMBAR_LANG", "id", 1);
   EXPECT_EQ(Shown("no site is called {log}"), "tidak ada situs bernama tebo\n");
   EXPECT_EQ(Shown("{log:word} {count} {good}"), "tebo 6.436 ya\n");
-  EXPECT_EQ(Next("kembarctl --log {log} status")(kValue),
-            "Selanjutnya: kembarctl --log tebo status\n");
+  EXPECT_EQ(NextText("kembarctl --log tebo status"), "Selanjutnya: kembarctl --log tebo status\n");
   unsetenv("KEMBAR_LANG");
 }
 
