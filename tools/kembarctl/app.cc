@@ -68,13 +68,15 @@ Status Unknown(const CLI::App& app, const std::string& word) {
   for (const CLI::App* sub : command->get_subcommands({})) {
     // Commands are English, but people may type the Indonesian word that they have read.
     const bool indonesian = Translate(sub->get_name(), Language::kIndonesian) == word;
-    if (indonesian)
+    if (indonesian) {
       return {Code::kInvalid, "there is no command " + word,
               "did you mean " + sub->get_name() + "?"};
+    }
     if (!word.starts_with('-')) known.push_back(sub->get_name());
   }
-  if (known.empty())
+  if (known.empty()) {
     return {Code::kInvalid, word + " is one word too many", "see " + path + " --help"};
+  }
   return {Code::kInvalid,
           (word.starts_with('-') ? "there is no option " : "there is no command ") + word,
           DidYouMean(word, {known.begin(), known.end()})};

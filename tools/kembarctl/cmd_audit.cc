@@ -251,11 +251,9 @@ void AddAuditCommands(CommandLine* line) {
               {.min = 1e-9})
       .Shared({"--source", "--at"})
       .Footer(
-          "Exit code 1 when anything is unequal, the latest audit of a source is too old, a "
-          "source\n"
-          "has none, or one could not run: a check that did not run counts as failed. "
-          "kembar-agent\n"
-          "runs the first one audit_every_s after its start; SIGUSR1 asks it for one now.");
+          "Exit code 1 when anything is unequal, or the audit of a source is too old, is missing\n"
+          "or could not run. kembar-agent runs its first audit audit_every_s after its start;\n"
+          "SIGUSR1 asks it for one now.");
 }
 
 }  // namespace kembar::ctl

@@ -48,8 +48,9 @@ bool SaysNothing(const Status& status) {
 // As psql -At prints it.
 std::string TextOf(const postgres::Rows& rows) {
   return absl::StrJoin(rows, "\n", [](std::string* text, const auto& row) {
-    for (const postgres::Value& value : row)
+    for (const postgres::Value& value : row) {
       *text += (&value == &row.front() ? "" : "|") + postgres::Text(value);
+    }
   });
 }
 
@@ -481,9 +482,8 @@ void AddDrillCommands(CommandLine* line) {
               "For the timer: only logs that this site mirrors and whose drill is due")
       .Option("--at", &line->selected()->at, "The site to restore from (default: a mirror)")
       .Footer(
-          "The log records the result, and all sites show it. Exit code 1: not everything could "
-          "be\n"
-          "restored, or the drill could not run. Nothing stays here, also after Ctrl-C.");
+          "The log records the result, and all sites show it. Exit code 1: not everything could\n"
+          "be restored, or the drill could not run. Nothing stays here, also after Ctrl-C.");
   line->Add("drill list", "All drills and their results, the newest first", RunDrillList)
       .Shared({"--at"});
   line->Add("recovery",

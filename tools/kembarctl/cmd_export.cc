@@ -166,8 +166,9 @@ Status AppendCopy(Context* context, LogCopy* copy, uint64_t* read, uint64_t* app
     if (plan.Lacks(view)) {
       v1::Record record;
       RETURN_IF_ERROR(FrameToProto(std::string(frame), /*with_frame=*/false, &record));
-      if (is_put && IsDocument(view.item))
+      if (is_put && IsDocument(view.item)) {
         RETURN_IF_ERROR(UploadDocument(*copy, view.payload, &uploader));
+      }
       batch.push_back(client::MakeDraft(record));
     }
     if (!view.batch_end || batch.empty()) return {};

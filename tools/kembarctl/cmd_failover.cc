@@ -248,8 +248,9 @@ class FailoverRun {
       return fact;
     };
     std::vector<std::future<Result<NodeFact>>> calls;
-    for (const auto& node : action.nodes)
+    for (const std::string& node : action.nodes) {
       calls.push_back(std::async(std::launch::async, ask, node));
+    }
     std::vector<Result<NodeFact>> answers;
     for (auto& call : calls) answers.push_back(call.get());
     return failover::Fenced{std::move(answers)};
@@ -291,8 +292,9 @@ Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
       .switchover = options.switchover,
       .reason = context->ReasonOr(options.switchover ? "switchover" : "failover"),
       .actor = Context::Actor()};
-  for (const auto& typed : options.without)
+  for (const std::string& typed : options.without) {
     request.without.insert(context->cluster()->NameOf(typed));
+  }
   return FailoverRun(context, std::move(request)).Run();
 }
 
@@ -333,9 +335,8 @@ void AddFailoverCommands(CommandLine* line) {
               "Accept a loss without approval, if no colleague can be reached")
       .Shared({"--reason"})
       .Footer(
-          "Prints first what each node that answers holds, what is provably complete and what "
-          "could\n"
-          "be lost; then asks for the name of the site. Refuses without --accept-loss when\n"
+          "First prints what each node that answers holds, what is provably complete and what\n"
+          "could be lost. Then asks for the name of the site. Refuses without --accept-loss when\n"
           "completeness cannot be proven. A node that answers can't be left out.");
   line->Add("approve", "Allow a colleague to accept a loss of data, once and within an hour",
             RunApprove, o)

@@ -174,8 +174,9 @@ Status AppendFile(Context* context, const ImportOptions& options, const import::
     std::vector<v1::Draft> drafts;
     if (!row.attachments.empty()) {
       ASSIGN_OR_RETURN(const std::string payload, Describe(file, row, upload, &drafts));
-      if (payload != row.payload)
+      if (payload != row.payload) {
         return {Code::kUnavailable, "an attachment changed while it was read"};
+      }
       RETURN_IF_ERROR(uploader.Ensure().Prepend("attachments"));
     }
     totals->documents += drafts.size();

@@ -146,8 +146,9 @@ Status AskAll(Context* context, InitOptions* site) {
   // SPSE is recognised by its usual paths.
   constexpr char kFiles[] = "/home/file/file_prod";
   std::error_code error;
-  if (site->database.empty() && fs::exists("/var/run/postgresql", error))
+  if (site->database.empty() && fs::exists("/var/run/postgresql", error)) {
     site->database = "epns_prod";
+  }
   if (site->documents.empty() && fs::exists(kFiles, error)) site->documents = kFiles;
   return {};
 }

@@ -262,8 +262,7 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   RETURN_IF_ERROR(client::ShowPackage(node.get(), request, client::Deadline::Never(), &package, add)
                       .Prepend("show package " + name));
   Json json = PackageJson(package);
-  json.update({{"items", std::move(items)}, {"rows", package.items()}});
-  json["sites"] = Json::array();
+  json.update({{"items", std::move(items)}, {"rows", package.items()}, {"sites", Json::array()}});
   request.set_with_payload(false);
   for (const client::NodeView& view : client::OfLog(context->cluster()->nodes(), request.log())) {
     json["sites"].push_back(AskSite(context->cluster(), view, request));
@@ -312,6 +311,7 @@ Result<Answer> ShowPackage(Context* context, const std::string& package) {
 void AddPackageCommands(CommandLine* line) {
   const auto filter = std::make_shared<PackageFilter>();
   const auto o = std::make_shared<ShowOptions>();
+  constexpr char kCodeHelp[] = "Its code, such as 10074391000 or paket/10074391000";
   line->Add("package", "Show tender packages, now or at an earlier time");
   line->Add("package list", "All packages with title, value and state", RunPackageList, filter)
       .Option("--state", &filter->states, "Only packages in this state; may be repeated",
@@ -327,13 +327,11 @@ void AddPackageCommands(CommandLine* line) {
       .Shared({"--as-of", "--at"});
   line->Add("package show", "Is this package whole? Its documents, and where they are stored",
             RunPackageShow, o)
-      .Option("package", &o->package, "Its code, such as 10074391000 or paket/10074391000",
-              kRequired)
+      .Option("package", &o->package, kCodeHelp, kRequired)
       .Option("--payload", &o->payload, "With the contents of all rows")
       .Shared({"--as-of", "--at"});
   line->Add("package history", "All records of a package, oldest first", RunPackageHistory, o)
-      .Option("package", &o->package, "Its code, such as 10074391000 or paket/10074391000",
-              kRequired)
+      .Option("package", &o->package, kCodeHelp, kRequired)
       .Shared({"--as-of", "--at"});
 }
 

@@ -43,8 +43,9 @@ Result<std::vector<SetAside>> ReadAsides(Context* context, const QuarantineOptio
   std::vector<SetAside> asides;
   for (const client::NodeView& view : cluster->nodes()) {
     if (!only.empty() && view.name != only) continue;
-    if (!view.reachable)
+    if (!view.reachable) {
       Note("note: node " + view.label() + " does not answer; its quarantine is not shown");
+    }
     if (view.Log(context->log()) == nullptr) continue;
     const Status read =
         ReadNode(context, cluster->Stubs(view.address).get(), view.name, options, &asides);

@@ -9,8 +9,7 @@ namespace kembar::ctl {
 namespace {
 
 constexpr char kRepairFooter[] =
-    "For a node that has stopped a log because its records and the primary's contradict each "
-    "other.\n"
+    "For a node that has stopped a log because its records contradict those of the primary.\n"
     "The primary's log is taken as correct: what differs on the node goes to quarantine there,\n"
     "can be read and resubmitted, and the node catches up. If the node's log is correct instead:\n"
     "kembarctl failover --to NODE --accept-loss. For a damaged disk: kembard --rebuild.";
@@ -58,8 +57,9 @@ void PrintAccount(client::Cluster* cluster, const std::string& log, const client
     const uint64_t to = side->Log(log)->commit_index();
     if (from == 0 || from > to) continue;
     Note(fmt::format("  records {} to {} of {} concern:", from, to, side->name));
-    for (const auto& package : PackagesOf(cluster->Stubs(side->address).get(), log, from, to))
+    for (const auto& package : PackagesOf(cluster->Stubs(side->address).get(), log, from, to)) {
       Note("    " + package);
+    }
   }
 }
 

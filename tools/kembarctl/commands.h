@@ -74,6 +74,8 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
     AddDrillCommands, AddFailoverCommands, AddQuarantineCommands, AddRepairCommands;
 
+// ---- What commands share, and what unit tests call ----------------------------------------------
+
 // The answer of `package show`.
 Result<Answer> ShowPackage(Context* context, const std::string& package);
 

@@ -65,8 +65,9 @@ std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
   for (; width_max > 0 && total > width_max; --total) {
     size_t* widest = nullptr;
     for (size_t c = 0; c < widths.size(); ++c) {
-      if (!numbers.contains(c) && widths[c] > (widest ? *widest : kColumnWidthMin))
+      if (!numbers.contains(c) && widths[c] > (widest ? *widest : kColumnWidthMin)) {
         widest = &widths[c];
+      }
     }
     if (widest == nullptr) break;  // numbers are never cut; long lines wrap instead
     --*widest;

@@ -81,8 +81,9 @@ class Service final : public v1::Join::Service {
       return {grpc::StatusCode::FAILED_PRECONDITION,
               "both sites are called " + self_.name() + ": choose another name here with --site"};
     }
-    if (joined_.exchange(true))
+    if (joined_.exchange(true)) {
       return {grpc::StatusCode::ALREADY_EXISTS, "another site has joined already"};
+    }
     *response->mutable_site() = self_;
     response->mutable_site()->set_wall_us(WallUs());
     response->set_log(log_);
