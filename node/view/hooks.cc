@@ -2,18 +2,16 @@
 // hooks.cc — see hooks.h.
 #include "node/view/hooks.h"
 
-#include <spawn.h>
 #include <spdlog/spdlog.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #include <chrono>
 #include <csignal>
-#include <cstring>
 #include <fstream>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/program.h"
 #include "replicator/core/enough.h"
 
 namespace kembar {
@@ -73,32 +71,14 @@ std::vector<std::string> FirstChange(const HookState& told, const HookState& now
 
 Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
                const std::stop_token& stop) {
-  std::vector<std::string> words = CommandOf(hook, change);
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);  // into our log
-  posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t none;  // this program blocks signals, and its children must not
-  sigemptyset(&none);
-  posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-  pid_t child = 0;
-  const int error = posix_spawnp(&child, argv[0], &actions, &attributes, argv.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
-  if (error != 0) return {Code::kIo, std::string("timeout(1): ") + std::strerror(error)};
+  // What the program writes goes into our log.
+  ASSIGN_OR_RETURN(const pid_t child, StartProgram({CommandOf(hook, change)}));
   siginfo_t ended{};
   {
     const std::stop_callback end(stop, [child] { kill(child, SIGTERM); });
     waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT);
   }
-  waitpid(child, nullptr, 0);
+  WaitForProgram(child);
   return JudgeExit(ended.si_status, hook.timeout_s);
 }
 

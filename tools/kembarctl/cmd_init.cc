@@ -8,7 +8,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <pwd.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
@@ -21,6 +20,7 @@
 #include <iostream>
 
 #include "node/service/config_file.h"
+#include "node/service/program.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "replicator/health/alarms.h"
@@ -41,40 +41,11 @@ constexpr int64_t kStartMs = 120'000;  // until both nodes answer
 
 // ---- Other programs of this machine ------------------------------------------------------------
 
-std::string ForShell(const std::string& word) {
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return quoted + "'";
-}
-
-struct Ended {
-  int code = 0;
-  std::string text;  // its standard output
-};
-
-// `redirect`: as a shell understands it.
-Result<Ended> RunProgram(const std::vector<std::string>& arguments, const char* redirect) {
-  std::string line;
-  for (const std::string& argument : arguments) line += ForShell(argument) + " ";
-  std::FILE* const out = ::popen((line + redirect).c_str(), "re");
-  if (out == nullptr) {
-    return Status(Code::kIo, "run " + arguments.front() + ": " + std::strerror(errno));
-  }
-  Ended ended;
-  std::array<char, 4'096> buffer{};
-  while (const size_t got = std::fread(buffer.data(), 1, buffer.size(), out)) {
-    ended.text.append(buffer.data(), got);
-  }
-  const int status = ::pclose(out);
-  ended.code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-  return ended;
-}
-
 // Runs a program to its end. If it fails, the last line that it wrote is the error.
 Status MustRun(const std::vector<std::string>& arguments) {
-  ASSIGN_OR_RETURN(const Ended ended, RunProgram(arguments, "</dev/null 2>&1"));
-  if (ended.code == 0) return {};
-  std::string text = ended.text;
+  ASSIGN_OR_RETURN(const ProgramEnd ended, RunProgram({arguments}));
+  if (ended.failure.empty()) return {};
+  std::string text = ended.failure + "\n" + ended.output + ended.errors;
   while (!text.empty() && text.back() == '\n') text.pop_back();
   return {Code::kIo, arguments.front() + ": " + text.substr(text.rfind('\n') + 1)};
 }
@@ -346,12 +317,12 @@ Result<Json> CheckDaemons(const std::string& dir) {
     const std::string file = dir + "/" + config;
     std::error_code error;
     if (!fs::exists(file, error)) continue;
-    ASSIGN_OR_RETURN(
-        const Ended ended,
-        RunProgram({Beside(program), "--config", file, "--check", "--json"}, "</dev/null"));
-    const Json found = Json::parse(ended.text, nullptr, false);
+    ASSIGN_OR_RETURN(const ProgramEnd ended,
+                     RunProgram({{Beside(program), "--config", file, "--check", "--json"}}));
+    const Json found = Json::parse(ended.output, nullptr, false);
     if (!found.is_array()) {
-      return Status(Code::kInternal, std::string(program) + " --check: " + ended.text);
+      return Status(Code::kInternal,
+                    std::string(program) + " --check: " + ended.output + ended.errors);
     }
     for (Json check : found) {
       check["program"] = program;

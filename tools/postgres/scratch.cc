@@ -2,21 +2,15 @@
 // scratch.cc — see scratch.h.
 #include "tools/postgres/scratch.h"
 
-#include <spawn.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <filesystem>
-#include <utility>
 
+#include "node/service/program.h"
 #include "tools/postgres/connection.h"
-
-extern char** environ;  // NOLINT(readability-redundant-declaration): not in every unistd.h
 
 namespace kembar::postgres {
 namespace {
@@ -51,34 +45,6 @@ Status SystemError(const std::string& doing) {
   return {Code::kIo, doing + ": " + std::strerror(errno)};
 }
 
-// Starts the shell in a session of its own, so that Ctrl-C does not reach it.
-Result<pid_t> StartShell(const Fd input_output, const std::string& directory,
-                         const std::string& programs) {
-  const char* const words[] = {
-      "sh", "-c", kShell, "sh", directory.c_str(), programs.c_str(), Scratch::kSuperuser, nullptr};
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, input_output.get(), STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, input_output.get(), STDOUT_FILENO);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
-  pid_t shell = 0;
-  errno = posix_spawn(&shell, "/bin/sh", &actions, &attributes, const_cast<char**>(words), environ);
-  const Status started = errno == 0 ? Status() : SystemError("start a shell");
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
-  RETURN_IF_ERROR(started);
-  return shell;
-}
-
-std::string ReadLine(int fd) {
-  std::string line;
-  char c = 0;
-  while (read(fd, &c, 1) == 1 && c != '\n') line.push_back(c);
-  return line;
-}
-
 }  // namespace
 
 Result<std::string> FindServerPrograms() {
@@ -86,9 +52,7 @@ Result<std::string> FindServerPrograms() {
   int newest = 0;
   std::error_code error;
   for (const fs::directory_entry& entry : fs::directory_iterator(kServers, error)) {
-    const std::string name = entry.path().filename().string();
-    int version = 0;
-    std::from_chars(name.data(), name.data() + name.size(), version);
+    const int version = Number<int>(entry.path().filename().string());
     if (version <= newest || !fs::exists(entry.path() / "bin/initdb", error)) continue;
     newest = version;
     found = (entry.path() / "bin").string();
@@ -104,28 +68,33 @@ Result<std::unique_ptr<Scratch>> Scratch::Make(const std::string& parent,
   if (!programs.empty() && !fs::exists(programs + "/initdb", error)) {
     return Status(Code::kNotFound, "there is no PostgreSQL server in " + programs);
   }
-  std::string directory = parent + "/kembar-drill-XXXXXX";
-  if (mkdtemp(directory.data()) == nullptr) return SystemError("create a directory in " + parent);
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {
     return SystemError("socketpair");
   }
-  Fd ours(ends[0]);
-  const Result<pid_t> shell = StartShell(Fd(ends[1]), directory, programs);
+  Fd ours(ends[0]), theirs(ends[1]);
+  std::string directory = parent + "/kembar-drill-XXXXXX";
+  if (mkdtemp(directory.data()) == nullptr) return SystemError("create a directory in " + parent);
+  const Result<pid_t> shell =
+      StartProgram({.words = {"/bin/sh", "-c", kShell, "sh", directory, programs, kSuperuser},
+                    .input = theirs.get(),
+                    .output = theirs.get(),
+                    .own_session = true});
+  theirs = Fd();  // otherwise we would not notice the end of the shell
   if (!shell.ok()) {
     fs::remove(directory, error);
     return shell.status();
   }
   std::unique_ptr<Scratch> scratch(new Scratch(std::move(directory), std::move(ours), *shell));
-  const std::string said = ReadLine(scratch->shell_fd_.get());
+  std::string said;
+  for (char c = 0; read(ends[0], &c, 1) == 1 && c != '\n';) said += c;
   if (said == "ready") return scratch;
   return Status(Code::kUnavailable, "PostgreSQL does not start: " + said);
 }
 
 Scratch::~Scratch() {
   shell_fd_ = Fd();
-  while (waitpid(shell_, nullptr, 0) < 0 && errno == EINTR) {
-  }
+  WaitForProgram(shell_);
 }
 
 std::string Scratch::Dsn(const std::string& role, const std::string& database) const {

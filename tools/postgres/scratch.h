@@ -8,8 +8,6 @@
 // Thread-safety: one thread.
 #pragma once
 
-#include <sys/types.h>
-
 #include <memory>
 #include <string>
 #include <utility>
@@ -30,8 +28,6 @@ class Scratch {
                                                const std::string& programs);
   // Waits until the server has stopped and the directory is deleted.
   ~Scratch();
-  Scratch(const Scratch&) = delete;
-  Scratch& operator=(const Scratch&) = delete;
 
   const std::string& directory() const { return directory_; }
   // `role` must exist on the server. kSuperuser always exists.

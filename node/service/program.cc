@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+// program.cc — see program.h.
+#include "node/service/program.h"
+
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+
+#include "node/service/fd.h"
+
+namespace kembar {
+namespace {
+
+Result<std::string> ReadProgramOutput(const Fd& file, const std::string& name) {
+  constexpr off_t kBytesMax = off_t{256} << 20;
+  if (const off_t size = lseek(file.get(), 0, SEEK_END); size >= 0 && size <= kBytesMax) {
+    std::string text(static_cast<size_t>(size), '\0');
+    if (pread(file.get(), text.data(), text.size(), 0) == size) return text;
+  }
+  return Status(Code::kIo, "the output of " + name + " is not readable, or above 256 MiB");
+}
+
+}  // namespace
+
+Result<pid_t> StartProgram(Program program) {
+  std::vector<char*> words, variables;
+  for (std::string& word : program.words) words.push_back(word.data());
+  words.push_back(nullptr);
+  for (std::string& variable : program.environment) variables.push_back(variable.data());
+  for (char** inherited = environ; *inherited != nullptr; ++inherited) {
+    const std::string_view name(*inherited, std::strcspn(*inherited, "=") + 1);
+    const auto replaces = [name](const std::string& own) { return own.starts_with(name); };
+    if (std::ranges::none_of(program.environment, replaces)) variables.push_back(*inherited);
+  }
+  variables.push_back(nullptr);
+
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  if (program.input < 0) {
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  } else {
+    posix_spawn_file_actions_adddup2(&files, program.input, STDIN_FILENO);
+  }
+  posix_spawn_file_actions_adddup2(&files, program.output, STDOUT_FILENO);
+  posix_spawn_file_actions_adddup2(&files, program.errors, STDERR_FILENO);
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  sigset_t none;
+  sigemptyset(&none);
+  posix_spawnattr_setsigmask(&attributes, &none);
+  const int flags = POSIX_SPAWN_SETSIGMASK | (program.own_session ? POSIX_SPAWN_SETSID : 0);
+  posix_spawnattr_setflags(&attributes, static_cast<short>(flags));
+  pid_t child = 0;
+  const int error =
+      posix_spawnp(&child, words[0], &files, &attributes, words.data(), variables.data());
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&files);
+  if (error == 0) return child;
+  return Status(error == ENOENT ? Code::kNotFound : Code::kIo,
+                "cannot start " + program.words[0] + ": " + std::strerror(error));
+}
+
+std::string WaitForProgram(pid_t child) {
+  int status = 0;
+  while (waitpid(child, &status, 0) < 0) {
+    if (errno != EINTR) return std::string("waitpid: ") + std::strerror(errno);
+  }
+  if (WIFSIGNALED(status)) return "killed by signal " + std::to_string(WTERMSIG(status));
+  return status == 0 ? "" : "exit status " + std::to_string(WEXITSTATUS(status));
+}
+
+Result<ProgramEnd> RunProgram(Program program) {
+  // Files in memory, because a program would wait when a pipe is full.
+  const Fd output(memfd_create("output", MFD_CLOEXEC));
+  const Fd errors(memfd_create("errors", MFD_CLOEXEC));
+  program.output = output.get();
+  program.errors = errors.get();
+  ASSIGN_OR_RETURN(const pid_t child, StartProgram(program));
+  ProgramEnd end;
+  end.failure = WaitForProgram(child);
+  ASSIGN_OR_RETURN(end.output, ReadProgramOutput(output, program.words[0]));
+  ASSIGN_OR_RETURN(end.errors, ReadProgramOutput(errors, program.words[0]));
+  return end;
+}
+
+}  // namespace kembar
