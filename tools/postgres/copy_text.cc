@@ -29,27 +29,6 @@ void AppendEscaped(std::string_view text, std::string* out) {
   out->append(text.substr(from));
 }
 
-// Where the first field ends: at a tab without a backslash before it.
-size_t FieldEnd(std::string_view line) {
-  size_t at = 0;
-  while (at < line.size() && line[at] != '\t') at += line[at] == '\\' ? 2U : 1U;
-  return std::min(at, line.size());
-}
-
-// False: a backslash ends the text.
-bool Unescape(std::string_view text, std::string* out) {
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '\\') {
-      out->push_back(text[i]);
-      continue;
-    }
-    if (++i == text.size()) return false;
-    const size_t letter = kLetters.find(text[i]);
-    out->push_back(letter == kLetters.npos ? text[i] : kEscaped[letter]);
-  }
-  return true;
-}
-
 // Copies a JSON string and consumes its closing quote. JSON escapes the same characters as COPY in
 // the same way, and also escapes the quote.
 bool TakeJsonText(std::string_view* in, std::string* out) {
@@ -119,23 +98,24 @@ Result<std::vector<ValueView>> ParseCopyRow(std::string_view line,
   storage->reserve(columns);
   std::vector<ValueView> values;
   values.reserve(columns);
-  while (true) {
-    const size_t end = FieldEnd(line);
-    const std::string_view field = line.substr(0, end);
-    if (field == "\\N") {
-      values.emplace_back(std::nullopt);
-    } else if (field.find('\\') == std::string_view::npos) {
-      values.emplace_back(field);
-    } else {
-      if (!Unescape(field, &storage->emplace_back())) {
-        return Status(Code::kCorrupt, "COPY row: column " + std::to_string(values.size() + 1) +
-                                          " ends in a backslash");
+  for (size_t at = 0; at <= line.size(); ++at) {
+    const size_t from = at;
+    while (at < line.size() && line[at] != '\t' && line[at] != '\\') ++at;
+    values.emplace_back(line.substr(from, at - from));
+    if (at == line.size() || line[at] == '\t') continue;
+    // The value has escapes. After a backslash, even a tab belongs to it.
+    std::string& text = storage->emplace_back(*values.back());
+    for (; at < line.size() && line[at] != '\t'; ++at) {
+      const bool escaped = line[at] == '\\';
+      if (escaped && ++at == line.size()) {
+        return Status(Code::kCorrupt, "COPY row: its last column ends in a backslash");
       }
-      values.emplace_back(storage->back());
+      const size_t letter = escaped ? kLetters.find(line[at]) : kLetters.npos;
+      text.push_back(letter == kLetters.npos ? line[at] : kEscaped[letter]);
     }
-    if (end == line.size()) return values;
-    line.remove_prefix(end + 1);
+    values.back() = line.substr(from, at - from) == "\\N" ? ValueView() : text;
   }
+  return values;
 }
 
 }  // namespace kembar::postgres

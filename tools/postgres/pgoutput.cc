@@ -11,100 +11,61 @@ constexpr uint8_t kKeyColumn = 1;
 
 int64_t ReadTime(WireReader* in) {
   const auto time = static_cast<int64_t>(in->U64());
-  if (time > std::numeric_limits<int64_t>::max() - kPostgresEpochUs) {
-    in->Fail();
-    return 0;
-  }
-  return time + kPostgresEpochUs;
-}
-
-TupleValue ReadValue(WireReader* in) {
-  TupleValue value;
-  switch (in->U8()) {
-    case 'n': break;
-    case 'u': value.kind = TupleValue::Kind::kUnchanged; break;
-    case 't':
-      value.kind = TupleValue::Kind::kText;
-      value.text = in->Raw(in->U32());
-      break;
-    default: in->Fail();
-  }
-  return value;
+  if (time > std::numeric_limits<int64_t>::max() - kPostgresEpochUs) in->Fail();
+  return in->ok() ? time + kPostgresEpochUs : 0;
 }
 
 Tuple ReadTuple(WireReader* in) {
   Tuple tuple;
-  const uint16_t columns = in->U16();
-  for (uint16_t i = 0; i < columns && in->ok(); ++i) tuple.push_back(ReadValue(in));
+  for (uint16_t left = in->U16(); left > 0 && in->ok(); --left) {
+    switch (in->U8()) {
+      case 'n': tuple.push_back({TupleValue::Kind::kNull, {}}); break;
+      case 'u': tuple.push_back({TupleValue::Kind::kUnchanged, {}}); break;
+      case 't': tuple.push_back({TupleValue::Kind::kText, std::string(in->Raw(in->U32()))}); break;
+      default: in->Fail();
+    }
+  }
   return tuple;
 }
 
-BeginMessage ReadBegin(WireReader* in) {
-  BeginMessage begin;
-  begin.commit_lsn = in->U64();
-  begin.committed_us = ReadTime(in);
-  begin.xid = in->U32();
-  return begin;
+Tuple ReadNewRow(WireReader* in) {
+  if (in->U8() != 'N') in->Fail();
+  return ReadTuple(in);
+}
+
+OldRow ReadOldKind(WireReader* in) {
+  const uint8_t tag = in->U8();
+  if (tag != 'K' && tag != 'O') in->Fail();
+  return tag == 'O' ? OldRow::kFull : OldRow::kKey;
 }
 
 CommitMessage ReadCommit(WireReader* in) {
-  CommitMessage commit;
   if (in->U8() != 0) in->Fail();  // flags, unused
   in->U64();                      // where the commit record begins
-  commit.end_lsn = in->U64();
+  const CommitMessage commit{.end_lsn = in->U64()};
   ReadTime(in);  // the Begin message already had it
   return commit;
 }
 
 RelationMessage ReadRelation(WireReader* in) {
-  RelationMessage relation;
-  relation.id = in->U32();
-  relation.name.schema = in->Text();
+  RelationMessage relation{.id = in->U32(),
+                           .name = {in->Text(), in->Text()},
+                           .replica_identity = static_cast<char>(in->U8()),
+                           .columns = {}};
   if (relation.name.schema.empty()) relation.name.schema = "pg_catalog";
-  relation.name.table = in->Text();
-  relation.replica_identity = static_cast<char>(in->U8());
-  const uint16_t columns = in->U16();
-  for (uint16_t i = 0; i < columns && in->ok(); ++i) {
-    RelationColumn column;
-    column.key = (in->U8() & kKeyColumn) != 0;
-    column.name = in->Text();
-    column.type_oid = in->U32();
-    column.type_modifier = static_cast<int32_t>(in->U32());
-    relation.columns.push_back(std::move(column));
+  for (uint16_t left = in->U16(); left > 0 && in->ok(); --left) {
+    relation.columns.push_back({.key = (in->U8() & kKeyColumn) != 0,
+                                .name = in->Text(),
+                                .type_oid = in->U32(),
+                                .type_modifier = static_cast<int32_t>(in->U32())});
   }
   return relation;
 }
 
-InsertMessage ReadInsert(WireReader* in) {
-  InsertMessage insert;
-  insert.relation = in->U32();
-  if (in->U8() != 'N') in->Fail();
-  insert.row = ReadTuple(in);
-  return insert;
-}
-
 UpdateMessage ReadUpdate(WireReader* in) {
-  UpdateMessage update;
-  update.relation = in->U32();
-  uint8_t tag = in->U8();
-  if (tag == 'K' || tag == 'O') {
-    update.old_row = tag == 'K' ? OldRow::kKey : OldRow::kFull;
-    update.before = ReadTuple(in);
-    tag = in->U8();
-  }
-  if (tag != 'N') in->Fail();
-  update.row = ReadTuple(in);
-  return update;
-}
-
-DeleteMessage ReadDelete(WireReader* in) {
-  DeleteMessage gone;
-  gone.relation = in->U32();
-  const uint8_t tag = in->U8();
-  if (tag != 'K' && tag != 'O') in->Fail();
-  gone.old_row = tag == 'O' ? OldRow::kFull : OldRow::kKey;
-  gone.before = ReadTuple(in);
-  return gone;
+  const uint32_t relation = in->U32();
+  if (in->rest().starts_with('N')) return {relation, OldRow::kNone, {}, ReadNewRow(in)};
+  return {relation, ReadOldKind(in), ReadTuple(in), ReadNewRow(in)};
 }
 
 TruncateMessage ReadTruncate(WireReader* in) {
@@ -115,14 +76,16 @@ TruncateMessage ReadTruncate(WireReader* in) {
   return truncate;
 }
 
+// The fields of each message are declared in the order in which the server sends them. C++ reads
+// what stands in braces from left to right.
 PgMessage ReadMessage(uint8_t tag, WireReader* in) {
   switch (tag) {
-    case 'B': return ReadBegin(in);
+    case 'B': return BeginMessage{in->U64(), ReadTime(in), in->U32()};
     case 'C': return ReadCommit(in);
     case 'R': return ReadRelation(in);
-    case 'I': return ReadInsert(in);
+    case 'I': return InsertMessage{in->U32(), ReadNewRow(in)};
     case 'U': return ReadUpdate(in);
-    case 'D': return ReadDelete(in);
+    case 'D': return DeleteMessage{in->U32(), ReadOldKind(in), ReadTuple(in)};
     case 'T': return ReadTruncate(in);
     case 'O':
     case 'Y':

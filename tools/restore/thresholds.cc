@@ -2,8 +2,7 @@
 // thresholds.cc — see thresholds.h.
 #include "tools/restore/thresholds.h"
 
-#include <cctype>
-#include <iterator>
+#include <absl/strings/ascii.h>
 
 #include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
@@ -11,16 +10,7 @@
 #include "replicator/base/time.h"
 
 namespace kembar::restore {
-
-// deploy/config/thresholds.toml as text: CMake writes thresholds_data.cc.
-extern const char kThresholdsToml[];
-
 namespace {
-
-std::string Lower(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
-}
 
 Status CheckDate(const std::string& text) {
   if (IsDate(text)) return {};
@@ -51,7 +41,7 @@ Result<Thresholds> Thresholds::Parse(std::string_view text, const std::string& n
     if (!thresholds.limits_.contains(kind)) {
       return categories.Error(category, "is not the kind of any [[threshold]]");
     }
-    thresholds.kinds_[Lower(category)] = kind;
+    thresholds.kinds_[absl::AsciiStrToLower(category)] = kind;
   }
   if (thresholds.kinds_.empty()) {
     return Status(Code::kInvalid, name + ": has no [[threshold]] or no [category]");
@@ -59,13 +49,9 @@ Result<Thresholds> Thresholds::Parse(std::string_view text, const std::string& n
   return thresholds;
 }
 
-Thresholds Thresholds::BuiltIn() {
-  return *Parse(kThresholdsToml, "deploy/config/thresholds.toml");
-}
-
 Procurement Thresholds::Judge(std::string_view value, const std::string& category,
                               std::string_view date) const {
-  const auto kind = kinds_.find(Lower(category));
+  const auto kind = kinds_.find(absl::AsciiStrToLower(category));
   if (!IsDecimal(value) || kind == kinds_.end()) return Procurement::kUnknown;
   const auto& limits = limits_.at(kind->second);
   const auto later = limits.upper_bound(date);
