@@ -121,6 +121,17 @@ class Restore(PgTest):
         self.assertEqual(fresh.sql("pulih", "SELECT polname FROM pg_policy"), "periksa")
         say(f"{len(REFUSED)} objects left out by name, {len(NOT_VALID)} constraints NOT VALID, all rows there")
 
+    def test_a_refused_row_of_one_empty_text(self):
+        """COPY writes such a row as a single byte. The search for the refused row must still end."""
+        function = "CREATE OR REPLACE FUNCTION nilai(t text) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT {}';"
+        self.capture(function.format("1") + """
+            CREATE TABLE kata (a text PRIMARY KEY, b int GENERATED ALWAYS AS (nilai(a)) STORED);
+            INSERT INTO kata VALUES (''), ('x');""" + function.format("1 / length(t)"))
+        done = self.try_restore(self.source, "pulih", "--left-out", os.path.join(self.folder, "sisa.sql"))
+        self.assertEqual([(x["type"], x["name"]) for x in done.json()["left_out"]], [("ROWS", "public.kata")], str(done))
+        self.assertIn({"name": "public.kata", "rows": 1}, done.json()["tables"])
+        self.assertEqual(self.source.sql("pulih", "SELECT a FROM kata"), "x")
+
     def test_a_database_without_encoding(self):
         """Such a database holds bytes that are no UTF-8, and gets them back."""
         self.source = self.start_server("sumber")

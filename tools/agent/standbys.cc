@@ -215,8 +215,7 @@ std::shared_ptr<Component> MakeSink(const AgentConfig& agent) {
       [finder = std::make_shared<LogFinder>(agent, config, "sink")](
           const std::stop_token& stop) -> Result<std::unique_ptr<restore::LogReader>> {
     ASSIGN_OR_RETURN(const FoundLog found, finder->Find());
-    return std::unique_ptr<restore::LogReader>(
-        std::make_unique<restore::NodeLog>(found.node, found.status.log(), stop));
+    return std::make_unique<restore::LogReader>(found.node, found.status.log(), stop);
   };
   return std::make_shared<StandbyComponent<restore::Sink, SinkConfig>>(
       "sink", agent, config, config.dsn, config.source, open);

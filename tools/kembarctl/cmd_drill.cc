@@ -361,7 +361,7 @@ Result<Answer> RunDrillList(Context* context) {
 // A database can be restored as of any moment after its first copy, which ends with its schema.
 Result<int64_t> FirstMoment(client::Cluster* cluster, const client::NodeView& node,
                             const v1::LogStatus& status) {
-  restore::NodeLog log(cluster->Stubs(node.address), status.log());
+  restore::LogReader log(cluster->Stubs(node.address), status.log());
   int64_t first_us = 0;
   const restore::ItemQuery query{
       .package = kNoPackage, .item_prefix = kPostDataItem, .versions_max = restore::kAllVersions};

@@ -61,14 +61,13 @@ std::string StandardTime(std::string text, int64_t now_us) {
 
 Result<std::unique_ptr<restore::LogReader>> OpenLog(Context* context) {
   ASSIGN_OR_RETURN(auto node, context->Reader());
-  return std::unique_ptr<restore::LogReader>(
-      std::make_unique<restore::NodeLog>(std::move(node), context->log()));
+  return std::make_unique<restore::LogReader>(std::move(node), context->log());
 }
 
 Result<std::vector<Cut>> FindCuts(Context* context) {
   ASSIGN_OR_RETURN(const auto node, context->Reader());
   const std::string& name = context->log();
-  restore::NodeLog log(node, name);
+  restore::LogReader log(node, name);
   ASSIGN_OR_RETURN(const restore::Boundary newest,
                    restore::FindBoundary(&log, v1::AsOf(), context->selected.source));
   std::vector<Cut> cuts;

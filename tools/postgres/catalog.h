@@ -13,7 +13,6 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/base/status.h"
 #include "tools/capture/facts.h"
 #include "tools/postgres/connection.h"
 
@@ -45,14 +44,6 @@ Result<Sequences> ListSequences(Connection* connection,
 // Lists the tables that were truncated, rewritten or dropped after the transaction's snapshot. They
 // look empty in that snapshot. The answer stays valid for tables that the caller has locked.
 Result<std::set<uint32_t>> ListRewritten(Connection* connection);
-
-struct ForeignKey {
-  TableName child;
-  TableName parent;
-  std::vector<std::string> child_columns;
-  std::vector<std::string> parent_columns;
-};
-Result<std::vector<ForeignKey>> ListForeignKeys(Connection* connection);
 
 // Settings that ALTER DATABASE and ALTER ROLE may give: they change how an application reads and
 // writes its data. Others may hold secrets, or belong to the server.

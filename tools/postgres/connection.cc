@@ -4,9 +4,7 @@
 
 #include <libpq-fe.h>
 
-#include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <utility>
 
 #include "replicator/base/check.h"
@@ -30,12 +28,19 @@ constexpr char kSettings[] =
 
 constexpr size_t kCopyChunkBytes = size_t{1} << 20;
 
-// libpq quotes pieces of a malformed DSN in its error, and they may contain the password.
-std::string WithoutQuotations(std::string text) {
-  const size_t from = text.find('"');
-  const size_t to = text.rfind('"');
-  if (from == std::string::npos || from == to) return text;
-  return text.substr(0, from) + "\"…\"" + text.substr(to + 1);
+Status CheckDsn(const std::string& dsn) {
+  char* error = nullptr;
+  if (PQconninfoOption* const options = PQconninfoParse(dsn.c_str(), &error)) {
+    PQconninfoFree(options);
+    return {};
+  }
+  std::string why = error == nullptr ? "out of memory" : OneLine(error);
+  PQfreemem(error);
+  // libpq quotes pieces of the DSN, and they may contain the password.
+  const size_t from = why.find('"'), to = why.rfind('"');
+  if (from != to) why.replace(from, to - from, "\"…");
+  return {Code::kInvalid, "the DSN is not well-formed: " + why,
+          "write e.g. host=db.local port=5432 dbname=epns_prod user=kembar"};
 }
 
 std::string WhereOf(PGconn* conn) {
@@ -46,37 +51,28 @@ std::string WhereOf(PGconn* conn) {
          " dbname=" + known(PQdb(conn));
 }
 
-std::string ConnectHint(std::string_view message) {
-  const auto says = [message](std::string_view words) {
-    return message.find(words) != std::string_view::npos;
-  };
-  if (says("pg_hba.conf")) return "add a line for this user and database to pg_hba.conf";
-  if (says("password authentication failed") || says("no password supplied")) {
-    return "set the password in ~/.pgpass or the configuration's DSN";
+// Explains why libpq could not connect. kInvalid: a retry cannot help, because somebody must
+// correct the server's rights or the DSN.
+Status ConnectFailure(const std::string& where, const std::string& why) {
+  const auto says = [&why](std::string_view words) { return why.find(words) != why.npos; };
+  std::string hint;
+  if (says("pg_hba.conf")) {
+    hint = "add a line for this user and database to pg_hba.conf";
+  } else if (says("password authentication failed") || says("no password supplied")) {
+    hint = "set the password in ~/.pgpass or the configuration's DSN";
+  } else if (says("role \"") && says("does not exist")) {
+    const std::string name = why.substr(why.find("role \"") + 6);
+    hint = "sudo -u postgres createuser --replication " + name.substr(0, name.find('"'));
+  } else if (says("Connection refused") || says("No such file or directory")) {
+    hint = "is the server running, and does it listen there (listen_addresses, port)?";
+  } else if (says("number of requested standby connections exceeds max_wal_senders")) {
+    hint = "raise max_wal_senders";
   }
-  if (const size_t role = message.find("role \""); role != message.npos && says("does not exist")) {
-    const std::string_view name = message.substr(role + 6);
-    return "sudo -u postgres createuser --replication " +
-           std::string(name.substr(0, name.find('"')));
-  }
-  if (says("Connection refused") || says("No such file or directory")) {
-    return "is the server running, and does it listen there (listen_addresses, port)?";
-  }
-  if (says("number of requested standby connections exceeds max_wal_senders")) {
-    return "raise max_wal_senders";
-  }
-  return {};
-}
-
-// Whether a retry cannot help, because somebody must correct the server's rights or the DSN.
-bool IsRefusal(std::string_view message) {
-  constexpr std::array<std::string_view, 6> kRefusals = {
-      "pg_hba.conf", "authentication failed", "no password supplied",
-      "role \"",     "database \"",           "permission denied"};
-  return message.find("FATAL") != std::string_view::npos &&
-         std::any_of(kRefusals.begin(), kRefusals.end(), [message](std::string_view words) {
-           return message.find(words) != std::string_view::npos;
-         });
+  const bool refused = says("FATAL") && (says("pg_hba.conf") || says("authentication failed") ||
+                                         says("role \"") || says("database \"") ||
+                                         says("no password supplied") || says("permission denied"));
+  return {refused ? Code::kInvalid : Code::kUnavailable, "cannot connect to " + where + ": " + why,
+          hint};
 }
 
 Code CodeOf(std::string_view sqlstate) {
@@ -106,25 +102,16 @@ Code CodeOf(std::string_view sqlstate) {
 }
 
 bool IsGood(const PGresult* result) {
-  switch (PQresultStatus(result)) {
-    case PGRES_TUPLES_OK:
-    case PGRES_COMMAND_OK:
-    case PGRES_EMPTY_QUERY: return true;
-    default: return false;
-  }
+  const ExecStatusType status = PQresultStatus(result);
+  return status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || status == PGRES_EMPTY_QUERY;
 }
 
 Rows RowsOf(const PGresult* result) {
-  const int columns = PQnfields(result);
-  const int count = PQntuples(result);
-  Rows rows(static_cast<size_t>(count));
-  for (int r = 0; r < count; ++r) {
-    std::vector<Value>& row = rows[static_cast<size_t>(r)];
-    row.reserve(static_cast<size_t>(columns));
-    for (int c = 0; c < columns; ++c) {
-      Value& value = row.emplace_back();
-      if (PQgetisnull(result, r, c) != 0) continue;
-      value.emplace(PQgetvalue(result, r, c), static_cast<size_t>(PQgetlength(result, r, c)));
+  Rows rows;
+  for (int r = 0; r < PQntuples(result); ++r) {
+    std::vector<Value>& row = rows.emplace_back();
+    for (int c = 0; c < PQnfields(result); ++c) {
+      row.push_back(PQgetisnull(result, r, c) != 0 ? Value() : PQgetvalue(result, r, c));
     }
   }
   return rows;
@@ -139,27 +126,11 @@ void Cancel(PGconn* conn) {
   }
 }
 
-void IgnoreNotice(void*, const char*) {}
-
-Result<PGconn*> Begin(const ConnectOptions& options, bool replication) {
-  char* error = nullptr;
-  const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> given(
-      PQconninfoParse(options.dsn.c_str(), &error), PQconninfoFree);
-  const std::string why = error == nullptr ? "out of memory" : OneLine(error);
-  PQfreemem(error);
-  if (given == nullptr) {
-    return Status(Code::kInvalid, "the DSN is not well-formed: " + WithoutQuotations(why),
-                  "write e.g. host=db.local port=5432 dbname=epns_prod user=kembar");
-  }
-  // The DSN overrides the keywords before it, and the keywords after it override the DSN.
-  const std::array<const char*, 6> keywords = {"connect_timeout", "dbname", "client_encoding",
-                                               "application_name",
-                                               replication ? "replication" : nullptr};
-  const std::array<const char*, 6> values = {"10", options.dsn.c_str(), "UTF8",
-                                             options.application_name.c_str(), "database"};
-  PGconn* conn = PQconnectdbParams(keywords.data(), values.data(), /*expand_dbname=*/1);
-  CHECK_MSG(conn != nullptr, "libpq is out of memory");
-  return conn;
+// Doubles each of the `special` characters.
+std::string Doubled(std::string_view text, std::string_view special) {
+  std::string out;
+  for (const char c : text) out.append(special.find(c) == special.npos ? 1 : 2, c);
+  return out;
 }
 
 }  // namespace
@@ -198,8 +169,8 @@ Status Connection::Failure(const PGresult* result) {
   return {code, where_ + ": " + message, OneLine(field(PG_DIAG_MESSAGE_HINT))};
 }
 
-Status Connection::Drain(uint64_t* rows) {
-  Status first;
+Result<Rows> Connection::Drain() {
+  Result<Rows> rows = Rows();
   while (const ResultPtr result{PQgetResult(conn_), PQclear}) {
     const ExecStatusType status = PQresultStatus(result.get());
     if (status == PGRES_COPY_IN) {
@@ -207,15 +178,13 @@ Status Connection::Drain(uint64_t* rows) {
     } else if (status == PGRES_COPY_OUT) {
       char* buffer = nullptr;
       while (PQgetCopyData(conn_, &buffer, /*async=*/0) > 0) PQfreemem(buffer);
-    } else if (!IsGood(result.get())) {
-      if (first.ok()) first = Failure(result.get());
-    } else if (rows != nullptr) {
-      *rows = std::strtoull(PQcmdTuples(result.get()), nullptr, 10);
+    } else if (rows.ok()) {
+      rows = IsGood(result.get()) ? Result<Rows>(RowsOf(result.get())) : Failure(result.get());
     }
     // A connection that is gone would answer with the same failure for ever.
     if (PQstatus(conn_) != CONNECTION_OK) break;
   }
-  return first;
+  return rows;
 }
 
 Connection::~Connection() { PQfinish(conn_); }
@@ -227,14 +196,20 @@ Result<std::unique_ptr<Connection>> Connection::Open(const ConnectOptions& optio
 }
 
 Status Connection::Connect(const ConnectOptions& options, bool replication) {
-  ASSIGN_OR_RETURN(conn_, Begin(options, replication));
+  RETURN_IF_ERROR(CheckDsn(options.dsn));
+  // The DSN overrides the keywords before it, and the keywords after it override the DSN.
+  const std::array<const char*, 6> keywords = {"connect_timeout", "dbname", "client_encoding",
+                                               "application_name",
+                                               replication ? "replication" : nullptr};
+  const std::array<const char*, 6> values = {"10", options.dsn.c_str(), "UTF8",
+                                             options.application_name.c_str(), "database"};
+  conn_ = PQconnectdbParams(keywords.data(), values.data(), /*expand_dbname=*/1);
+  CHECK_MSG(conn_ != nullptr, "libpq is out of memory");
   where_ = WhereOf(conn_);
-  if (PQstatus(conn_) != CONNECTION_OK) {
-    const std::string why = OneLine(PQerrorMessage(conn_));
-    return {IsRefusal(why) ? Code::kInvalid : Code::kUnavailable,
-            "cannot connect to " + where_ + ": " + why, ConnectHint(why)};
-  }
-  PQsetNoticeProcessor(conn_, IgnoreNotice, nullptr);
+  if (PQstatus(conn_) != CONNECTION_OK)
+    return ConnectFailure(where_, OneLine(PQerrorMessage(conn_)));
+  const auto ignore = [](void*, const char*) {};
+  PQsetNoticeProcessor(conn_, ignore, nullptr);
   if (const int version = server_version(); version < 100000) {
     return {Code::kInvalid, where_ + ": the server's version is " +
                                 std::to_string(version / 10000) + "; at least 10 is needed"};
@@ -257,18 +232,11 @@ Result<Rows> Connection::Query(const std::string& sql, const std::vector<ValueVi
     }
     values.push_back(parameter ? texts.emplace_back(*parameter).c_str() : nullptr);
   }
-  const ResultPtr result(
-      parameters.empty()
-          ? PQexec(conn_, sql.c_str())
-          : PQexecParams(conn_, sql.c_str(), static_cast<int>(values.size()), nullptr,
-                         values.data(), nullptr, nullptr, /*resultFormat=*/0),
-      PQclear);
-  if (IsGood(result.get())) return RowsOf(result.get());
-  const ExecStatusType status = PQresultStatus(result.get());
-  if (status != PGRES_COPY_IN && status != PGRES_COPY_OUT) return Failure(result.get());
-  Drain().IgnoreError();  // it reports only that the COPY was ended
-  sqlstate_.clear();
-  return Status(Code::kInvalid, where_ + ": COPY is not a query");
+  const int count = static_cast<int>(values.size());
+  const int sent = count == 0 ? PQsendQuery(conn_, sql.c_str())
+                              : PQsendQueryParams(conn_, sql.c_str(), count, nullptr, values.data(),
+                                                  nullptr, nullptr, /*resultFormat=*/0);
+  return sent == 1 ? Drain() : Failure(nullptr);
 }
 
 Result<Value> Connection::QueryValue(const std::string& sql,
@@ -300,55 +268,39 @@ Status Connection::CopyOut(const std::string& sql, const EachRow& each) {
     PQfreemem(buffer);
     if (status.ok()) continue;
     Cancel(conn_);
-    Drain().IgnoreError();
+    Drain().status().IgnoreError();
     sqlstate_.clear();
     return status;
   }
   const Status failure = size == -2 ? Failure(nullptr) : Status::Ok();
-  const Status end = Drain();
+  const Status end = Drain().status();
   return failure.ok() ? end : failure;
 }
 
-Result<uint64_t> Connection::CopyIn(const std::string& sql, std::string_view data) {
+Status Connection::CopyIn(const std::string& sql, std::string_view data) {
   sqlstate_.clear();
   const ResultPtr result(PQexec(conn_, sql.c_str()), PQclear);
   if (PQresultStatus(result.get()) != PGRES_COPY_IN) return Failure(result.get());
-  Status sent;
-  while (sent.ok() && !data.empty()) {
-    const std::string_view chunk = data.substr(0, kCopyChunkBytes);
-    if (PQputCopyData(conn_, chunk.data(), static_cast<int>(chunk.size())) != 1) {
-      sent = Failure(nullptr);
-    }
-    data.remove_prefix(chunk.size());
+  bool sent = true;
+  for (size_t at = 0; sent && at < data.size(); at += kCopyChunkBytes) {
+    const std::string_view chunk = data.substr(at, kCopyChunkBytes);
+    sent = PQputCopyData(conn_, chunk.data(), static_cast<int>(chunk.size())) == 1;
   }
-  if (sent.ok() && PQputCopyEnd(conn_, nullptr) != 1) sent = Failure(nullptr);
-  uint64_t rows = 0;
+  Status ended = sent && PQputCopyEnd(conn_, nullptr) == 1 ? Status() : Failure(nullptr);
   // Prefer the server's error: it says more than our failure to send.
-  RETURN_IF_ERROR(Drain(&rows));
-  RETURN_IF_ERROR(sent);
-  return rows;
+  RETURN_IF_ERROR(Drain().status());
+  return ended;
 }
+
+bool Connection::in_transaction() const { return PQtransactionStatus(conn_) != PQTRANS_IDLE; }
 
 int Connection::server_version() const { return PQserverVersion(conn_); }
 
-std::string QuoteIdent(std::string_view name) {
-  std::string out = "\"";
-  for (const char c : name) {
-    if (c == '"') out += '"';
-    out += c;
-  }
-  return out + "\"";
-}
+std::string QuoteIdent(std::string_view name) { return '"' + Doubled(name, "\"") + '"'; }
 
 std::string QuoteLiteral(std::string_view text) {
   // E'' only where it is needed: the replication commands' grammar does not know it.
-  const bool escapes = text.find('\\') != std::string_view::npos;
-  std::string out = escapes ? "E'" : "'";
-  for (const char c : text) {
-    if (c == '\'' || c == '\\') out += c;
-    out += c;
-  }
-  return out + "'";
+  return (text.find('\\') == text.npos ? "'" : "E'") + Doubled(text, "'\\") + "'";
 }
 
 std::string QuoteTable(const TableName& table) {

@@ -78,9 +78,12 @@ class Connection {
   // error from `each` ends the COPY.
   using EachRow = std::function<Status(std::span<const ValueView> values)>;
   Status CopyOut(const std::string& sql, const EachRow& each);
-  // Runs COPY … FROM STDIN with whole rows in text form (copy_text.h). Returns the row count.
-  Result<uint64_t> CopyIn(const std::string& sql, std::string_view data);
+  // Runs COPY … FROM STDIN with whole rows in text form (copy_text.h).
+  Status CopyIn(const std::string& sql, std::string_view data);
 
+  // Whether BEGIN was executed, and neither COMMIT nor ROLLBACK since. The server rolls back when
+  // the connection is closed.
+  bool in_transaction() const;
   // 150020 for 15.20.
   int server_version() const;
   // "host=db port=5432 dbname=epns_prod": for messages.
@@ -95,9 +98,8 @@ class Connection {
   // SQLSTATE.
   Status Failure(const pg_result* result);
   // Reads all remaining results and ends a running COPY, so that the connection is idle again.
-  // Returns the first error among the results. Sets `rows` to the number of rows that the last
-  // statement has written.
-  Status Drain(uint64_t* rows = nullptr);
+  // Returns the first error among the results, or else the rows of the last one.
+  Result<Rows> Drain();
 
   pg_conn* conn_ = nullptr;
 

@@ -49,8 +49,7 @@ std::string Tidy(std::string dump) {
     const bool has_password = words.size() > 2 && words[1] == "USER" && words[2] == "MAPPING";
     // Behind the last statement, newer versions write another line for psql.
     if (has_password || !statement.sql.ends_with(';')) continue;
-    const auto comments = static_cast<size_t>(statement.sql.data() - statement.text.data());
-    if (!schema.empty()) schema.append(statement.text.substr(0, comments));
+    if (!schema.empty()) schema.append(statement.comments);
     schema.append(statement.sql);
   }
   return schema + "\n";

@@ -11,35 +11,21 @@
 #include <cstring>
 
 #include "node/service/clock.h"
-#include "replicator/base/bytes.h"
 #include "tools/postgres/pgoutput.h"
 
 namespace kembar::postgres {
-namespace {
-
-constexpr int kVersionSnapshotOption = 150'000;  // CREATE_REPLICATION_SLOT … (SNAPSHOT '…')
-
-}  // namespace
 
 Result<StreamEvent> DecodeStreamEvent(std::string_view bytes) {
   WireReader in(bytes);
-  switch (in.U8()) {
-    case 'w': {
-      in.U64();  // where the message stands in the WAL; of no use to pgoutput's version 1
-      in.U64();
-      in.U64();
-      if (in.ok()) return StreamEvent(StreamData{std::string(in.rest())});
-      break;
-    }
-    case 'k': {
-      StreamKeepalive keepalive;
-      keepalive.end = in.U64();
-      in.U64();
-      keepalive.reply_wanted = in.U8() != 0;
-      if (in.AtEnd()) return StreamEvent(keepalive);
-      break;
-    }
-    default: break;
+  const uint8_t tag = in.U8();
+  if (tag == 'w') {
+    in.Raw(24);  // two places in the WAL and a time; of no use to pgoutput's version 1
+    if (in.ok()) return StreamEvent(StreamData{std::string(in.rest())});
+  } else if (tag == 'k') {
+    const Lsn end = in.U64();
+    in.U64();  // the server's time
+    const bool reply_wanted = in.U8() != 0;
+    if (in.AtEnd()) return StreamEvent(StreamKeepalive{end, reply_wanted});
   }
   return Status(Code::kCorrupt,
                 "replication message of " + std::to_string(bytes.size()) + " bytes is malformed");
@@ -74,13 +60,12 @@ Result<SystemIdentity> ReplicationStream::IdentifySystem() {
 Status ReplicationStream::BeginCreateSlot(const std::string& name, bool for_snapshot) {
   std::string command = "CREATE_REPLICATION_SLOT " + QuoteIdent(name) +
                         (for_snapshot ? " TEMPORARY" : "") + " LOGICAL pgoutput ";
-  if (server_version() >= kVersionSnapshotOption) {
+  if (server_version() >= 150'000) {
     command += for_snapshot ? "(SNAPSHOT 'export')" : "(SNAPSHOT 'nothing')";
   } else {
     command += for_snapshot ? "EXPORT_SNAPSHOT" : "NOEXPORT_SNAPSHOT";
   }
-  if (PQsendQuery(conn_, command.c_str()) != 1) return Failure(nullptr);
-  return Status::Ok();
+  return PQsendQuery(conn_, command.c_str()) == 1 ? Status() : Failure(nullptr);
 }
 
 Result<std::optional<CreatedSlot>> ReplicationStream::PollCreatedSlot(int timeout_ms) {
@@ -88,20 +73,12 @@ Result<std::optional<CreatedSlot>> ReplicationStream::PollCreatedSlot(int timeou
     RETURN_IF_ERROR(WaitReadable(timeout_ms));
     if (PQisBusy(conn_) == 1) return std::optional<CreatedSlot>();
   }
-  const ResultPtr result(PQgetResult(conn_), PQclear);
-  if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) {
-    const Status failure = Failure(result.get());
-    Drain().IgnoreError();  // report only the first failure
-    return failure;
-  }
-  if (PQntuples(result.get()) != 1 || PQnfields(result.get()) < 3) {
+  ASSIGN_OR_RETURN(const Rows rows, Drain());
+  if (rows.size() != 1 || rows[0].size() < 3) {
     return Status(Code::kCorrupt, "the server's answer to CREATE_REPLICATION_SLOT is not complete");
   }
-  CreatedSlot slot;
-  ASSIGN_OR_RETURN(slot.consistent_point, capture::ParseLsn(PQgetvalue(result.get(), 0, 1)));
-  slot.snapshot = PQgetvalue(result.get(), 0, 2);
-  RETURN_IF_ERROR(Drain());
-  return std::optional<CreatedSlot>(std::move(slot));
+  ASSIGN_OR_RETURN(const Lsn consistent_point, capture::ParseLsn(Text(rows[0][1])));
+  return std::optional(CreatedSlot{consistent_point, Text(rows[0][2])});
 }
 
 Status ReplicationStream::Start(const std::string& slot, const std::string& publication) {
@@ -109,10 +86,7 @@ Status ReplicationStream::Start(const std::string& slot, const std::string& publ
                               " LOGICAL 0/0 (proto_version '1', publication_names " +
                               QuoteLiteral(QuoteIdent(publication)) + ")";
   const ResultPtr result(PQexec(conn_, command.c_str()), PQclear);
-  if (PQresultStatus(result.get()) != PGRES_COPY_BOTH) {
-    return Failure(result.get());
-  }
-  return Status::Ok();
+  return PQresultStatus(result.get()) == PGRES_COPY_BOTH ? Status() : Failure(result.get());
 }
 
 Status ReplicationStream::WaitReadable(int timeout_ms, int wake_fd) {
@@ -143,19 +117,14 @@ Result<std::optional<StreamEvent>> ReplicationStream::Receive(int timeout_ms, in
   if (size == -2) return Failure(nullptr);
   // The server ended the stream: with an error, or because it shuts down.
   const ResultPtr result(PQgetResult(conn_), PQclear);
-  if (result != nullptr && PQresultStatus(result.get()) == PGRES_FATAL_ERROR) {
-    return Failure(result.get());
-  }
+  if (result && PQresultStatus(result.get()) == PGRES_FATAL_ERROR) return Failure(result.get());
   return Status(Code::kUnavailable, where() + ": the server ended the replication stream");
 }
 
 Status ReplicationStream::SendStatus(Lsn received, Lsn flushed, bool reply_wanted) {
   const std::string message = EncodeStandbyStatus(received, flushed, WallUs(), reply_wanted);
-  if (PQputCopyData(conn_, message.data(), static_cast<int>(message.size())) != 1 ||
-      PQflush(conn_) != 0) {
-    return Failure(nullptr);
-  }
-  return Status::Ok();
+  const bool queued = PQputCopyData(conn_, message.data(), static_cast<int>(message.size())) == 1;
+  return queued && PQflush(conn_) == 0 ? Status() : Failure(nullptr);
 }
 
 }  // namespace kembar::postgres

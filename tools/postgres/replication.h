@@ -11,9 +11,9 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 
-#include "replicator/base/status.h"
 #include "tools/capture/facts.h"
 #include "tools/postgres/connection.h"
 

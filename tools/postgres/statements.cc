@@ -15,8 +15,6 @@ bool IsNameChar(char c) {
          static_cast<unsigned char>(c) >= 0x80;
 }
 
-bool IsComment(std::string_view rest) { return rest.starts_with("--") || rest.starts_with("/*"); }
-
 // Returns the end of the block comment at the beginning of `rest`. Such comments may be nested.
 size_t SkipBlockComment(std::string_view rest) {
   size_t end = 2;
@@ -81,7 +79,8 @@ std::vector<Statement> SplitStatements(std::string_view sql) {
     if (words.empty()) first = at;
     const size_t end = SkipQuoted(sql, at, &escapes);
     if (end != at) {
-      if (!IsComment(sql.substr(at))) add("'");
+      const bool comment = sql[at] == '-' || sql[at] == '/';
+      if (!comment) add("'");
       at = end;
       continue;
     }
@@ -98,21 +97,15 @@ std::vector<Statement> SplitStatements(std::string_view sql) {
     if (sql[at] == '(') ++brackets;
     if (sql[at] == ')') --brackets;
     if (sql[at++] != ';' || brackets > 0 || blocks > 0 || words.empty()) continue;
-    all.back().text = sql.substr(begin, at - begin);
+    all.back().comments = sql.substr(begin, first - begin);
     all.back().sql = sql.substr(first, at - first);
-    begin = at;
+    begin = first = at;
     brackets = 0;
     all.emplace_back();
   }
-  all.back().text = sql.substr(begin);
+  all.back().comments = sql.substr(begin, first - begin);
   all.back().sql = sql.substr(first);
-  if (!all.back().words.empty()) return all;
-  all.pop_back();
-  // Text after the last statement belongs to that statement.
-  if (!all.empty()) {
-    const char* const from = all.back().text.data();
-    all.back().text = sql.substr(static_cast<size_t>(from - sql.data()));
-  }
+  if (all.back().words.empty()) all.pop_back();
   return all;
 }
 

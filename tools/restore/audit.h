@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "tools/restore/compare.h"
-#include "tools/restore/log_reader.h"
 
 namespace kembar::restore {
 

@@ -2,46 +2,17 @@
 // captured.cc — see captured.h.
 #include "tools/restore/captured.h"
 
-#include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "replicator/log/record.h"
-#include "replicator/schema/items.h"
 
 namespace kembar::restore {
 namespace {
 
-// A query for items without a package, with payloads.
-ItemQuery Named(const std::string& prefix) {
-  return {.package = kNoPackage, .item_prefix = prefix, .with_payload = true};
-}
-
-Status Take(Version version, Captured* captured) {
-  const ItemName name = ParseItem(version.item);
-  switch (name.kind) {
-    case ItemKind::kTable: {
-      ASSIGN_OR_RETURN(capture::TableShape table, capture::DecodeTable(version.payload));
-      if (table.storage.empty()) captured->incomplete.insert(name.table);
-      captured->tables[name.table] = std::move(table);
-      break;
-    }
-    case ItemKind::kSequence: {
-      ASSIGN_OR_RETURN(captured->sequences[name.table], capture::DecodeSequence(version.payload));
-      break;
-    }
-    case ItemKind::kMapping:
-      if (name.key == captured->boundary.source) captured->mapping = std::move(version.payload);
-      break;
-    default: break;
-  }
-  return {};
-}
-
 // The newest SQL that the capture itself has appended. What other sources say does not count.
 Result<std::string> ReadSql(LogReader* log, const char* item, const Boundary& boundary) {
-  ItemQuery query = Named(item);
-  query.in_log_order = query.deleted = true;
+  ItemQuery query{
+      .package = kNoPackage, .item_prefix = item, .in_log_order = true, .deleted = true};
   Version newest{.index = boundary.index + 1};
   while (newest.index > 1 && newest.source != boundary.source) {
     query.as_of = AtIndex(std::exchange(newest, {}).index - 1);
@@ -53,56 +24,35 @@ Result<std::string> ReadSql(LogReader* log, const char* item, const Boundary& bo
   return newest.source == boundary.source ? std::move(newest.payload) : std::string();
 }
 
-// Adds the versions of the rows that `query` selects, the newest first. A row that moved has
-// versions in several packages. If `only` is set, adds only these items, and without payloads.
-// False: no row was found.
-Result<bool> AddHistories(LogReader* log, uint64_t index, ItemQuery query,
-                          const std::set<std::string>* only, RowHistories* rows) {
-  if (query.item_prefix.empty()) query.item_prefix = kRowPrefix;
-  query.as_of = AtIndex(index);
-  query.versions_max = kAllVersions;
-  query.with_payload = only == nullptr;
-  query.deleted = true;
-  bool found = false;
-  RETURN_IF_ERROR(log->List(query, [&](Version version) {
-    const bool wanted = only != nullptr ? only->contains(version.item)
-                                        : ParseItem(version.item).kind == ItemKind::kRow;
-    if (!wanted) return Status::Ok();
-    found = true;
-    std::vector<Version>& versions = (*rows)[version.item];
-    const auto older = std::find_if(versions.begin(), versions.end(), [&](const Version& other) {
-      return other.index < version.index;
-    });
-    versions.insert(older, std::move(version));
-    return Status::Ok();
-  }));
-  return found;
-}
-
 }  // namespace
 
+Result<std::vector<Version>> ReadItems(LogReader* log, const char* prefix, const v1::AsOf& as_of) {
+  const ItemQuery query{
+      .package = kNoPackage, .item_prefix = prefix, .as_of = as_of, .with_payload = true};
+  std::vector<Version> items;
+  RETURN_IF_ERROR(log->List(query, [&items](Version version) {
+    if (ParseItem(version.item).kind != ItemKind::kOther) items.push_back(std::move(version));
+    return Status::Ok();
+  }));
+  return items;
+}
+
 Result<Boundary> DecodeBoundary(const Version& version) {
-  const Result<capture::Marker> marker = capture::DecodeMarker(version.payload);
-  if (!marker.ok()) {
-    return marker.status().Prepend("record " + std::to_string(version.index) + ", " + version.item);
-  }
+  ASSIGN_OR_RETURN(const auto marker,
+                   capture::DecodeMarker(version.payload).Prepend(version.Which()));
   return Boundary{.source = ParseItem(version.item).key,
                   .index = version.index,
-                  .marker = *marker,
-                  .time_us = marker->committed_us != 0 ? marker->committed_us : version.time_us};
+                  .marker = marker,
+                  .time_us = marker.committed_us != 0 ? marker.committed_us : version.time_us};
 }
 
 Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::string& source) {
-  ItemQuery query = Named(kTransactionPrefix);
-  query.as_of = as_of;
+  ASSIGN_OR_RETURN(const auto markers, ReadItems(log, kTransactionPrefix, as_of));
   Version newest;
-  RETURN_IF_ERROR(log->List(query, [&](Version version) {
-    const ItemName name = ParseItem(version.item);
-    const bool wanted = source.empty() || name.key == source;
-    if (name.kind != ItemKind::kTransaction || !wanted) return Status::Ok();
-    if (version.index > newest.index) newest = std::move(version);
-    return Status::Ok();
-  }));
+  for (const Version& marker : markers) {
+    const bool wanted = source.empty() || ParseItem(marker.item).key == source;
+    if (wanted && marker.index > newest.index) newest = marker;
+  }
   if (newest.index > 0) return DecodeBoundary(newest);
   return Status(Code::kNotFound,
                 "the log holds no captured database" +
@@ -111,41 +61,49 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
 }
 
 Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, capture::Lsn lsn) {
-  const std::string item = TransactionItem(source, true);
-  ItemQuery query = Named(item);
-  query.versions_max = kAllVersions;  // they come newest first
+  const ItemQuery newest_first{.package = kNoPackage,
+                               .item_prefix = TransactionItem(source, true),
+                               .versions_max = kAllVersions,
+                               .with_payload = true};
   std::optional<Boundary> found;
-  const Status ended = log->List(query, [&](const Version& version) -> Status {
-    if (version.item != item) return {};
-    ASSIGN_OR_RETURN(Boundary boundary, DecodeBoundary(version));
+  const Status ended = log->List(newest_first, [&](const Version& version) -> Status {
+    if (version.item != newest_first.item_prefix) return {};
+    ASSIGN_OR_RETURN(const Boundary boundary, DecodeBoundary(version));
     if (boundary.marker.lsn > lsn) return {};
-    found = std::move(boundary);
+    found = boundary;
     return {Code::kCancelled, "it is found"};
   });
-  if (found) return *std::move(found);
+  if (found) return *found;
   RETURN_IF_ERROR(ended);
   return Status(Code::kNotFound, "the log holds no transaction of source " + source +
                                      " at or before " + capture::FormatLsn(lsn));
 }
 
-std::vector<std::string> Captured::Schemas() const {
+std::set<std::string> Captured::Schemas() const {
   std::set<std::string> schemas;
   for (const auto& [name, table] : tables) schemas.insert(name.schema);
   for (const auto& [name, state] : sequences) schemas.insert(name.schema);
-  return {schemas.begin(), schemas.end()};
+  return schemas;
 }
 
 Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary) {
-  Captured captured;
-  captured.boundary = boundary;
-  // Query each prefix separately, because package "-" also holds all unmapped rows.
-  for (const char* prefix : {kTablePrefix, kSequencePrefix, kMappingPrefix}) {
-    ItemQuery query = Named(prefix);
-    query.as_of = AtIndex(boundary.index);
-    RETURN_IF_ERROR(log->List(query, [&](Version version) {
-      const std::string which = "record " + std::to_string(version.index) + ", " + version.item;
-      return Take(std::move(version), &captured).Prepend(which);
-    }));
+  Captured captured{.boundary = boundary};
+  const v1::AsOf as_of = AtIndex(boundary.index);
+  ASSIGN_OR_RETURN(const auto tables, ReadItems(log, kTablePrefix, as_of));
+  for (const Version& table : tables) {
+    const TableName name = ParseItem(table.item).table;
+    ASSIGN_OR_RETURN(captured.tables[name],
+                     capture::DecodeTable(table.payload).Prepend(table.Which()));
+    if (captured.tables[name].storage.empty()) captured.incomplete.insert(name);
+  }
+  ASSIGN_OR_RETURN(const auto sequences, ReadItems(log, kSequencePrefix, as_of));
+  for (const Version& sequence : sequences) {
+    ASSIGN_OR_RETURN(captured.sequences[ParseItem(sequence.item).table],
+                     capture::DecodeSequence(sequence.payload).Prepend(sequence.Which()));
+  }
+  ASSIGN_OR_RETURN(const auto mappings, ReadItems(log, kMappingPrefix, as_of));
+  for (const Version& mapping : mappings) {
+    if (ParseItem(mapping.item).key == boundary.source) captured.mapping = mapping.payload;
   }
   ASSIGN_OR_RETURN(captured.pre_data, ReadSql(log, kPreDataItem, boundary));
   ASSIGN_OR_RETURN(captured.post_data, ReadSql(log, kPostDataItem, boundary));
@@ -155,70 +113,6 @@ Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary) {
 Result<Captured> ReadCaptured(LogReader* log, const v1::AsOf& as_of, const std::string& source) {
   ASSIGN_OR_RETURN(const Boundary boundary, FindBoundary(log, as_of, source));
   return ReadCaptured(log, boundary);
-}
-
-Result<RowHistories> ReadPackages(LogReader* log, uint64_t index,
-                                  const std::vector<std::string>& packages) {
-  RowHistories rows;
-  for (const std::string& package : std::set<std::string>(packages.begin(), packages.end())) {
-    ASSIGN_OR_RETURN(const bool found,
-                     AddHistories(log, index, {.package = package}, nullptr, &rows));
-    if (found) continue;
-    return Status(Code::kNotFound, "package " + package + " has no rows in the log at that moment",
-                  "see kembarctl package list");
-  }
-  return rows;
-}
-
-Result<RowHistories> ReadTables(LogReader* log, uint64_t index, const std::set<TableName>& tables) {
-  RowHistories rows;
-  for (const TableName& table : tables) {
-    ASSIGN_OR_RETURN(const bool found,
-                     AddHistories(log, index, {.item_prefix = RowPrefix(table)}, nullptr, &rows));
-    if (found) continue;
-    return Status(Code::kNotFound,
-                  "table " + table.Display() + " has no rows in the log at that moment",
-                  "name it as SCHEMA.TABLE; of a partitioned table, name the partitions");
-  }
-  return rows;
-}
-
-Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
-                                   const std::set<std::string>& items) {
-  RowHistories rows;
-  if (!items.empty()) RETURN_IF_ERROR(AddHistories(log, index, {}, &items, &rows).status());
-  return rows;
-}
-
-Result<std::vector<Version>> FindLiving(LogReader* log, uint64_t index,
-                                        const std::set<std::string>& items) {
-  std::vector<Version> living;
-  std::set<std::string> elsewhere;
-  const auto take = [&](const std::string& package, const std::string& item) -> Status {
-    ASSIGN_OR_RETURN(std::optional<Version> version, log->Get(package, item, AtIndex(index)));
-    if (!version) elsewhere.insert(item);
-    if (version) living.push_back(*std::move(version));
-    return {};
-  };
-  // Most rows that packages refer to belong to no package, so look there first.
-  for (const std::string& item : items) RETURN_IF_ERROR(take(kNoPackage, item));
-  ASSIGN_OR_RETURN(const RowHistories rows, FindHistories(log, index, elsewhere));
-  for (const auto& [item, versions] : rows) {
-    if (!versions.front().deleted) RETURN_IF_ERROR(take(versions.front().package, item));
-  }
-  return living;
-}
-
-const Version* NewestPut(const std::vector<Version>& versions) {
-  const auto put = std::find_if(versions.begin(), versions.end(),
-                                [](const Version& version) { return !version.deleted; });
-  return put == versions.end() ? nullptr : &*put;
-}
-
-bool HasVersion(const std::vector<Version>& versions, const Digest& sha256) {
-  return std::any_of(versions.begin(), versions.end(), [&](const Version& version) {
-    return !version.deleted && version.sha256 == sha256;
-  });
 }
 
 }  // namespace kembar::restore

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // captured.h — reads a captured database from a log (docs/capture.md). It finds the boundaries
 // between transactions, at which a restore or a comparison may read. As of a boundary, it reads the
-// tables, SQL, sequences and mapping, and the rows with all their versions.
+// tables, SQL, sequences and mapping.
 //
 // Thread-safety: functions use the reader they are given; the rest are values.
 #pragma once
@@ -12,10 +12,12 @@
 #include <vector>
 
 #include "tools/capture/facts.h"
-#include "tools/capture/mapping.h"
 #include "tools/restore/log_reader.h"
 
 namespace kembar::restore {
+
+// Reads the items without a package whose names have the form that begins with `prefix` (items.h).
+Result<std::vector<Version>> ReadItems(LogReader* log, const char* prefix, const v1::AsOf& as_of);
 
 struct Boundary {
   std::string source;  // "postgres/NAME"
@@ -34,9 +36,8 @@ Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, ca
 // Decodes a boundary from its record. kCorrupt: the error names the record.
 Result<Boundary> DecodeBoundary(const Version& version);
 
-// The schema of Kembar's own tables (canary, sink). They are restored, but never compared.
-inline constexpr char kOwnSchema[] = "kembar";
-inline bool IsOwn(const TableName& table) { return table.schema == kOwnSchema; }
+// Kembar's own tables (canary, sink) are restored, but never compared.
+inline bool IsOwn(const TableName& table) { return table.schema == "kembar"; }
 
 struct Captured {
   Boundary boundary;  // all fields below are as of this moment
@@ -46,32 +47,12 @@ struct Captured {
   std::string mapping;             // TOML; empty: none
   std::set<TableName> incomplete;  // the log may lack rows of these: they were pending
 
-  std::vector<std::string> Schemas() const;
+  std::set<std::string> Schemas() const;
 };
 
 // kCorrupt: the error names the record. The SQL may be missing; only a restore needs it.
 Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary);
 // As of the boundary that FindBoundary gives.
 Result<Captured> ReadCaptured(LogReader* log, const v1::AsOf& as_of, const std::string& source);
-
-// The versions of each item, the newest first.
-using RowHistories = std::map<std::string, std::vector<Version>>;
-
-// Reads all rows that were ever in these packages up to `index`, with payloads. kNotFound: one of
-// the packages has no rows.
-Result<RowHistories> ReadPackages(LogReader* log, uint64_t index,
-                                  const std::vector<std::string>& packages);
-// Like ReadPackages, for the rows of these tables in all packages.
-Result<RowHistories> ReadTables(LogReader* log, uint64_t index, const std::set<TableName>& tables);
-// Finds these items in all packages, without payloads. It must read the names of all rows.
-Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
-                                   const std::set<std::string>& items);
-// Those of the items that are not deleted, with payloads.
-Result<std::vector<Version>> FindLiving(LogReader* log, uint64_t index,
-                                        const std::set<std::string>& items);
-
-// Null when all versions are deletions.
-const Version* NewestPut(const std::vector<Version>& versions);
-bool HasVersion(const std::vector<Version>& versions, const Digest& sha256);
 
 }  // namespace kembar::restore

@@ -5,35 +5,26 @@
 #include <algorithm>
 #include <cstdlib>
 #include <future>
+#include <map>
 #include <tuple>
 #include <unordered_map>
-#include <utility>
 
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/items.h"
 #include "tools/capture/parts.h"
 #include "tools/postgres/catalog.h"
-#include "tools/restore/sql.h"
 #include "tools/restore/standby.h"
 
 namespace kembar::restore {
 namespace {
 
-uint64_t PartOf(std::string_view item) { return std::hash<std::string_view>()(item); }
-
-bool SameNumber(const std::string& type, const std::string& a, const std::string& b) {
-  if (type == "real") return std::strtof(a.c_str(), nullptr) == std::strtof(b.c_str(), nullptr);
-  return type == "double precision" &&
-         std::strtod(a.c_str(), nullptr) == std::strtod(b.c_str(), nullptr);
-}
+uint64_t HashOf(std::string_view item) { return std::hash<std::string_view>()(item); }
 
 // The most database rows that are held in memory for a comparison one by one.
 constexpr uint64_t kRowsAtOnce = 300'000;
-
-bool Contains(const std::vector<std::string>& texts, const std::string& text) {
-  return std::find(texts.begin(), texts.end(), text) != texts.end();
-}
+// The most rows that the report lists, for one package and in all.
+constexpr size_t kRowsListed = 10'000;
+constexpr size_t kRowsListedInAll = 200'000;
 
 // What is known of a package before titles are looked up.
 struct PackageState {
@@ -90,18 +81,14 @@ class Comparer {
     ASSIGN_OR_RETURN(const auto there, postgres::ListTables(connection_));
     for (const auto& [name, shape] : captured_.tables) {
       if (IsOwn(name)) continue;
-      ComparedTable& table = tables_[name];
-      table.shape = &shape;
-      table.finding.name = name;
-      table.finding.absent = true;
+      tables_[name] = {.shape = &shape, .finding = {.name = name, .absent = true}};
     }
-    const std::vector<std::string> schemas = captured_.Schemas();
+    const std::set<std::string> schemas = captured_.Schemas();
     for (const postgres::TableInfo& table : there) {
       const TableName& name = table.shape.name;
-      const auto known = tables_.find(name);
-      if (known != tables_.end()) {
-        FindColumns(table, &known->second);
-      } else if (table.has_rows && !IsOwn(name) && Contains(schemas, name.schema)) {
+      if (tables_.contains(name)) {
+        FindColumns(table, &tables_[name]);
+      } else if (table.has_rows && !IsOwn(name) && schemas.contains(name.schema)) {
         report_.tables_not_in_log.push_back(name);
       }
     }
@@ -118,10 +105,8 @@ class Comparer {
     for (const std::string& column : found) {
       if (!Contains(logged, column)) finding.columns_extra.push_back(column);
     }
-    const std::vector<std::string>& key = table->shape->key;
-    finding.absent = std::any_of(key.begin(), key.end(), [&](const std::string& column) {
-      return !Contains(table->columns, column);
-    });
+    const auto lacks = [table](const std::string& key) { return !Contains(table->columns, key); };
+    finding.absent = std::ranges::any_of(table->shape->key, lacks);
     // The partitions of a partitioned table are tables of their own.
     table->read = !finding.absent && there.has_rows;
   }
@@ -191,8 +176,7 @@ class Comparer {
   // Compares the rows that may differ one by one. Each of the `rounds` takes a share of them.
   Status LookAtRows(uint64_t round, uint64_t rounds) {
     const auto concerns = [&](const std::string& item) {
-      return database_.Differs(logged_, item) &&
-             (std::hash<std::string>()(item) >> 32) % rounds == round;
+      return database_.Differs(logged_, item) && (HashOf(item) >> 32) % rounds == round;
     };
     std::unordered_multimap<std::string, std::string> here;  // item to payload
     RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, FoundRow row) {
@@ -231,7 +215,7 @@ class Comparer {
     ComparedTable& table = tables_[name.table];
     ASSIGN_OR_RETURN(const capture::Row logged, capture::DecodeRow(version.payload));
     ASSIGN_OR_RETURN(const capture::Row found, capture::DecodeRow(payload));
-    std::vector<std::string> columns = DifferingColumns(*table.shape, logged, found);
+    std::vector<std::string> columns = DifferingColumns(logged, found, table.shape->columns);
     if (columns.empty()) return {};
     --table.finding.identical;
     if (!Wanted(version.package)) return {};
@@ -258,12 +242,14 @@ class Comparer {
     const ComparedTable& table = tables_[shape.name];
     std::optional<capture::Row> found;
     if (!table.read) return found;
-    const std::vector<std::string> keys[] = {{key}};
-    ASSIGN_OR_RETURN(postgres::Rows rows,
-                     connection_->Query("SELECT " + QuoteColumns(table.columns) + " FROM ONLY " +
-                                        QuoteTable(shape.name) + " WHERE " +
-                                        InKeys(shape.name, shape.key, keys)));
-    if (!rows.empty()) found = {table.columns, std::move(rows.front())};
+    const RowKey keys[] = {{key}};
+    const auto take = [&](const FoundRow& row) {
+      found = capture::Row{table.columns, {row.values.begin(), row.values.end()}};
+      return Status::Ok();
+    };
+    RETURN_IF_ERROR(ForKeys(shape.name, shape.key, keys, [&](const std::string& condition) {
+      return ReadRows(connection_, shape, table.columns, condition, take);
+    }));
     return found;
   }
 
@@ -297,10 +283,8 @@ class Comparer {
       if (!Wanted(name)) continue;
       for (PackageFinding* finding : {&package.differing, &package.extra}) {
         finding->package = name;
-        std::sort(finding->rows.begin(), finding->rows.end(),
-                  [](const RowFinding& a, const RowFinding& b) {
-                    return std::tie(a.table, a.key) < std::tie(b.table, b.key);
-                  });
+        std::ranges::sort(finding->rows, {},
+                          [](const auto& row) { return std::tie(row.table, row.key); });
       }
       const bool differs = package.differing.rows_total > 0;
       const bool extra = package.extra.rows_total > 0;
@@ -332,7 +316,7 @@ class Comparer {
 }  // namespace
 
 void RowSums::Add(std::string_view item, const Digest& sha256) {
-  const uint64_t hash = PartOf(item);
+  const uint64_t hash = HashOf(item);
   // The sums depend on the name, so two rows that swapped their contents also differ.
   Part& part = parts_[hash % kParts];
   part.low += ReadBigEndian64(AsBytes(sha256)) * (2 * hash + 1);
@@ -341,7 +325,7 @@ void RowSums::Add(std::string_view item, const Digest& sha256) {
 }
 
 bool RowSums::Differs(const RowSums& other, std::string_view item) const {
-  const size_t at = PartOf(item) % kParts;
+  const size_t at = HashOf(item) % kParts;
   return parts_[at] != other.parts_[at];
 }
 
@@ -353,7 +337,8 @@ std::optional<uint64_t> RowSums::Suspects(const RowSums& other) const {
   return rows;
 }
 
-std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b) {
+std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b,
+                                          const std::vector<capture::Column>& types) {
   std::vector<std::string> columns;
   for (size_t i = 0; i < a.columns.size(); ++i) {
     const capture::Value* other = b.Find(a.columns[i]);
@@ -362,17 +347,15 @@ std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::
   for (const std::string& column : b.columns) {
     if (a.Find(column) == nullptr) columns.push_back(column);
   }
-  return columns;
-}
-
-std::vector<std::string> DifferingColumns(const capture::TableShape& table, const capture::Row& a,
-                                          const capture::Row& b) {
-  std::vector<std::string> columns = DifferingColumns(a, b);
-  for (const capture::Column& column : table.columns) {
+  for (const capture::Column& column : types) {
     const capture::Value* const one = a.Find(column.name);
     const capture::Value* const other = b.Find(column.name);
     if (one == nullptr || other == nullptr || !*one || !*other) continue;
-    if (SameNumber(column.type, **one, **other)) std::erase(columns, column.name);
+    const char *x = (*one)->c_str(), *y = (*other)->c_str();
+    const bool same =
+        (column.type == "real" && strtof(x, nullptr) == strtof(y, nullptr)) ||
+        (column.type == "double precision" && strtod(x, nullptr) == strtod(y, nullptr));
+    if (same) std::erase(columns, column.name);
   }
   return columns;
 }
@@ -380,45 +363,40 @@ std::vector<std::string> DifferingColumns(const capture::TableShape& table, cons
 Result<std::string> ExtraPlacer::Place(const capture::TableShape& table, const std::string& item,
                                        const capture::Row& row) {
   index_.Learn(table);
-  if (const capture::MemberTable* member = mapping_->FindMember(table.root)) {
-    const capture::Value* value = row.Find(member->column);
-    if (value != nullptr && *value) RETURN_IF_ERROR(PlaceParent(*member, **value));
+  const capture::MemberTable* const member = mapping_->FindMember(table.root);
+  const capture::Value* const value = member == nullptr ? nullptr : row.Find(member->column);
+  // The index must know the parent first. It may be in any partition of its table.
+  for (const auto& [name, shape] : captured_->tables) {
+    if (value == nullptr || !*value) break;
+    if ((name != member->parent && shape.root != member->parent) || shape.key.size() != 1) continue;
+    const std::string_view key = **value;
+    const std::string parent_item = RowItem(name, std::span(&key, 1));
+    if (!placed_.insert(parent_item).second) continue;
+    ASSIGN_OR_RETURN(const std::optional<capture::Row> parent, find_row_(shape, **value));
+    if (parent) RETURN_IF_ERROR(Place(shape, parent_item, *parent).status());
   }
   std::string package = index_.Place(table, item, row).package;
   index_.Set(item, package);
   return package;
 }
 
-Status ExtraPlacer::PlaceParent(const capture::MemberTable& member, const std::string& value) {
-  for (const auto& [name, shape] : captured_->tables) {
-    if ((name != member.parent && shape.root != member.parent) || shape.key.size() != 1) continue;
-    const std::string_view key = value;
-    const std::string item = RowItem(name, std::span(&key, 1));
-    if (!placed_.insert(item).second) continue;
-    ASSIGN_OR_RETURN(const std::optional<capture::Row> row, find_row_(shape, value));
-    if (row) RETURN_IF_ERROR(Place(shape, item, *row).status());
-  }
-  return {};
-}
-
 bool CompareReport::Identical() const {
-  const bool tables_equal =
-      std::all_of(tables.begin(), tables.end(), [](const auto& table) { return table.Equal(); });
-  return differing.empty() && missing.empty() && extra.empty() && tables_equal &&
-         sequences_behind.empty();
+  return differing.empty() && missing.empty() && extra.empty() && sequences_behind.empty() &&
+         std::ranges::all_of(tables, &TableFinding::Equal);
 }
 
 Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
-                                      const Captured& captured,
+                                      const Boundary& boundary,
                                       const std::vector<std::string>& packages,
                                       const OnProgress& progress) {
+  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, boundary));
   ASSIGN_OR_RETURN(const capture::Mapping mapping,
                    capture::Mapping::Parse(captured.mapping, "the log's package mapping"));
   ASSIGN_OR_RETURN(CompareReport report,
                    Comparer(connection, log, captured, mapping, packages, progress).Run());
   // The sequences of a warm standby are raised when it is in sync, and when it is promoted.
-  ASSIGN_OR_RETURN(const auto standby, ReadPosition(connection, captured.boundary.source));
-  if (packages.empty() && !standby) {
+  ASSIGN_OR_RETURN(const auto standby, ReadPosition(connection, boundary.source));
+  if (packages.empty() && standby.index == 0) {
     ASSIGN_OR_RETURN(report.sequences_behind, FindLowSequences(connection, captured.sequences));
   }
   return report;
@@ -426,11 +404,10 @@ Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReade
 
 Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
                               const OnProgress& progress) {
-  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
+  ASSIGN_OR_RETURN(const Boundary boundary, FindBoundary(log, options.as_of, options.source));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
-  Transaction transaction(connection.get());
-  RETURN_IF_ERROR(transaction.Begin("ISOLATION LEVEL REPEATABLE READ READ ONLY"));
-  return CompareDatabase(connection.get(), log, captured, options.packages, progress);
+  RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+  return CompareDatabase(connection.get(), log, boundary, options.packages, progress);
 }
 
 }  // namespace kembar::restore

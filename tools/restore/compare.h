@@ -8,7 +8,6 @@
 // Thread-safety: functions use the reader and the connection they are given.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <optional>
 #include <set>
@@ -16,12 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/base/digest.h"
 #include "tools/capture/mapping.h"
-#include "tools/postgres/connection.h"
 #include "tools/restore/captured.h"
-#include "tools/restore/log_reader.h"
-#include "tools/restore/restore.h"
 #include "tools/restore/sequences.h"
 
 namespace kembar::restore {
@@ -30,8 +25,6 @@ namespace kembar::restore {
 // rows give equal sums in any order. Only rows whose sums differ are compared one by one.
 class RowSums {
  public:
-  RowSums() : parts_(kParts) {}
-
   // `item` is the row's name. In a table without a key, equal rows have equal names.
   void Add(std::string_view item, const Digest& sha256);
   bool Differs(const RowSums& other, std::string_view item) const;
@@ -46,15 +39,14 @@ class RowSums {
     uint64_t rows = 0;
     bool operator==(const Part&) const = default;
   };
-  std::vector<Part> parts_;
+  std::vector<Part> parts_ = std::vector<Part>(kParts);
 };
 
 // Columns whose values differ, in the order of `a`. A column that only one row has differs, too.
-std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b);
-// The same, but ignores columns that hold the same floating-point number in another text.
-// PostgreSQL writes such numbers with fewer digits since version 12.
-std::vector<std::string> DifferingColumns(const capture::TableShape& table, const capture::Row& a,
-                                          const capture::Row& b);
+// Columns with a floating-point type in `types` are compared as numbers, because PostgreSQL writes
+// those with fewer digits since version 12.
+std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b,
+                                          const std::vector<capture::Column>& types = {});
 
 // Finds the package of a row that the log does not have, by the mapping and the row's parents.
 class ExtraPlacer {
@@ -68,8 +60,6 @@ class ExtraPlacer {
                             const capture::Row& row);
 
  private:
-  Status PlaceParent(const capture::MemberTable& member, const std::string& value);
-
   const capture::Mapping* const mapping_;
   const Captured* const captured_;
   const FindRow find_row_;
@@ -90,11 +80,9 @@ struct PackageFinding {
   std::string package;
   std::string title, value;
   std::string category;          // set for missing packages if the mapping has a category column
-  std::vector<RowFinding> rows;  // at most kRowsListed
+  std::vector<RowFinding> rows;  // the first ones
   uint64_t rows_total = 0;
 };
-inline constexpr size_t kRowsListed = 10'000;
-inline constexpr size_t kRowsListedInAll = 200'000;
 
 struct TableFinding {
   TableName name;
@@ -123,7 +111,7 @@ struct CompareReport {
 
 // Call it in a transaction that has a snapshot. Empty `packages` means all packages.
 Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
-                                      const Captured& captured,
+                                      const Boundary& boundary,
                                       const std::vector<std::string>& packages,
                                       const OnProgress& progress);
 

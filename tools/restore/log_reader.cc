@@ -3,7 +3,6 @@
 #include "tools/restore/log_reader.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "replicator/log/record.h"
 #include "tools/capture/parts.h"
@@ -12,17 +11,23 @@
 namespace kembar::restore {
 namespace {
 
+// `Message` is a Record or an ItemVersion.
+template <class Message>
+Version VersionOf(const Message& in) {
+  return {.package = in.package(),
+          .item = in.item(),
+          .index = in.index(),
+          .time_us = in.time_us(),
+          .deleted = in.kind() == v1::RECORD_KIND_DELETE,
+          .payload = in.payload()};
+}
+
 Result<Version> FromProto(const v1::ItemVersion& in) {
-  Version out{.package = in.package(),
-              .item = in.item(),
-              .index = in.index(),
-              .time_us = in.time_us(),
-              .deleted = in.kind() == v1::RECORD_KIND_DELETE,
-              .payload = in.payload()};
+  Version out = VersionOf(in);
   if (in.payload_sha256().size() == Digest{}.size()) {
     out.sha256 = DigestFromBytes(in.payload_sha256());
   } else if (!out.deleted) {
-    return Status(Code::kCorrupt, "record " + std::to_string(in.index()) + ": no SHA-256");
+    return Status(Code::kCorrupt, out.Which() + ": no SHA-256");
   }
   return out;
 }
@@ -46,9 +51,8 @@ v1::AsOf AtIndex(uint64_t index) {
   return as_of;
 }
 
-Status NodeLog::List(const ItemQuery& query, const EachVersion& each) {
-  v1::ListItemsRequest request;
-  request.set_log(log_);
+Status LogReader::List(const ItemQuery& query, const EachVersion& each) {
+  auto request = client::RequestFor<v1::ListItemsRequest>(log_);
   request.set_package(query.package);
   request.set_item_prefix(query.item_prefix);
   *request.mutable_as_of() = query.as_of;
@@ -58,7 +62,7 @@ Status NodeLog::List(const ItemQuery& query, const EachVersion& each) {
   Status failed;
   const auto take = [&](Result<Version> version) {
     if (stop_.stop_requested()) version = Status(Code::kCancelled, "stopping");
-    failed = version.ok() ? MakeWhole(version->index, &version->payload) : version.status();
+    failed = version.ok() ? MakeWhole(&*version) : version.status();
     if (failed.ok() && (!version->deleted || query.deleted)) failed = each(*std::move(version));
     return failed.ok();
   };
@@ -79,10 +83,9 @@ Status NodeLog::List(const ItemQuery& query, const EachVersion& each) {
   return status.Prepend("list items of log " + log_ + " at " + node_->address);
 }
 
-Result<std::optional<Version>> NodeLog::Get(const std::string& package, const std::string& item,
-                                            const v1::AsOf& as_of) {
-  v1::GetItemRequest request;
-  request.set_log(log_);
+Result<std::optional<Version>> LogReader::Get(const std::string& package, const std::string& item,
+                                              const v1::AsOf& as_of) {
+  auto request = client::RequestFor<v1::GetItemRequest>(log_);
   request.set_package(package);
   request.set_item(item);
   *request.mutable_as_of() = as_of;
@@ -92,40 +95,41 @@ Result<std::optional<Version>> NodeLog::Get(const std::string& package, const st
   RETURN_IF_ERROR(status.Prepend("read item " + item + " of log " + log_));
   ASSIGN_OR_RETURN(Version version, FromProto(answer));
   if (version.deleted) return std::optional<Version>();
-  RETURN_IF_ERROR(MakeWhole(version.index, &version.payload));
+  RETURN_IF_ERROR(MakeWhole(&version));
   return std::optional<Version>(std::move(version));
 }
 
-Result<std::vector<v1::Package>> NodeLog::Packages(const v1::AsOf& as_of) {
-  v1::ListPackagesRequest request;
-  request.set_log(log_);
+Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of) {
+  auto request = client::RequestFor<v1::ListPackagesRequest>(log_);
   *request.mutable_as_of() = as_of;
   return client::ListPackages(node_.get(), request);
 }
 
-Status NodeLog::Watch(uint64_t from, const client::Deadline& deadline, const EachRecord& each) {
-  v1::ReadRequest request;
-  request.set_log(log_);
+Status LogReader::Watch(uint64_t from, const client::Deadline& deadline,
+                        const std::function<Result<bool>(const Version&)>& each) {
+  auto request = client::RequestFor<v1::ReadRequest>(log_);
   request.set_from(from);
-  Status failed;
-  const Status status =
-      client::WatchRecords(node_.get(), request, deadline, [&](const v1::Record& record) {
-        if (!capture::IsReference(record.payload())) return each(record);
-        v1::Record whole = record;
-        failed = MakeWhole(record.index(), whole.mutable_payload());
-        return failed.ok() && each(whole);
-      });
-  return failed.ok() ? status : failed;
+  Result<bool> more = true;
+  const auto take = [&](const v1::Record& record) {
+    Version version = VersionOf(record);
+    version.source = record.source();
+    version.epoch = record.epoch();
+    const Status whole = MakeWhole(&version);
+    more = whole.ok() ? each(version) : whole;
+    return more.ok() && *more;
+  };
+  const Status status = client::WatchRecords(node_.get(), request, deadline, take);
+  return status.ok() || status.code() == Code::kTimeout ? more.status() : status;
 }
 
-Status NodeLog::MakeWhole(uint64_t index, std::string* payload) {
-  if (!capture::IsReference(*payload)) return {};
+Status LogReader::MakeWhole(Version* version) {
+  if (!capture::IsReference(version->payload)) return {};
   const auto get = [&](const std::string& item) -> Result<std::string> {
-    ASSIGN_OR_RETURN(std::optional<Version> part, Get(kNoPackage, item, AtIndex(index)));
+    ASSIGN_OR_RETURN(std::optional<Version> part, Get(kNoPackage, item, AtIndex(version->index)));
     if (part) return std::move(part->payload);
     return Status(Code::kCorrupt, "log " + log_ + " does not hold " + item);
   };
-  ASSIGN_OR_RETURN(*payload, capture::ReadParts(*payload, get));
+  ASSIGN_OR_RETURN(version->payload, capture::ReadParts(version->payload, get));
   return {};
 }
 

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_reader.h — the interface through which restore, compare, audit and the sink read a log: items
-// as of an index, packages, and new records.
+// log_reader.h — reads a log at one node: items as of a moment, packages, and new records.
 //
 // Payloads are always complete, also when the log holds them in parts (tools/capture/parts.h).
 //
-// NodeLog implements the interface by asking one node. Tests use a reader without a node.
-//
-// Thread-safety: NodeLog may be used from many threads.
+// Thread-safety: may be used from many threads.
 #pragma once
 
 #include <functional>
@@ -30,9 +27,13 @@ struct Version {
   uint64_t index = 0;
   int64_t time_us = 0;
   bool deleted = false;
-  Digest sha256{};          // of the payload; not set with in_log_order
+  Digest sha256{};          // of the payload; not set by Watch, or with in_log_order
   std::string payload;      // when asked for
-  std::string source = {};  // who appended it; set only with in_log_order
+  std::string source = {};  // who appended it; set only by Watch, or with in_log_order
+  uint64_t epoch = 0;       // set only by Watch
+
+  // Names it in messages.
+  std::string Which() const { return "record " + std::to_string(index) + ", " + item; }
 };
 
 // Reports progress in records or rows. `total` is an estimate; 0: it is not known yet.
@@ -54,37 +55,26 @@ v1::AsOf AtIndex(uint64_t index);
 
 class LogReader {
  public:
-  // An error ends the listing, and List returns it.
-  using EachVersion = std::function<Status(Version)>;
-  // Return false to stop.
-  using EachRecord = std::function<bool(const v1::Record&)>;
-
-  virtual ~LogReader() = default;
-  virtual Status List(const ItemQuery& query, const EachVersion& each) = 0;
-  // Reads one item with its payload. nullopt: it did not exist at `as_of`, or was deleted.
-  virtual Result<std::optional<Version>> Get(const std::string& package, const std::string& item,
-                                             const v1::AsOf& as_of) = 0;
-  virtual Result<std::vector<v1::Package>> Packages(const v1::AsOf& as_of) = 0;
-  // Passes the records from index `from` on to `each` as they are committed. Ends when `each`
-  // returns false, or at `deadline` (kTimeout).
-  virtual Status Watch(uint64_t from, const client::Deadline& deadline, const EachRecord& each) = 0;
-};
-
-class NodeLog : public LogReader {
- public:
   // `stop` ends a listing at the next item. A listing may otherwise take hours.
-  NodeLog(std::shared_ptr<client::NodeStubs> node, std::string log, std::stop_token stop = {})
+  LogReader(std::shared_ptr<client::NodeStubs> node, std::string log, std::stop_token stop = {})
       : node_(std::move(node)), log_(std::move(log)), stop_(std::move(stop)) {}
+  virtual ~LogReader() = default;
 
-  Status List(const ItemQuery& query, const EachVersion& each) override;
+  // An error from `each` ends the listing, and is returned. Tests replace this method.
+  using EachVersion = std::function<Status(Version)>;
+  virtual Status List(const ItemQuery& query, const EachVersion& each);
+  // Reads one item with its payload. nullopt: it did not exist at `as_of`, or was deleted.
   Result<std::optional<Version>> Get(const std::string& package, const std::string& item,
-                                     const v1::AsOf& as_of) override;
-  Result<std::vector<v1::Package>> Packages(const v1::AsOf& as_of) override;
-  Status Watch(uint64_t from, const client::Deadline& deadline, const EachRecord& each) override;
+                                     const v1::AsOf& as_of);
+  Result<std::vector<v1::Package>> Packages(const v1::AsOf& as_of);
+  // Passes the records from index `from` on to `each` as they are committed, until `deadline`, or
+  // until `each` returns false or an error. Control records are passed, too.
+  Status Watch(uint64_t from, const client::Deadline& deadline,
+               const std::function<Result<bool>(const Version&)>& each);
 
  private:
-  // If `payload` is a reference to parts, replaces it by the complete payload.
-  Status MakeWhole(uint64_t index, std::string* payload);
+  // If the payload is a reference to parts, replaces it by the complete payload.
+  Status MakeWhole(Version* version);
 
   const std::shared_ptr<client::NodeStubs> node_;
   const std::string log_;

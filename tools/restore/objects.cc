@@ -2,9 +2,6 @@
 // objects.cc — see objects.h.
 #include "tools/restore/objects.h"
 
-#include <algorithm>
-#include <array>
-
 #include "proto/wire/credentials.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/statements.h"
@@ -36,7 +33,6 @@ constexpr std::pair<std::string_view, std::string_view> kKinds[] = {
      " ROW_SECURITY STANDARD_CONFORMING_STRINGS STATEMENT_TIMEOUT TRANSACTION_TIMEOUT XMLOPTION "}};
 // DumpSchema writes this name. The restored database has another one.
 constexpr std::string_view kAlterDatabase = "ALTER DATABASE current ";
-constexpr std::array<std::string_view, 3> kLanguages = {"SQL", "PLPGSQL", "INTERNAL"};
 
 std::string KindOf(const std::vector<std::string>& words) {
   const bool replaces = words.size() > 3 && words[1] == "OR" && words[2] == "REPLACE";
@@ -45,13 +41,12 @@ std::string KindOf(const std::vector<std::string>& words) {
 }
 
 bool IsKnown(const std::string& kind) {
-  const size_t end = std::min(kind.find(' '), kind.size());
-  return std::any_of(std::begin(kKinds), std::end(kKinds), [&](const auto& known) {
-    const auto& [first, others] = known;
-    return kind.substr(0, end) == first &&
-           (others.empty() ||
-            (end < kind.size() && others.find(kind.substr(end) + " ") != others.npos));
-  });
+  for (const auto& [first, others] : kKinds) {
+    if (kind.substr(0, kind.find(' ')) != first) continue;
+    const std::string second = kind.substr(first.size());  // with the space before it
+    return others.empty() || (!second.empty() && others.find(second + " ") != others.npos);
+  }
+  return false;
 }
 
 Status Check(const Statement& statement) {
@@ -78,8 +73,7 @@ Status Check(const Statement& statement) {
   // A parameter may be called language, too.
   const std::vector<std::string>& outer = statement.outer_words;
   for (size_t i = 0; i + 1 < outer.size(); ++i) {
-    if (outer[i] != "LANGUAGE") continue;
-    if (std::find(kLanguages.begin(), kLanguages.end(), outer[i + 1]) == kLanguages.end()) {
+    if (outer[i] == "LANGUAGE" && !Contains({"SQL", "PLPGSQL", "INTERNAL"}, outer[i + 1])) {
       return {Code::kDenied, "functions of a log may be written in SQL and PL/pgSQL only"};
     }
   }
@@ -108,35 +102,18 @@ SchemaObject FromHeader(std::string_view line) {
   return object;
 }
 
-// Where an object of this type belongs. Types are as pg_dump has them, and "OWNER".
-std::vector<SchemaObject>* PartOf(const SchemaObject& object, SchemaText* text) {
-  if (object.type == "ROLE") return &text->roles;
-  const bool privilege = object.type == "OWNER" || object.type.ends_with("ACL");
-  return privilege ? &text->privileges : &text->objects;
-}
-
-bool ViolatesConstraint(const Refusal& refusal) { return refusal.sqlstate.starts_with("23"); }
-
-std::string AsNotValid(std::string sql) {
-  const size_t end = sql.rfind(';');
-  return sql.substr(0, end) + " NOT VALID;";
-}
-
 // Runs the SQL with Try. Forbidden SQL is reported like a refusal by the server.
-Result<std::optional<Refusal>> TrySchemaSql(postgres::Connection* connection,
+Result<std::optional<Refused>> TrySchemaSql(postgres::Connection* connection,
                                             const std::string& sql) {
-  constexpr char kInsufficientPrivilege[] = "42501";
   if (const Status allowed = CheckSchemaSql(sql); !allowed.ok()) {
-    return std::optional(Refusal{kInsufficientPrivilege, allowed.message()});
+    return std::optional(Refused{.reason = allowed.message()});
   }
   return Try(connection, [&]() -> Status {
     for (const Statement& statement : postgres::SplitStatements(sql)) {
-      std::string text(statement.text);
+      std::string text(statement.sql);
       if (statement.sql.starts_with(kAlterDatabase)) {
-        ASSIGN_OR_RETURN(const postgres::Value name,
-                         connection->QueryValue("SELECT quote_ident(current_database())"));
-        text = "ALTER DATABASE " + Text(name) + " " +
-               std::string(statement.sql.substr(kAlterDatabase.size()));
+        ASSIGN_OR_RETURN(const auto name, connection->QueryValue("SELECT current_database()"));
+        text.replace(0, kAlterDatabase.size(), "ALTER DATABASE " + QuoteIdent(Text(name)) + " ");
       }
       RETURN_IF_ERROR(connection->ExecuteOne(text));
     }
@@ -172,11 +149,11 @@ Status CheckRole(postgres::Connection* connection) {
 }
 
 SchemaText SplitSchema(std::string_view dump) {
-  std::vector<SchemaObject> objects, forced, owners;
+  SchemaText text;
+  std::vector<SchemaObject> objects;
   for (const Statement& statement : postgres::SplitStatements(dump)) {
     const std::vector<std::string>& words = statement.words;
-    const std::string_view comments =
-        statement.text.substr(0, static_cast<size_t>(statement.sql.data() - statement.text.data()));
+    const std::string_view comments = statement.comments;
     if (const size_t header = comments.rfind(kHeader); header != comments.npos) {
       objects.push_back(FromHeader(comments.substr(header, comments.find('\n', header) - header)));
     }
@@ -190,21 +167,36 @@ SchemaText SplitSchema(std::string_view dump) {
     const bool owner = words[0] == "ALTER" && words.size() > 3 && words.end()[-3] == "OWNER" &&
                        words.end()[-2] == "TO";
     if (owner) {
-      owners.push_back({"OWNER", objects.back().name, sql});
+      text.privileges.push_back({"OWNER", objects.back().name, sql});
     } else if (statement.sql.ends_with(" FORCE ROW LEVEL SECURITY;")) {
-      forced.push_back({"ROW SECURITY", objects.back().name, sql});
+      text.forced.push_back({"ROW SECURITY", objects.back().name, sql});
     } else {
       objects.back().sql += sql;
     }
   }
-  SchemaText text{
-      .roles = {}, .objects = {}, .forced = std::move(forced), .privileges = std::move(owners)};
   for (SchemaObject& object : objects) {
     // The extension itself has its comment, which only the extension's owner may change.
     if (object.sql.empty() || object.sql.starts_with("COMMENT ON EXTENSION")) continue;
-    PartOf(object, &text)->push_back(std::move(object));
+    auto& others = object.type.ends_with("ACL") ? text.privileges : text.objects;
+    (object.type == "ROLE" ? text.roles : others).push_back(std::move(object));
   }
   return text;
+}
+
+Result<std::optional<Refused>> Try(postgres::Connection* connection,
+                                   const std::function<Status()>& work) {
+  RETURN_IF_ERROR(connection->Execute("SAVEPOINT kembar"));
+  std::optional<Refused> refused;
+  if (const Status done = work(); !done.ok()) {
+    refused = Refused{.reason = done.message(), .sqlstate = connection->sqlstate()};
+    // The statement did not cause these errors: a lost connection, a conflict with another
+    // transaction, resources, an operator, the server's disk.
+    const bool ends_all = Contains({"", "08", "40", "53", "57"}, refused->sqlstate.substr(0, 2));
+    if (ends_all || refused->sqlstate == "58030") return done;
+  }
+  const std::string undo = refused ? "ROLLBACK TO SAVEPOINT kembar; " : "";
+  RETURN_IF_ERROR(connection->Execute(undo + "RELEASE SAVEPOINT kembar"));
+  return refused;
 }
 
 Status MakeObjects(postgres::Connection* connection, const std::vector<SchemaObject>& objects,
@@ -213,50 +205,49 @@ Status MakeObjects(postgres::Connection* connection, const std::vector<SchemaObj
   constexpr std::string_view kRoleExists = "42710";
   constexpr std::string_view kNotSupported = "0A000";
   for (const SchemaObject& object : objects) {
-    ASSIGN_OR_RETURN(const std::optional<Refusal> refusal, TrySchemaSql(connection, object.sql));
+    ASSIGN_OR_RETURN(std::optional<Refused> refused, TrySchemaSql(connection, object.sql));
     // A newer pg_dump writes settings that an older server neither knows nor needs.
-    if (!refusal || object.type.empty() || refusal->sqlstate == kSchemaExists) continue;
-    if (object.type == "ROLE" && refusal->sqlstate == kRoleExists) continue;
-    bool not_valid = false;
+    if (!refused || object.type.empty() || refused->sqlstate == kSchemaExists) continue;
+    if (object.type == "ROLE" && refused->sqlstate == kRoleExists) continue;
     // The server cannot check a domain for violations if the domain is used in an array.
-    const bool unseen = refusal->sqlstate == kNotSupported;
-    if ((unseen || ViolatesConstraint(*refusal)) && object.type.ends_with("CONSTRAINT")) {
-      ASSIGN_OR_RETURN(const auto again, TrySchemaSql(connection, AsNotValid(object.sql)));
-      not_valid = !again;
+    const bool unseen = refused->sqlstate == kNotSupported;
+    const bool violated = refused->sqlstate.starts_with("23");
+    if ((unseen || violated) && object.type.ends_with("CONSTRAINT")) {
+      const std::string not_valid = object.sql.substr(0, object.sql.rfind(';')) + " NOT VALID;";
+      ASSIGN_OR_RETURN(const auto refused_again, TrySchemaSql(connection, not_valid));
+      refused->not_valid = !refused_again;
     }
-    if (unseen && not_valid) continue;
-    RETURN_IF_ERROR(on_refused({object, refusal->reason, refusal->sqlstate, not_valid}));
+    refused->object = object;
+    if (!unseen || !refused->not_valid) RETURN_IF_ERROR(on_refused(*refused));
   }
   return {};
 }
 
 Result<std::vector<SchemaObject>> TakeChecksOff(postgres::Connection* connection) {
+  constexpr char kChecks[] =
+      "SELECT CASE conrelid WHEN 0 THEN 'DOMAIN ' ELSE 'TABLE ' END,"
+      " CASE conrelid WHEN 0 THEN contypid::regtype::text ELSE conrelid::regclass::text END,"
+      " quote_ident(conname), pg_get_constraintdef(c.oid),"
+      " quote_literal(obj_description(c.oid, 'pg_constraint')) FROM pg_constraint c"
+      " WHERE contype = 'c' AND coninhcount = 0 AND EXISTS (SELECT FROM pg_depend"
+      " WHERE classid = 'pg_constraint'::regclass AND objid = c.oid"
+      " AND refclassid = 'pg_proc'::regclass) AND NOT EXISTS (SELECT FROM pg_depend"
+      " WHERE objid IN (conrelid, contypid) AND deptype = 'e') ORDER BY 1, 2, 3";
   std::vector<SchemaObject> checks;
   while (true) {
-    ASSIGN_OR_RETURN(
-        const postgres::Rows found,
-        connection->Query(
-            "SELECT CASE WHEN conrelid <> 0 THEN 'TABLE ' || conrelid::regclass"
-            " ELSE 'DOMAIN ' || contypid::regtype END, quote_ident(conname),"
-            " pg_get_constraintdef(c.oid), quote_literal(obj_description(c.oid, 'pg_constraint'))"
-            " FROM pg_constraint c"
-            " WHERE contype = 'c' AND coninhcount = 0 AND EXISTS (SELECT FROM pg_depend"
-            " WHERE classid = 'pg_constraint'::regclass AND objid = c.oid"
-            " AND refclassid = 'pg_proc'::regclass) AND NOT EXISTS (SELECT FROM pg_depend"
-            " WHERE objid IN (conrelid, contypid) AND deptype = 'e') ORDER BY 1, 2"));
+    ASSIGN_OR_RETURN(const postgres::Rows found, connection->Query(kChecks));
     if (found.empty()) return checks;
     std::vector<SchemaObject> these;
     for (const auto& row : found) {
-      const std::string of = Text(row[0]);
-      const std::string name = Text(row[1]);
-      const std::string alter = "ALTER " + of;
-      RETURN_IF_ERROR(connection->Execute(alter + " DROP CONSTRAINT " + name));
-      these.push_back({"CHECK CONSTRAINT", of.substr(of.find(' ') + 1) + " " + name,
-                       alter + " ADD CONSTRAINT " + name + " " + Text(row[2]) + ";\n"});
-      if (!row[3]) continue;
-      const std::string on = of.starts_with("TABLE ") ? of.substr(of.find(' ') + 1) : of;
-      these.push_back({"COMMENT", these.back().name,
-                       "COMMENT ON CONSTRAINT " + name + " ON " + on + " IS " + *row[3] + ";\n"});
+      const std::string &kind = Text(row[0]), &of = Text(row[1]), &name = Text(row[2]);
+      RETURN_IF_ERROR(connection->Execute("ALTER " + kind + of + " DROP CONSTRAINT " + name));
+      these.push_back(
+          {"CHECK CONSTRAINT", of + " " + name,
+           "ALTER " + kind + of + " ADD CONSTRAINT " + name + " " + Text(row[3]) + ";\n"});
+      if (!row[4]) continue;
+      const std::string on = kind == "TABLE " ? of : kind + of;
+      these.push_back({"COMMENT", of + " " + name,
+                       "COMMENT ON CONSTRAINT " + name + " ON " + on + " IS " + *row[4] + ";\n"});
     }
     // A child's own check is visible only after its parent's is dropped, and is created before it.
     checks.insert(checks.begin(), these.begin(), these.end());

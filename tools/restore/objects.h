@@ -15,11 +15,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "tools/postgres/connection.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::restore {
@@ -35,6 +35,7 @@ struct SchemaObject {
   std::string name;  // "public.paket paket_pkey"
   std::string sql;
   std::string drop = {};  // the SQL that drops an index
+  bool operator==(const SchemaObject&) const = default;
 };
 // The objects of a dump, in the order of pg_dump. Settings of the search path are left out.
 struct SchemaText {
@@ -47,16 +48,24 @@ struct SchemaText {
 SchemaText SplitSchema(std::string_view dump);
 
 // The type of a Refused that stands for rows of a table.
-inline constexpr std::string_view kRowsType = "ROWS";
+inline constexpr char kRowsType[] = "ROWS";
 
 struct Refused {
   SchemaObject object;
   std::string reason;
   std::string sqlstate;
   bool not_valid = false;  // the constraint was created anyway, as NOT VALID
+
+  std::string What() const { return object.type + " " + object.name; }
 };
 // An error from this callback ends the work.
 using OnRefused = std::function<Status(const Refused&)>;
+
+// Runs `work`. When the server refuses what it does, only that is undone, and the refusal is
+// returned without an object. An error is returned when the transaction cannot go on: a full disk,
+// a server that stops, a lost connection.
+Result<std::optional<Refused>> Try(postgres::Connection* connection,
+                                   const std::function<Status()>& work);
 
 // Creates each object separately. A constraint that the rows violate becomes NOT VALID.
 Status MakeObjects(postgres::Connection* connection, const std::vector<SchemaObject>& objects,

@@ -2,33 +2,79 @@
 // repair.cc — see repair.h.
 #include "tools/restore/repair.h"
 
-#include <set>
-#include <utility>
+#include <algorithm>
 
-#include "replicator/schema/items.h"
 #include "tools/capture/parts.h"
 #include "tools/postgres/catalog.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/objects.h"
-#include "tools/restore/sequences.h"
-#include "tools/restore/sql.h"
 
 namespace kembar::restore {
 namespace {
 
-using Key = std::vector<std::string>;
+// Adds the rows that `query` selects. If `only` is set, adds only these items. False: none was
+// found.
+Result<bool> AddHistories(LogReader* log, uint64_t index, ItemQuery query,
+                          const std::set<std::string>* only, RowHistories* rows) {
+  if (query.item_prefix.empty()) query.item_prefix = kRowPrefix;
+  query.as_of = AtIndex(index);
+  query.versions_max = kAllVersions;
+  query.with_payload = only == nullptr;
+  query.deleted = true;
+  bool found = false;
+  RETURN_IF_ERROR(log->List(query, [&](Version version) {
+    const bool wanted = only != nullptr ? only->contains(version.item)
+                                        : ParseItem(version.item).kind == ItemKind::kRow;
+    if (!wanted) return Status::Ok();
+    found = true;
+    RowHistory& row = (*rows)[version.item];
+    row.newest = std::max(row.newest, version.index);
+    if (version.deleted) return Status::Ok();
+    row.digests.insert(version.sha256);
+    if (version.index > row.put.index) row.put = std::move(version);
+    return Status::Ok();
+  }));
+  return found;
+}
 
 // A row as the log has it, and what has to be done with it.
 struct PlannedRow {
   const capture::TableShape* table = nullptr;
-  std::string package;
+  std::string package, item;
   capture::Row row;
   Digest sha256{};
-  Key key;                           // its values; empty: the table has no key
+  RowKey key;                        // empty: the table has no key
   std::vector<std::string> columns;  // that differ in the database; empty: the row is not there
   bool deleted = false;
 };
-using Plan = std::map<std::string, PlannedRow>;  // by item
+using Plan = std::vector<PlannedRow>;
+
+struct ForeignKey {
+  TableName child, parent;
+  std::vector<std::string> child_columns, parent_columns;
+};
+
+// Lists each column of each foreign key.
+constexpr char kForeignKeys[] =
+    "SELECT f.oid, cn.nspname, c.relname, pn.nspname, p.relname, ca.attname, pa.attname"
+    " FROM pg_constraint f"
+    " JOIN pg_class c ON c.oid = f.conrelid JOIN pg_namespace cn ON cn.oid = c.relnamespace"
+    " JOIN pg_class p ON p.oid = f.confrelid JOIN pg_namespace pn ON pn.oid = p.relnamespace"
+    " CROSS JOIN LATERAL unnest(f.conkey, f.confkey) AS k(child, parent)"
+    " JOIN pg_attribute ca ON ca.attrelid = c.oid AND ca.attnum = k.child"
+    " JOIN pg_attribute pa ON pa.attrelid = p.oid AND pa.attnum = k.parent WHERE f.contype = 'f'";
+
+// Lists the triggers and foreign keys of the tables $1. For each, it returns the SQL that suspends
+// it until all rows are written, and the SQL that restores it.
+constexpr char kSuspendRules[] =
+    "SELECT format('ALTER TABLE %s DISABLE TRIGGER %I', tgrelid::regclass, tgname),"
+    " format('ALTER TABLE %s ENABLE %s TRIGGER %I', tgrelid::regclass,"
+    " CASE tgenabled WHEN 'A' THEN 'ALWAYS' END, tgname) FROM pg_trigger"
+    " WHERE NOT tgisinternal AND tgenabled IN ('O', 'A') AND tgrelid = ANY ($1::oid[])"
+    " UNION ALL SELECT format('ALTER TABLE %s ALTER CONSTRAINT %I DEFERRABLE',"
+    " conrelid::regclass, conname), format('ALTER TABLE %s ALTER CONSTRAINT %I NOT DEFERRABLE',"
+    " conrelid::regclass, conname) FROM pg_constraint WHERE contype = 'f' AND coninhcount = 0"
+    " AND NOT condeferrable AND (conrelid = ANY ($1::oid[]) OR confrelid = ANY ($1::oid[]))";
 
 class Repairer {
  public:
@@ -39,85 +85,76 @@ class Repairer {
   Result<RepairReport> Run(const RowHistories& rows) {
     report_.boundary = captured_.boundary;
     RETURN_IF_ERROR(FindNames(connection_));
-    ASSIGN_OR_RETURN(Plan logged, Decode(rows));
-    RETURN_IF_ERROR(LockTables(&logged));
+    ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_));
+    for (const postgres::TableInfo& table : tables) tables_[table.shape.name] = table;
+    ASSIGN_OR_RETURN(Plan logged, DecodeAndLock(rows));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
     if (report_.refused.empty()) RETURN_IF_ERROR(Write());
     return std::move(report_);
   }
 
  private:
-  Result<PlannedRow> ToRow(const std::string& item, const Version& put) const {
-    PlannedRow planned{.package = put.package, .row = {}, .sha256 = put.sha256};
-    const TableName name = ParseItem(item).table;
-    const auto table = captured_.tables.find(name);
-    if (table == captured_.tables.end()) {
+  // ---- What must be written ----
+
+  Result<PlannedRow> Decode(const Version& put) const {
+    const TableName name = ParseItem(put.item).table;
+    if (!captured_.tables.contains(name)) {
       return Status(Code::kCorrupt, "the log does not describe table " + name.Display());
     }
-    planned.table = &table->second;
+    PlannedRow planned{.table = &captured_.tables.at(name),
+                       .package = put.package,
+                       .item = put.item,
+                       .sha256 = capture::StoredDigest(put.payload)};
     ASSIGN_OR_RETURN(planned.row, capture::DecodeRow(put.payload));
     ASSIGN_OR_RETURN(planned.key, KeyOf(planned.row, planned.table->key));
     return planned;
   }
 
-  Result<Plan> Decode(const RowHistories& rows) const {
+  // Also locks the tables of the rows against other writers.
+  Result<Plan> DecodeAndLock(const RowHistories& rows) {
     Plan logged;
-    for (const auto& [item, versions] : rows) {
-      const bool deleted = versions.front().deleted;
-      const Version* const put = NewestPut(versions);
-      // Skip the deleted rows of a table that no longer exists.
-      if (put == nullptr || (deleted && !captured_.tables.contains(ParseItem(item).table)))
-        continue;
-      Result<PlannedRow> row = ToRow(item, *put);
-      if (!row.ok()) {
-        return row.status().Prepend("record " + std::to_string(put->index) + ", " + item);
+    std::set<TableName> locked;
+    for (const auto& [item, history] : rows) {
+      const TableName table = ParseItem(item).table;
+      // A table that has only deleted rows need not exist.
+      const bool exists = captured_.tables.contains(table) && tables_.contains(table);
+      if (history.put.index == 0 || (history.deleted() && !exists)) continue;
+      ASSIGN_OR_RETURN(logged.emplace_back(), Decode(history.put).Prepend(history.put.Which()));
+      logged.back().deleted = history.deleted();
+      if (!exists) {
+        return Status(Code::kNotFound, connection_->where() + " has no table " + table.Display(),
+                      "bring its schema to the state of the log first");
       }
-      row->deleted = deleted;
-      logged.emplace(item, *std::move(row));
+      if (!locked.insert(table).second) continue;
+      RETURN_IF_ERROR(connection_->Execute("LOCK TABLE ONLY " + QuoteTable(table) +
+                                           " IN SHARE ROW EXCLUSIVE MODE"));
     }
     return logged;
   }
 
-  // Locks the tables against other writers. A table that has only deleted rows need not exist.
-  Status LockTables(Plan* logged) {
-    ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_));
-    for (const postgres::TableInfo& table : tables) {
-      columns_.emplace(table.shape.name, PayloadColumns(table.shape).size());
-    }
-    std::erase_if(*logged, [&](const auto& entry) {
-      return entry.second.deleted && !columns_.contains(entry.second.table->name);
-    });
-    std::set<TableName> needed;
-    for (const auto& [item, row] : *logged) needed.insert(row.table->name);
-    for (const TableName& table : needed) {
-      if (!columns_.contains(table)) {
-        return Status(Code::kNotFound, connection_->where() + " has no table " + table.Display(),
-                      "bring its schema to the state of the log first");
-      }
-      RETURN_IF_ERROR(connection_->Execute("LOCK TABLE ONLY " + QuoteTable(table) +
-                                           " IN SHARE ROW EXCLUSIVE MODE"));
-    }
-    return {};
-  }
-
-  // Reads the database's version of each row with a key, by item, in the log's encoding.
+  // Reads the database's version of each row, by item, in the log's encoding; empty: it has none.
   Result<std::map<std::string, std::string>> Find(const Plan& rows) {
-    std::map<std::pair<const capture::TableShape*, std::vector<std::string>>, std::vector<Key>>
+    std::map<std::pair<const capture::TableShape*, std::vector<std::string>>, std::vector<RowKey>>
         groups;
-    for (const auto& [item, row] : rows) {
-      if (!row.key.empty()) groups[{row.table, row.row.columns}].push_back(row.key);
-    }
     std::map<std::string, std::string> found;
+    for (const PlannedRow& row : rows) {
+      groups[{row.table, row.row.columns}].push_back(row.key);
+      found[row.item] = "";
+    }
     for (const auto& [group, keys] : groups) {
-      const std::vector<std::string>& columns = group.second;
       const capture::TableShape& table = *group.first;
+      const std::vector<std::string>& columns = group.second;
+      std::map<Digest, uint64_t> equal;  // the log numbers equal rows of a table without key
       const auto take = [&](FoundRow row) {
-        found.emplace(std::move(row.item), std::move(row.payload));
+        if (table.key.empty())
+          row.item = KeylessRowItem(table.name, row.sha256, ++equal[row.sha256]);
+        if (found.contains(row.item)) found[row.item] = std::move(row.payload);
         return Status::Ok();
       };
-      RETURN_IF_ERROR(ForKeys(table.name, table.key, keys, [&](const std::string& condition) {
+      const auto read = [&](const std::string& condition) {
         return ReadRows(connection_, table, columns, condition, take);
-      }));
+      };
+      RETURN_IF_ERROR(table.key.empty() ? read("") : ForKeys(table.name, table.key, keys, read));
     }
     return found;
   }
@@ -125,79 +162,114 @@ class Repairer {
   // Decides what to do with each row. A row that equals no version in the log is kept.
   Status Judge(const RowHistories& rows, Plan logged) {
     ASSIGN_OR_RETURN(const auto found, Find(logged));
-    std::set<std::string> odd;
-    std::map<TableName, Plan> keyless;
-    for (auto& [item, row] : logged) {
-      const auto there = found.find(item);
-      if (row.key.empty()) {
-        keyless[row.table->name].emplace(item, std::move(row));
-      } else if (there == found.end()) {
-        if (!row.deleted) plan_.emplace(item, std::move(row));
-      } else if (!row.deleted && capture::StoredDigest(there->second) == row.sha256) {
+    Plan odd;
+    std::set<std::string> odd_items;
+    for (PlannedRow& row : logged) {
+      const std::string& there = found.at(row.item);
+      const Digest digest = capture::StoredDigest(there);
+      if (there.empty()) {
+        if (!row.deleted) plan_.push_back(std::move(row));
+      } else if (!row.deleted && digest == row.sha256) {
         ++report_.tables[row.table->name].unchanged;
       } else {
-        ASSIGN_OR_RETURN(const capture::Row now, capture::DecodeRow(there->second));
-        row.columns = DifferingColumns(row.row, now);
-        const bool older = HasVersion(rows.at(item), capture::StoredDigest(there->second));
-        if (!row.deleted && (older || overwrite_)) {
-          plan_.emplace(item, std::move(row));
-        } else {
-          odd.insert(item);
-        }
+        ASSIGN_OR_RETURN(const capture::Row now, capture::DecodeRow(there));
+        if (!row.deleted) row.columns = DifferingColumns(row.row, now);
+        const bool clear =
+            !row.deleted && (overwrite_ || rows.at(row.item).digests.contains(digest));
+        if (!clear) odd_items.insert(row.item);
+        (clear ? plan_ : odd).push_back(std::move(row));
       }
     }
-    for (auto& [table, of_table] : keyless) RETURN_IF_ERROR(JudgeKeyless(std::move(of_table)));
-    if (odd.empty()) return {};
     // Rows move between packages. Another package may have this version, or may have the row now.
-    ASSIGN_OR_RETURN(const RowHistories all, FindHistories(log_, report_.boundary.index, odd));
-    for (const std::string& item : odd) {
-      PlannedRow& row = logged.at(item);
-      const std::vector<Version>& versions = all.at(item);
-      const bool known = HasVersion(versions, capture::StoredDigest(found.at(item)));
-      if (row.deleted && !versions.front().deleted) continue;
-      if (known && (!row.deleted || overwrite_)) {
-        plan_.emplace(item, std::move(row));
+    ASSIGN_OR_RETURN(const auto all, FindHistories(log_, report_.boundary.index, odd_items));
+    for (const PlannedRow& row : odd) {
+      const RowHistory& history = all.at(row.item);
+      if (row.deleted && !history.deleted()) continue;
+      const bool known = history.digests.contains(capture::StoredDigest(found.at(row.item)));
+      if (known && (!row.deleted || (overwrite_ && !row.key.empty()))) {
+        plan_.push_back(row);
       } else {
-        (row.deleted ? report_.deleted_in_log : report_.refused).push_back(Note(item, row));
+        (row.deleted ? report_.deleted_in_log : report_.refused)
+            .push_back({row.package, row.table->name, ParseItem(row.item).key, row.columns});
       }
     }
     return {};
   }
 
-  static RowNote Note(const std::string& item, const PlannedRow& row) {
-    return {row.package, row.table->name, ParseItem(item).key,
-            row.deleted ? std::vector<std::string>() : row.columns};
-  }
-
-  // Equal rows are interchangeable, so only their number counts.
-  Status JudgeKeyless(Plan rows) {
-    const PlannedRow& any = rows.begin()->second;
-    const TableName& table = any.table->name;
-    std::map<Digest, uint64_t> found;
-    RETURN_IF_ERROR(
-        ReadRows(connection_, *any.table, any.row.columns, "", [&](const FoundRow& row) {
-          ++found[row.sha256];
-          return Status::Ok();
-        }));
-    for (const bool deleted : {false, true}) {
-      for (auto& [item, row] : rows) {
-        if (row.deleted != deleted) continue;
-        uint64_t& count = found[row.sha256];
-        if (count > 0) {
-          --count;
-          if (deleted) report_.deleted_in_log.push_back(Note(item, row));
-          if (!deleted) ++report_.tables[table].unchanged;
-        } else if (!deleted) {
-          plan_.emplace(item, std::move(row));
-        }
-      }
+  // Adds the rows that the planned rows refer to and that the database lacks, and their parents.
+  Status AddParents() {
+    ASSIGN_OR_RETURN(const postgres::Rows columns, connection_->Query(kForeignKeys));
+    std::map<std::string, ForeignKey> keys;  // by OID
+    for (const auto& row : columns) {
+      ForeignKey& key = keys[Text(row[0])];
+      key.child = {Text(row[1]), Text(row[2])};
+      key.parent = {Text(row[3]), Text(row[4])};
+      key.child_columns.push_back(Text(row[5]));
+      key.parent_columns.push_back(Text(row[6]));
+    }
+    for (size_t from = 0; from < plan_.size();) {
+      const size_t next = plan_.size();
+      for (const auto& [oid, key] : keys) RETURN_IF_ERROR(AddParentsBy(key, from, next));
+      from = next;
     }
     return {};
   }
+
+  // Adds the parents of the planned rows `from` to before `to`.
+  Status AddParentsBy(const ForeignKey& key, size_t from, size_t to) {
+    const auto is_parent = [&key](const capture::TableShape& table) {
+      return table.name == key.parent || table.root == key.parent;
+    };
+    std::set<RowKey> wanted;
+    for (const PlannedRow& row : std::span(plan_).subspan(from, to - from)) {
+      if (row.deleted || row.table->name != key.child) continue;
+      const Result<RowKey> values = KeyOf(row.row, key.child_columns);
+      if (values.ok()) wanted.insert(*values);  // a column that is NULL refers to nothing
+    }
+    // True: the row was wanted until now.
+    const auto take = [&](const capture::Row& parent) {
+      const Result<RowKey> values = KeyOf(parent, key.parent_columns);
+      return values.ok() && wanted.erase(*values) > 0;
+    };
+    if (wanted.empty()) return {};
+    for (const PlannedRow& row : plan_) {
+      if (!row.deleted && is_parent(*row.table)) take(row.row);
+    }
+    const std::string select = "SELECT " + QuoteColumns(key.parent_columns) + " FROM " +
+                               QuoteTable(key.parent) + " WHERE ";
+    const auto take_existing = [&](const std::string& condition) -> Status {
+      ASSIGN_OR_RETURN(const postgres::Rows there, connection_->Query(select + condition));
+      for (const auto& values : there) take({key.parent_columns, values});
+      return {};
+    };
+    const std::vector<RowKey> keys(wanted.begin(), wanted.end());
+    RETURN_IF_ERROR(ForKeys(key.parent, key.parent_columns, keys, take_existing));
+    // Read the whole table: we do not know the package, and the columns need not be the row's key.
+    for (const auto& [name, table] : captured_.tables) {
+      if (wanted.empty() || !is_parent(table)) continue;
+      const ItemQuery query{.item_prefix = RowPrefix(name),
+                            .as_of = AtIndex(report_.boundary.index),
+                            .in_log_order = true};
+      RETURN_IF_ERROR(log_->List(query, [&](const Version& version) -> Status {
+        ASSIGN_OR_RETURN(const capture::Row parent, capture::DecodeRow(version.payload));
+        if (!take(parent)) return {};
+        ASSIGN_OR_RETURN(plan_.emplace_back(), Decode(version));
+        return {};
+      }));
+    }
+    return {};
+  }
+
+  // ---- Writing ----
 
   Status Write() {
     RETURN_IF_ERROR(AddParents());
-    ASSIGN_OR_RETURN(const postgres::Rows rules, Rules());
+    std::set<uint32_t> oids;
+    for (const PlannedRow& row : plan_) {
+      oids.insert({tables_[row.table->name].oid, tables_[row.table->root].oid});
+    }
+    const std::string list = CommaList(oids, [](uint32_t oid) { return std::to_string(oid); });
+    ASSIGN_OR_RETURN(const auto rules, connection_->Query(kSuspendRules, {"{" + list + "}"}));
     for (const auto& rule : rules) RETURN_IF_ERROR(connection_->Execute(Text(rule[0])));
     RETURN_IF_ERROR(connection_->Execute("SET CONSTRAINTS ALL DEFERRED"));
     RETURN_IF_ERROR(WriteRows());
@@ -209,80 +281,50 @@ class Repairer {
     return {};
   }
 
-  // Lists the triggers and foreign keys of the tables. For each, it returns the SQL that suspends
-  // it until all rows are written, and the SQL that restores it.
-  Result<postgres::Rows> Rules() {
-    std::set<TableName> names;
-    for (const auto& [item, row] : plan_) names.insert({row.table->name, row.table->root});
-    std::string tables = "(NULL";
-    for (const TableName& name : names) {
-      tables += ", to_regclass(" + QuoteLiteral(QuoteTable(name)) + ")";
-    }
-    tables += ")";
-    return connection_->Query(
-        "SELECT format('ALTER TABLE %s DISABLE TRIGGER %I', tgrelid::regclass, tgname),"
-        " format('ALTER TABLE %s ENABLE %s TRIGGER %I', tgrelid::regclass,"
-        " CASE tgenabled WHEN 'A' THEN 'ALWAYS' END, tgname) FROM pg_trigger"
-        " WHERE NOT tgisinternal AND tgenabled IN ('O', 'A') AND tgrelid IN " +
-        tables +
-        " UNION ALL SELECT format('ALTER TABLE %s ALTER CONSTRAINT %I DEFERRABLE',"
-        " conrelid::regclass, conname), format('ALTER TABLE %s ALTER CONSTRAINT %I NOT DEFERRABLE',"
-        " conrelid::regclass, conname) FROM pg_constraint WHERE contype = 'f' AND coninhcount = 0"
-        " AND NOT condeferrable AND (conrelid IN " +
-        tables + " OR confrelid IN " + tables + ")");
-  }
-
   Status DeleteRow(const PlannedRow& row) {
-    return connection_->Execute("DELETE FROM ONLY " + QuoteTable(row.table->name) + " WHERE " +
-                                InKeys(row.table->name, row.table->key, {&row.key, 1}));
+    return DeleteRows(connection_, *row.table, {&row.key, 1}).Prepend(row.item);
   }
 
-  // `update`: the row may already exist.
-  Status PutRow(const PlannedRow& row, bool update) {
-    std::string set, numbers;
-    for (const std::string& column : row.columns) {
-      const std::string quoted = QuoteIdent(column);
-      set += (set.empty() ? "" : ", ") + quoted + " = excluded." + quoted;
-    }
-    for (size_t i = 1; i <= row.row.columns.size(); ++i) {
-      numbers += (i > 1 ? ", $" : "$") + std::to_string(i);
-    }
+  // Inserts the row. If it has columns that differ, updates these.
+  Status PutRow(const PlannedRow& row) {
     std::string sql = "INSERT INTO " + QuoteTable(row.table->name);
-    sql += numbers.empty() ? " DEFAULT VALUES"
-                           : " (" + QuoteColumns(row.row.columns) +
-                                 ") OVERRIDING SYSTEM VALUE VALUES (" + numbers + ")";
-    if (update && !set.empty()) {
-      sql += " ON CONFLICT (" + QuoteColumns(row.table->key) + ") DO UPDATE SET " + set;
+    size_t number = 0;
+    const auto parameter = [&number](const std::string&) { return "$" + std::to_string(++number); };
+    sql += row.row.columns.empty()
+               ? " DEFAULT VALUES"
+               : " (" + QuoteColumns(row.row.columns) + ") OVERRIDING SYSTEM VALUE VALUES (" +
+                     CommaList(row.row.columns, parameter) + ")";
+    if (!row.columns.empty()) {
+      const auto set = [](const std::string& column) {
+        return QuoteIdent(column) + " = excluded." + QuoteIdent(column);
+      };
+      sql += " ON CONFLICT (" + QuoteColumns(row.table->key) + ") DO UPDATE SET " +
+             CommaList(row.columns, set);
     }
     const std::vector<capture::ValueView> values(row.row.values.begin(), row.row.values.end());
-    return connection_->Execute(sql, values);
+    return connection_->Execute(sql, values).Prepend(row.item);
   }
 
-  using Entry = const Plan::value_type*;
+  Status PutRows(const std::vector<PlannedRow*>& rows) {
+    for (const PlannedRow* const row : rows) RETURN_IF_ERROR(PutRow(*row));
+    return {};
+  }
 
   Status WriteRows() {
-    std::vector<Entry> waiting;
-    for (const auto& entry : plan_) {
-      const PlannedRow& row = entry.second;
+    std::vector<PlannedRow*> waiting;
+    for (PlannedRow& row : plan_) {
       TableRepair& count = report_.tables[row.table->name];
       ++(row.deleted ? count.deleted : row.columns.empty() ? count.inserted : count.updated);
-      if (row.deleted) RETURN_IF_ERROR(DeleteRow(row).Prepend(entry.first));
-      if (!row.deleted) waiting.push_back(&entry);
+      if (row.deleted) RETURN_IF_ERROR(DeleteRow(row));
+      if (!row.deleted) waiting.push_back(&row);
     }
-    ASSIGN_OR_RETURN(const auto trouble, Try(connection_, [&]() -> Status {
-                       for (const Entry entry : waiting) {
-                         RETURN_IF_ERROR(PutRow(entry->second, true));
-                       }
-                       return {};
-                     }));
-    if (!trouble) return {};
+    ASSIGN_OR_RETURN(const auto trouble, Try(connection_, [&] { return PutRows(waiting); }));
     // A row may need a unique value that another row releases only later.
-    while (!waiting.empty()) {
-      std::vector<Entry> refused;
-      for (const Entry entry : waiting) {
-        ASSIGN_OR_RETURN(const auto refusal,
-                         Try(connection_, [&] { return PutRow(entry->second, true); }));
-        if (refusal) refused.push_back(entry);
+    while (trouble && !waiting.empty()) {
+      std::vector<PlannedRow*> refused;
+      for (PlannedRow* const row : waiting) {
+        ASSIGN_OR_RETURN(const auto refusal, Try(connection_, [&] { return PutRow(*row); }));
+        if (refusal) refused.push_back(row);
       }
       if (refused.size() == waiting.size()) return Replace(refused);
       waiting = std::move(refused);
@@ -292,37 +334,30 @@ class Repairer {
 
   // Rows that exchange unique values, or whose identity column has changed, can't be updated. They
   // are deleted and inserted, unless other rows or unknown columns would be lost with them.
-  Status Replace(const std::vector<Entry>& rows) {
-    std::set<Entry> kept;
-    for (const Entry entry : rows) {
-      const PlannedRow& row = entry->second;
-      if (row.columns.empty()) continue;  // it is not there
-      const TableName& table = row.table->name;
+  Status Replace(const std::vector<PlannedRow*>& rows) {
+    constexpr char kTakesOthers[] =
+        "SELECT 1 FROM pg_constraint WHERE contype = 'f' AND confrelid = $1::regclass"
+        " AND confdeltype IN ('c', 'n', 'd')";
+    for (PlannedRow* const row : rows) {
+      if (row->columns.empty()) continue;  // it is not there
+      const capture::TableShape& table = tables_[row->table->name].shape;
       ASSIGN_OR_RETURN(const postgres::Value takes_others,
-                       connection_->QueryValue(
-                           "SELECT 1 FROM pg_constraint WHERE contype = 'f'"
-                           " AND confrelid = $1::regclass AND confdeltype IN ('c', 'n', 'd')",
-                           {QuoteTable(table)}));
-      if (takes_others || columns_[table] > row.row.columns.size()) {
-        kept.insert(entry);
-      } else {
-        RETURN_IF_ERROR(DeleteRow(row).Prepend(entry->first));
-      }
+                       connection_->QueryValue(kTakesOthers, {QuoteTable(table.name)}));
+      if (takes_others || PayloadColumns(table).size() > row->row.columns.size()) continue;
+      RETURN_IF_ERROR(DeleteRow(*row));
+      row->columns.clear();
     }
-    for (const Entry entry : rows) {
-      RETURN_IF_ERROR(PutRow(entry->second, kept.contains(entry)).Prepend(entry->first));
-    }
-    return {};
+    return PutRows(rows);
   }
 
   // Compares the planned rows with those that the database has now.
   Status Check() {
     ASSIGN_OR_RETURN(const auto found, Find(plan_));
-    for (const auto& [item, row] : plan_) {
-      const auto there = found.find(item);
-      const bool equal = there != found.end() && capture::StoredDigest(there->second) == row.sha256;
-      if (row.key.empty() || (row.deleted ? there == found.end() : equal)) continue;
-      return Status(Code::kDiverged, item + " is not as the log has it after writing it",
+    for (const PlannedRow& row : plan_) {
+      const std::string& there = found.at(row.item);
+      const bool right = row.deleted ? there.empty() : capture::StoredDigest(there) == row.sha256;
+      if (right || row.key.empty()) continue;
+      return Status(Code::kDiverged, row.item + " is not as the log has it after writing it",
                     "a rule or a generated value of that table changes what is written");
     }
     return {};
@@ -331,126 +366,70 @@ class Repairer {
   // Adds the large objects that the planned rows refer to and that the database lacks.
   Status AddLargeObjects() {
     std::set<std::string> missing;
-    for (const auto& [item, row] : plan_) {
-      if (row.deleted) continue;
+    for (const PlannedRow& row : plan_) {
       for (const capture::Column& column : row.table->columns) {
+        if (row.deleted || (column.type != "oid" && column.type != "lo")) continue;
         const capture::Value* const value = row.row.Find(column.name);
-        const bool names_one = column.type == "oid" || column.type == "lo";
-        if (names_one && value != nullptr && *value) missing.insert(**value);
+        if (value != nullptr && *value) missing.insert(**value);
       }
     }
     if (missing.empty()) return {};
-    ASSIGN_OR_RETURN(const postgres::Rows there,
+    ASSIGN_OR_RETURN(const auto there,
                      connection_->Query("SELECT oid FROM pg_largeobject_metadata"));
-    for (const auto& row : there) missing.erase(row[0].value_or(""));
+    for (const auto& row : there) missing.erase(Text(row[0]));
     for (const std::string& oid : missing) {
-      const ItemQuery parts{.package = kNoPackage,
-                            .item_prefix = kLargeObjectPrefix + oid + "/",
-                            .as_of = AtIndex(report_.boundary.index),
-                            .with_payload = true};
-      RETURN_IF_ERROR(log_->List(parts, [this](const Version& version) {
-        return WriteLargeObject(connection_, ParseItem(version.item).key, &version.payload);
-      }));
+      RETURN_IF_ERROR(
+          WriteLargeObjects(connection_, log_, report_.boundary.index, oid + "/").status());
     }
     return {};
-  }
-
-  // Adds the rows outside the packages that the planned rows refer to and that the database lacks.
-  Status AddParents() {
-    ASSIGN_OR_RETURN(const auto foreign_keys, postgres::ListForeignKeys(connection_));
-    for (Plan children = plan_; !children.empty();) {
-      std::set<std::string> missing;
-      for (const postgres::ForeignKey& key : foreign_keys) {
-        RETURN_IF_ERROR(FindMissing(key, children, &missing));
-      }
-      ASSIGN_OR_RETURN(const std::vector<Version> rows,
-                       FindLiving(log_, report_.boundary.index, missing));
-      children.clear();
-      for (const Version& version : rows) {
-        ASSIGN_OR_RETURN(PlannedRow parent, ToRow(version.item, version));
-        children.emplace(version.item, parent);
-        plan_.emplace(version.item, std::move(parent));
-      }
-    }
-    return {};
-  }
-
-  Status FindMissing(const postgres::ForeignKey& key, const Plan& children,
-                     std::set<std::string>* missing) {
-    std::set<Key> wanted;
-    for (const auto& [item, row] : children) {
-      if (row.deleted || row.table->name != key.child) continue;
-      // A column that is NULL refers to nothing.
-      Result<Key> values = KeyOf(row.row, key.child_columns);
-      if (values.ok()) wanted.insert(*std::move(values));
-    }
-    if (wanted.empty()) return {};
-    const std::vector<Key> keys(wanted.begin(), wanted.end());
-    ASSIGN_OR_RETURN(const postgres::Rows there,
-                     connection_->Query("SELECT " + QuoteColumns(key.parent_columns) + " FROM " +
-                                        QuoteTable(key.parent) + " WHERE " +
-                                        InKeys(key.parent, key.parent_columns, keys)));
-    for (const auto& row : there) {
-      Key values;
-      for (const capture::Value& value : row) values.push_back(Text(value));
-      wanted.erase(values);
-    }
-    for (const auto& [name, table] : captured_.tables) {
-      if (name != key.parent && table.root != key.parent) continue;
-      bool named = true;  // the values name the parent's item
-      for (const Key& values : wanted) {
-        const Result<Key> own =
-            KeyOf({key.parent_columns, {values.begin(), values.end()}}, table.key);
-        named = own.ok() && !own->empty();
-        if (!named) break;
-        const std::vector<std::string_view> views(own->begin(), own->end());
-        const std::string item = RowItem(name, views);
-        if (!plan_.contains(item)) missing->insert(item);
-      }
-      if (!named) RETURN_IF_ERROR(SearchParents(name, key.parent_columns, wanted, missing));
-    }
-    return {};
-  }
-
-  // Foreign keys may refer to unique columns which are not the primary key.
-  Status SearchParents(const TableName& table, const std::vector<std::string>& columns,
-                       const std::set<Key>& wanted, std::set<std::string>* missing) {
-    const ItemQuery query{.item_prefix = RowPrefix(table),
-                          .as_of = AtIndex(report_.boundary.index),
-                          .with_payload = true};
-    return log_->List(query, [&](const Version& version) -> Status {
-      ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
-      const Result<Key> values = KeyOf(row, columns);
-      const bool is_parent = values.ok() && wanted.contains(*values);
-      if (is_parent && !plan_.contains(version.item)) missing->insert(version.item);
-      return {};
-    });
   }
 
   postgres::Connection* const connection_;
   LogReader* const log_;
   const Captured& captured_;
   const bool overwrite_;
-  RepairReport report_;
-  std::map<TableName, size_t> columns_;  // the number of columns of each database table
+  std::map<TableName, postgres::TableInfo> tables_;  // of the database
   Plan plan_;
+  RepairReport report_;
 };
 
 }  // namespace
 
+Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options) {
+  RowHistories rows;
+  for (const std::string& package : options.packages) {
+    ASSIGN_OR_RETURN(const bool found, AddHistories(log, index, {package}, nullptr, &rows));
+    if (found) continue;
+    return Status(Code::kNotFound, "package " + package + " has no rows in the log at that moment",
+                  "see kembarctl package list");
+  }
+  for (const TableName& table : options.tables) {
+    ASSIGN_OR_RETURN(const bool found,
+                     AddHistories(log, index, {.item_prefix = RowPrefix(table)}, nullptr, &rows));
+    if (found) continue;
+    return Status(Code::kNotFound,
+                  "table " + table.Display() + " has no rows in the log at that moment",
+                  "name it as SCHEMA.TABLE; of a partitioned table, name the partitions");
+  }
+  return rows;
+}
+
+Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
+                                   const std::set<std::string>& items) {
+  RowHistories rows;
+  if (!items.empty()) RETURN_IF_ERROR(AddHistories(log, index, {}, &items, &rows).status());
+  return rows;
+}
+
 Result<RepairReport> Repair(LogReader* log, const RepairOptions& options) {
   ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
-  const uint64_t index = captured.boundary.index;
-  ASSIGN_OR_RETURN(const RowHistories rows, options.tables.empty()
-                                                ? ReadPackages(log, index, options.packages)
-                                                : ReadTables(log, index, options.tables));
+  ASSIGN_OR_RETURN(const RowHistories rows, ReadHistories(log, captured.boundary.index, options));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
-  Transaction transaction(connection.get());
-  RETURN_IF_ERROR(transaction.Begin());
+  RETURN_IF_ERROR(connection->Execute("BEGIN"));
   Result<RepairReport> report =
       Repairer(connection.get(), log, captured, options.overwrite).Run(rows);
   if (!report.ok()) return RolledBack(report.status());
-  if (report->refused.empty()) RETURN_IF_ERROR(transaction.Commit());
+  if (report->refused.empty()) RETURN_IF_ERROR(connection->Execute("COMMIT").Prepend("commit"));
   return report;
 }
 

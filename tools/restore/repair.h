@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "tools/restore/captured.h"
-#include "tools/restore/log_reader.h"
 
 namespace kembar::restore {
 
@@ -49,5 +48,22 @@ struct RepairReport {
 };
 
 Result<RepairReport> Repair(LogReader* log, const RepairOptions& options);
+
+// What a log knows of a row. A row that moved has versions in several packages.
+struct RowHistory {
+  uint64_t newest = 0;       // the index of its newest version
+  Version put;               // the newest version that is not a deletion; index 0: there is none
+  std::set<Digest> digests;  // of all its payloads
+
+  bool deleted() const { return put.index < newest; }
+};
+using RowHistories = std::map<std::string, RowHistory>;  // by item
+
+// Reads all rows that were ever in the packages or tables of `options`, up to `index`. kNotFound:
+// one of them has no rows.
+Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options);
+// Finds these items in all packages, without payloads. It must read the names of all rows.
+Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
+                                   const std::set<std::string>& items);
 
 }  // namespace kembar::restore

@@ -8,17 +8,24 @@
 // Thread-safety: functions use the reader and the connection they are given.
 #pragma once
 
-#include <functional>
 #include <set>
 #include <string>
 
-#include "tools/postgres/connection.h"
-#include "tools/restore/captured.h"
-#include "tools/restore/log_reader.h"
-#include "tools/restore/objects.h"
 #include "tools/restore/row_writer.h"
 
 namespace kembar::restore {
+
+struct RestoreOptions {
+  std::string dsn;
+  v1::AsOf as_of;
+  std::string source;         // empty: the newest
+  bool roles = false;         // with owners and privileges
+  bool trust_schema = false;  // allows a role that CheckRole refuses
+  OnRefused on_refused;
+  // A sink will continue to write. So owners, privileges, FORCE ROW LEVEL SECURITY and the margin
+  // of the sequences are applied only when the standby is promoted.
+  bool standby = false;
+};
 
 struct Restored {
   Boundary boundary;
@@ -28,33 +35,17 @@ struct Restored {
   std::set<TableName> incomplete;  // see Captured
 };
 
-// Checks that the schemas to restore are empty. kExists: the error names what they hold.
-Status CheckEmpty(postgres::Connection* connection, const Captured& captured);
-
-struct FillOptions {
-  bool roles = false;  // create the roles that the source's objects need
-  // A sink will continue to write. So owners, privileges, FORCE ROW LEVEL SECURITY and the margin
-  // of the sequences are applied only when the standby is promoted.
-  bool standby = false;
-  OnRefused on_refused;
-  OnProgress progress;
-};
-// Fills the database inside the caller's transaction, and counts what it wrote. Afterwards the
-// connection finds names without a schema (objects.h).
-Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
-                              const Captured& captured, const FillOptions& options);
-
-struct RestoreOptions {
-  std::string dsn;
-  v1::AsOf as_of;
-  std::string source;         // empty: the newest
-  bool roles = false;         // with owners and privileges
-  bool trust_schema = false;  // allows a role that CheckRole refuses
-  OnRefused on_refused;
-};
-
 // Connects, checks, fills, commits. After any failure the database is as it was.
 Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
                                  const OnProgress& progress);
+
+// Checks that the schemas to restore are empty. kExists: the error names what they hold.
+Status CheckEmpty(postgres::Connection* connection, const Captured& captured);
+
+// Fills the database inside the caller's transaction, and counts what it wrote. Afterwards the
+// connection finds names without a schema (objects.h).
+Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
+                              const Captured& captured, const RestoreOptions& options,
+                              const OnProgress& progress);
 
 }  // namespace kembar::restore

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// row_writer.h — writes rows from a log into empty tables, with COPY.
+// row_writer.h — writes rows from a log into tables, with COPY, inside the caller's transaction.
 //
 // A log returns rows package by package, so the tables are mixed. The writer collects rows for each
-// table, and sends them as one COPY when they reach 1 MiB.
+// table, and sends them as one COPY when they reach 4 MiB.
 //
 // Columns are matched by name. A column that the table lacks is left out and counted. A column that
 // a payload lacks gets the table's default. Rows that the server refuses are reported one by one,
@@ -16,17 +16,13 @@
 
 #include <future>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "tools/postgres/catalog.h"
-#include "tools/postgres/connection.h"
 #include "tools/restore/captured.h"
 #include "tools/restore/objects.h"
-#include "tools/restore/sql.h"
 
 namespace kembar::restore {
 
@@ -40,7 +36,6 @@ struct RowCounts {
 
 class RowWriter {
  public:
-  // Use the writer inside a transaction of the caller.
   RowWriter(postgres::Connection* connection, const std::vector<postgres::TableInfo>& tables,
             const Captured& captured, OnRefused on_refused);
 
@@ -51,31 +46,24 @@ class RowWriter {
   const RowCounts& counts() const { return counts_; }
 
  private:
-  struct Buffer {
-    std::vector<std::string> columns;  // as the payloads have them
-    std::vector<size_t> taken;         // which of them go into the table
-    std::vector<size_t> left_out;      // and which do not
-    std::vector<std::string> keys;     // the columns as JSON, see AppendPayload
-    std::string copy;                  // the statement
-    std::string data;
+  struct Table {
+    std::vector<std::string> known;    // the columns that it has
+    std::vector<std::string> columns;  // the columns of the collected rows
+    std::vector<std::string> keys;     // the same as JSON, see AppendPayload
+    std::string data;                  // the collected rows
+    uint64_t rows = 0;                 // their number
   };
 
-  Status AddDecoded(const TableName& table, const capture::Row& row, Buffer* buffer);
-  void Prepare(const TableName& table, const std::vector<std::string>& columns,
-               Buffer* buffer) const;
-  Status FlushOne(const TableName& table, Buffer* buffer);
-  Status Wait();
-  Status Write(const TableName& table, const std::string& copy, std::string_view rows);
-  Status Refuse(const TableName& table, const std::string& copy, std::string_view rows,
-                const Refusal& why) const;
+  Status AddDecoded(const TableName& name, std::string_view payload, Table* table);
+  Status StartCopy(const TableName& name, Table* table);
+  Status Wait() { return writing_.valid() ? writing_.get() : Status::Ok(); }
+  Status Write(const TableName& name, const std::string& copy, std::string_view rows);
 
   postgres::Connection* const connection_;
   const OnRefused on_refused_;
-  std::map<TableName, std::vector<std::string>> columns_;
-  std::map<TableName, Buffer> buffers_;
-  std::set<TableName> not_made_;  // the schema has these tables, but the database does not
+  std::map<TableName, Table> tables_;
   RowCounts counts_;
-  size_t buffered_ = 0;
+  size_t buffered_ = 0;          // bytes
   std::future<Status> writing_;  // the running COPY; only it uses connection_ and counts_.tables
 };
 

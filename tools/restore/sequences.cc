@@ -5,41 +5,30 @@
 #include <set>
 
 #include "tools/restore/objects.h"
-#include "tools/restore/sql.h"
 
 namespace kembar::restore {
 namespace {
 
-// Lists the columns that sequences feed: seq, rel, col. It also searches the text of defaults,
-// because old databases name the sequence as a string, without a dependency.
-constexpr char kFed[] =
-    "WITH fed AS (SELECT objid AS seq, refobjid AS rel, refobjsubid AS col FROM pg_depend"
-    " WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_class'::regclass"
-    " AND deptype IN ('a', 'i') AND refobjsubid > 0"
-    " UNION SELECT to_regclass(replace(name[1], '''''', '''')), adrelid, adnum FROM pg_attrdef,"
-    " regexp_matches(pg_get_expr(adbin, adrelid), 'nextval\\(+''((?:[^'']|'''')+)''', 'g') AS "
-    "name)";
-
-// Lists each sequence, the highest number that counts, and one column that it feeds. Partitions are
-// read through their root. If a sequence cycles, rows of the previous cycle may be far ahead of it.
-// Only rows slightly ahead are newer than its value in the log.
-Result<postgres::Rows> ListFed(postgres::Connection* connection) {
-  const std::string margin = std::to_string(kFreeMargin);
-  return connection->Query(
-      std::string(kFed) +
-      " SELECT n.nspname, s.relname, CASE WHEN q.seqcycle THEN"
-      " format('(SELECT least(last_value, %s) + %s FROM %s)', q.seqmax - " +
-      margin + ", " + margin +
-      ", seq::regclass) ELSE q.seqmax::text END, c.oid::regclass, quote_ident(attname)"
-      " FROM fed JOIN pg_sequence q ON q.seqrelid = seq JOIN pg_class s ON s.oid = seq"
-      " JOIN pg_namespace n ON n.oid = s.relnamespace JOIN pg_class c ON c.oid = rel"
-      " JOIN pg_attribute a ON a.attrelid = rel AND a.attnum = col"
-      " JOIN pg_type t ON t.oid = a.atttypid"
-      " WHERE q.seqincrement > 0 AND c.relkind IN ('r', 'p')"
-      " AND NOT c.relispartition AND coalesce(nullif(t.typbasetype, 0), t.oid)"
-      " IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype, 'numeric'::regtype)"
-      " ORDER BY 1, 2");
-}
+// Lists each sequence, the highest number that counts, and one column that it feeds. $1 is
+// kFreeMargin. It also searches the text of defaults, because old databases name the sequence as a
+// string, without a dependency. Partitions are read through their root. If a sequence cycles, rows
+// of the previous cycle may be far ahead of it. Only rows slightly ahead are newer than its value
+// in the log.
+constexpr char kFed[] = R"sql(
+  WITH fed AS (SELECT objid AS seq, refobjid AS rel, refobjsubid AS col FROM pg_depend
+    WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_class'::regclass
+    AND deptype IN ('a', 'i') AND refobjsubid > 0
+    UNION SELECT to_regclass(replace(name[1], '''''', '''')), adrelid, adnum FROM pg_attrdef,
+    regexp_matches(pg_get_expr(adbin, adrelid), 'nextval\(+''((?:[^'']|'''')+)''', 'g') AS name)
+  SELECT n.nspname, s.relname, CASE WHEN q.seqcycle THEN
+    format('(SELECT least(last_value, %s) + %s FROM %s)', q.seqmax - $1::int, $1::int,
+    seq::regclass) ELSE q.seqmax::text END, c.oid::regclass, quote_ident(attname)
+  FROM fed JOIN pg_sequence q ON q.seqrelid = seq JOIN pg_class s ON s.oid = seq
+    JOIN pg_namespace n ON n.oid = s.relnamespace JOIN pg_class c ON c.oid = rel
+    JOIN pg_attribute a ON a.attrelid = rel AND a.attnum = col JOIN pg_type t ON t.oid = a.atttypid
+  WHERE q.seqincrement > 0 AND c.relkind IN ('r', 'p') AND NOT c.relispartition
+    AND coalesce(nullif(t.typbasetype, 0), t.oid)
+    IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype, 'numeric'::regtype) ORDER BY 1, 2)sql";
 
 }  // namespace
 
@@ -62,7 +51,7 @@ Result<std::vector<LowSequence>> FindLowSequences(postgres::Connection* connecti
                                {state.last_value, state.is_called ? "t" : "f"}));
     if (below) low.push_back({name, state.last_value, *below});
   }
-  ASSIGN_OR_RETURN(const postgres::Rows fed, ListFed(connection));
+  ASSIGN_OR_RETURN(const auto fed, connection->Query(kFed, {std::to_string(kFreeMargin)}));
   for (const auto& row : fed) {
     const TableName name{Text(row[0]), Text(row[1])};
     ASSIGN_OR_RETURN(
@@ -96,21 +85,19 @@ Result<uint64_t> SetSequences(postgres::Connection* connection, const SequenceSt
                               int margin) {
   std::set<TableName> raised;  // from their columns
   if (margin != 0) {
-    ASSIGN_OR_RETURN(const postgres::Rows fed, ListFed(connection));
+    ASSIGN_OR_RETURN(const auto fed, connection->Query(kFed, {std::to_string(kFreeMargin)}));
     for (const auto& row : fed) raised.insert({Text(row[0]), Text(row[1])});
   }
+  constexpr char kSet[] =
+      "SELECT CASE WHEN $4 <> '0' AND NOT seqcycle AND far BETWEEN seqmin AND seqmax"
+      " THEN setval(seqrelid, far::bigint) ELSE setval(seqrelid, $2::bigint, $3::bool) END"
+      " FROM (SELECT *, $2::numeric + $4::int * seqincrement AS far FROM pg_sequence) AS q"
+      " WHERE seqrelid = to_regclass($1)";
   uint64_t set = 0;
   for (const auto& [name, state] : states) {
-    ASSIGN_OR_RETURN(
-        const postgres::Rows done,
-        connection->Query(
-            "SELECT CASE WHEN $4 <> '0' AND NOT seqcycle AND far BETWEEN seqmin AND seqmax"
-            " THEN setval(seqrelid, far::bigint)"
-            " ELSE setval(seqrelid, $2::bigint, $3::bool) END FROM"
-            " (SELECT *, $2::numeric + $4::int * seqincrement AS far"
-            " FROM pg_sequence) AS q WHERE seqrelid = to_regclass($1)",
-            {QuoteTable(name), state.last_value, state.is_called ? "t" : "f",
-             std::to_string(raised.contains(name) ? 0 : margin)}));
+    const std::string skip = std::to_string(raised.contains(name) ? 0 : margin);
+    ASSIGN_OR_RETURN(const auto done, connection->Query(kSet, {QuoteTable(name), state.last_value,
+                                                               state.is_called ? "t" : "f", skip}));
     set += done.size();
   }
   return set;

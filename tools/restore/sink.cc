@@ -3,45 +3,208 @@
 #include "tools/restore/sink.h"
 
 #include <algorithm>
-#include <chrono>
-#include <optional>
+#include <map>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "node/service/clock.h"
 #include "node/service/metrics_page.h"
-#include "tools/postgres/connection.h"
 #include "tools/restore/restore.h"
 #include "tools/restore/sequences.h"
-#include "tools/restore/sql.h"
 #include "tools/restore/standby.h"
 
 namespace kembar::restore {
 namespace {
 
-using SteadyClock = std::chrono::steady_clock;
-
 // How long the sink waits for the SQL of a changed table before it fills the database without it.
 constexpr client::Millis kSchemaWait{120'000};
+constexpr size_t kGatheredBytesMax = size_t{64} << 20;
 
-bool ChangesDatabase(ItemKind kind) {
-  return kind == ItemKind::kRow || kind == ItemKind::kSequence || kind == ItemKind::kLargeObject ||
-         kind == ItemKind::kPostData;
-}
-
-std::string Which(const v1::Record& record) {
-  return "record " + std::to_string(record.index()) + ", " + record.item();
-}
-
-// Whether the error means that rows do not fit the database. A constraint can fail because a
-// reconciliation writes new rows before it deletes old ones, so two rows briefly share a unique
-// value. Data or names can be unknown because the SQL of a schema change arrives a little later.
-bool DoesNotFit(const std::string& sqlstate) {
-  return sqlstate.starts_with("22") || sqlstate.starts_with("23") || sqlstate.starts_with("42");
+// Objects of `a` that `b` does not have in the same form. Roles and privileges do not count: they
+// are created when the standby is promoted.
+std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
+  std::vector<SchemaObject> rest = SplitSchema(a).objects;
+  for (const SchemaObject& other : SplitSchema(b).objects) std::erase(rest, other);
+  return rest;
 }
 
 }  // namespace
+
+// Applies the changes of a source transaction, inside the caller's transaction.
+//
+// The applier collects changes and keeps only the last one of each row. It deletes all changed
+// rows, and then writes those that still exist with COPY. So rows may exchange unique values.
+//
+// Rows are written with session_replication_role = replica. Triggers and foreign keys have already
+// run at the source, and the log holds their effects as separate rows.
+class Sink::Applier {
+ public:
+  // `captured` is what the database was filled from. Records are compared with its schema.
+  Applier(postgres::Connection* connection, LogReader* log, Captured captured,
+          const std::vector<postgres::TableInfo>& tables)
+      : connection_(connection),
+        log_(log),
+        captured_(std::move(captured)),
+        writer_(connection, tables, captured_, [this](const Refused& refused) {
+          refused_ = refused.sqlstate;
+          return Status(Code::kInvalid, "rows of " + refused.object.name + ": " + refused.reason);
+        }) {
+    for (const postgres::TableInfo& table : tables) made_.emplace(table.shape.name, table.shape);
+  }
+
+  // True: the schema has changed, and the database must be filled again at the next boundary. Added
+  // and dropped indexes are applied directly. The server's error for a record may be returned by a
+  // later Apply, or by Flush.
+  Result<bool> Apply(const Version& record, const ItemName& name) {
+    const bool put = !record.deleted;
+    // SQL counts only if the capture itself has appended it.
+    const bool sql = put && record.source == captured_.boundary.source;
+    switch (name.kind) {
+      case ItemKind::kRow:
+        if (!captured_.tables.contains(name.table)) return put;
+        // A table that the server refused is missing until the database is filled again.
+        if (made_.contains(name.table)) RETURN_IF_ERROR(Gather(record, name));
+        return false;
+      case ItemKind::kTable:
+        return put ? ChangeTable(name.table, record.payload)
+                   : captured_.tables.contains(name.table);
+      case ItemKind::kPreData:
+        return sql && !(Without(record.payload, captured_.pre_data).empty() &&
+                        Without(captured_.pre_data, record.payload).empty());
+      case ItemKind::kPostData: return sql ? ChangeIndexes(record.payload) : false;
+      case ItemKind::kSequence: {
+        // A new sequence is a schema change, even if its SQL comes a little later.
+        if (!put || !captured_.sequences.contains(name.table)) return put;
+        ASSIGN_OR_RETURN(const auto state, capture::DecodeSequence(record.payload));
+        RETURN_IF_ERROR(SetSequences(connection_, {{name.table, state}}, 0).status());
+        return false;
+      }
+      case ItemKind::kLargeObject:
+        RETURN_IF_ERROR(WriteLargeObject(connection_, record));
+        return false;
+      default: return false;
+    }
+  }
+
+  // To be called before the transaction is committed.
+  Status Flush() {
+    for (const auto& [table, rows] : rows_) {
+      std::vector<RowKey> keys;
+      for (const auto& [name, row] : rows) {
+        if (!row.key.empty()) keys.push_back(row.key);
+        if (row.copies < 0) RETURN_IF_ERROR(DeleteEqualRows(table, row.payload, -row.copies));
+      }
+      RETURN_IF_ERROR(DeleteRows(connection_, captured_.tables.at(table), keys));
+    }
+    Status added;
+    for (const auto& [table, rows] : std::exchange(rows_, {})) {
+      for (const auto& [name, row] : rows) {
+        for (int64_t i = 0; i < row.copies && added.ok(); ++i)
+          added = writer_.Add(table, row.payload);
+      }
+    }
+    gathered_ = 0;
+    // The writer uses the connection until Flush returns, also after an error.
+    const Status written = writer_.Flush();
+    return added.ok() ? written : added;
+  }
+
+  const Captured& captured() const { return captured_; }
+  // The SQLSTATE of the last error.
+  const std::string& sqlstate() const {
+    return refused_.empty() ? connection_->sqlstate() : refused_;
+  }
+
+ private:
+  // What has happened to a row. In a table without key, it stands for all equal rows.
+  struct RowChange {
+    RowKey key;  // the row with this key is deleted first
+    std::string payload;
+    int64_t copies = 0;  // to be written; negative: to be deleted
+  };
+
+  // True: the table is new, or has another form now.
+  bool ChangeTable(const TableName& name, const std::string& payload) {
+    const Result<capture::TableShape> shape = capture::DecodeTable(payload);
+    if (!shape.ok()) return true;
+    const auto has = [&](const std::map<TableName, capture::TableShape>& tables) {
+      return tables.contains(name) && tables.at(name).HasFormOf(*shape);
+    };
+    // The agent has not read this new table yet. Its SQL comes with the rows.
+    const bool unread = shape->storage.empty() && !captured_.tables.contains(name);
+    // The SQL may have come first, and the database was filled from it.
+    if (!unread && !has(captured_.tables) && !has(made_)) return true;
+    captured_.tables[name] = *shape;
+    return false;
+  }
+
+  // True: something other than indexes was dropped or changed, or the server refuses a new object.
+  Result<bool> ChangeIndexes(const std::string& post_data) {
+    const std::vector<SchemaObject> gone = Without(captured_.post_data, post_data);
+    if (std::ranges::any_of(gone, [](const auto& old) { return old.drop.empty(); })) return true;
+    RETURN_IF_ERROR(Flush());
+    for (const SchemaObject& object : gone) RETURN_IF_ERROR(connection_->Execute(object.drop));
+    bool made = true;
+    const auto note = [&made](const Refused& refused) {
+      made = made && refused.not_valid;
+      return Status::Ok();
+    };
+    RETURN_IF_ERROR(MakeObjects(connection_, Without(post_data, captured_.post_data), note));
+    if (made) captured_.post_data = post_data;
+    return !made;
+  }
+
+  Status Gather(const Version& record, const ItemName& name) {
+    const std::optional<KeylessKey> keyless = ParseKeylessKey(name.key);
+    const std::optional<RowKey> key = keyless ? std::nullopt : RowKeyValues(name.key);
+    RowChange& row = rows_[name.table][keyless ? ToHex(keyless->digest) : name.key];
+    if (!record.deleted) row.payload = record.payload;
+    // If the name has only a digest, only the row itself tells what must be deleted.
+    if (!key && row.payload.empty()) {
+      ASSIGN_OR_RETURN(const auto before,
+                       log_->Get(record.package, record.item, AtIndex(record.index - 1)));
+      if (!before) return {Code::kCorrupt, "the log does not have the row that it deletes"};
+      row.payload = before->payload;
+    }
+    if (keyless) {
+      row.copies += record.deleted ? -1 : 1;
+    } else {
+      row.copies = record.deleted ? 0 : 1;
+      ASSIGN_OR_RETURN(row.key, key ? *key : KeyIn(name.table, row.payload));
+    }
+    gathered_ += record.item.size() + record.payload.size();
+    return gathered_ < kGatheredBytesMax ? Status::Ok() : Flush();
+  }
+
+  Result<RowKey> KeyIn(const TableName& table, const std::string& payload) const {
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
+    return KeyOf(row, captured_.tables.at(table).key);
+  }
+
+  // format('%s') gives the text form, also of types that know no equality.
+  Status DeleteEqualRows(const TableName& table, const std::string& payload, int64_t count) {
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
+    std::string where = "true";
+    for (size_t i = 0; i < row.columns.size(); ++i) {
+      const std::string column = QuoteIdent(row.columns[i]);
+      // A composite value whose fields are all NULL "IS NULL", but it has a text form.
+      where += row.values[i] ? " AND format('%s', " + column + ") = " + QuoteLiteral(*row.values[i])
+                             : " AND " + column + " IS NULL";
+    }
+    const std::string from = " FROM ONLY " + QuoteTable(table) + " WHERE ";
+    return connection_->Execute("DELETE" + from + "ctid = ANY (ARRAY(SELECT ctid" + from + where +
+                                " LIMIT " + std::to_string(count) + "))");
+  }
+
+  postgres::Connection* const connection_;
+  LogReader* const log_;
+  Captured captured_;
+  std::map<TableName, capture::TableShape> made_;  // as the database has them
+  std::string refused_;                            // SQLSTATE of the rows that the server refused
+  RowWriter writer_;
+  std::map<TableName, std::map<std::string, RowChange>> rows_;  // by key, or else by digest
+  size_t gathered_ = 0;                                         // bytes
+};
 
 double SinkStatus::LagSeconds(int64_t now_us) const {
   return AgeSeconds(std::max(applied_time_us, level_us), now_us);
@@ -57,14 +220,8 @@ class Sink::Session {
     ASSIGN_OR_RETURN(log_, MustBeValid(sink_->open_log_(stop_)));
     ASSIGN_OR_RETURN(connection_, MustBeValid(ConnectStandby(sink_->dsn_)));
     ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
-    ASSIGN_OR_RETURN(const std::optional<SinkPosition> position,
-                     ReadPosition(connection_.get(), facts_.source));
-    if (position) {
-      position_ = *position;
-      RETURN_IF_ERROR(Resume(newest));
-    } else {
-      RETURN_IF_ERROR(Begin(newest));
-    }
+    ASSIGN_OR_RETURN(position_, ReadPosition(connection_.get(), facts_.source));
+    RETURN_IF_ERROR(position_.index == 0 ? Begin(newest) : Resume(newest));
     while (!stop_.stop_requested()) RETURN_IF_ERROR(Follow());
     return {};
   }
@@ -103,19 +260,18 @@ class Sink::Session {
   Status Begin(const Boundary& newest) {
     ASSIGN_OR_RETURN(const postgres::Value level, connection_->QueryValue("SHOW wal_level"));
     if (level != "logical") {
-      return Incurable(Status(Code::kPrecondition,
-                              connection_->where() + ": wal_level is not logical, so nothing could "
-                                                     "capture this database after a failover",
-                              "set wal_level = logical there now, and restart the server"));
+      return Incurable({Code::kPrecondition,
+                        connection_->where() + ": wal_level is not logical, so nothing could "
+                                               "capture this database after a failover",
+                        "set wal_level = logical there now, and restart the server"});
     }
     ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
     const Status empty = CheckEmpty(connection_.get(), captured);
     if (empty.code() == Code::kExists) {
-      return Incurable(Status(Code::kExists, empty.message(),
-                              "the sink needs a database of its own that is empty: createdb"));
+      return Incurable(
+          empty.WithHint("the sink needs a database of its own that is empty: createdb"));
     }
-    RETURN_IF_ERROR(empty);
-    return Fill(captured, nullptr);
+    return empty.ok() ? Fill(captured, nullptr) : empty;
   }
 
   // Finds the database's position in the log. nullopt: the log does not have that boundary.
@@ -136,43 +292,43 @@ class Sink::Session {
                     "holds more than the log");
     }
     ASSIGN_OR_RETURN(const std::optional<Boundary> here, FindPosition());
-    if (here) {
-      ASSIGN_OR_RETURN(Captured captured, ReadCaptured(log_.get(), *here));
-      return Stand(std::move(captured));
-    }
+    ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), here.value_or(newest)));
+    if (here) return FollowFrom(captured);
     sink_->on_note(false, "the log does not hold index " + std::to_string(position_.index) + ", " +
                               position_.lsn + ", any more: the database is filled again");
-    ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
     return Fill(captured, &captured);
   }
 
-  // Sets the position to the boundary of `captured`. Later records are applied from now on.
-  Status Stand(Captured captured) {
+  // Notes that the database has committed everything up to this boundary.
+  void Arrive(const Boundary& boundary) {
+    position_ = SinkPosition::Of(boundary);
+    facts_.applied_index = boundary.index;
+    facts_.applied_time_us = boundary.time_us;
+    sink_->Publish();
+  }
+
+  // The database is at the boundary of `captured`. Later records are applied from now on.
+  Status FollowFrom(Captured captured) {
+    RETURN_IF_ERROR(FindNames(connection_.get()));
+    ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_.get()));
+    const auto all = [](const TableName&) { return true; };
+    ASSIGN_OR_RETURN(auto sequences, postgres::ListSequences(connection_.get(), all));
+    captured.sequences.merge(sequences.readable);
     const Boundary boundary = captured.boundary;
-    transaction_.reset();
-    change_.reset();
-    ASSIGN_OR_RETURN(applier_,
-                     SinkApplier::Load(connection_.get(), log_.get(), std::move(captured)));
+    applier_.emplace(connection_.get(), log_.get(), std::move(captured), tables);
     ASSIGN_OR_RETURN(const std::vector<Refused> left_out, ReadLeftOut(connection_.get()));
     facts_.refused = left_out.size();
-    facts_.why_refused.clear();
-    if (!left_out.empty()) {
-      const Refused& first = left_out.front();
-      facts_.why_refused = first.object.type + " " + first.object.name + ": " + first.reason;
-    }
+    facts_.why_refused = left_out.empty() ? "" : left_out[0].What() + ": " + left_out[0].reason;
+    facts_.error.clear();
+    change_.reset();
     next_ = boundary.index + 1;
     epoch_ = 0;
     numbers_came_ = true;
-    position_ = SinkPosition::Of(boundary);
-    facts_.error.clear();
-    facts_.applied_index = boundary.index;
-    facts_.applied_time_us = boundary.time_us;
-    const std::string before = std::exchange(facts_.state, "following");
-    sink_->Publish();
-    if (before != facts_.state) {
-      sink_->on_note(true, connection_->where() + " follows " + boundary.source + " from index " +
-                               std::to_string(boundary.index));
-    }
+    const bool followed = std::exchange(facts_.state, "following") == "following";
+    Arrive(boundary);
+    if (followed) return {};
+    sink_->on_note(true, connection_->where() + " follows " + boundary.source + " from index " +
+                             std::to_string(boundary.index));
     return {};
   }
 
@@ -182,156 +338,121 @@ class Sink::Session {
     sink_->Publish();
     sink_->on_note(true, connection_->where() + " is filled from " + captured.boundary.source +
                              " as of index " + std::to_string(captured.boundary.index));
-    transaction_.reset();
-    Transaction transaction(connection_.get());
-    RETURN_IF_ERROR(transaction.Begin());
-    if (before != nullptr) {
-      RETURN_IF_ERROR(Hold());
-      RETURN_IF_ERROR(DropCaptured(connection_.get(), *before, captured));
-    }
+    RETURN_IF_ERROR(before == nullptr ? connection_->Execute("BEGIN") : EnsureTransaction());
+    if (before != nullptr) RETURN_IF_ERROR(DropCaptured(connection_.get(), *before, captured));
     std::vector<Refused> left_out;
     std::set<std::string> tables;  // whose rows were refused
-    const OnRefused note = [&](const Refused& refused) {
-      const auto& [type, name, sql, drop] = refused.object;
-      sink_->on_note(false, type + " " + name + " is " +
-                                (refused.not_valid ? "NOT VALID" : "left out") + ": " +
+    const OnRefused note = [&](Refused refused) {
+      sink_->on_note(false, refused.What() +
+                                (refused.not_valid ? " is NOT VALID: " : " is left out: ") +
                                 refused.reason);
+      SchemaObject& object = refused.object;
       // Roles are created when the standby is promoted.
-      if (refused.not_valid || type == "ROLE") return Status::Ok();
-      if (type != kRowsType) {
-        left_out.push_back(refused);
-      } else if (tables.insert(name).second) {
-        const std::string advice = "-- kembarctl restore postgres --table " + name + "\n";
-        left_out.push_back({{type, name, advice}, refused.reason, refused.sqlstate});
-      }
+      if (refused.not_valid || object.type == "ROLE") return Status::Ok();
+      const bool rows = object.type == kRowsType;
+      if (rows) object.sql = "-- kembarctl restore postgres --table " + object.name + "\n";
+      if (!rows || tables.insert(object.name).second) left_out.push_back(refused);
       return Status::Ok();
     };
-    RETURN_IF_ERROR(
-        FillDatabase(connection_.get(), log_.get(), captured,
-                     {.roles = true, .standby = true, .on_refused = note, .progress = {}})
-            .status()
-            .Prepend("fill the standby database"));
-    RETURN_IF_ERROR(MakePosition(connection_.get(), captured.boundary, left_out));
-    RETURN_IF_ERROR(transaction.Commit());
+    const RestoreOptions options{.roles = true, .on_refused = note, .standby = true};
+    const auto filled = FillDatabase(connection_.get(), log_.get(), captured, options, {});
+    RETURN_IF_ERROR(filled.status().Prepend("fill the standby database"));
+    RETURN_IF_ERROR(MakeSinkTables(connection_.get(), left_out));
+    RETURN_IF_ERROR(CommitAt(connection_.get(), captured.boundary));
     ++facts_.fillings;
-    return Stand(captured);
+    return FollowFrom(captured);
   }
 
-  // Call this first in every transaction. Sequences are not rolled back, so nothing may be written
-  // to a database that somebody else has taken over.
-  Status Hold() {
-    Status held = HoldPosition(connection_.get(), facts_.source, position_);
-    return held.code() == Code::kPrecondition ? Incurable(std::move(held)) : held;
+  // Sequences are not rolled back, so nothing may be written to a database that somebody else has
+  // taken over.
+  Status EnsureTransaction() {
+    if (connection_->in_transaction()) return {};
+    const Status begun = BeginAt(connection_.get(), facts_.source, position_);
+    return begun.code() == Code::kPrecondition ? Incurable(begun) : begun;
   }
 
   // Applies the available records, and those that arrive within a second.
   Status Follow() {
-    const bool on_its_way = facts_.newest_index >= next_;
-    const auto end = SteadyClock::now() + kWatch;
-    Status failed;
-    Status status = log_->Watch(next_, client::Deadline::After(on_its_way ? kWatchLongest : kWatch),
-                                [&](const v1::Record& record) {
-                                  failed = Take(record);
-                                  return failed.ok() && !resume_ && !change_ &&
-                                         !stop_.stop_requested() && SteadyClock::now() < end;
-                                });
-    RETURN_IF_ERROR(failed);
-    if (!status.ok() && status.code() != Code::kTimeout) return status;
+    const auto longest =
+        client::Deadline::After(facts_.newest_index >= next_ ? kWatchLongest : kWatch);
+    const auto enough = client::Deadline::After(kWatch);
+    RETURN_IF_ERROR(log_->Watch(next_, longest, [&](const Version& record) -> Result<bool> {
+      RETURN_IF_ERROR(Take(record));
+      return !resume_ && !change_ && !stop_.stop_requested() && !enough.expired();
+    }));
+    if (resume_ || change_) RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
     if (std::exchange(resume_, false)) return Resume(newest);
-    if (change_) return FillAnew();
-    return position_.index >= newest.index ? RaiseNumbers() : Status::Ok();
-  }
-
-  // The log has only periodic values of sequences. Raise them, so that an application that uses
-  // this database gets no numbers that rows already have.
-  Status RaiseNumbers() {
-    if (!std::exchange(numbers_came_, false) || transaction_) return {};
+    if (change_) return FillAnew(*change_);
+    // The log has only periodic values of sequences. Raise them, so that an application that uses
+    // this database gets no numbers that rows already have.
+    const bool raise = position_.index >= newest.index && std::exchange(numbers_came_, false);
+    if (!raise || connection_->in_transaction()) return {};
     return RaiseSequences(connection_.get(), {}).status();
   }
 
-  Status Take(const v1::Record& record) {
-    if (record.epoch() != epoch_) {
+  Status Take(const Version& record) {
+    if (record.epoch != epoch_) {
       ASSIGN_OR_RETURN(const std::optional<Boundary> here, FindPosition());
-      resume_ = transaction_ != nullptr || !here;
+      resume_ = connection_->in_transaction() || !here;
       if (resume_) return {};
-      epoch_ = record.epoch();
+      epoch_ = record.epoch;
     }
-    next_ = record.index() + 1;
-    const ItemName name = ParseItem(record.item());
+    next_ = record.index + 1;
+    const ItemName name = ParseItem(record.item);
     if (name.kind == ItemKind::kTransaction && name.key == facts_.source) return End(record);
-    if (ChangesDatabase(name.kind)) {
+    if (name.kind == ItemKind::kRow || name.kind == ItemKind::kSequence ||
+        name.kind == ItemKind::kLargeObject || name.kind == ItemKind::kPostData) {
       numbers_came_ = true;
       RETURN_IF_ERROR(EnsureTransaction());
     }
-    const Result<bool> changed = applier_->Apply(record);
+    const Result<bool> changed = applier_->Apply(record, name);
     if (!changed.ok()) return Judge(changed.status(), record);
-    if (*changed) SetChange({.index = record.index(), .sql_to_come = true, .why = Which(record)});
+    if (*changed)
+      change_ = Change{.index = record.index, .sql_to_come = true, .why = record.Which()};
     return {};
   }
 
-  // If the database says that rows do not fit, notes a schema change. Otherwise returns `status`.
-  Status Judge(const Status& status, const v1::Record& record) {
-    if (status.ok()) return {};
-    const std::string& refused = applier_->refused();
-    const std::string sqlstate = refused.empty() ? connection_->sqlstate() : refused;
-    if (!DoesNotFit(sqlstate)) return status.Prepend(Which(record));
-    SetChange({.index = record.index(),
-               .sql_to_come = !sqlstate.starts_with("23"),
-               .why = "at " + Which(record) + ": " + status.message()});
+  // Notes a schema change if the error means that rows do not fit the database. A constraint can
+  // fail because a reconciliation writes new rows before it deletes old ones, so two rows briefly
+  // share a unique value. Data or names can be unknown because the SQL of a schema change arrives a
+  // little later.
+  Status Judge(const Status& error, const Version& record) {
+    const std::string& sqlstate = applier_->sqlstate();
+    const bool unknown = sqlstate.starts_with("22") || sqlstate.starts_with("42");
+    if (!unknown && !sqlstate.starts_with("23")) return error.Prepend(record.Which());
+    change_ = Change{.index = record.index,
+                     .sql_to_come = unknown,
+                     .why = "at " + record.Which() + ": " + error.message()};
     return {};
-  }
-
-  void SetChange(Change change) {
-    change_ = std::move(change);
-    transaction_.reset();
-  }
-
-  Status EnsureTransaction() {
-    if (transaction_) return {};
-    transaction_ = std::make_unique<Transaction>(connection_.get());
-    RETURN_IF_ERROR(transaction_->Begin());
-    return Hold();
   }
 
   // Handles a boundary: commits the changes before it, together with its index.
-  Status End(const v1::Record& record) {
-    ASSIGN_OR_RETURN(const Boundary boundary, DecodeBoundary({.item = record.item(),
-                                                              .index = record.index(),
-                                                              .time_us = record.time_us(),
-                                                              .payload = record.payload()}));
-    RETURN_IF_ERROR(Judge(applier_->Flush(), record));
-    if (change_) return {};
+  Status End(const Version& record) {
+    ASSIGN_OR_RETURN(const Boundary boundary, DecodeBoundary(record));
+    if (const Status flushed = applier_->Flush(); !flushed.ok()) return Judge(flushed, record);
     RETURN_IF_ERROR(EnsureTransaction());
-    RETURN_IF_ERROR(MovePosition(connection_.get(), boundary));
-    RETURN_IF_ERROR(std::exchange(transaction_, nullptr)->Commit());
-    position_ = SinkPosition::Of(boundary);
-    facts_.applied_index = boundary.index;
-    facts_.applied_time_us = boundary.time_us;
+    RETURN_IF_ERROR(CommitAt(connection_.get(), boundary));
     ++facts_.transactions;
-    sink_->Publish();
+    Arrive(boundary);
     return {};
   }
 
   // Fills the database at the newest boundary, because schema changes come in bursts. A table's new
   // columns reach the log at once, but their SQL only at the agent's next schema check. Wait for
   // it; otherwise the columns would be left out, and the database would need another filling.
-  Status FillAnew() {
-    const auto end = SteadyClock::now() + kSchemaWait;
-    sink_->on_note(true, "the schema has changed: " + change_->why);
-    while (!stop_.stop_requested()) {
+  Status FillAnew(const Change change) {
+    const auto patience = client::Deadline::After(kSchemaWait);
+    sink_->on_note(true, "the schema has changed: " + change.why);
+    do {
       ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
-      if (newest.index >= change_->index) {
-        ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
-        const Captured& before = applier_->captured();
-        const bool sql_came =
-            captured.pre_data != before.pre_data || captured.post_data != before.post_data;
-        if (sql_came || !change_->sql_to_come || SteadyClock::now() >= end) {
-          return Fill(captured, &before);
-        }
-      }
-      client::WaitUnlessStopped(stop_, SteadyClock::now() + kWatch);
-    }
+      if (newest.index < change.index) continue;
+      ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
+      const Captured& before = applier_->captured();
+      const bool sql_came =
+          captured.pre_data != before.pre_data || captured.post_data != before.post_data;
+      if (sql_came || !change.sql_to_come || patience.expired()) return Fill(captured, &before);
+    } while (client::WaitUnlessStopped(stop_, std::chrono::steady_clock::now() + kWatch));
     return {};
   }
 
@@ -341,12 +462,11 @@ class Sink::Session {
   std::unique_ptr<LogReader> log_;
   std::unique_ptr<postgres::Connection> connection_;
   SinkPosition position_;  // as committed in the database
-  std::unique_ptr<SinkApplier> applier_;
+  std::optional<Applier> applier_;
   uint64_t next_ = 0;
-  uint64_t epoch_ = 0;   // of the last record; 0: none came since the position
-  bool resume_ = false;  // read again from position_: earlier records may have changed
-  std::unique_ptr<Transaction> transaction_;  // begun by the first record behind a boundary
-  bool numbers_came_ = false;                 // changes came since sequences were raised
+  uint64_t epoch_ = 0;         // of the last record; 0: none came since the position
+  bool resume_ = false;        // read again from position_: earlier records may have changed
+  bool numbers_came_ = false;  // changes came since sequences were raised
   std::optional<Change> change_;
 };
 

@@ -2,98 +2,68 @@
 // sql.cc — see sql.h.
 #include "tools/restore/sql.h"
 
-#include <algorithm>
-#include <array>
-#include <string_view>
+#include <set>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/check.h"
-#include "replicator/base/decimal.h"
+#include "replicator/log/record.h"
 #include "replicator/schema/limits.h"
 #include "tools/capture/parts.h"
 
 namespace kembar::restore {
-namespace {
-
-constexpr size_t kKeysPerQuery = 500;
-constexpr size_t kNamesMax = 20;
-
-// Whether the error ends the whole transaction, because the statement did not cause it: a lost
-// connection, a conflict with another transaction, resources, an operator, the server's disk.
-bool EndsAll(std::string_view sqlstate) {
-  constexpr std::array<std::string_view, 5> kClasses = {"08", "40", "53", "57", "58030"};
-  return sqlstate.empty() || std::any_of(kClasses.begin(), kClasses.end(),
-                                         [&](auto prefix) { return sqlstate.starts_with(prefix); });
-}
-
-}  // namespace
 
 Status RolledBack(const Status& why) {
   return Status(why.code(), why.message() + "; nothing was written to the database",
                 why.hint().empty() ? "the same restore can be run again" : why.hint());
 }
 
-Result<std::optional<Refusal>> Try(postgres::Connection* connection,
-                                   const std::function<Status()>& work) {
-  RETURN_IF_ERROR(connection->Execute("SAVEPOINT kembar"));
-  const Status done = work();
-  if (!done.ok() && EndsAll(connection->sqlstate())) return done;
-  std::optional<Refusal> refusal;
-  if (!done.ok()) refusal = {connection->sqlstate(), done.message()};
-  const std::string undo = refusal ? "ROLLBACK TO SAVEPOINT kembar; " : "";
-  RETURN_IF_ERROR(connection->Execute(undo + "RELEASE SAVEPOINT kembar"));
-  return refusal;
-}
-
 std::string NamesText(const std::vector<std::string>& names) {
-  std::string text;
-  for (size_t i = 0; i < names.size() && i < kNamesMax; ++i) {
-    text += (i == 0 ? "" : ", ") + names[i];
-  }
-  if (names.size() > kNamesMax) {
-    text += " and " + std::to_string(names.size() - kNamesMax) + " more";
-  }
-  return text;
+  constexpr size_t kNamesMax = 20;
+  if (names.size() <= kNamesMax) return CommaList(names, std::identity());
+  return CommaList(std::span(names).first(kNamesMax), std::identity()) + " and " +
+         std::to_string(names.size() - kNamesMax) + " more";
 }
 
 std::string QuoteColumns(std::span<const std::string> columns) {
-  std::string sql;
-  for (const std::string& column : columns) sql += (sql.empty() ? "" : ", ") + QuoteIdent(column);
-  return sql;
+  return CommaList(columns, QuoteIdent);
 }
 
-std::string QuoteTexts(std::span<const std::string> texts) {
-  std::string sql;
-  for (const std::string& text : texts) sql += (sql.empty() ? "(" : ", ") + QuoteLiteral(text);
-  return texts.empty() ? "(NULL)" : sql + ")";
+std::string CopyTarget(const TableName& table, std::span<const std::string> columns) {
+  // A table without columns has rows nonetheless; COPY then takes no list.
+  return QuoteTable(table) + (columns.empty() ? "" : " (" + QuoteColumns(columns) + ")");
 }
 
-std::string InKeys(const TableName& table, std::span<const std::string> columns,
-                   std::span<const std::vector<std::string>> keys) {
-  std::string sql;
-  for (const auto& key : keys) {
-    sql += sql.empty() ? "(" : ", (";
+Status ForKeys(const TableName& table, std::span<const std::string> columns,
+               std::span<const RowKey> keys,
+               const std::function<Status(const std::string& condition)>& each) {
+  constexpr size_t kKeysPerQuery = 500;
+  const auto quote_key = [&](const RowKey& key) {
+    std::string sql;
     for (size_t i = 0; i < key.size(); ++i) {
       std::string value = QuoteLiteral(key[i]);
       // A value of a composite type. PostgreSQL must be told which type it is.
-      if (key[i].starts_with('(')) {
+      if (key[i].starts_with('(') && i < columns.size()) {
         value = "coalesce(" + value + ", (NULL::" + QuoteTable(table) + ")." +
                 QuoteIdent(columns[i]) + ")";
       }
       sql += (i == 0 ? "" : ", ") + value;
     }
-    sql += ")";
-  }
-  return "(" + QuoteColumns(columns) + ") IN (" + sql + ")";
-}
-
-Status ForKeys(const TableName& table, std::span<const std::string> columns,
-               std::span<const std::vector<std::string>> keys,
-               const std::function<Status(const std::string& condition)>& each) {
-  for (; !keys.empty(); keys = keys.subspan(std::min(kKeysPerQuery, keys.size()))) {
-    RETURN_IF_ERROR(each(InKeys(table, columns, keys.first(std::min(kKeysPerQuery, keys.size())))));
+    return "(" + sql + ")";
+  };
+  for (size_t from = 0; from < keys.size(); from += kKeysPerQuery) {
+    const auto group = keys.subspan(from, std::min(kKeysPerQuery, keys.size() - from));
+    RETURN_IF_ERROR(
+        each("(" + QuoteColumns(columns) + ") IN (" + CommaList(group, quote_key) + ")"));
   }
   return {};
+}
+
+Status DeleteRows(postgres::Connection* connection, const capture::TableShape& table,
+                  std::span<const RowKey> keys) {
+  return ForKeys(table.name, table.key, keys, [&](const std::string& condition) {
+    return connection->Execute("DELETE FROM ONLY " + QuoteTable(table.name) + " WHERE " +
+                               condition);
+  });
 }
 
 Status ReadRows(postgres::Connection* connection, const capture::TableShape& table,
@@ -105,14 +75,12 @@ Status ReadRows(postgres::Connection* connection, const capture::TableShape& tab
     CHECK_MSG(at != columns.end(), "rows are read with their key");
     key.push_back(static_cast<size_t>(at - columns.begin()));
   }
-  const std::string name = QuoteTable(table.name);
-  const std::string list = QuoteColumns(columns);
   // Do not read a whole table with SELECT: to plan it, the server opens the functions of the
-  // table's indexes, and these may need the application's search path. Without columns, COPY takes
-  // no list.
-  const std::string what =
-      condition.empty() ? name + (list.empty() ? "" : " (" + list + ")")
-                        : "(SELECT " + list + " FROM ONLY " + name + " WHERE " + condition + ")";
+  // table's indexes, and these may need the application's search path.
+  const std::string what = condition.empty()
+                               ? CopyTarget(table.name, columns)
+                               : "(SELECT " + QuoteColumns(columns) + " FROM ONLY " +
+                                     QuoteTable(table.name) + " WHERE " + condition + ")";
   std::vector<std::string_view> key_values;
   return connection->CopyOut(
       "COPY " + what + " TO STDOUT", [&](std::span<const capture::ValueView> values) -> Status {
@@ -137,9 +105,8 @@ std::vector<std::string> PayloadColumns(const capture::TableShape& table) {
   return columns;
 }
 
-Result<std::vector<std::string>> KeyOf(const capture::Row& row,
-                                       const std::vector<std::string>& columns) {
-  std::vector<std::string> values;
+Result<RowKey> KeyOf(const capture::Row& row, const std::vector<std::string>& columns) {
+  RowKey values;
   for (const std::string& column : columns) {
     const capture::Value* value = row.Find(column);
     if (value == nullptr || !*value) {
@@ -150,29 +117,28 @@ Result<std::vector<std::string>> KeyOf(const capture::Row& row,
   return values;
 }
 
-Status WriteLargeObject(postgres::Connection* connection, const std::string& key,
-                        const std::string* bytes) {
-  const size_t slash = key.find('/');
-  uint64_t part = 0;
-  if (slash == key.npos || !ReadNumber(std::string_view(key).substr(slash + 1), &part)) {
-    return Status(Code::kCorrupt, "no such part of a large object: " + key);
+Status WriteLargeObject(postgres::Connection* connection, const Version& part) {
+  const std::string key = ParseItem(part.item).key;  // "OID/N"
+  const std::string oid = key.substr(0, key.find('/'));
+  uint64_t number = 0;
+  if (!ReadNumber(key.substr(key.find('/') + 1), &number)) {
+    return Status(Code::kCorrupt, "no such part of a large object: " + part.item);
   }
-  const std::string oid = key.substr(0, slash);
-  if (bytes == nullptr && part == 0) {
+  if (part.deleted && number == 0) {
     return connection->Execute(
         "SELECT lo_unlink(oid) FROM pg_largeobject_metadata WHERE oid = $1::oid", {oid});
   }
-  uint64_t size = part * kPartBytes;
-  if (bytes != nullptr) {
+  uint64_t size = number * kPartBytes;
+  if (!part.deleted) {
     RETURN_IF_ERROR(
         connection->Execute("SELECT lo_create($1::oid) WHERE NOT EXISTS"
                             " (SELECT 1 FROM pg_largeobject_metadata WHERE oid = $1::oid)",
                             {oid}));
     RETURN_IF_ERROR(connection->Execute("SELECT lo_put($1::oid, $2::bigint, $3::bytea)",
-                                        {oid, std::to_string(size), "\\x" + ToHex(*bytes)}));
-    size += bytes->size();
+                                        {oid, std::to_string(size), "\\x" + ToHex(part.payload)}));
+    size += part.payload.size();
     // Only the last part is not full.
-    if (bytes->size() == kPartBytes) return {};
+    if (part.payload.size() == kPartBytes) return {};
   }
   return connection->Execute(
       // Only shorten the object: it may already have been cut before this part.
@@ -180,6 +146,21 @@ Status WriteLargeObject(postgres::Connection* connection, const std::string& key
       " THEN lo_truncate64(fd, $2::bigint) END FROM (SELECT lo_open(oid, 131072) AS fd"
       " FROM pg_largeobject_metadata WHERE oid = $1::oid OFFSET 0) AS opened OFFSET 0) AS cut",
       {oid, std::to_string(size)});
+}
+
+Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, LogReader* log, uint64_t index,
+                                   const std::string& only) {
+  const ItemQuery query{.package = kNoPackage,
+                        .item_prefix = kLargeObjectPrefix + only,
+                        .as_of = AtIndex(index),
+                        .with_payload = true};
+  std::set<std::string> made;
+  RETURN_IF_ERROR(log->List(query, [&](const Version& part) -> Status {
+    if (ParseItem(part.item).kind != ItemKind::kLargeObject) return {};
+    made.insert(part.item.substr(0, part.item.rfind('/')));
+    return WriteLargeObject(connection, part).Prepend(part.item);
+  }));
+  return made.size();
 }
 
 }  // namespace kembar::restore

@@ -1,79 +1,55 @@
 // SPDX-License-Identifier: Apache-2.0
-// sql.h — database helpers that capture, restore, repair, compare and the sink share: transactions,
-// savepoints, pieces of SQL, rows in the log's encoding, large objects.
+// sql.h — database helpers that capture, restore, repair, compare and the sink share: pieces of
+// SQL, rows in the log's encoding, large objects.
 //
 // Thread-safety: as the connection.
 #pragma once
 
+#include <algorithm>
 #include <functional>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "replicator/base/status.h"
 #include "tools/capture/facts.h"
 #include "tools/postgres/connection.h"
+#include "tools/restore/log_reader.h"
 
 namespace kembar::restore {
 
-class Transaction {
- public:
-  explicit Transaction(postgres::Connection* connection) : connection_(connection) {}
-  // A failed rollback leaves a broken connection, and the server rolls back by itself.
-  ~Transaction() {
-    if (open_) (void)connection_->Execute("ROLLBACK");
-  }
-  Transaction(const Transaction&) = delete;
-  Transaction& operator=(const Transaction&) = delete;
-
-  // `how`: "" or "ISOLATION LEVEL REPEATABLE READ READ ONLY".
-  Status Begin(const std::string& how = "") {
-    RETURN_IF_ERROR(connection_->Execute("BEGIN " + how));
-    open_ = true;
-    return {};
-  }
-  Status Commit() {
-    open_ = false;
-    return connection_->Execute("COMMIT").Prepend("commit");
-  }
-
- private:
-  postgres::Connection* const connection_;
-  bool open_ = false;
-};
+using postgres::QuoteIdent, postgres::QuoteLiteral, postgres::QuoteTable, postgres::Text;
 
 // Adds to the error of a restore that nothing was written, and what to do next.
 Status RolledBack(const Status& why);
 
-struct Refusal {
-  std::string sqlstate;
-  std::string reason;
-};
-// Runs `work` inside the caller's transaction. When the server refuses what it does, only that is
-// undone, and the refusal is returned. An error is returned when the transaction cannot go on: a
-// full disk, a server that stops, a lost connection.
-Result<std::optional<Refusal>> Try(postgres::Connection* connection,
-                                   const std::function<Status()>& work);
-
-using postgres::QuoteIdent;
-using postgres::QuoteLiteral;
-using postgres::QuoteTable;
-using postgres::Text;
+inline bool Contains(const std::vector<std::string>& names, const std::string& name) {
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
+// The texts of the values, with commas between them. No text may be empty.
+template <class Values, class TextOf>
+std::string CommaList(const Values& values, const TextOf& text_of) {
+  std::string list;
+  for (const auto& value : values) list += (list.empty() ? "" : ", ") + text_of(value);
+  return list;
+}
 // "a, b and 3 more": for messages.
 std::string NamesText(const std::vector<std::string>& names);
 // "a", "b".
 std::string QuoteColumns(std::span<const std::string> columns);
-// Returns ('a', 'b') for IN. For an empty list, it returns a list that matches nothing.
-std::string QuoteTexts(std::span<const std::string> texts);
-// ("a", "b") IN (('1', 'x'), ('2', 'y')): selects the rows of a table with these keys. There must
-// be at least one key.
-std::string InKeys(const TableName& table, std::span<const std::string> columns,
-                   std::span<const std::vector<std::string>> keys);
-// Splits any number of keys into groups, and calls `each` with the InKeys of each group.
+// A table and its columns, as COPY names them.
+std::string CopyTarget(const TableName& table, std::span<const std::string> columns);
+
+// The values of a row in the columns of a key.
+using RowKey = std::vector<std::string>;
+// kCorrupt when the row lacks one of the columns, or it is NULL.
+Result<RowKey> KeyOf(const capture::Row& row, const std::vector<std::string>& columns);
+// Splits any number of keys into groups, and calls `each` with the condition that selects the rows
+// of each group: ("a", "b") IN (('1', 'x'), ('2', 'y')).
 Status ForKeys(const TableName& table, std::span<const std::string> columns,
-               std::span<const std::vector<std::string>> keys,
+               std::span<const RowKey> keys,
                const std::function<Status(const std::string& condition)>& each);
+Status DeleteRows(postgres::Connection* connection, const capture::TableShape& table,
+                  std::span<const RowKey> keys);
 
 // A row of a database, named and encoded as a log has it.
 struct FoundRow {
@@ -89,13 +65,13 @@ Status ReadRows(postgres::Connection* connection, const capture::TableShape& tab
 
 // The columns of a row's payload.
 std::vector<std::string> PayloadColumns(const capture::TableShape& table);
-// Values of these columns. kCorrupt when the row lacks one, or (a key) it is NULL.
-Result<std::vector<std::string>> KeyOf(const capture::Row& row,
-                                       const std::vector<std::string>& columns);
 
-// Writes one part of a large object, inside the caller's transaction. `key` is "OID/N", as in the
-// item's name. If `bytes` is null, the object ends before this part.
-Status WriteLargeObject(postgres::Connection* connection, const std::string& key,
-                        const std::string* bytes);
+// Writes one part of a large object, inside the caller's transaction. If the part is deleted, the
+// object ends before it.
+Status WriteLargeObject(postgres::Connection* connection, const Version& part);
+// Writes the large objects of the log as of `index`, and returns their number. `only` is "OID/" for
+// one of them, or empty for all.
+Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, LogReader* log, uint64_t index,
+                                   const std::string& only);
 
 }  // namespace kembar::restore

@@ -99,7 +99,7 @@ TEST(CapturedTest, ReadsWhatStandsBesideTheRows) {
   EXPECT_EQ(captured->pre_data, "before");
   EXPECT_EQ(captured->post_data, "behind");
   EXPECT_EQ(captured->mapping, "ours");
-  EXPECT_EQ(captured->Schemas(), (std::vector<std::string>{"lain", "public"}));
+  EXPECT_EQ(captured->Schemas(), (std::set<std::string>{"lain", "public"}));
 }
 
 }  // namespace

@@ -47,7 +47,7 @@ TEST(DifferingColumnsTest, FloatsOfAnOlderServer) {
   table.columns = {{"f", "double precision"}, {"r", "real"}, {"n", "numeric"}};
   const capture::Row old{{"f", "r", "n"}, {"0.100000000000000006", "0.100000001", "1.0"}};
   const capture::Row now{{"f", "r", "n"}, {"0.1", "0.1", "1"}};
-  EXPECT_THAT(DifferingColumns(table, old, now), ElementsAre("n"));
+  EXPECT_THAT(DifferingColumns(old, now, table.columns), ElementsAre("n"));
 }
 
 TEST(ExtraPlacerTest, FindsThePackageThroughParents) {

@@ -15,6 +15,8 @@ namespace kembar::restore {
 
 class FakeLog : public LogReader {
  public:
+  FakeLog() : LogReader(nullptr, "") {}
+
   // Each function returns the index of the new record: 1, 2, 3…
   uint64_t Put(const std::string& package, const std::string& item, const std::string& payload) {
     return Add(package, item, payload, false);
@@ -45,26 +47,6 @@ class FakeLog : public LogReader {
       RETURN_IF_ERROR(each(version));
     }
     return {};
-  }
-
-  Result<std::optional<Version>> Get(const std::string& package, const std::string& item,
-                                     const v1::AsOf& as_of) override {
-    std::optional<Version> found;
-    for (const Version& version : records_) {
-      if (version.package == package && version.item == item && version.index <= End(as_of)) {
-        found = version;
-      }
-    }
-    if (found && found->deleted) found.reset();
-    return found;
-  }
-
-  Result<std::vector<v1::Package>> Packages(const v1::AsOf&) override {
-    return std::vector<v1::Package>();
-  }
-
-  Status Watch(uint64_t, const client::Deadline&, const EachRecord&) override {
-    return Status(Code::kTimeout, "nothing comes");
   }
 
   int lists = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // row_history_test.cc — the rows of packages out of a log, with all their versions.
-#include "tools/restore/captured.h"
+#include "tools/restore/repair.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -20,16 +20,16 @@ TEST(RowHistoryTest, OfPackages) {
   log.Put("q", "row/public.t/2", "z");
   log.Put("p", "row/public.t/3", "a");
   const uint64_t end = log.Delete("p", "row/public.t/3");
-  const auto rows = ReadPackages(&log, end, {"p", "p"});
+  const auto rows = ReadHistories(&log, end, {.packages = {"p", "p"}});
   ASSERT_TRUE(rows.ok()) << rows.status().ToString();
   ASSERT_EQ(rows->size(), 2u);
-  const std::vector<Version>& versions = rows->at("row/public.t/1");
-  EXPECT_EQ(versions.front().payload, "y");
-  EXPECT_TRUE(HasVersion(versions, Sha256({"x"})));
-  EXPECT_FALSE(HasVersion(versions, Sha256({"z"})));
-  EXPECT_TRUE(rows->at("row/public.t/3").front().deleted);
-  EXPECT_EQ(NewestPut(rows->at("row/public.t/3"))->payload, "a");
-  EXPECT_EQ(ReadPackages(&log, end, {"p", "r"}).status().code(), Code::kNotFound);
+  const RowHistory& row = rows->at("row/public.t/1");
+  EXPECT_EQ(row.put.payload, "y");
+  EXPECT_TRUE(row.digests.contains(Sha256({"x"})));
+  EXPECT_FALSE(row.digests.contains(Sha256({"z"})));
+  EXPECT_TRUE(rows->at("row/public.t/3").deleted());
+  EXPECT_EQ(rows->at("row/public.t/3").put.payload, "a");
+  EXPECT_EQ(ReadHistories(&log, end, {.packages = {"p", "r"}}).status().code(), Code::kNotFound);
 }
 
 TEST(RowHistoryTest, RowsMoveBetweenPackages) {
@@ -39,15 +39,13 @@ TEST(RowHistoryTest, RowsMoveBetweenPackages) {
   log.Put("q", "row/public.t/1", "y");
   log.Put("-", "row/public.t/2", "z");
   const uint64_t end = log.Delete("q", "row/public.t/9");
-  const auto all = FindHistories(&log, end, {"row/public.t/1"});
+  const auto all = FindHistories(&log, end, {"row/public.t/1", "row/public.t/2", "row/public.t/5"});
   ASSERT_TRUE(all.ok());
-  EXPECT_FALSE(all->at("row/public.t/1").front().deleted);
-  EXPECT_TRUE(HasVersion(all->at("row/public.t/1"), Sha256({"x"})));
-  const auto living = FindLiving(&log, end, {"row/public.t/1", "row/public.t/2", "row/public.t/5"});
-  ASSERT_TRUE(living.ok());
-  ASSERT_EQ(living->size(), 2u);
-  EXPECT_EQ((*living)[0].package, "-");
-  EXPECT_EQ((*living)[1].package, "q");
+  ASSERT_EQ(all->size(), 2u);
+  EXPECT_FALSE(all->at("row/public.t/1").deleted());
+  EXPECT_TRUE(all->at("row/public.t/1").digests.contains(Sha256({"x"})));
+  EXPECT_EQ(all->at("row/public.t/1").put.package, "q");
+  EXPECT_EQ(all->at("row/public.t/2").put.package, "-");
 }
 
 TEST(SinkStatusTest, SilenceIsNoLagOfZero) {

@@ -26,8 +26,8 @@ TEST(SplitStatements, QuotationsAndBlocksHideTheirSemicolons) {
   ASSERT_THAT(all, SizeIs(4));
   EXPECT_THAT(all[3].words, ElementsAre("ANALYZE"));
   std::string together;
-  for (const auto& one : all) together += one.text;
-  EXPECT_EQ(together, sql);
+  for (const auto& one : all) together.append(one.comments).append(one.sql);
+  EXPECT_EQ(together + " -- the end;\n", sql);
   EXPECT_THAT(postgres::SplitStatements("-- nothing;\n"), IsEmpty());
   EXPECT_EQ(postgres::SplitStatements("SELECT 1;;\n;").size(), 1U);
   // Such a text goes on behind a doubled quote, and in the next line.

@@ -103,7 +103,7 @@ Status LogClient::Read(const std::function<Status(restore::LogReader*, const v1:
   return client::ReadCommitted(follower_.get(), Deadline::After(options_.timeout),
                                [&](client::NodeStubs* node) {
                                  // The node outlives the call.
-                                 restore::NodeLog log({std::shared_ptr<void>(), node}, log_);
+                                 restore::LogReader log({std::shared_ptr<void>(), node}, log_);
                                  return read(&log, as_of);
                                });
 }
