@@ -3,14 +3,11 @@
 #include "tools/capture/mapping.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
-#include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/utf8.h"
-#include "replicator/log/record.h"
 #include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
 
@@ -39,136 +36,19 @@ constinit const ConfigRange kPathPattern{
 // The entry of a table; null: there is none.
 template <class Entry>
 const Entry* FindTable(const std::vector<Entry>& entries, const TableName& table) {
-  const auto at = std::find_if(entries.begin(), entries.end(),
-                               [&table](const Entry& entry) { return entry.table == table; });
+  const auto at = std::ranges::find(entries, table, &Entry::table);
   return at == entries.end() ? nullptr : &*at;
 }
 
-// Reads the sections into the lists, and checks what concerns more than one of them.
-class Reader {
- public:
-  explicit Reader(MappedTables* out) : out_(out) {}
-
-  Status Read(const ConfigFile& file) {
-    for (const ConfigSection& s : file.All("package")) RETURN_IF_ERROR(ReadPackage(s));
-    const std::vector<ConfigSection>& members = file.All("member");
-    for (const ConfigSection& s : members) RETURN_IF_ERROR(ReadMember(s));
-    for (size_t i = 0; i < members.size(); ++i) RETURN_IF_ERROR(CheckParent(i, members[i]));
-    for (const ConfigSection& s : file.All("unit")) RETURN_IF_ERROR(ReadUnit(s));
-    for (const ConfigSection& s : file.All("document")) RETURN_IF_ERROR(ReadDocument(s));
-    for (const ConfigSection& s : file.All("document_column")) RETURN_IF_ERROR(ReadColumn(s));
-    return Status::Ok();
-  }
-
- private:
-  Status CheckFirst(const TableName& table, const ConfigSection& section) {
-    if (tables_.insert(table).second) return {};
-    return section.Error("table", table.Display() + " appears twice");
-  }
-
-  Status ReadPackage(const ConfigSection& section) {
-    PackageTable package;
-    std::string table;
-    RETURN_IF_ERROR(section.Read({{"table", &table, kTableName, {}, "public.paket"},
-                                  {"prefix", &package.prefix, kPackageText, {}, "paket/"},
-                                  {"title", &package.title, kNameText},
-                                  {"value", &package.value, kNameText},
-                                  {"category", &package.category, kNameText},
-                                  {"unit", &package.unit, kNameText}}));
-    package.table = *ParseTableName(table);
-    RETURN_IF_ERROR(CheckFirst(package.table, section));
-    for (const PackageTable& other : out_->packages) {
-      // Two tables with one prefix would put rows with the same key into one package.
-      if (other.prefix != package.prefix) continue;
-      return section.Error(
-          "prefix", Quoted(package.prefix) + " is already the prefix of " + other.table.Display());
-    }
-    out_->packages.push_back(std::move(package));
-    return Status::Ok();
-  }
-
-  Status ReadMember(const ConfigSection& section) {
-    MemberTable member;
-    std::string table;
-    std::string parent;
-    RETURN_IF_ERROR(section.Read({{"table", &table, kTableName, {}, "public.peserta"},
-                                  {"column", &member.column, kNameText, {}, "lls_id"},
-                                  {"parent", &parent, kTableName, {}, "public.lelang_seleksi"},
-                                  {"unit", &member.unit, kNameText}}));
-    member.table = *ParseTableName(table);
-    member.parent = *ParseTableName(parent);
-    out_->members.push_back(member);
-    return CheckFirst(member.table, section);
-  }
-
-  Status ReadUnit(const ConfigSection& section) {
-    UnitTable unit;
-    std::string table;
-    RETURN_IF_ERROR(section.Read({{"table", &table, kTableName, {}, "public.satuan_kerja"},
-                                  {"name", &unit.name, kNameText, {}, "stk_nama"}}));
-    if (out_->unit) {
-      return section.Error("table", "is a second table of work units; only one is allowed");
-    }
-    unit.table = *ParseTableName(table);
-    out_->unit = std::move(unit);
-    return Status::Ok();
-  }
-
-  Status ReadDocument(const ConfigSection& section) {
-    DocumentRule rule;
-    std::string path;
-    RETURN_IF_ERROR(section.Read({{"path", &path, kPathPattern, {}, "paket/{key}/**"},
-                                  {"package", &rule.package, kPackageText, {}, "paket/{key}"}}));
-    rule.path = *PathPattern::Parse(path);
-    if (!rule.path.has_key() && rule.package.find(kKey) != std::string::npos) {
-      return section.Error("package", "names {key}, which the path does not have");
-    }
-    out_->documents.push_back(std::move(rule));
-    return Status::Ok();
-  }
-
-  Status ReadColumn(const ConfigSection& section) {
-    DocumentColumn column;
-    std::string table;
-    RETURN_IF_ERROR(section.Read({{"table", &table, kTableName, {}, "public.dokumen"},
-                                  {"column", &column.column, kNameText, {}, "dok_path"},
-                                  {"base", &column.base, kNameText}}));
-    column.table = *ParseTableName(table);
-    const auto same = [&column](const DocumentColumn& other) {
-      return other.table == column.table;
-    };
-    const auto count =
-        std::count_if(out_->document_columns.begin(), out_->document_columns.end(), same);
-    if (static_cast<size_t>(count) == kRecordDocumentsMax) {
-      return section.Error("table", "has more than " + std::to_string(count) + " such columns");
-    }
-    out_->document_columns.push_back(std::move(column));
-    return Status::Ok();
-  }
-
-  Status CheckParent(size_t index, const ConfigSection& section) const {
-    const MemberTable& member = out_->members[index];
-    if (!tables_.contains(member.parent)) {
-      std::vector<std::string> names;
-      for (const TableName& name : tables_) {
-        if (name != member.table) names.push_back(name.Display());
-      }
-      return section.Error("parent", member.parent.Display() + " is neither a package nor a member",
-                           DidYouMean(member.parent.Display(),
-                                      std::vector<std::string_view>(names.begin(), names.end())));
-    }
-    const MemberTable* at = &member;
-    for (size_t steps = 0; at != nullptr && steps <= out_->members.size(); ++steps) {
-      at = FindTable(out_->members, at->parent);
-    }
-    if (at == nullptr) return {};
-    return section.Error(
-        "parent", member.parent.Display() + " is part of a cycle and never reaches a package");
-  }
-
-  MappedTables* const out_;
-  std::set<TableName> tables_;
-};
+// Reads a section that has the key "table" and further `keys`.
+Status ReadTable(const ConfigSection& section, std::string_view example, TableName* table,
+                 std::vector<ConfigKey> keys) {
+  std::string name;
+  keys.insert(keys.begin(), {"table", &name, kTableName, {}, example});
+  RETURN_IF_ERROR(section.Read(keys));
+  *table = *ParseTableName(name);
+  return {};
+}
 
 // Replaces characters that a log or a terminal would refuse by blanks. Cuts between two characters.
 std::string OneLine(std::string_view text) {
@@ -182,13 +62,6 @@ std::string OneLine(std::string_view text) {
     text.remove_prefix(character.bytes);
   }
   return out;
-}
-
-// What column `name` holds; null when it is NULL or there is no such column.
-const std::string* Text(const Row& row, const std::string& name) {
-  if (name.empty()) return nullptr;
-  const Value* value = row.Find(name);
-  return value == nullptr || !value->has_value() ? nullptr : &**value;
 }
 
 std::string ItemOf(const TableName& table, std::string_view key) {
@@ -207,20 +80,110 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
                                       "[[document_column]]"}));
   Mapping mapping;
   mapping.text_ = text;
-  RETURN_IF_ERROR(Reader(&mapping.tables_).Read(file));
+  for (const ConfigSection& s : file.All("package")) RETURN_IF_ERROR(mapping.ReadPackage(s));
+  const std::vector<ConfigSection>& members = file.All("member");
+  for (const ConfigSection& s : members) RETURN_IF_ERROR(mapping.ReadMember(s));
+  for (size_t i = 0; i < members.size(); ++i) {
+    RETURN_IF_ERROR(mapping.CheckParent(mapping.members_[i], members[i]));
+  }
+  for (const ConfigSection& s : file.All("unit")) RETURN_IF_ERROR(mapping.ReadUnit(s));
+  for (const ConfigSection& s : file.All("document")) RETURN_IF_ERROR(mapping.ReadDocument(s));
+  for (const ConfigSection& s : file.All("document_column")) RETURN_IF_ERROR(mapping.ReadColumn(s));
   return mapping;
 }
 
+Status Mapping::CheckFirst(const TableName& table, const ConfigSection& section) const {
+  if (FindPackage(table) == nullptr && FindMember(table) == nullptr) return {};
+  return section.Error("table", table.Display() + " appears twice");
+}
+
+Status Mapping::ReadPackage(const ConfigSection& section) {
+  PackageTable package;
+  RETURN_IF_ERROR(ReadTable(section, "public.paket", &package.table,
+                            {{"prefix", &package.prefix, kPackageText, {}, "paket/"},
+                             {"title", &package.title, kNameText},
+                             {"value", &package.value, kNameText},
+                             {"category", &package.category, kNameText},
+                             {"unit", &package.unit, kNameText}}));
+  RETURN_IF_ERROR(CheckFirst(package.table, section));
+  // Two tables with one prefix would put rows with the same key into one package.
+  const auto other = std::ranges::find(packages_, package.prefix, &PackageTable::prefix);
+  if (other != packages_.end()) {
+    return section.Error(
+        "prefix", Quoted(package.prefix) + " is already the prefix of " + other->table.Display());
+  }
+  packages_.push_back(std::move(package));
+  return {};
+}
+
+Status Mapping::ReadMember(const ConfigSection& section) {
+  MemberTable member;
+  std::string parent;
+  RETURN_IF_ERROR(ReadTable(section, "public.peserta", &member.table,
+                            {{"column", &member.column, kNameText, {}, "lls_id"},
+                             {"parent", &parent, kTableName, {}, "public.lelang_seleksi"},
+                             {"unit", &member.unit, kNameText}}));
+  RETURN_IF_ERROR(CheckFirst(member.table, section));
+  member.parent = *ParseTableName(parent);
+  members_.push_back(std::move(member));
+  return {};
+}
+
+Status Mapping::CheckParent(const MemberTable& member, const ConfigSection& section) const {
+  const std::string parent = member.parent.Display();
+  if (FindPackage(member.parent) == nullptr && FindMember(member.parent) == nullptr) {
+    std::vector<std::string> names;
+    for (const PackageTable& other : packages_) names.push_back(other.table.Display());
+    for (const MemberTable& other : members_) names.push_back(other.table.Display());
+    std::erase(names, member.table.Display());
+    return section.Error("parent", parent + " is neither a package nor a member",
+                         DidYouMean(parent, {names.begin(), names.end()}));
+  }
+  const MemberTable* at = &member;
+  for (size_t steps = 0; at != nullptr && steps <= members_.size(); ++steps) {
+    at = FindMember(at->parent);
+  }
+  if (at == nullptr) return {};
+  return section.Error("parent", parent + " is part of a cycle and never reaches a package");
+}
+
+Status Mapping::ReadUnit(const ConfigSection& section) {
+  if (unit_) return section.Error("table", "is a second table of work units; only one is allowed");
+  UnitTable& unit = unit_.emplace();
+  return ReadTable(section, "public.satuan_kerja", &unit.table,
+                   {{"name", &unit.name, kNameText, {}, "stk_nama"}});
+}
+
+Status Mapping::ReadDocument(const ConfigSection& section) {
+  DocumentRule& rule = documents_.emplace_back();
+  std::string path;
+  RETURN_IF_ERROR(section.Read({{"path", &path, kPathPattern, {}, "paket/{key}/**"},
+                                {"package", &rule.package, kPackageText, {}, "paket/{key}"}}));
+  rule.path = *PathPattern::Parse(path);
+  if (rule.path.has_key() || rule.package.find(kKey) == std::string::npos) return {};
+  return section.Error("package", "names {key}, which the path does not have");
+}
+
+Status Mapping::ReadColumn(const ConfigSection& section) {
+  DocumentColumn& column = document_columns_.emplace_back();
+  RETURN_IF_ERROR(ReadTable(
+      section, "public.dokumen", &column.table,
+      {{"column", &column.column, kNameText, {}, "dok_path"}, {"base", &column.base, kNameText}}));
+  const auto count = std::ranges::count(document_columns_, column.table, &DocumentColumn::table);
+  if (static_cast<size_t>(count) <= kRecordDocumentsMax) return {};
+  return section.Error("table", "has more than " + std::to_string(count - 1) + " such columns");
+}
+
 const PackageTable* Mapping::FindPackage(const TableName& table) const {
-  return FindTable(tables_.packages, table);
+  return FindTable(packages_, table);
 }
 
 const MemberTable* Mapping::FindMember(const TableName& table) const {
-  return FindTable(tables_.members, table);
+  return FindTable(members_, table);
 }
 
 std::optional<std::string> Mapping::PackageOfDocument(std::string_view path) const {
-  for (const DocumentRule& rule : tables_.documents) {
+  for (const DocumentRule& rule : documents_) {
     std::string key;
     if (!rule.path.Matches(path, &key)) continue;
     const size_t at = rule.package.find(kKey);
@@ -234,9 +197,9 @@ std::optional<std::string> Mapping::PackageOfDocument(std::string_view path) con
 
 std::vector<std::string> Mapping::DocumentsOf(const TableName& root, const Row& row) const {
   std::vector<std::string> items;
-  for (const DocumentColumn& column : tables_.document_columns) {
-    const std::string* value = column.table == root ? Text(row, column.column) : nullptr;
-    const auto path = value == nullptr ? std::nullopt : CleanPath(*value, column.base);
+  for (const DocumentColumn& column : document_columns_) {
+    const ValueView value = column.table == root ? row.Text(column.column) : std::nullopt;
+    const auto path = value ? CleanPath(*value, column.base) : std::nullopt;
     if (!path) continue;
     std::string item = DocumentItem(EncodePath(*path));
     if (std::find(items.begin(), items.end(), item) == items.end()) items.push_back(item);
@@ -253,20 +216,26 @@ size_t Mapping::Rank(const TableName& root) const {
     table = &member->parent;  // Parse has made sure that this ends, at a package
   }
   if (FindPackage(*table) != nullptr) return rank;
-  return FindTable(tables_.document_columns, root) != nullptr ? kUnmapped - 1 : kUnmapped;
+  return FindTable(document_columns_, root) != nullptr ? kUnmapped - 1 : kUnmapped;
+}
+
+bool Mapping::IsParent(const TableShape& table) const {
+  return std::ranges::any_of(members_, [&table](const MemberTable& member) {
+    return member.parent == table.root || member.parent == table.name;
+  });
 }
 
 bool Mapping::States(const TableName& root) const {
   const MemberTable* member = FindMember(root);
   return FindPackage(root) != nullptr || (member != nullptr && !member->unit.empty()) ||
-         FindTable(tables_.document_columns, root) != nullptr;
+         FindTable(document_columns_, root) != nullptr;
 }
 
 void PackageIndex::Learn(const TableShape& table) {
   if (table.root != table.name) partitions_[table.root].insert(table.name);
 }
 
-std::string PackageIndex::OfParent(const MemberTable& member, const std::string& value) const {
+std::string PackageIndex::OfParent(const MemberTable& member, std::string_view value) const {
   if (const PackageTable* package = mapping_->FindPackage(member.parent)) {
     return FittingName(package->prefix, ParseItem(ItemOf(member.parent, value)).key);
   }
@@ -280,12 +249,12 @@ std::string PackageIndex::OfParent(const MemberTable& member, const std::string&
 }
 
 void PackageIndex::NoteUnit(const std::string& item, const Row& row) {
-  const std::string* name = Text(row, mapping_->unit_table()->name);
-  if (name != nullptr) units_.insert_or_assign(item, OneLine(*name));
+  const ValueView name = row.Text(mapping_->unit_table()->name);
+  if (name) units_.insert_or_assign(item, OneLine(*name));
 }
 
-std::string PackageIndex::UnitOf(const std::string* value) const {
-  if (value == nullptr) return {};
+std::string PackageIndex::UnitOf(ValueView value) const {
+  if (!value) return {};
   if (mapping_->unit_table()) {
     const auto named = units_.find(ItemOf(mapping_->unit_table()->table, *value));
     if (named != units_.end()) return named->second;
@@ -301,19 +270,24 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
     // Without a key, rows cannot be distinguished, and neither can their packages.
     if (table.key.empty()) return placement;
     placement.package = FittingName(package->prefix, ParseItem(item).key);
-    if (const std::string* title = Text(row, package->title)) placement.title = OneLine(*title);
-    if (const std::string* value = Text(row, package->value);
-        value && value->size() <= kNameBytesMax && IsDecimal(*value)) {
-      placement.value = *value;
-    }
-    placement.unit = UnitOf(Text(row, package->unit));
+    placement.title = OneLine(row.Text(package->title).value_or(""));
+    const std::string_view value = row.Text(package->value).value_or("");
+    if (value.size() <= kNameBytesMax && IsDecimal(value)) placement.value = value;
+    placement.unit = UnitOf(row.Text(package->unit));
   } else if (const MemberTable* member = mapping_->FindMember(table.root)) {
-    if (const std::string* value = Text(row, member->column)) {
+    if (const ValueView value = row.Text(member->column)) {
       placement.package = OfParent(*member, *value);
     }
-    if (placement.package != kNoPackage) placement.unit = UnitOf(Text(row, member->unit));
+    if (placement.package != kNoPackage) placement.unit = UnitOf(row.Text(member->unit));
   }
   return placement;
+}
+
+Placement PackageIndex::Place(const TableShape& table, const std::string& item,
+                              const std::vector<std::string>& columns,
+                              std::span<const ValueView> values) {
+  if (mapping_->Rank(table.root) == Mapping::kUnmapped) return {};
+  return Place(table, item, {columns, std::vector<Value>(values.begin(), values.end())});
 }
 
 std::string PackageIndex::Of(const std::string& item) const {

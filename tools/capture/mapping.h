@@ -17,7 +17,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "replicator/base/status.h"
+#include "node/service/config_file.h"
 #include "replicator/log/record.h"
 #include "tools/capture/facts.h"
 #include "tools/capture/path_pattern.h"
@@ -58,15 +58,6 @@ struct DocumentColumn {
   std::string base;  // a prefix that is removed from the column's paths
 };
 
-// What a mapping says, section by section.
-struct MappedTables {
-  std::vector<PackageTable> packages;
-  std::vector<MemberTable> members;
-  std::vector<DocumentRule> documents;
-  std::vector<DocumentColumn> document_columns;
-  std::optional<UnitTable> unit;
-};
-
 class Mapping {
  public:
   // kInvalid: a key is unknown, a table appears twice, a parent is neither a package nor a member,
@@ -75,8 +66,8 @@ class Mapping {
 
   const PackageTable* FindPackage(const TableName& table) const;
   const MemberTable* FindMember(const TableName& table) const;
-  const std::vector<PackageTable>& packages() const { return tables_.packages; }
-  const std::optional<UnitTable>& unit_table() const { return tables_.unit; }
+  const std::vector<PackageTable>& packages() const { return packages_; }
+  const std::optional<UnitTable>& unit_table() const { return unit_; }
   // Whether rows of this table give details of their package or refer to documents. For a
   // partition, pass its root.
   bool States(const TableName& root) const;
@@ -85,9 +76,9 @@ class Mapping {
   // kUnmapped: the table is not in the mapping. For a partition, pass TableShape::root.
   static constexpr size_t kUnmapped = SIZE_MAX;
   size_t Rank(const TableName& root) const;
-  bool IsUnitTable(const TableName& root) const {
-    return tables_.unit && tables_.unit->table == root;
-  }
+  bool IsUnitTable(const TableName& root) const { return unit_ && unit_->table == root; }
+  // Whether rows of other tables find their package through the rows of this one.
+  bool IsParent(const TableShape& table) const;
   // The package of a document by the first pattern that matches its path (bytes, relative); nothing
   // when none does.
   std::optional<std::string> PackageOfDocument(std::string_view path) const;
@@ -96,10 +87,23 @@ class Mapping {
   std::vector<std::string> DocumentsOf(const TableName& root, const Row& row) const;
   // The text that was parsed.
   const std::string& text() const { return text_; }
+  bool operator==(const Mapping& other) const { return text_ == other.text_; }
 
  private:
+  Status CheckFirst(const TableName& table, const ConfigSection& section) const;
+  Status ReadPackage(const ConfigSection& section);
+  Status ReadMember(const ConfigSection& section);
+  Status CheckParent(const MemberTable& member, const ConfigSection& section) const;
+  Status ReadUnit(const ConfigSection& section);
+  Status ReadDocument(const ConfigSection& section);
+  Status ReadColumn(const ConfigSection& section);
+
   std::string text_;
-  MappedTables tables_;
+  std::vector<PackageTable> packages_;
+  std::vector<MemberTable> members_;
+  std::optional<UnitTable> unit_;
+  std::vector<DocumentRule> documents_;
+  std::vector<DocumentColumn> document_columns_;
 };
 
 // The package of one row, and its details. All texts are UTF-8, whatever the row contains.
@@ -124,14 +128,17 @@ class PackageIndex {
 
   // Finds the package of a row whose name is `item`. Call Set to remember the result.
   Placement Place(const TableShape& table, const std::string& item, const Row& row);
+  // The same for values that are not a Row yet. They are copied only if the table is mapped.
+  Placement Place(const TableShape& table, const std::string& item,
+                  const std::vector<std::string>& columns, std::span<const ValueView> values);
   // The package the item was last in; "-" when it was in none.
   std::string Of(const std::string& item) const;
   void Set(const std::string& item, const std::string& package);  // "-" forgets
   size_t size() const { return packages_.size(); }
 
  private:
-  std::string OfParent(const MemberTable& member, const std::string& value) const;
-  std::string UnitOf(const std::string* value) const;
+  std::string OfParent(const MemberTable& member, std::string_view value) const;
+  std::string UnitOf(ValueView value) const;
 
   const Mapping* const mapping_;
   std::map<TableName, std::set<TableName>> partitions_;    // root -> those with other names

@@ -20,74 +20,53 @@ class Parser {
   explicit Parser(std::string_view in) : in_(in) {}
 
   Status Read(Row* row) {
-    if (!Take('{')) return Odd("not an object");
-    if (Take('}')) return End();
-    do {
+    if (!Take("{")) return Odd("not an object");
+    while (!Take("}")) {
+      if (!row->columns.empty() && !Take(",")) return Odd("',' or '}' was expected");
       if (row->columns.size() == kColumnsMax) return Odd("too many columns");
       if (!Text(&row->columns.emplace_back())) return Odd("a column's name was expected");
-      if (!Take(':')) return Odd("':' was expected");
+      if (!Take(":")) return Odd("':' was expected");
       Value& value = row->values.emplace_back();
-      if (TakeNull()) continue;
-      if (!Text(&value.emplace())) return Odd("a text or null was expected");
-    } while (Take(','));
-    if (!Take('}')) return Odd("',' or '}' was expected");
-    return End();
+      if (!Take("null") && !Text(&value.emplace())) return Odd("a text or null was expected");
+    }
+    SkipSpace();
+    return at_ == in_.size() ? Status::Ok() : Odd("bytes after the end");
   }
 
  private:
   Status Odd(std::string_view what) const {
     return {Code::kCorrupt, "row: " + std::string(what) + " at byte " + std::to_string(at_)};
   }
-  Status End() {
-    SkipSpace();
-    return at_ == in_.size() ? Status::Ok() : Odd("bytes after the end");
-  }
   void SkipSpace() {
-    while (at_ < in_.size() &&
-           (in_[at_] == ' ' || in_[at_] == '\n' || in_[at_] == '\r' || in_[at_] == '\t')) {
-      ++at_;
-    }
+    const auto is_space = [](char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; };
+    while (at_ < in_.size() && is_space(in_[at_])) ++at_;
   }
-  bool Take(char c) {
+  bool Take(std::string_view word) {
     SkipSpace();
-    if (at_ == in_.size() || in_[at_] != c) return false;
-    ++at_;
-    return true;
-  }
-  bool TakeNull() {
-    SkipSpace();
-    if (in_.substr(at_, 4) != "null") return false;
-    at_ += 4;
+    if (!in_.substr(at_).starts_with(word)) return false;
+    at_ += word.size();
     return true;
   }
   bool Text(std::string* out) {
-    if (!Take('"')) return false;
+    if (!Take("\"")) return false;
     while (true) {
-      size_t end = at_;
-      while (end < in_.size() && !MustEscape(in_[end])) ++end;
-      out->append(in_.substr(at_, end - at_));
-      at_ = end;
+      const size_t begin = at_;
+      while (at_ < in_.size() && !MustEscape(in_[at_])) ++at_;
+      out->append(in_.substr(begin, at_ - begin));
       if (at_ == in_.size()) return false;
       const char c = in_[at_++];
       if (c == '"') return true;
-      if (c != '\\' || !Escape(out)) return false;
+      if (c != '\\' || at_ == in_.size() || !Escape(in_[at_++], out)) return false;
     }
   }
-  bool Escape(std::string* out) {
-    if (at_ == in_.size()) return false;
-    const char c = in_[at_++];
-    switch (c) {
-      case '"':
-      case '\\':
-      case '/': out->push_back(c); return true;
-      case 'b': out->push_back('\b'); return true;
-      case 'f': out->push_back('\f'); return true;
-      case 'n': out->push_back('\n'); return true;
-      case 'r': out->push_back('\r'); return true;
-      case 't': out->push_back('\t'); return true;
-      case 'u': return Unicode(out);
-      default: return false;
-    }
+  // `letter` follows a backslash.
+  bool Escape(char letter, std::string* out) {
+    constexpr std::string_view kLetters = "\"\\/bfnrt";
+    constexpr std::string_view kMeanings = "\"\\/\b\f\n\r\t";
+    const size_t found = kLetters.find(letter);
+    if (found == std::string_view::npos) return letter == 'u' && Unicode(out);
+    out->push_back(kMeanings[found]);
+    return true;
   }
   // Reads the character after \u. One above U+FFFF is written as two surrogates. These are rare.
   bool Unicode(std::string* out) {

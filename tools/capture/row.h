@@ -29,6 +29,11 @@ struct Row {
 
   // Null when there is no such column.
   const Value* Find(std::string_view column) const;
+  // nullopt when the value is NULL, or there is no such column.
+  ValueView Text(std::string_view column) const {
+    const Value* value = Find(column);
+    return value == nullptr ? ValueView() : ValueView(*value);
+  }
   bool operator==(const Row&) const = default;
 };
 
