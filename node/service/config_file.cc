@@ -300,11 +300,6 @@ ConfigSection ConfigFile::One(std::string_view name) const {
   return Has(name) ? All(name).front() : ConfigSection({file_, std::string(name)});
 }
 
-bool SameValues(const ConfigTable& one, const ConfigTable& other) {
-  return std::equal(one.keys.begin(), one.keys.end(), other.keys.begin(), other.keys.end(),
-                    [](const ConfigKey& a, const ConfigKey& b) { return SameValue(a, b); });
-}
-
 std::vector<std::string> KeepFixed(const std::vector<ConfigTable>& running,
                                    const std::vector<ConfigTable>& next,
                                    const std::vector<std::string_view>& live) {

@@ -69,8 +69,6 @@ struct ConfigTable {
   std::string_view name;
   std::vector<ConfigKey> keys;
 };
-// Whether all keys have the same values. Both tables must describe the same kind of section.
-bool SameValues(const ConfigTable& one, const ConfigTable& other);
 // For a reload: resets each key in `next` that cannot change now to its value in `running`. Returns
 // the names of the keys that were reset: "node.listen". `live` names what can change: a key,
 // "limits.append_wait_ms", or a whole section, "mirror". Sections that may occur several times can

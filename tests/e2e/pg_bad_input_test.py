@@ -68,6 +68,13 @@ class BadInput(PgTest):
         self.wait_captured(agent)
         say("a table without key: refused by name; left out when told")
 
+    def test_slot_of_somebody_else(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        server = self.small()
+        server.sql(DATABASE, f"SELECT pg_create_physical_replication_slot('{SLOT}')")
+        self.refused(self.make_agent(cluster, server, mapping=""), SLOT, "is not ours")
+        say("a slot of this name that belongs to somebody else: refused")
+
     def captured_once(self):
         """A log that holds a database, whose agent has stopped."""
         cluster = self.start_cluster("tebo", "jambi")

@@ -37,6 +37,15 @@ class UnseenTest(PgTest):
         server.sql(DATABASE, f"ALTER PUBLICATION {PUBLICATION} DROP TABLE t")
         self.wait_row(cluster, "row/public.t/5", '"v":"5"')
 
+    def large_object_comes_and_goes(self, cluster, server):
+        """No reconciliation happens meanwhile, and yet the agent must see what it has written itself."""
+        def kinds():
+            return [record["kind"] for record in cluster.records() if record["item"].startswith("large-object/")]
+        server.sql(DATABASE, "SELECT lo_from_bytea(700001, 'x')")
+        wait_for("the large object", kinds, 60)
+        server.sql(DATABASE, "SELECT lo_unlink(700001)")
+        wait_for("the large object to be deleted", lambda: kinds()[-1] == "delete", 60)
+
     def test_it(self):
         server = self.start_server()
         server.create_database(DATABASE)
@@ -44,6 +53,7 @@ class UnseenTest(PgTest):
         cluster = self.start_cluster("tebo", "jambi")
         agent = self.start_agent(cluster, server, mapping="")
         self.wait_captured(agent)
+        self.large_object_comes_and_goes(cluster, server)
         server.sql(DATABASE, "ALTER TYPE alamat ADD ATTRIBUTE kodepos text")
         self.wait_row(cluster, "row/public.kantor/1", "Tebo,)")
         server.sql(DATABASE, "ALTER TABLE lama RENAME TO baru")

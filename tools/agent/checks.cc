@@ -15,10 +15,11 @@
 namespace kembar::agent {
 namespace {
 
+using postgres::QuoteIdent;
+using postgres::Text;
+
 Status CheckLog(const AgentConfig& config) {
-  LogClient log({.nodes = config.nodes,
-                 .log = config.log,
-                 .source = config.postgres ? config.postgres->Source() : ""});
+  LogClient log(config, config.postgres ? config.postgres->Source() : "");
   RETURN_IF_ERROR(log.Connect());
   return config.postgres ? log.CheckOnlyDatabase() : Status::Ok();
 }
@@ -32,12 +33,62 @@ Status CheckClocks(const client::Cluster& nodes, int64_t asked_us, int64_t answe
   return {};
 }
 
+// Checks that the role may create its publication and capture all configured tables. The first row
+// names the application's role: the non-superuser that owns most tables.
+Status CheckTableRights(const PostgresConfig& config, postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      connection->Query("SELECT n.nspname, c.relname, r.rolname, r.rolsuper, "
+                        "pg_catalog.pg_has_role(c.relowner, 'USAGE'), current_user, "
+                        "pg_catalog.current_database(), pg_catalog.has_database_privilege("
+                        "pg_catalog.current_database(), 'CREATE') FROM pg_catalog.pg_class c "
+                        "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
+                        "JOIN pg_catalog.pg_roles r ON r.oid = c.relowner "
+                        "WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^pg_' "
+                        "AND n.nspname NOT IN ('information_schema', 'kembar') "
+                        "ORDER BY r.rolsuper, count(*) OVER (PARTITION BY r.oid) DESC, 1, 2"));
+  if (!rows.empty() && Text(rows[0][7]) != "t") {
+    return Status(
+        Code::kPrecondition,
+        "role " + Text(rows[0][5]) + " cannot create its publication in " + Text(rows[0][6]),
+        "sudo -u postgres psql -c 'GRANT CREATE ON DATABASE " + QuoteIdent(Text(rows[0][6])) +
+            " TO " + QuoteIdent(Text(rows[0][5])) + "'");
+  }
+  for (const auto& row : rows) {
+    const TableName table{Text(row[0]), Text(row[1])};
+    if (Text(row[4]) == "t" || !Captures(config, table)) continue;
+    const std::string owner = QuoteIdent(Text(row[2]));
+    const std::string statement = Text(row[3]) == "t"
+                                      ? "ALTER TABLE " + postgres::QuoteTable(table) +
+                                            " OWNER TO " + QuoteIdent(Text(rows.front()[2]))
+                                      : "GRANT " + owner + " TO " + QuoteIdent(Text(row[5]));
+    return Status(Code::kPrecondition,
+                  "table " + table.Display() + " belongs to " + owner + ", so role " +
+                      Text(row[5]) + " cannot record it",
+                  "sudo -u postgres psql -d " + Text(row[6]) + " -c '" + statement + "'");
+  }
+  return {};
+}
+
+// Checks that the server limits the WAL that it keeps while the agent is not connected.
+Status CheckKeptWal(postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const auto keeps,
+                   connection->QueryValue("SELECT setting FROM pg_catalog.pg_settings "
+                                          "WHERE name = 'max_slot_wal_keep_size'"));
+  if (keeps != "-1") return {};  // before version 13 there is no limit to set
+  return Status(Code::kPrecondition,
+                "while this agent is down, the server keeps WAL for it until its disk is full",
+                "sudo -u postgres psql -c \"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'\" -c "
+                "'SELECT pg_reload_conf()'");
+}
+
 void CheckPostgres(const PostgresConfig& config, std::vector<Check>* checks) {
-  Result<std::unique_ptr<Database>> database = Database::Open(config);
-  if (!database.ok()) return checks->push_back({"database", database.status()});
-  checks->push_back({"database", (*database)->Check()});
-  checks->push_back({"tables", (*database)->CheckRights()});
-  checks->push_back({"room for WAL", (*database)->CheckKeptWal()});
+  Database database(config);
+  const Status connected = database.Connect();
+  checks->push_back({"database", connected.ok() ? database.Check() : connected});
+  if (!connected.ok()) return;
+  checks->push_back({"tables", CheckTableRights(config, database.connection())});
+  checks->push_back({"room for WAL", CheckKeptWal(database.connection())});
 }
 
 Status CheckReadable(const std::string& dir) {

@@ -1,13 +1,176 @@
 // SPDX-License-Identifier: Apache-2.0
-// component.cc — see component.h.
+// component.cc — see component.h: the capture of documents, and the two standbys. The capture of a
+// database is in postgres/.
 #include "tools/agent/component.h"
 
 #include <spdlog/spdlog.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <utility>
+#include <cmath>
+#include <memory>
+#include <string_view>
+#include <type_traits>
+
+#include "node/service/clock.h"
+#include "tools/client/cluster.h"
 
 namespace kembar::agent {
+namespace {
+
+struct FoundLog {
+  std::shared_ptr<client::NodeStubs> node;
+  v1::LogStatus status;
+};
+
+// Finds the node that a sink reads from. Used by one thread.
+class LogFinder {
+ public:
+  // `who` names the reader in the agent's log messages.
+  LogFinder(const AgentConfig& agent, const StandbyConfig& standby, std::string who)
+      : cluster_(agent.nodes), log_(agent.log), at_(standby.at), who_(std::move(who)) {}
+
+  // Asks all nodes. Chooses the node `at` if it is reachable, or else the primary or the node with
+  // the longest log.
+  Result<FoundLog> Find() {
+    cluster_.LookOnlyFor(log_);
+    RETURN_IF_ERROR(cluster_.Refresh());
+    ASSIGN_OR_RETURN(found_log_, cluster_.ResolveLog(log_));
+    const client::NodeView* node = at_.empty() ? nullptr : cluster_.Find(at_);
+    if (node == nullptr || node->Log(found_log_) == nullptr) node = cluster_.BestReader(found_log_);
+    if (node == nullptr) {
+      return Status(Code::kUnavailable, "no reachable node holds log " + found_log_);
+    }
+    if (node->name != node_) {
+      spdlog::info("{}: log {} is read at node {}", who_, found_log_, node->name);
+    }
+    node_ = node->name;
+    return FoundLog{cluster_.Stubs(node->address), *node->Log(found_log_)};
+  }
+
+  // Asks the chosen node for the index of its last committed record.
+  Result<uint64_t> Newest() const {
+    const client::NodeView node = cluster_.Ask(node_);
+    RETURN_IF_ERROR(node.error);
+    const v1::LogStatus* const log = node.Log(found_log_);
+    if (log == nullptr) {
+      return Status(Code::kUnavailable, "node " + node_ + " does not hold log " + found_log_);
+    }
+    return log->commit_index();
+  }
+
+ private:
+  client::Cluster cluster_;
+  const std::string log_;
+  const std::string at_;
+  const std::string who_;
+  std::string found_log_;
+  std::string node_;  // the name of the chosen one
+};
+
+// The alarms that both kinds of standby have: it fails, or lags too much. `lag_s` is infinite while
+// the standby is empty.
+std::vector<Alarm> StandbyAlarms(std::string_view state, const std::string& error, double lag_s,
+                                 const StandbyConfig& config) {
+  std::vector<Alarm> alarms;
+  if (state == "stopped") alarms.push_back({Condition::kSinkStopped, {error}});
+  if (state == "failing") alarms.push_back({Condition::kSinkFails, {error}});
+  if (std::isinf(lag_s)) {
+    const bool begins = state == "starting" || state == "filling";
+    alarms.push_back({begins ? Condition::kStandbyFilling : Condition::kStandbyEmpty});
+  } else if (lag_s >= static_cast<double>(config.lag_warn_s)) {
+    const bool late = lag_s >= static_cast<double>(config.lag_critical_s);
+    alarms.push_back(
+        {late ? Condition::kStandbyFarBehind : Condition::kStandbyBehind, {WholeSeconds(lag_s)}});
+  }
+  return alarms;
+}
+
+// Gives the node and the database of this machine priority for CPU and disk. Linux sets both for
+// one thread and the threads that it starts. If that is not allowed, the sink still works.
+void LowerPriority() {
+  constexpr int kNice = 10;
+  // The values are those of ioprio_set(2). Some versions of <linux/ioprio.h> are not valid C++.
+  constexpr int kWhoProcess = 1, kClassBestEffort = 2, kClassShift = 13;
+  const int lowest = kClassBestEffort << kClassShift | 7;
+  const bool lowered = setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kNice) == 0 &&
+                       syscall(SYS_ioprio_set, kWhoProcess, 0, lowest) == 0;
+  if (!lowered) spdlog::info("documents sink: it works with normal priority");
+}
+
+// Returns a function that writes a note of the component `who` into the program's log: good news as
+// information, bad news as a warning.
+auto LogNotesOf(const std::string& who) {
+  return [who](bool good, const std::string& text) {
+    spdlog::log(good ? spdlog::level::info : spdlog::level::warn, "{}: {}", who, text);
+  };
+}
+
+// What both standbys have in common. `config` is a StandbyConfig.
+template <class Sink, class Config>
+Component MakeStandby(const std::string& name, const AgentConfig& agent, const Config& config,
+                      const std::shared_ptr<Sink>& sink) {
+  sink->on_note = LogNotesOf(name);
+  const auto run = [sink, name, alone = agent.sections() == 1](const std::stop_token& stop) {
+    if (std::is_same_v<Sink, documents::DirectorySink>) LowerPriority();
+    Status ended = sink->Run(stop).Prepend(name);
+    if (alone || ended.ok()) return ended;
+    spdlog::error("{}", ended.ToString());
+    return Status::Ok();
+  };
+  return {run, [=](MetricsPage* page) { return ReportOf(sink->status(), config, WallUs(), page); }};
+}
+
+Report StandbyReport(const std::string& name, const auto& status, std::vector<Alarm> alarms) {
+  return {.component = status.source.empty() ? name : name + " " + status.source,
+          .state = status.state,
+          .alarms = WorstFirst(std::move(alarms))};
+}
+
+std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
+                                   const documents::SourceOptions& options, int64_t now_us) {
+  std::vector<Alarm> alarms;
+  // A time that was never set must not look healthy, so it counts as the start of this process.
+  const auto or_start = [&status](int64_t us) { return us != 0 ? us : status.started_us; };
+  if (!status.held.empty()) alarms.push_back({Condition::kCaptureBlocked, {status.held}});
+  if (!status.trouble.empty()) {
+    alarms.push_back({status.needs_operator ? Condition::kCaptureBlocked : Condition::kCaptureFails,
+                      {status.trouble}});
+  }
+  constexpr double kBehindWarnS = 300;
+  constexpr double kBehindCriticalS = 3'600;
+  const double behind = AgeSeconds(or_start(status.caught_up_us), now_us);
+  if (status.held.empty() && behind >= kBehindWarnS) {
+    alarms.push_back(
+        {behind >= kBehindCriticalS ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
+         {WholeSeconds(behind)}});
+  }
+  const double canary = AgeSeconds(or_start(status.canary_us), now_us);
+  const auto stale_s = static_cast<double>(3 * options.canary_every_s) + kBehindWarnS;
+  if (options.canary_every_s > 0 && canary > stale_s) {
+    alarms.push_back({Condition::kCanaryOld, {WholeSeconds(canary)}});
+  }
+  if (status.unreadable > 0) {
+    alarms.push_back(
+        {Condition::kFilesNotRecorded, {std::to_string(status.unreadable), options.dir}});
+  }
+  if (status.unreadable_records > 0) {
+    alarms.push_back(
+        {Condition::kDocumentRecordsUnreadable, {std::to_string(status.unreadable_records)}});
+  }
+  if (status.unwatched > 0) {
+    alarms.push_back(
+        {Condition::kUnwatched,
+         {std::to_string(status.unwatched), std::to_string(options.reconcile_every_s)}});
+  }
+  AddAuditAlarms(status.audit_differences, or_start(status.audit_us), options.audit_every_s, now_us,
+                 &alarms);
+  return WorstFirst(std::move(alarms));
+}
+
+}  // namespace
 
 HttpAnswer HealthOf(const std::vector<Report>& reports) {
   std::string text;
@@ -20,20 +183,16 @@ HttpAnswer HealthOf(const std::vector<Report>& reports) {
   return {.body = (critical ? "" : "ok\n") + text, .status = critical ? 503 : 200};
 }
 
-void SourceMetrics::State(const std::string& now, std::initializer_list<const char*> states) {
+void SourceMetrics::Health(const Report& report, std::initializer_list<const char*> states) const {
   for (const char* state : states) {
-    page_->Gauge(prefix_ + "state", "1 for the state of this task.", now == state,
-                 {labels_.front(), {"state", state}});
+    page->Gauge(prefix + "state", "1 for the state of this task.", report.state == state,
+                {{"source", source}, {"state", state}});
   }
-}
-
-void SourceMetrics::Alarms(const std::vector<Alarm>& alarms) {
   for (const Severity severity : {Severity::kCritical, Severity::kWarning}) {
-    const auto count = std::count_if(alarms.begin(), alarms.end(), [severity](const Alarm& alarm) {
-      return SeverityOf(alarm) == severity;
-    });
-    page_->Gauge(prefix_ + "alarms", "Alarms, as /healthz lists them.", count,
-                 {labels_.front(), {"severity", std::string(SeverityName(severity))}});
+    const auto count = std::ranges::count_if(
+        report.alarms, [severity](const Alarm& alarm) { return SeverityOf(alarm) == severity; });
+    page->Gauge(prefix + "alarms", "Alarms, as /healthz lists them.", count,
+                {{"source", source}, {"severity", std::string(SeverityName(severity))}});
   }
 }
 
@@ -49,10 +208,146 @@ void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int
   }
 }
 
-std::function<void(bool good, const std::string& text)> LogNotesOf(std::string who) {
-  return [who = std::move(who)](bool good, const std::string& text) {
-    spdlog::log(good ? spdlog::level::info : spdlog::level::warn, "{}: {}", who, text);
+Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions& options,
+                int64_t now_us, MetricsPage* page) {
+  Report report{.component = "source " + s.source,
+                .state = s.state,
+                .alarms = DocumentsAlarms(s, options, now_us),
+                .source = s.source,
+                .progress_us = options.canary_every_s > 0 ? s.canary_us : s.caught_up_us,
+                .every_s = options.canary_every_s};
+  const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
+  out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});
+  out.Gauge("files", "Files in the log that are not deleted.", s.files);
+  out.Gauge("pending", "Changed files that are not recorded yet.", s.pending);
+  out.Gauge("held_deletions", "Deletions that wait for an operator's confirmation.",
+            s.held_deletions);
+  out.Gauge("symlinks", "Symbolic links, which are skipped.", s.symlinks);
+  out.Gauge("special_files", "Pipes, sockets and devices, which are skipped.", s.special);
+  out.Gauge("unreadable", "Files and directories that could not be read.", s.unreadable);
+  out.Gauge("unreadable_records", "Records of documents in the log that cannot be read.",
+            s.unreadable_records);
+  out.Gauge("watches", "Directories that are watched.", s.watches);
+  out.Gauge("unwatched", "Directories that could not be watched.", s.unwatched);
+  out.Age("lag_seconds", "Time since the log last had every known change; +Inf: never.",
+          s.caught_up_us);
+  out.Age("reconciled_age_seconds", "Time since the whole tree was last scanned; +Inf: never.",
+          s.reconciled_us);
+  out.Age("canary_age_seconds", "Age of the newest canary file that is in the log; +Inf: none.",
+          s.canary_us);
+  out.Gauge("audit_running", "Whether an audit runs.", s.auditing);
+  out.Age("audit_age_seconds", "Time since the last audit began; +Inf: none yet.", s.audit_us);
+  out.Gauge("audit_differences", "Files that differed in the last audit.", s.audit_differences);
+  out.Gauge("audit_unsettled", "Files that the last audit could not compare, because they changed.",
+            s.audit_unsettled);
+  out.Counter("audit_repaired_total",
+              "Files that were recorded again because an audit found a difference.",
+              s.audit_repaired);
+  out.Counter("recorded_total", "Versions of documents that were recorded.", s.recorded);
+  out.Counter("deleted_total", "Deletions that were recorded.", s.deleted);
+  out.Counter("bytes_sent_total", "Bytes of contents that were sent.", s.bytes_sent);
+  out.Counter("chunks_sent_total", "Chunks that were sent.", s.chunks_sent);
+  out.Counter("chunks_known_total", "Chunks that the node had already.", s.chunks_known);
+  out.Counter("reconciliations_total", "Times that the whole tree was scanned.", s.reconciliations);
+  out.Counter("events_lost_total", "Times that events were lost.", s.events_lost);
+  return report;
+}
+
+Report ReportOf(const restore::SinkStatus& s, const SinkConfig& config, int64_t now_us,
+                MetricsPage* page) {
+  std::vector<Alarm> alarms = StandbyAlarms(s.state, s.error, s.LagSeconds(now_us), config);
+  if (s.refused > 0) {
+    alarms.push_back({Condition::kStandbyLeftOut, {std::to_string(s.refused), s.why_refused}});
+  }
+  // The time since the source committed the log's newest transaction.
+  const double quiet = AgeSeconds(s.newest_time_us, now_us);
+  if (config.quiet_warn_s > 0 && s.newest_time_us != 0 &&
+      quiet >= static_cast<double>(config.quiet_warn_s)) {
+    alarms.push_back({Condition::kSourceQuiet, {WholeSeconds(quiet)}});
+  }
+  Report report = StandbyReport("sink", s, std::move(alarms));
+  const SourceMetrics out{"kembar_agent_sink_", s.source, now_us, page};
+  out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
+  out.Gauge("lag_seconds", "How far the standby database is behind the log; +Inf: it is empty.",
+            std::floor(s.LagSeconds(now_us)));
+  out.Gauge("applied_index", "Index of the last record in the standby database; 0: none.",
+            s.applied_index);
+  out.Gauge("newest_index", "Index of the log's newest transaction, as last read.", s.newest_index);
+  out.Gauge("applied_timestamp_seconds",
+            "Commit time of the last transaction that was applied; 0: none.",
+            static_cast<double>(s.applied_time_us) / 1e6);
+  out.Counter("transactions_total", "Transactions that were applied.", s.transactions);
+  out.Counter("fillings_total", "Times that the standby database was filled from the beginning.",
+              s.fillings);
+  return report;
+}
+
+Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& config,
+                int64_t now_us, MetricsPage* page) {
+  std::vector<Alarm> alarms =
+      StandbyAlarms(s.state, s.error, AgeSeconds(s.level_us, now_us), config);
+  if (s.held > 0) alarms.push_back({Condition::kStandbyHeld, {std::to_string(s.held)}});
+  if (s.refused > 0) {
+    alarms.push_back({Condition::kStandbyIncomplete, {std::to_string(s.refused), s.why_refused}});
+  }
+  Report report = StandbyReport("documents sink", s, std::move(alarms));
+  const SourceMetrics out{"kembar_agent_documents_sink_", s.source, now_us, page};
+  out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
+  out.Gauge("lag_seconds", "How far the standby directory is behind the log; +Inf: never in sync.",
+            std::floor(AgeSeconds(s.level_us, now_us)));
+  out.Gauge("applied_index", "Every record up to this index was applied.", s.applied_index);
+  out.Gauge("files", "Files of the source in the log.", s.files);
+  out.Gauge("pending", "Files that are still to be written.", s.pending);
+  out.Gauge("held_deletions", "Deletions that wait for an operator's confirmation.", s.held);
+  out.Gauge("incomplete",
+            "Files that are not as in the log, because something is missing or in the way.",
+            s.refused);
+  out.Counter("written_total", "Files that were written.", s.written);
+  out.Counter("bytes_total", "Bytes in the files that were written.", s.bytes);
+  out.Counter("deleted_total", "Files that were deleted.", s.deleted);
+  return report;
+}
+
+Component MakeDocuments(const AgentConfig& config) {
+  const documents::SourceOptions& options = config.documents->options;
+  const auto source = std::make_shared<documents::DocumentsSource>(
+      options, config.nodes, config.log, config.documents->mapping);
+  source->on_note = LogNotesOf("source " + options.Source());
+  const auto run = [source](const std::stop_token& stop) {
+    source->Run(stop);
+    return Status::Ok();
   };
+  return {run,
+          [=](MetricsPage* page) { return ReportOf(source->status(), options, WallUs(), page); },
+          [source] { source->AskAudit(); }};
+}
+
+Component MakeSink(const AgentConfig& agent) {
+  const SinkConfig& config = *agent.sink;
+  const auto open =
+      [finder = std::make_shared<LogFinder>(agent, config, "sink")](
+          const std::stop_token& stop) -> Result<std::unique_ptr<restore::LogReader>> {
+    ASSIGN_OR_RETURN(const FoundLog found, finder->Find());
+    return std::make_unique<restore::LogReader>(found.node, found.status.log(), stop);
+  };
+  return MakeStandby("sink", agent, config,
+                     std::make_shared<restore::Sink>(config.dsn, config.source, open));
+}
+
+Component MakeDocumentsSink(const AgentConfig& agent) {
+  const DocumentsSinkConfig& config = *agent.documents_sink;
+  const auto find = [finder = std::make_shared<LogFinder>(agent, config, "documents sink"),
+                     source = config.source]() -> Result<documents::FoundCapture> {
+    ASSIGN_OR_RETURN(FoundLog log, finder->Find());
+    documents::FoundCapture found;
+    ASSIGN_OR_RETURN(found.source, documents::FindCapture(log.status, source));
+    found.node = std::move(log.node);
+    found.log = log.status.log();
+    found.newest = [finder] { return finder->Newest(); };
+    return found;
+  };
+  return MakeStandby("documents sink", agent, config,
+                     std::make_shared<documents::DirectorySink>(config.options, find));
 }
 
 }  // namespace kembar::agent

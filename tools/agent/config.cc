@@ -5,10 +5,9 @@
 #include <fnmatch.h>
 
 #include <algorithm>
-#include <utility>
+#include <cctype>
 
 #include "replicator/base/config_text.h"
-#include "replicator/schema/items.h"
 
 namespace kembar::agent {
 namespace {
@@ -38,7 +37,7 @@ bool FitsSlot(char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') 
 std::string SlotFor(const std::string& name) {
   std::string slot = "kembar_";
   for (const char c : name) {
-    const char lower = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    const auto lower = static_cast<char>(std::tolower(c));  // a name is ASCII
     slot += FitsSlot(lower) ? lower : '_';
   }
   return slot.substr(0, kSlotBytesMax);
@@ -50,22 +49,10 @@ Status CheckSlot(const std::string& text) {
           Quoted(text) + " is not a slot name: use lower-case letters, digits and '_'"};
 }
 
-Status CheckTablePattern(const std::string& text) {
-  if (text.find('.') != std::string::npos) return {};
-  return {Code::kInvalid, Quoted(text) + " names no schema", "write e.g. \"public.*\""};
-}
-
 Status CheckSource(const std::string& text, std::string_view kind, const std::string& what) {
   if (text.starts_with(kind) && text.size() > kind.size()) return {};
   return {Code::kInvalid, Quoted(text) + " is not a source of " + what,
           "write e.g. source = \"" + std::string(kind) + "epns_prod\""};
-}
-
-Status CheckRowSource(const std::string& text) {
-  return CheckSource(text, kDatabaseSources, "rows");
-}
-Status CheckFileSource(const std::string& text) {
-  return CheckSource(text, kDocumentsSources, "documents");
 }
 
 Status CheckDirectory(const std::string& text) {
@@ -75,14 +62,20 @@ Status CheckDirectory(const std::string& text) {
 
 constinit const ConfigRange kDsn{.text = "a connection string of libpq", .show = SafeDsn};
 constinit const ConfigRange kDirectory{.text = "an absolute path", .check = CheckDirectory};
-constinit const ConfigRange kTables{.text = "a list of `SCHEMA.TABLE` with `*` and `?`",
-                                    .check = CheckTablePattern};
+constinit const ConfigRange kTables{
+    .text = "a list of `SCHEMA.TABLE` with `*` and `?`",
+    .check = [](const std::string& text) { return ParseTableName(text).status(); }};
 constinit const ConfigRange kPaths{
     .text = "a list of patterns",
     .check = [](const std::string& text) { return capture::PathPattern::Parse(text).status(); }};
 constinit const ConfigRange kSlot{.text = "lower-case letters, digits, '_'", .check = CheckSlot};
-constinit const ConfigRange kRowSource{.text = "`postgres/NAME`", .check = CheckRowSource};
-constinit const ConfigRange kFileSource{.text = "`documents/NAME`", .check = CheckFileSource};
+constinit const ConfigRange kRowSource{
+    .text = "`postgres/NAME`",
+    .check = [](const std::string& text) { return CheckSource(text, kDatabaseSources, "rows"); }};
+constinit const ConfigRange kFileSource{.text = "`documents/NAME`",
+                                        .check = [](const std::string& text) {
+                                          return CheckSource(text, kDocumentsSources, "documents");
+                                        }};
 constexpr ConfigRange kPeriod = Between(0, kYearS);
 constexpr ConfigRange kLag = Between(1, kYearS);
 constexpr ConfigRange kBytesPerSecond = BytesBetween(0, kTiB);
@@ -216,11 +209,12 @@ Status CompletePostgres(const ConfigSection& section, const std::string& file, P
   return CheckLags(section, *c);
 }
 
-// Reads the mapping of a section. An empty file name gives an empty mapping.
-Result<capture::Mapping> LoadMapping(const std::string& file) {
-  if (file.empty()) return capture::Mapping();
+// An empty file name leaves `mapping` as it is.
+Status LoadMapping(const std::string& file, capture::Mapping* mapping) {
+  if (file.empty()) return {};
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-  return capture::Mapping::Parse(text, file);
+  ASSIGN_OR_RETURN(*mapping, capture::Mapping::Parse(text, file));
+  return {};
 }
 
 bool Matches(const std::vector<std::string>& patterns, const std::string& name) {
@@ -266,13 +260,10 @@ Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file) 
 Result<AgentConfig> LoadConfig(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
   ASSIGN_OR_RETURN(AgentConfig config, ParseConfig(text, file));
-  if (config.postgres) {
-    ASSIGN_OR_RETURN(config.postgres->mapping, LoadMapping(config.postgres->mapping_file));
-  }
-  if (config.documents && config.documents->mapping_file.empty() && config.postgres) {
-    config.documents->mapping = config.postgres->mapping;
-  } else if (config.documents) {
-    ASSIGN_OR_RETURN(config.documents->mapping, LoadMapping(config.documents->mapping_file));
+  if (auto& c = config.postgres) RETURN_IF_ERROR(LoadMapping(c->mapping_file, &c->mapping));
+  if (auto& c = config.documents) {
+    if (config.postgres) c->mapping = config.postgres->mapping;
+    RETURN_IF_ERROR(LoadMapping(c->mapping_file, &c->mapping));
   }
   return config;
 }
@@ -290,34 +281,8 @@ std::vector<ConfigTable> AgentTables(AgentConfig* c) {
   return tables;
 }
 
-std::vector<std::string> KeepFixed(const AgentConfig& running, AgentConfig* next) {
-  AgentConfig before = running;
-  return KeepFixed(AgentTables(&before), AgentTables(next),
-                   {"agent.nodes", "agent.log", "agent.log_level", "postgres", "documents", "sink",
-                    "documents_sink"});
-}
-
-bool SameSection(std::string_view section, const AgentConfig& one, const AgentConfig& other) {
-  if (one.nodes != other.nodes || one.log != other.log) return false;  // every component uses them
-  const auto mappings = [section](const AgentConfig& config) {
-    std::vector<std::string> texts;
-    if (section.ends_with("sink]")) return texts;
-    if (config.postgres) texts.push_back(config.postgres->mapping.text());
-    if (config.documents) texts.push_back(config.documents->mapping.text());
-    return texts;
-  };
-  AgentConfig a = one;
-  AgentConfig b = other;
-  const auto table = [section](AgentConfig* config) {
-    for (ConfigTable& found : AgentTables(config)) {
-      if (found.name == section) return std::move(found);
-    }
-    return ConfigTable{section, {}};
-  };
-  return mappings(a) == mappings(b) && SameValues(table(&a), table(&b));
-}
-
 bool Captures(const PostgresConfig& config, const TableName& table) {
+  if (table == kCanaryTable && config.canary_every_s > 0) return true;
   const std::string name = table.Display();
   return Matches(config.include, name) && !Matches(config.exclude, name);
 }

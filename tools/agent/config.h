@@ -15,7 +15,6 @@
 
 #include "node/service/config_file.h"
 #include "proto/wire/credentials.h"
-#include "replicator/base/status.h"
 #include "replicator/schema/items.h"
 #include "tools/capture/mapping.h"
 #include "tools/documents/directory_sink.h"
@@ -50,12 +49,14 @@ struct PostgresConfig {
   uint64_t transaction_bytes_max = uint64_t{1} << 20;
 
   std::string Source() const { return std::string(kDatabaseSources) + name; }
+  bool operator==(const PostgresConfig&) const = default;
 };
 
 struct DocumentsConfig {
   documents::SourceOptions options;
   std::string mapping_file;  // empty: that of [postgres], if there is one
   capture::Mapping mapping;  // the contents of mapping_file
+  bool operator==(const DocumentsConfig&) const = default;
 };
 
 // The source that a warm standby follows, and the limits for its lag alarms.
@@ -64,15 +65,18 @@ struct StandbyConfig {
   std::string at;      // the node to read from while it is reachable; empty: the primary
   int64_t lag_warn_s = 60;
   int64_t lag_critical_s = 300;
+  bool operator==(const StandbyConfig&) const = default;
 };
 
 struct SinkConfig : StandbyConfig {
   std::string dsn;
   int64_t quiet_warn_s = 300;  // 0: no alarm
+  bool operator==(const SinkConfig&) const = default;
 };
 
 struct DocumentsSinkConfig : StandbyConfig {
   documents::DirectorySinkOptions options;
+  bool operator==(const DocumentsSinkConfig&) const = default;
 };
 
 struct AgentConfig {
@@ -105,14 +109,9 @@ Result<AgentConfig> LoadConfig(const std::string& file);
 // into `config`, which must outlive them.
 std::vector<ConfigTable> AgentTables(AgentConfig* config);
 
-// Call this when the configuration is reloaded. It resets each key in `next` that needs a restart
-// to its value in `running`. Returns the keys that it had to reset, such as "agent.http".
-std::vector<std::string> KeepFixed(const AgentConfig& running, AgentConfig* next);
-// Whether both configurations give the same component for this section ("[postgres]"). That also
-// depends on the mappings, and on whether rows and documents are captured together.
-bool SameSection(std::string_view section, const AgentConfig& one, const AgentConfig& other);
-
-// Whether the table matches a pattern of `include` and none of `exclude`. '*' matches any text.
+inline const TableName kCanaryTable{"kembar", "canary"};
+// Whether the table matches a pattern of `include` and none of `exclude`. '*' matches any text. The
+// table of the canary is always captured, unless the canary is switched off.
 bool Captures(const PostgresConfig& config, const TableName& table);
 
 }  // namespace kembar::agent

@@ -1,52 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 // main.cc — kembar-agent: a daemon that captures a database and files, and fills standbys.
-#include <array>
 #include <map>
 #include <memory>
 #include <optional>
-#include <string_view>
 #include <thread>
-#include <utility>
 #include <vector>
 
 #include "node/service/daemon.h"
-#include "node/service/http_server.h"
 #include "node/service/mutex.h"
 #include "replicator/health/alarms.h"
 #include "tools/agent/component.h"
-#include "tools/agent/config.h"
 #include "tools/agent/reporter.h"
 
 namespace kembar::agent {
 namespace {
 
 constexpr char kAcceptNewDatabase[] = "--accept-new-database";
-constexpr std::array<std::string_view, 4> kSections = {"[postgres]", "[documents]", "[sink]",
-                                                       "[documents_sink]"};
-
-HttpAnswer Metrics(const std::string& agent,
-                   const std::vector<std::shared_ptr<Component>>& components) {
-  MetricsPage page;
-  page.Gauge("kembar_agent_build_info", "Program version; always 1.", 1,
-             {{"version", KEMBAR_VERSION}, {"agent", agent}});
-  for (const auto& component : components) component->Now(&page);
-  return {.body = page.Text(), .type = kMetricsType};
-}
-
-// The component of one section, and the thread that runs it.
-struct Part {
-  std::shared_ptr<Component> component;  // null: the configuration lacks the section
-  std::jthread thread;
-};
-
-Result<std::shared_ptr<Component>> Make(std::string_view section, const AgentConfig& config,
-                                        bool accept_new_database) {
-  if (section == "[postgres]" && config.postgres) return MakePostgres(config, accept_new_database);
-  if (section == "[documents]" && config.documents) return MakeDocuments(config);
-  if (section == "[sink]" && config.sink) return MakeSink(config);
-  if (section == "[documents_sink]" && config.documents_sink) return MakeDocumentsSink(config);
-  return std::shared_ptr<Component>();
-}
 
 class AgentDaemon : public Daemon {
  public:
@@ -62,104 +31,98 @@ class AgentDaemon : public Daemon {
 
   Result<std::string> Start(const std::set<std::string>& options) override {
     RETURN_IF_ERROR(UseTls(config_.tls));
-    std::map<std::string_view, std::shared_ptr<Component>> components;
-    for (const std::string_view section : kSections) {
-      ASSIGN_OR_RETURN(components[section],
-                       Make(section, config_, options.contains(kAcceptNewDatabase)));
-    }
     std::optional<ListeningSocket> socket;
     if (!config_.http.empty()) {
       ASSIGN_OR_RETURN(socket, ListeningSocket::Open(config_.http));
     }
-    for (const auto& [section, component] : components) Run(section, component);
+    Apply({}, options.contains(kAcceptNewDatabase));
     // HTTP starts last, so that every answer includes all components.
+    const auto health = [this](const HttpQuery&) { return HealthOf(Reports()); };
+    const auto metrics = [this, name = config_.name](const HttpQuery&) { return Metrics(name); };
     if (socket) {
-      http_ =
-          HttpServer::Start(*std::move(socket),
-                            {{"/healthz", [this](const HttpQuery&) { return HealthOf(Reports()); }},
-                             {"/metrics", [this, name = config_.name](const HttpQuery&) {
-                                return Metrics(name, Components());
-                              }}});
+      http_ = HttpServer::Start(*std::move(socket), {{"/healthz", health}, {"/metrics", metrics}});
     }
-    StartReporter();
     return "agent=" + config_.name + " http=" + (http_ ? http_->address() : "-");
   }
 
-  // Restarts only the components whose sections have changed.
   Result<std::vector<std::string>> Reload(const std::string& file) override {
     ASSIGN_OR_RETURN(AgentConfig next, LoadConfig(file));
-    std::vector<std::string> fixed = KeepFixed(config_, &next);
-    std::map<std::string_view, std::shared_ptr<Component>> changed;
-    for (const std::string_view section : kSections) {
-      if (SameSection(section, config_, next)) continue;
-      ASSIGN_OR_RETURN(changed[section], Make(section, next, false));
-    }
-    const bool other_nodes = next.nodes != config_.nodes || next.log != config_.log;
-    config_ = std::move(next);
-    for (const auto& [section, component] : changed) Run(section, component);
-    if (other_nodes) StartReporter();
+    std::vector<std::string> fixed = KeepFixed(Tables(), AgentTables(&next),
+                                               {"agent.nodes", "agent.log", "agent.log_level",
+                                                "postgres", "documents", "sink", "documents_sink"});
+    Apply(std::exchange(config_, std::move(next)), false);
     return fixed;
   }
 
   void OnUserSignal() override {
-    for (const auto& component : Components()) component->AskAudit();
+    for (const auto& [section, component] : Components()) component.ask_audit();
   }
 
   void WaitForParts() override { (void)Reports(); }
 
   Status Stop() override {
     reporter_ = {};  // this joins the thread
-    {
-      const MutexLock lock(&mutex_);  // all components stop at the same time
-      for (auto& [section, part] : parts_) part.thread.request_stop();
-    }
-    for (const std::string_view section : kSections) Run(section, nullptr);
+    for (auto& [section, thread] : threads_) thread.request_stop();
+    threads_.clear();
     http_.reset();
     const MutexLock lock(&mutex_);
     return failure_;
   }
 
  private:
-  // Stops the section's previous component, and runs the new one.
-  void Run(std::string_view section, const std::shared_ptr<Component>& component) {
-    Part before;
-    {
-      const MutexLock lock(&mutex_);
-      std::swap(before, parts_[section]);
-    }
-    before.thread = {};  // this joins the thread
-    if (component == nullptr) return;
-    std::jthread thread([this, component](const std::stop_token& stop) {
-      if (const Status ended = component->Run(stop); !ended.ok()) EndBecauseOf(ended);
-    });
-    const MutexLock lock(&mutex_);
-    parts_[section] = {component, std::move(thread)};
-  }
+  // The sections of the configuration that have a component. Captures are reported first.
+  enum class Section : uint8_t { kDocuments, kPostgres, kDocumentsSink, kSink };
 
-  void StartReporter() {
+  // Starts, stops or restarts the components for which config_ differs from `before`.
+  void Apply(const AgentConfig& before, bool accept_new_database) {
+    const bool other_log = config_.nodes != before.nodes || config_.log != before.log;
+    const auto apply = [&](Section section, const auto& was, const auto& now, const auto& make) {
+      if (!other_log && was == now) return;
+      Remove(section);
+      if (now) Run(section, make(config_));
+    };
+    apply(Section::kPostgres, before.postgres, config_.postgres,
+          [&](const AgentConfig& config) { return MakePostgres(config, accept_new_database); });
+    apply(Section::kDocuments, before.documents, config_.documents, MakeDocuments);
+    apply(Section::kSink, before.sink, config_.sink, MakeSink);
+    apply(Section::kDocumentsSink, before.documents_sink, config_.documents_sink,
+          MakeDocumentsSink);
+    if (!other_log) return;
     reporter_ = {};  // stop the old reporter first
-    reporter_ = std::jthread([this, options = LogClient::Options{.nodes = config_.nodes,
-                                                                 .log = config_.log,
-                                                                 .source = "agent/" + config_.name,
-                                                                 .timeout = client::Millis(3'000)}](
-                                 const std::stop_token& stop) {
-      ReportToLog(
-          options, [this] { return Reports(); }, stop);
-    });
+    reporter_ = std::jthread(ReportToLog, config_, [this] { return Reports(); });
   }
 
-  std::vector<std::shared_ptr<Component>> Components() const {
+  void Remove(Section section) {
+    threads_.erase(section);  // this stops the thread and joins it
     const MutexLock lock(&mutex_);
-    std::vector<std::shared_ptr<Component>> components;
-    for (const auto& [section, part] : parts_) {
-      if (part.component != nullptr) components.push_back(part.component);
-    }
-    return components;
+    components_.erase(section);
+  }
+
+  void Run(Section section, const Component& component) {
+    threads_[section] = std::jthread([this, run = component.run](const std::stop_token& stop) {
+      if (const Status ended = run(stop); !ended.ok()) EndBecauseOf(ended);
+    });
+    const MutexLock lock(&mutex_);
+    components_[section] = component;
+  }
+
+  void EndBecauseOf(const Status& why) {
+    const MutexLock lock(&mutex_);
+    if (failure_.ok()) failure_ = why;
+    EndDaemon();
+  }
+
+  std::map<Section, Component> Components() const {
+    const MutexLock lock(&mutex_);
+    return components_;
   }
 
   std::vector<Report> Reports() const {
     std::vector<Report> reports;
-    for (const auto& component : Components()) reports.push_back(component->Now(nullptr));
+    MetricsPage unused;
+    for (const auto& [section, component] : Components()) {
+      reports.push_back(component.report(&unused));
+    }
     // The first capture's report carries the certificate alarms to all sites.
     for (Alarm& alarm : CertificateAlarms(OwnSecondsValid())) {
       if (!reports.empty()) reports.front().alarms.push_back(std::move(alarm));
@@ -167,19 +130,20 @@ class AgentDaemon : public Daemon {
     return reports;
   }
 
-  void EndBecauseOf(const Status& why) {
-    {
-      const MutexLock lock(&mutex_);
-      if (failure_.ok()) failure_ = why;
-    }
-    EndDaemon();
+  HttpAnswer Metrics(const std::string& agent) const {
+    MetricsPage page;
+    page.Gauge("kembar_agent_build_info", "Program version; always 1.", 1,
+               {{"version", KEMBAR_VERSION}, {"agent", agent}});
+    for (const auto& [section, component] : Components()) component.report(&page);
+    return {.body = page.Text(), .type = kMetricsType};
   }
 
   AgentConfig config_;
   std::unique_ptr<HttpServer> http_;
   mutable Mutex mutex_;
-  std::map<std::string_view, Part> parts_ GUARDED_BY(mutex_);  // by section
+  std::map<Section, Component> components_ GUARDED_BY(mutex_);
   Status failure_ GUARDED_BY(mutex_);  // of the first component that had to stop
+  std::map<Section, std::jthread> threads_;
   std::jthread reporter_;
 };
 

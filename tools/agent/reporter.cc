@@ -5,19 +5,11 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstdlib>
 #include <iterator>
-#include <map>
-#include <optional>
-#include <utility>
 
 #include "node/service/clock.h"
-#include "replicator/health/conditions.h"
-#include "replicator/log/record.h"
-#include "replicator/schema/items.h"
-#include "tools/agent/postgres/capturer.h"
-#include "tools/client/deadline.h"
+#include "tools/agent/postgres/log_client.h"
 
 namespace kembar::agent {
 namespace {
@@ -26,6 +18,29 @@ constexpr std::chrono::seconds kLookEvery{1};
 constexpr int64_t kLastsUs = 5'000'000;     // a shorter alarm is not recorded
 constexpr int64_t kRewriteUs = 30'000'000;  // when only a number or a text has changed
 constexpr int64_t kProgressEveryS = 30;     // for a capture without its own period
+
+// Runs until something fails. The next call reads the log again, because we do not know which
+// records have arrived.
+Status ReportUntilFailure(const std::stop_token& stop, const AgentConfig& config,
+                          const std::function<std::vector<Report>()>& look) {
+  LogClient log(config, "agent/" + config.name, client::Millis(3'000));
+  RETURN_IF_ERROR(log.Connect());
+  std::map<std::string, ReportDiary> diaries;  // by source
+  do {
+    std::vector<v1::Draft> drafts;
+    for (const Report& report : look()) {
+      const std::string& source = report.source;
+      if (source.empty()) continue;
+      if (!diaries.contains(source)) {
+        ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, TroubleItem(source)));
+        diaries.try_emplace(source, source, recorded.value_or(""));
+      }
+      std::ranges::move(diaries.at(source).Look(report, WallUs()), std::back_inserter(drafts));
+    }
+    if (!drafts.empty()) RETURN_IF_ERROR(log.Append(std::move(drafts)));
+  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
+  return {};
+}
 
 }  // namespace
 
@@ -64,46 +79,17 @@ std::vector<v1::Draft> ReportDiary::Look(const Report& report, int64_t now_us) {
   if (trouble == recorded_ || (!begins_or_ends && now_us - trouble_written_us_ < kRewriteUs)) {
     return drafts;
   }
-  drafts.push_back(MakeDraft(trouble.empty() ? v1::RECORD_KIND_DELETE : v1::RECORD_KIND_PUT,
-                             kNoPackage, TroubleItem(report.source), trouble));
+  const std::string item = TroubleItem(report.source);
+  drafts.push_back(trouble.empty() ? DeleteDraft(item) : PutDraft(item, trouble));
   recorded_ = std::move(trouble);
   trouble_written_us_ = now_us;
   return drafts;
 }
 
-namespace {
-
-// Runs until something fails. The next call reads the log again, because we do not know which
-// records have arrived.
-Status ReportUntilFailure(const LogClient::Options& options,
-                          const std::function<std::vector<Report>()>& look,
-                          const std::stop_token& stop) {
-  LogClient log(options);
-  RETURN_IF_ERROR(log.Connect());
-  std::map<std::string, ReportDiary> diaries;  // by source
+void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
+                 const std::function<std::vector<Report>()>& look) {
   do {
-    std::vector<v1::Draft> drafts;
-    for (const Report& report : look()) {
-      if (report.source.empty()) continue;
-      auto diary = diaries.find(report.source);
-      if (diary == diaries.end()) {
-        ASSIGN_OR_RETURN(const std::optional<std::string> recorded,
-                         log.Get(kNoPackage, TroubleItem(report.source)));
-        diary = diaries.try_emplace(report.source, report.source, recorded.value_or("")).first;
-      }
-      std::ranges::move(diary->second.Look(report, WallUs()), std::back_inserter(drafts));
-    }
-    if (!drafts.empty()) RETURN_IF_ERROR(log.Append(std::move(drafts)));
-  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
-  return {};
-}
-
-}  // namespace
-
-void ReportToLog(const LogClient::Options& options,
-                 const std::function<std::vector<Report>()>& look, const std::stop_token& stop) {
-  do {
-    const Status ended = ReportUntilFailure(options, look, stop);
+    const Status ended = ReportUntilFailure(stop, config, look);
     if (!ended.ok()) spdlog::debug("the log does not take reports: {}", ended.ToString());
   } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
 }

@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
+#include "kembar/v1/log.pb.h"
 #include "tools/agent/component.h"
-#include "tools/agent/postgres/log_client.h"
 
 namespace kembar::agent {
 
@@ -39,7 +39,7 @@ class ReportDiary {
 };
 
 // Calls `look` every second until `stop`, and writes its reports to the log.
-void ReportToLog(const LogClient::Options& options,
-                 const std::function<std::vector<Report>()>& look, const std::stop_token& stop);
+void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
+                 const std::function<std::vector<Report>()>& look);
 
 }  // namespace kembar::agent

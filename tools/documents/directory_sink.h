@@ -62,6 +62,7 @@ Result<Standing> TakeOver(const std::string& dir, uint64_t newest, client::Milli
 struct DirectorySinkOptions {
   std::string dir;
   DeletionLimit mass_delete;
+  bool operator==(const DirectorySinkOptions&) const = default;
 };
 
 struct DirectorySinkStatus {

@@ -54,6 +54,7 @@ struct DeletionLimit {
   bool IsExceeded(uint64_t lost, uint64_t all) const {
     return lost >= min && lost * 100 > all * percent;
   }
+  bool operator==(const DeletionLimit&) const = default;
 };
 
 // Watches one file that may have changed, until it is stable.

@@ -41,6 +41,7 @@ struct SourceOptions {
   uint64_t audit_limit = uint64_t{32} << 20;  // bytes a second that it reads; 0: no limit
 
   std::string Source() const { return std::string(kDocumentsSources) + name; }
+  bool operator==(const SourceOptions&) const = default;
 };
 
 struct SourceStatus {

@@ -100,8 +100,11 @@ TEST(AgentConfig, DirectorySinkBesideTheSink) {
             std::string::npos);
   EXPECT_NE(Error(text + "lag_critical_s = 5\n").find("documents_sink.lag_critical_s"),
             std::string::npos);
-  EXPECT_TRUE(SameSection("[sink]", *config, *ParseConfig(kSink, "a.toml")));
-  EXPECT_FALSE(SameSection("[documents_sink]", *config, *ParseConfig(kSink, "a.toml")));
+  // A reload restarts only the components whose sections differ.
+  EXPECT_TRUE(config->sink == ParseConfig(kSink, "a.toml")->sink);
+  EXPECT_FALSE(config->documents_sink == ParseConfig(kSink, "a.toml")->documents_sink);
+  EXPECT_FALSE(config->documents_sink ==
+               ParseConfig(text + "mass_delete_min = 5\n", "a.toml")->documents_sink);
 }
 
 TEST(AgentConfig, IsDocumentedKeyByKey) {

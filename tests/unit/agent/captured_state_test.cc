@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// captured_state_test.cc — what the agent remembers of the log: equal rows, wide rows, pending
-// tables.
+// captured_state_test.cc — what the agent remembers of the log: wide rows, pending tables.
 #include "tools/agent/postgres/captured_state.h"
 
 #include <gtest/gtest.h>
@@ -8,21 +7,16 @@
 namespace kembar::agent {
 namespace {
 
-const TableName kTable{"public", "log"};
-
-TEST(Multiset, CountsEqualRows) {
-  Multiset rows;
-  const Digest a = Sha256({"a"});
-  EXPECT_EQ(rows.Remove(kTable, a), 0u);
-  EXPECT_EQ(rows.Add(kTable, a), 1u);
-  EXPECT_EQ(rows.Add(kTable, a), 2u);
-  EXPECT_EQ(rows.Remove(kTable, a), 2u);
-  EXPECT_EQ(rows.Remove(kTable, a), 1u);
-  rows.AtLeast(kTable, a, 5);
-  rows.AtLeast(kTable, a, 3);
-  EXPECT_EQ(rows.Remove(kTable, a), 5u);
-  rows.Clear(kTable);
-  EXPECT_EQ(rows.Remove(kTable, a), 0u);
+TEST(CapturedState, APendingTableIsRecordedOnceWithoutItsStorage) {
+  const capture::Mapping mapping;
+  CapturedState state(&mapping);
+  const TableShape table{.name = {"public", "log"}, .root = {"public", "log"}, .storage = "1/1"};
+  EXPECT_TRUE(state.Record(table));
+  EXPECT_FALSE(state.Record(table));
+  EXPECT_TRUE(state.MarkPending(table));
+  EXPECT_FALSE(state.MarkPending(table));
+  EXPECT_TRUE(state.pending.contains(table.name));
+  EXPECT_EQ(state.tables.at(table.name).storage, "");
 }
 
 TEST(WideRows, KeepsTheNewestWithinItsBytes) {

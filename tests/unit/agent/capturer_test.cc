@@ -75,23 +75,17 @@ class FakeHost : public CaptureHost {
                      }));
     return std::optional<std::string>(std::move(whole));
   }
-  Status VisitRows(const TableName& table, const EachRow& each) override {
+  Status List(restore::ItemQuery query, const restore::LogReader::EachVersion& each) override {
     const auto before = held;
     for (const auto& [id, payload] : before) {
       const size_t blank = id.find(' ');
-      if (!id.substr(blank + 1).starts_with(RowPrefix(table))) continue;
-      RETURN_IF_ERROR(each(id.substr(0, blank), id.substr(blank + 1)));
+      const restore::Version version{.package = id.substr(0, blank),
+                                     .item = id.substr(blank + 1),
+                                     .payload = query.with_payload ? payload : ""};
+      if (!query.package.empty() && query.package != version.package) continue;
+      if (version.item.starts_with(query.item_prefix)) RETURN_IF_ERROR(each(version));
     }
     return {};
-  }
-  Result<std::map<std::string, std::string>> PackageRows(const std::string& package) override {
-    std::map<std::string, std::string> rows;
-    for (const auto& [id, payload] : held) {
-      if (id.starts_with(package + " row/")) {
-        rows[id.substr(package.size() + 1)] = payload;
-      }
-    }
-    return rows;
   }
   Result<std::optional<TableShape>> VisibleShape(uint32_t) override { return visible; }
 
@@ -103,7 +97,7 @@ class FakeHost : public CaptureHost {
 
 class CapturerTest : public ::testing::Test {
  protected:
-  CapturerTest() : mapping_(*capture::Mapping::Parse(kMapping, "mapping.toml")), state_(&mapping_) {
+  CapturerTest() {
     Shape({"public", "paket"}, {"id", "nama", "pagu"}, {"id"});
     Shape({"public", "peserta"}, {"id", "pkt_id", "ket"}, {"id"});
     Shape({"public", "log"}, {"a", "b"}, {});
@@ -122,10 +116,8 @@ class CapturerTest : public ::testing::Test {
 
   // As the next session would: with what the log holds.
   void Restart(Marker marker) {
-    CapturerOptions options{.source = "postgres/db", .records_max = records_max_};
-    options.captures = [](const TableName& table) { return table.schema != "secret"; };
-    capturer_ = std::make_unique<Capturer>(options, &mapping_, &state_, &host_);
-    capturer_->StartAfter(marker);
+    batches_.emplace(config_, &host_).ended = marker;
+    capturer_.emplace(config_, &state_, &*batches_, &host_, &counts_);
     Feed(pg::Relation(kPaket, "public", "paket", {{"id", true}, {"nama"}, {"pagu"}}));
     Feed(pg::Relation(kPeserta, "public", "peserta", {{"id", true}, {"pkt_id"}, {"ket"}}));
     Feed(pg::Relation(kLog, "public", "log", {{"a"}, {"b"}}, 'f'));
@@ -162,11 +154,14 @@ class CapturerTest : public ::testing::Test {
     return KeylessRowItem({"public", "log"}, Sha256({payload}), static_cast<uint64_t>(n));
   }
 
-  const capture::Mapping mapping_;
-  CapturedState state_;
+  PostgresConfig config_{.name = "db",
+                         .exclude = {"secret.*"},
+                         .mapping = *capture::Mapping::Parse(kMapping, "mapping.toml")};
+  CapturedState state_{&config_.mapping};
   FakeHost host_;
-  size_t records_max_ = 4'096;
-  std::unique_ptr<Capturer> capturer_;
+  CaptureCounts counts_;
+  std::optional<BatchWriter> batches_;
+  std::optional<Capturer> capturer_;
 };
 
 TEST_F(CapturerTest, ATransactionIsOneBatchThatEndsWithItsMarker) {
@@ -230,18 +225,19 @@ TEST_F(CapturerTest, RowsBelowARowThatMovesFollowIt) {
 TEST_F(CapturerTest, AServerWithoutTheLastTransactionHasAnotherHistory) {
   const Marker marker{.lsn = 1'008, .xid = 1'000, .last = true};
   const auto next = [] { return *postgres::DecodePgMessage(pg::Begin(2'000, 2'000)); };
-  capturer_->StartAfter(marker, true);
+  Restart(marker);
+  capturer_->ExpectResent();
   Transaction(1'000, {pg::Insert(kPeserta, {"7", "1", "x"})});
   EXPECT_TRUE(capturer_->Handle(next()).ok());
-  Restart({});
-  capturer_->StartAfter(marker, true);
+  Restart(marker);
+  capturer_->ExpectResent();
   Transaction(1'002, {pg::Insert(kPeserta, {"7", "1", "x"})});
   EXPECT_EQ(capturer_->Handle(next()).code(), Code::kDiverged);
-  Restart({});
-  capturer_->StartAfter({.lsn = 2'000, .xid = 1'999, .changes = 3, .last = false}, true);
+  Restart({.lsn = 2'000, .xid = 1'999, .changes = 3, .last = false});
+  capturer_->ExpectResent();
   EXPECT_EQ(capturer_->Handle(next()).code(), Code::kDiverged);
-  Restart({});
-  capturer_->StartAfter({.lsn = 2'000, .xid = 2'000, .changes = 3, .last = false}, true);
+  Restart({.lsn = 2'000, .xid = 2'000, .changes = 3, .last = false});
+  capturer_->ExpectResent();
   EXPECT_TRUE(capturer_->Handle(next()).ok());
 }
 
@@ -277,9 +273,8 @@ TEST_F(CapturerTest, AChangeThatMakesNoSenseCostsItsTableAReconciliation) {
 
 TEST_F(CapturerTest, RowsOfNoPackageAreCounted) {
   Transaction(1'000, {pg::Insert(kPeserta, {"7", {}, "x"}), pg::Insert(kLog, {"1", "2"})});
-  const Capturer::Counts counts = capturer_->TakeCounts();
-  EXPECT_EQ(counts.unmapped.at({"public", "peserta"}), 1u);
-  EXPECT_EQ(counts.unmapped.at({"public", "log"}), 1u);
+  EXPECT_EQ(counts_.unmapped.at({"public", "peserta"}), 1u);
+  EXPECT_EQ(counts_.unmapped.at({"public", "log"}), 1u);
 }
 
 TEST_F(CapturerTest, UnchangedValuesComeFromTheTransactionTheCacheOrTheLog) {
@@ -297,6 +292,14 @@ TEST_F(CapturerTest, UnchangedValuesComeFromTheTransactionTheCacheOrTheLog) {
             R"({"id":"7","pkt_id":"4","ket":")" + wide + "\"}");
 }
 
+TEST_F(CapturerTest, AnUnchangedValueThatIsNotCachedComesFromTheOpenBatch) {
+  Transaction(1'000, {pg::Insert(kPeserta, {"7", "1", "old"}),
+                      pg::Update(kPeserta, 0, {}, {"7", "1", "new"}),
+                      pg::Update(kPeserta, 0, {}, {"7", "2", pg::kUnchanged})});
+  EXPECT_EQ(host_.payloads_asked, 0);
+  EXPECT_EQ(Payload("paket/2 row/public.peserta/7"), R"({"id":"7","pkt_id":"2","ket":"new"})");
+}
+
 TEST_F(CapturerTest, AnUnchangedValueMovesAlongWithAChangedKey) {
   const std::string wide(3'000, 'w');
   Transaction(1'000, {pg::Insert(kPeserta, {"7", "1", wide})});
@@ -308,7 +311,7 @@ TEST_F(CapturerTest, AnUnchangedValueMovesAlongWithAChangedKey) {
 
 TEST_F(CapturerTest, WhatTheLogLacksIsLeftToAReconciliation) {
   Transaction(1'000, {pg::Update(kPeserta, 0, {}, {"7", "3", pg::kUnchanged})});
-  EXPECT_EQ(capturer_->TakeCounts().incomplete, 1u);
+  EXPECT_EQ(counts_.incomplete, 1u);
   EXPECT_EQ(state_.pending, (std::set<TableName>{{"public", "peserta"}}));
   EXPECT_THAT(Lines(host_.batches[0]), ElementsAre("put - table/public.peserta"));
   EXPECT_EQ(capture::DecodeTable(Payload("- table/public.peserta"))->storage, "");
@@ -325,6 +328,10 @@ TEST_F(CapturerTest, EqualRowsWithoutKeyAreNumbered) {
               ElementsAre("delete - " + Keyless(row, 2), "put - " + Keyless(other, 1)));
   Transaction(3'000, {pg::Delete(kLog, 'O', {"1", "x"})});
   EXPECT_THAT(Lines(host_.batches[2]), ElementsAre("delete - " + Keyless(row, 1)));
+  // The row no longer counts: one more delete finds nothing, and the next insert is number 1.
+  Transaction(4'000, {pg::Delete(kLog, 'O', {"1", "x"}), pg::Insert(kLog, {"1", "x"})});
+  EXPECT_THAT(Lines(host_.batches[3]),
+              ElementsAre("put - table/public.log", "put - " + Keyless(row, 1)));
 }
 
 TEST_F(CapturerTest, TruncateDeletesWhatTheLogAndTheTransactionHold) {
@@ -343,7 +350,7 @@ TEST_F(CapturerTest, TruncateDeletesWhatTheLogAndTheTransactionHold) {
 }
 
 TEST_F(CapturerTest, ALargeTransactionIsCutAndResumedExactly) {
-  records_max_ = 4;
+  config_.transaction_records_max = 4;
   Restart({});
   std::vector<std::string> changes;
   for (int i = 0; i < 8; ++i) {
@@ -384,8 +391,8 @@ TEST_F(CapturerTest, ATruncateThatTakesSeveralBatchesIsResumedWithWhatIsLeft) {
     Transaction(100 + 10 * static_cast<uint64_t>(i),
                 {pg::Insert(kPeserta, {std::to_string(i), "1", "x"})});
   }
-  records_max_ = 4;
-  Restart(capturer_->marker());
+  config_.transaction_records_max = 4;
+  Restart(batches_->ended);
   host_.batches.clear();
   Transaction(1'000, {pg::Truncate({kPeserta}), pg::Insert(kPeserta, {"9", "1", "x"})});
   ASSERT_THAT(host_.batches, SizeIs(3));

@@ -15,9 +15,15 @@ using ::testing::SizeIs;
 constexpr int64_t kAuditNow = int64_t{1'795'539'600} * 1'000'000;
 constexpr int64_t kDay = int64_t{86'400} * 1'000'000;
 
+std::vector<Alarm> AlarmsOf(const documents::SourceStatus& status,
+                            const documents::SourceOptions& options) {
+  MetricsPage page;
+  return ReportOf(status, options, kAuditNow, &page).alarms;
+}
+
 std::string Metrics(const documents::SourceStatus& status) {
   MetricsPage page;
-  AddDocumentsMetrics(status, {}, kAuditNow, &page);
+  ReportOf(status, {}, kAuditNow, &page);
   return page.Text();
 }
 
@@ -27,36 +33,36 @@ TEST(DocumentsAlarmsTest, DifferencesAreCriticalAndLateAuditsAWarning) {
   documents::SourceStatus status;
   status.source = "documents/uji";
   status.started_us = kAuditNow - 60'000'000;
-  EXPECT_THAT(DocumentsAlarms(status, options, kAuditNow), IsEmpty()) << "none yet: it may be new";
+  EXPECT_THAT(AlarmsOf(status, options), IsEmpty()) << "none yet: it may be new";
   status.started_us = kAuditNow - 3 * kDay;
   status.caught_up_us = kAuditNow;
-  const std::vector<Alarm> never = DocumentsAlarms(status, options, kAuditNow);
+  const std::vector<Alarm> never = AlarmsOf(status, options);
   ASSERT_THAT(never, SizeIs(1));
   EXPECT_THAT(AlarmText(never[0]), HasSubstr("no audit for 259200 s"));
   status.audit_us = kAuditNow - kDay;
-  EXPECT_THAT(DocumentsAlarms(status, options, kAuditNow), IsEmpty());
+  EXPECT_THAT(AlarmsOf(status, options), IsEmpty());
   status.audit_us = kAuditNow - 3 * kDay;
   status.audit_differences = 2;
-  const std::vector<Alarm> alarms = DocumentsAlarms(status, options, kAuditNow);
+  const std::vector<Alarm> alarms = AlarmsOf(status, options);
   ASSERT_THAT(alarms, SizeIs(2));
   EXPECT_EQ(SeverityOf(alarms[0]), Severity::kCritical);
   EXPECT_THAT(AlarmText(alarms[0]), HasSubstr("found 2 differences"));
   EXPECT_EQ(SeverityOf(alarms[1]), Severity::kWarning);
   EXPECT_THAT(AlarmText(alarms[1]), HasSubstr("no audit for 259200 s"));
   options.audit_every_s = 0;
-  EXPECT_THAT(DocumentsAlarms(status, options, kAuditNow), SizeIs(1));
+  EXPECT_THAT(AlarmsOf(status, options), SizeIs(1));
 }
 
 TEST(DocumentsAlarmsTest, WhatNeverWasIsAsOldAsTheProcess) {
   documents::SourceOptions options;
   documents::SourceStatus status;
   status.started_us = kAuditNow - 300'000'000;
-  std::vector<Alarm> alarms = DocumentsAlarms(status, options, kAuditNow);
+  std::vector<Alarm> alarms = AlarmsOf(status, options);
   ASSERT_THAT(alarms, SizeIs(1));
   EXPECT_EQ(SeverityOf(alarms[0]), Severity::kWarning);
   EXPECT_THAT(AlarmText(alarms[0]), HasSubstr("behind the source for 300 s"));
   status.started_us = kAuditNow - int64_t{3'600} * 1'000'000;
-  alarms = DocumentsAlarms(status, options, kAuditNow);
+  alarms = AlarmsOf(status, options);
   ASSERT_THAT(alarms, SizeIs(2));
   EXPECT_EQ(SeverityOf(alarms[0]), Severity::kCritical);
   EXPECT_EQ(SeverityOf(alarms[1]), Severity::kCritical);
@@ -69,9 +75,9 @@ TEST(DocumentsAlarmsTest, WhatNeedsAnOperatorIsCriticalAlways) {
   documents::SourceStatus status;
   status.started_us = status.caught_up_us = kAuditNow;
   status.trouble = "no node answers";
-  EXPECT_EQ(SeverityOf(DocumentsAlarms(status, options, kAuditNow).at(0)), Severity::kWarning);
+  EXPECT_EQ(SeverityOf(AlarmsOf(status, options).at(0)), Severity::kWarning);
   status.needs_operator = true;
-  EXPECT_EQ(SeverityOf(DocumentsAlarms(status, options, kAuditNow).at(0)), Severity::kCritical);
+  EXPECT_EQ(SeverityOf(AlarmsOf(status, options).at(0)), Severity::kCritical);
 }
 
 TEST(DocumentsAlarmsTest, RecordsThatCannotBeReadAreTold) {
@@ -80,7 +86,7 @@ TEST(DocumentsAlarmsTest, RecordsThatCannotBeReadAreTold) {
   documents::SourceStatus status;
   status.started_us = status.caught_up_us = kAuditNow;
   status.unreadable_records = 1;
-  const std::vector<Alarm> alarms = DocumentsAlarms(status, options, kAuditNow);
+  const std::vector<Alarm> alarms = AlarmsOf(status, options);
   ASSERT_THAT(alarms, SizeIs(1));
   EXPECT_EQ(SeverityOf(alarms[0]), Severity::kWarning);
   EXPECT_THAT(AlarmText(alarms[0]), HasSubstr("1 records of documents could not be read"));

@@ -21,9 +21,14 @@ SinkStatus Level() {
           .level_us = kNow - 500'000};
 }
 
+std::vector<Alarm> SinkAlarms(const SinkStatus& status, const SinkConfig& config, int64_t now_us) {
+  MetricsPage page;
+  return ReportOf(status, config, now_us, &page).alarms;
+}
+
 std::string Metrics(const SinkStatus& status) {
   MetricsPage page;
-  AddSinkMetrics(status, {}, kNow, &page);
+  ReportOf(status, {}, kNow, &page);
   return page.Text();
 }
 

@@ -269,7 +269,8 @@ std::vector<Alarm> OfDocuments(const std::function<void(documents::SourceStatus*
   documents::SourceStatus status;
   status.started_us = status.caught_up_us = status.canary_us = status.audit_us = kNow;
   cause(&status);
-  return agent::DocumentsAlarms(status, {}, kNow);
+  MetricsPage page;
+  return agent::ReportOf(status, {}, kNow, &page).alarms;
 }
 
 std::vector<Alarm> OfPostgres(const std::function<void(agent::SourceStats*)>& cause) {
@@ -281,7 +282,8 @@ std::vector<Alarm> OfPostgres(const std::function<void(agent::SourceStats*)>& ca
   agent::PostgresConfig config;
   config.retained_wal_warn_bytes = 100;
   config.retained_wal_critical_bytes = 200;
-  return agent::Alarms(stats, config, kNow);
+  MetricsPage page;
+  return agent::ReportOf(stats, config, kNow, &page).alarms;
 }
 
 std::vector<Alarm> OfSink(const std::function<void(restore::SinkStatus*)>& cause) {
@@ -290,7 +292,8 @@ std::vector<Alarm> OfSink(const std::function<void(restore::SinkStatus*)>& cause
   status.applied_index = status.newest_index = 9;
   status.applied_time_us = status.newest_time_us = status.level_us = kNow;
   cause(&status);
-  return agent::SinkAlarms(status, {}, kNow);
+  MetricsPage page;
+  return agent::ReportOf(status, {}, kNow, &page).alarms;
 }
 
 std::vector<Alarm> OfDocumentsSink(
@@ -299,7 +302,8 @@ std::vector<Alarm> OfDocumentsSink(
   status.state = "following";
   status.level_us = kNow;
   cause(&status);
-  return agent::SinkAlarms(status, {}, kNow);
+  MetricsPage page;
+  return agent::ReportOf(status, {}, kNow, &page).alarms;
 }
 
 constexpr int64_t Ago(int64_t seconds) { return kNow - seconds * 1'000'000; }
@@ -329,8 +333,8 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kDocumentRecordsUnreadable,
        OfDocuments([](auto* s) { s->unreadable_records = 1; })},
       {Condition::kUnwatched, OfDocuments([](auto* s) { s->unwatched = 1; })},
-      {Condition::kWalFillsDisk, OfPostgres([](auto* s) { s->retained_wal_bytes = 200; })},
-      {Condition::kWalKept, OfPostgres([](auto* s) { s->retained_wal_bytes = 100; })},
+      {Condition::kWalFillsDisk, OfPostgres([](auto* s) { s->slot.retained_bytes = 200; })},
+      {Condition::kWalKept, OfPostgres([](auto* s) { s->slot.retained_bytes = 100; })},
       {Condition::kHistoryGap, OfPostgres([](auto* s) { s->slots_lost = 1; })},
       {Condition::kAuditDifferences, OfPostgres([](auto* s) { s->audit_differences = 1; })},
       {Condition::kAuditLate, OfPostgres([](auto* s) { s->audit_us = Ago(200'000); })},
@@ -363,7 +367,7 @@ void ExpectFromAgent(const ConditionInfo& info, const std::vector<Alarm>& alarms
   EXPECT_EQ(health.status, info.severity == Severity::kCritical ? 503 : 200);
   EXPECT_THAT(health.body, HasSubstr(severity + ": " + AlarmText(alarms[0]) + "\n"));
   MetricsPage metrics;
-  agent::SourceMetrics("", "x", kNow, &metrics).Alarms(alarms);
+  agent::SourceMetrics{"", "x", kNow, &metrics}.Health({.alarms = alarms}, {});
   EXPECT_THAT(metrics.Text(), HasSubstr("severity=\"" + severity + "\"} 1\n"));
 }
 

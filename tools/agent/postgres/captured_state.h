@@ -6,7 +6,6 @@
 // changes only together with records that are passed to the log. Thread-safety: none.
 #pragma once
 
-#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -15,7 +14,6 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
-#include "tools/capture/facts.h"
 #include "tools/capture/mapping.h"
 
 namespace kembar::agent {
@@ -24,41 +22,12 @@ using capture::Lsn;
 using capture::Marker;
 using capture::TableShape;
 
-inline const TableName kCanaryTable{"kembar", "canary"};
-
 struct DigestHash {
   size_t operator()(const Digest& digest) const { return ReadBigEndian64(AsBytes(digest)); }
 };
 
-// Counts equal rows in the tables that have no key.
-class Multiset {
- public:
-  // Returns the new count.
-  uint64_t Add(const TableName& table, const Digest& row) { return ++counts_[table][row]; }
-  // Returns the previous count; 0: there was no such row.
-  uint64_t Remove(const TableName& table, const Digest& row) {
-    auto& rows = counts_[table];
-    const uint64_t before = rows[row];
-    if (before > 1) {
-      rows[row] = before - 1;
-    } else {
-      rows.erase(row);
-    }
-    return before;
-  }
-  void AtLeast(const TableName& table, const Digest& row, uint64_t count) {
-    uint64_t& known = counts_[table][row];
-    known = std::max(known, count);
-  }
-  void Clear(const TableName& table) { counts_.erase(table); }
-  // Forgets all rows for which `keep` returns false.
-  void Keep(const TableName& table, const auto& keep) {
-    std::erase_if(counts_[table], [&](const auto& row) { return !keep(row.first); });
-  }
-
- private:
-  std::map<TableName, std::unordered_map<Digest, uint64_t, DigestHash>> counts_;
-};
+// How often each row occurs in a table that has no key, by the digest of its payload.
+using RowCounts = std::unordered_map<Digest, uint64_t, DigestHash>;
 
 // A cache of the newest payloads of wide rows. The server does not send a large value (TOAST) again
 // if an update did not change it, so the agent looks here. The cache has two halves: when the newer
@@ -99,7 +68,7 @@ struct CapturedState {
   explicit CapturedState(const capture::Mapping* mapping) : packages(mapping) {}
 
   capture::PackageIndex packages;
-  Multiset keyless;
+  std::map<TableName, RowCounts> keyless;
   WideRows wide;
   std::map<TableName, TableShape> tables;  // as recorded by table/ items
   std::set<TableName> pending;             // to be reconciled
@@ -110,6 +79,12 @@ struct CapturedState {
     if (known == table) return false;
     known = table;
     return true;
+  }
+  // Notes that the log may lack rows of the table until it is reconciled. Returns as Record does.
+  bool MarkPending(TableShape table) {
+    pending.insert(table.name);
+    table.storage.clear();
+    return Record(table);
   }
 };
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// capturer.cc — see capturer.h: transactions, relations, batches. The changes of rows are in
-// capturer_rows.cc.
+// capturer.cc — see capturer.h.
 #include "tools/agent/postgres/capturer.h"
 
 #include <algorithm>
+#include <utility>
 
-#include "replicator/log/record.h"
-#include "replicator/schema/items.h"
+#include "replicator/schema/limits.h"
 #include "tools/capture/parts.h"
+#include "tools/client/follower.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -15,6 +15,7 @@ namespace {
 
 using postgres::RelationColumn;
 using postgres::RelationMessage;
+using postgres::TupleValue;
 
 // Whether the columns that identify a row in the stream are those of `key`.
 bool SameKey(const std::vector<std::string>& key, const RelationMessage& relation) {
@@ -23,7 +24,7 @@ bool SameKey(const std::vector<std::string>& key, const RelationMessage& relatio
   for (const RelationColumn& column : relation.columns) {
     if (!column.key) continue;
     ++flagged;
-    if (std::find(key.begin(), key.end(), column.name) == key.end()) return false;
+    if (std::ranges::find(key, column.name) == key.end()) return false;
   }
   return flagged == key.size();
 }
@@ -43,110 +44,175 @@ TableShape ShapeFrom(const RelationMessage& relation, const TableShape* base) {
   return shape;
 }
 
+// A value that the server did not send again becomes NULL.
+std::vector<capture::ValueView> ValuesOf(const postgres::Tuple& row) {
+  std::vector<capture::ValueView> values(row.size());
+  for (size_t i = 0; i < row.size(); ++i) {
+    if (row[i].kind == TupleValue::Kind::kText) values[i] = row[i].text;
+  }
+  return values;
+}
+
+// Only Capturer::OnChange sees this error.
+Status Unusable() { return {Code::kCorrupt, "the change cannot be recorded"}; }
+
 }  // namespace
 
-Capturer::Capturer(CapturerOptions options, const capture::Mapping* mapping, CapturedState* state,
-                   CaptureHost* host)
-    : options_(std::move(options)),
-      mapping_(mapping),
-      state_(state),
-      host_(host),
-      batch_(options_) {}
+v1::Draft PutDraft(const std::string& item, std::string payload,
+                   const capture::Placement& placement) {
+  v1::Draft draft =
+      client::MakeDraft(v1::RECORD_KIND_PUT, placement.package, item, std::move(payload));
+  draft.set_title(placement.title);
+  draft.set_value(placement.value);
+  draft.set_unit(placement.unit);
+  *draft.mutable_documents() = {placement.documents.begin(), placement.documents.end()};
+  return draft;
+}
+
+v1::Draft DeleteDraft(const std::string& item, const std::string& package) {
+  return client::MakeDraft(v1::RECORD_KIND_DELETE, package, item, {});
+}
+
+v1::Draft TableDraft(const TableShape& table) {
+  return PutDraft(TableItem(table.name), capture::EncodeTable(table));
+}
+
+v1::Draft MarkerDraft(const std::string& source, const Marker& marker) {
+  return PutDraft(TransactionItem(source, marker.last), capture::EncodeMarker(marker));
+}
+
+void BatchWriter::Add(v1::Draft draft) {
+  open.bytes += draft.payload().size() + draft.item().size();
+  open.drafts.push_back(std::move(draft));
+}
+
+Status BatchWriter::AddParts(std::string_view payload) {
+  if (payload.size() <= kPayloadBytesMax) return {};
+  RETURN_IF_ERROR(capture::WriteParts(payload, [this](const std::string& item, std::string part) {
+    RETURN_IF_ERROR(MakeRoom());
+    Add(PutDraft(item, std::move(part)));
+    return Status::Ok();
+  }));
+  // The batch counts as full, so that the next change finds the whole payload in the log.
+  open.bytes = std::max<size_t>(open.bytes, config_.transaction_bytes_max);
+  return {};
+}
+
+Status BatchWriter::AddChange(v1::Draft draft) {
+  RETURN_IF_ERROR(MakeRoom());
+  RETURN_IF_ERROR(AddParts(draft.payload()));
+  draft.set_payload(capture::StoredPayload(std::move(*draft.mutable_payload())));
+  Add(std::move(draft));
+  ++open.marker.changes;
+  return {};
+}
+
+Status BatchWriter::End(bool last) {
+  open.marker.last = last;
+  ended = open.marker;
+  ++open.marker.part;
+  return EndAside();
+}
+
+Status BatchWriter::EndAside() {
+  Add(MarkerDraft(config_.Source(), ended));
+  Batch batch = std::exchange(open, {.marker = open.marker});
+  batch.marker = ended;
+  return host_->Emit(std::move(batch));
+}
 
 Status Capturer::Handle(const postgres::PgMessage& message) {
-  if (const auto* begin = std::get_if<postgres::BeginMessage>(&message)) {
-    if (in_transaction_) return Status(Code::kCorrupt, "a transaction begins inside another");
-    return OnBegin(*begin);
+  if (const auto* begin = std::get_if<postgres::BeginMessage>(&message)) return OnBegin(*begin);
+  if (const auto* relation = std::get_if<RelationMessage>(&message)) {
+    OnRelation(*relation);
+    return {};
   }
-  if (const auto* relation = std::get_if<RelationMessage>(&message)) return OnRelation(*relation);
-  if (std::holds_alternative<postgres::OtherMessage>(message)) return Status::Ok();
-  if (!in_transaction_) return Status(Code::kCorrupt, "a change is outside of a transaction");
+  if (std::holds_alternative<postgres::OtherMessage>(message)) return {};
+  if (!in_transaction_) return {Code::kCorrupt, "a change is outside of a transaction"};
   if (const auto* commit = std::get_if<postgres::CommitMessage>(&message)) return OnCommit(*commit);
-  if (skipping_) return Status::Ok();
-  if (const auto* truncate = std::get_if<postgres::TruncateMessage>(&message)) {
-    return OnTruncate(*truncate);
-  }
+  // If a batch ends in the middle of this change, its marker does not count the change. So a
+  // session that resumes there makes the whole change again.
+  current_.changes = changes_++;
+  if (skipping_ || changes_ <= skip_changes_) return {};
   if (const auto* insert = std::get_if<postgres::InsertMessage>(&message)) {
-    return WithoutOddOnes(insert->relation, OnInsert(*insert));
+    return OnChange(insert->relation, message);
   }
   if (const auto* update = std::get_if<postgres::UpdateMessage>(&message)) {
-    return WithoutOddOnes(update->relation, OnUpdate(*update));
+    return OnChange(update->relation, message);
   }
-  const auto& gone = std::get<postgres::DeleteMessage>(message);
-  return WithoutOddOnes(gone.relation, OnDelete(gone));
+  if (const auto* gone = std::get_if<postgres::DeleteMessage>(&message)) {
+    return OnChange(gone->relation, message);
+  }
+  for (const uint32_t id : std::get<postgres::TruncateMessage>(message).relations) {
+    RETURN_IF_ERROR(OnChange(id, message));
+  }
+  return {};
 }
 
-// A malformed change must not stop the following ones. Its table is reconciled instead.
-Status Capturer::WithoutOddOnes(uint32_t id, const Status& status) {
-  const auto relation = relations_.find(id);
-  const bool checked = relation != relations_.end() && relation->second.checked;
-  return checked && status.code() == Code::kCorrupt ? MissingBefore(relation->second) : status;
-}
-
-Status Capturer::VerifyResent() {
-  if (!verify_) return Status::Ok();
-  verify_ = false;
-  if (marker_.last && resent_xid_ == marker_.xid && resent_end_ == marker_.lsn) return Status::Ok();
-  return Status(Code::kDiverged,
-                "the server does not have transaction " + std::to_string(marker_.xid) + " at " +
-                    capture::FormatLsn(marker_.lsn) + ", which the log holds",
-                "was the server restored from an old copy?");
+Status Capturer::VerifyResent() const {
+  if (!expects_resent_) return {};
+  return {Code::kDiverged,
+          "the server does not have transaction " + std::to_string(batches_->ended.xid) + " at " +
+              capture::FormatLsn(batches_->ended.lsn) + ", which the log holds",
+          "was the server restored from an old copy?"};
 }
 
 Status Capturer::OnBegin(const postgres::BeginMessage& begin) {
+  if (in_transaction_) return {Code::kCorrupt, "a transaction begins inside another"};
   in_transaction_ = true;
-  change_ = 0;
-  skip_changes_ = 0;
+  changes_ = skip_changes_ = 0;
   // A transaction's end LSN is known only at its commit, so compare where its commit record begins.
   // That gives the same order. The marker of a part also holds this begin LSN.
-  skipping_ = begin.commit_lsn < marker_.lsn;
+  const Marker& logged = batches_->ended;
+  skipping_ = begin.commit_lsn < logged.lsn;
   current_ = {.lsn = begin.commit_lsn, .xid = begin.xid, .committed_us = begin.committed_us};
-  if (begin.commit_lsn == marker_.lsn && !marker_.last && marker_.xid == begin.xid) {
-    verify_ = false;
-    skip_changes_ = marker_.changes;
-    current_.changes = marker_.changes;
-    current_.part = marker_.part + 1;
+  if (begin.commit_lsn == logged.lsn && !logged.last && logged.xid == begin.xid) {
+    expects_resent_ = false;
+    skip_changes_ = logged.changes;
+    current_.part = logged.part + 1;
   }
   return skipping_ ? Status::Ok() : VerifyResent();
 }
 
 Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
   in_transaction_ = false;
-  handled_ = commit.end_lsn;
-  if (skipping_) {
-    resent_xid_ = current_.xid;
-    resent_end_ = commit.end_lsn;
-    return Status::Ok();
+  handled_ = current_.lsn = commit.end_lsn;
+  const Marker& logged = batches_->ended;
+  if (logged.last && logged.xid == current_.xid && logged.lsn == current_.lsn) {
+    expects_resent_ = false;
   }
-  if (batch_.drafts().empty() && current_.part == 1) return Status::Ok();  // nothing captured
-  ++counts_.transactions;
-  current_.lsn = commit.end_lsn;
-  current_.changes = change_;
-  return Flush(true);
+  if (batches_->open.drafts.empty() && current_.part == 1) return {};  // nothing was captured
+  ++counts_->transactions;
+  current_.changes = changes_;
+  return batches_->End(true);
 }
 
-Status Capturer::OnRelation(const RelationMessage& message) {
+void Capturer::OnRelation(const RelationMessage& message) {
   Relation& relation = relations_[message.id];
-  if (relation.checked && relation.message == message) return Status::Ok();
+  if (relation.checked && relation.message == message) return;
   // A changed column type may have rewritten rows, and the stream does not show that.
   const bool altered = relation.checked && relation.message.columns != message.columns;
-  relation = {.message = message, .altered = altered};
-  relation.captured = options_.captures(message.name);
+  relation = {.message = message, .altered = altered, .captured = Captures(config_, message.name)};
   for (const RelationColumn& column : message.columns) relation.columns.push_back(column.name);
-  return Status::Ok();
 }
 
-Result<Capturer::Relation*> Capturer::BeginChange(uint32_t id) {
+Status Capturer::OnChange(uint32_t id, const postgres::PgMessage& change) {
   const auto found = relations_.find(id);
   if (found == relations_.end()) {
-    return Status(Code::kCorrupt, "a change of relation " + std::to_string(id) +
-                                      ", which the server did not describe");
+    return {Code::kCorrupt,
+            "a change of relation " + std::to_string(id) + ", which the server did not describe"};
   }
-  if (++change_ <= skip_changes_ || !found->second.captured) return nullptr;
-  // Flush before a change and not after it, so that the last batch is never empty.
-  if (batch_.Full()) RETURN_IF_ERROR(FlushBeforeChange());
-  if (!found->second.checked) RETURN_IF_ERROR(Check(&found->second));
-  return &found->second;
+  Relation& relation = found->second;
+  if (!relation.captured) return {};
+  // End a full batch before a change and not after it, so that the last batch is never empty.
+  RETURN_IF_ERROR(batches_->MakeRoom());
+  if (!relation.checked) RETURN_IF_ERROR(Check(&relation));
+  Status status = WriteChange(relation, change);
+  if (status.code() != Code::kCorrupt) return status;
+  // An unusable change must not stop the following ones. Its table is reconciled instead.
+  ++counts_->incomplete;
+  MarkPending(relation.shape);
+  return {};
 }
 
 // Compares a relation with its table's record in the log. This happens at its first change that is
@@ -171,7 +237,7 @@ Status Capturer::Check(Relation* relation) {
   }
   relation->key.clear();
   for (const std::string& column : relation->shape.key) {
-    const auto at = std::find(relation->columns.begin(), relation->columns.end(), column);
+    const auto at = std::ranges::find(relation->columns, column);
     if (at == relation->columns.end()) {
       relation->key.clear();  // the key is outdated; the reconciliation corrects it
       break;
@@ -179,98 +245,179 @@ Status Capturer::Check(Relation* relation) {
     relation->key.push_back(static_cast<size_t>(at - relation->columns.begin()));
   }
   state_->packages.Learn(relation->shape);
-  relation->mapped = mapping_->Rank(relation->shape.root) != capture::Mapping::kUnmapped ||
-                     mapping_->Rank(relation->shape.name) != capture::Mapping::kUnmapped;
-  relation->parent = relation->mapped && IsParent(relation->shape);
   relation->checked = true;
-  return Status::Ok();
+  return {};
 }
 
-bool Capturer::IsParent(const TableShape& table) const {
-  return std::any_of(state_->tables.begin(), state_->tables.end(), [&](const auto& other) {
-    const capture::MemberTable* member = mapping_->FindMember(other.second.root);
-    return member != nullptr && (member->parent == table.root || member->parent == table.name);
+void Capturer::MarkPending(const TableShape& table) {
+  if (touches_ != nullptr) touches_->Pending(table.name, current_.lsn);
+  if (state_->MarkPending(table)) batches_->Add(TableDraft(state_->tables.at(table.name)));
+}
+
+Status Capturer::WriteChange(const Relation& relation, const postgres::PgMessage& change) {
+  if (const auto* insert = std::get_if<postgres::InsertMessage>(&change)) {
+    if (insert->row.size() != relation.columns.size()) return Unusable();
+    return PutRow(relation, {}, ValuesOf(insert->row));
+  }
+  if (const auto* update = std::get_if<postgres::UpdateMessage>(&change)) {
+    return Update(relation, *update);
+  }
+  if (const auto* gone = std::get_if<postgres::DeleteMessage>(&change)) {
+    ASSIGN_OR_RETURN(const std::string item, TakeOldItem(relation, gone->old_row, gone->before));
+    DeleteRow(item, state_->packages.Of(item));
+    return {};
+  }
+  return Truncate(relation.message.name);
+}
+
+// A part of the key is missing if the replica identity is an index other than the primary key.
+Result<std::string> Capturer::KeyedItem(const Relation& relation, const Values& row) {
+  std::vector<std::string_view> key;
+  for (const size_t at : relation.key) {
+    if (!row[at]) return Unusable();
+    key.push_back(*row[at]);
+  }
+  return RowItem(relation.message.name, key);
+}
+
+// Returns the item of a row that is updated or deleted. Of equal rows without a key, it is the one
+// with the highest number, and that one no longer counts.
+Result<std::string> Capturer::TakeOldItem(const Relation& relation, postgres::OldRow sent,
+                                          const postgres::Tuple& row) {
+  if (row.size() != relation.columns.size()) return Unusable();
+  if (!relation.key.empty()) return KeyedItem(relation, ValuesOf(row));
+  if (sent != postgres::OldRow::kFull) return Unusable();
+  const Digest digest = capture::StoredDigest(capture::EncodeRow(relation.columns, ValuesOf(row)));
+  RowCounts& counts = state_->keyless[relation.message.name];
+  if (!counts.contains(digest)) return Unusable();
+  const uint64_t n = counts[digest]--;
+  if (n == 1) counts.erase(digest);
+  return KeylessRowItem(relation.message.name, digest, n);
+}
+
+// The server does not send a large value again if it is unchanged. The value then comes from the
+// old row, of which the server sends all, or the key, or nothing. Otherwise it comes from the log.
+Status Capturer::Update(const Relation& relation, const postgres::UpdateMessage& update) {
+  if (update.row.size() != relation.columns.size()) return Unusable();
+  const postgres::Tuple& old =
+      update.old_row == postgres::OldRow::kNone ? update.row : update.before;
+  ASSIGN_OR_RETURN(const std::string was, TakeOldItem(relation, update.old_row, old));
+  Values row = ValuesOf(update.row);
+  capture::Row logged;  // it is read when it is needed
+  for (size_t i = 0; i < row.size(); ++i) {
+    if (update.row[i].kind != TupleValue::Kind::kUnchanged) continue;
+    if (old[i].kind == TupleValue::Kind::kText) {
+      row[i] = old[i].text;
+      continue;
+    }
+    if (logged.columns.empty()) {
+      ASSIGN_OR_RETURN(logged, RowBefore(was));
+    }
+    row[i] = logged.Text(relation.columns[i]);
+    if (!row[i]) return Unusable();  // a large value cannot be NULL
+  }
+  return PutRow(relation, was, row);
+}
+
+// Looks for the newest version of a row in the cache, in the open batch, and in the log.
+Result<capture::Row> Capturer::RowBefore(const std::string& item) {
+  if (const std::string* payload = state_->wide.Find(item)) return capture::DecodeRow(*payload);
+  const std::vector<v1::Draft>& drafts = batches_->open.drafts;
+  const auto newest = std::ranges::find(drafts.rbegin(), drafts.rend(), item, &v1::Draft::item);
+  if (newest != drafts.rend()) return capture::DecodeRow(newest->payload());  // fails for a delete
+  ASSIGN_OR_RETURN(const auto payload, host_->CurrentPayload(state_->packages.Of(item), item));
+  return payload ? capture::DecodeRow(*payload) : Unusable();
+}
+
+// Writes the new version of a row. `was` is its previous item; empty: the row is new.
+Status Capturer::PutRow(const Relation& relation, const std::string& was, const Values& row) {
+  const TableName& table = relation.message.name;
+  std::string payload = capture::EncodeRow(relation.columns, row);
+  std::string item;
+  if (relation.key.empty()) {
+    const Digest digest = capture::StoredDigest(payload);
+    item = KeylessRowItem(table, digest, ++state_->keyless[table][digest]);
+  } else {
+    ASSIGN_OR_RETURN(item, KeyedItem(relation, row));
+  }
+  // The parts come before everything else of this change, because they may end batches.
+  RETURN_IF_ERROR(batches_->AddParts(payload));
+  const capture::Placement place =
+      state_->packages.Place(relation.shape, item, relation.columns, row);
+  if (place.package == kNoPackage && !config_.mapping.packages().empty())
+    ++counts_->unmapped[table];
+  const std::string& old_item = was.empty() ? item : was;
+  const std::string old_package = state_->packages.Of(old_item);
+  // A new row may still be in a package of the log, too. It must not exist twice.
+  const bool existed = !was.empty() || old_package != kNoPackage;
+  const bool moved = old_package != place.package;
+  if (existed && (moved || old_item != item)) DeleteRow(old_item, old_package);
+  WriteRow(item, std::move(payload), place);
+  if (table == kCanaryTable) batches_->open.canary = true;
+  const bool left_package = !was.empty() && moved && old_package != kNoPackage;
+  if (!left_package || !config_.mapping.IsParent(relation.shape)) return {};
+  return MoveDescendants(old_package);
+}
+
+// Moves the descendants of a row that has left the package `from`. The moves stay in one batch,
+// because a session that resumed in the middle would not know that more rows must move.
+Status Capturer::MoveDescendants(const std::string& from) {
+  std::map<std::string, std::string> payloads;  // of the rows that are still in that package
+  RETURN_IF_ERROR(host_->List({.package = from, .item_prefix = kRowPrefix, .with_payload = true},
+                              [&payloads](restore::Version version) {
+                                payloads[version.item] = std::move(version.payload);
+                                return Status::Ok();
+                              }));
+  for (const v1::Draft& draft : batches_->open.drafts) {
+    payloads.erase(draft.item());
+    const bool there = draft.kind() == v1::RECORD_KIND_PUT && draft.package() == from;
+    if (there) payloads[draft.item()] = draft.payload();
+  }
+  std::multimap<size_t, std::string> by_rank;  // parents before their children
+  for (const auto& [item, payload] : payloads) {
+    const auto table = state_->tables.find(ParseItem(item).table);
+    if (table != state_->tables.end())
+      by_rank.emplace(config_.mapping.Rank(table->second.root), item);
+  }
+  for (const auto& [rank, item] : by_rank) {
+    const TableShape& table = state_->tables.at(ParseItem(item).table);
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payloads.at(item)));
+    const capture::Placement place = state_->packages.Place(table, item, row);
+    if (place.package == from) continue;
+    DeleteRow(item, from);
+    WriteRow(item, std::move(payloads.at(item)), place);
+  }
+  return {};
+}
+
+// Writes a delete for every row. A session that resumes in the middle deletes the remaining rows.
+Status Capturer::Truncate(const TableName& table) {
+  const std::string prefix = RowPrefix(table);
+  const auto of_table = [&](const v1::Draft& draft) { return draft.item().starts_with(prefix); };
+  if (std::ranges::any_of(batches_->open.drafts, of_table)) RETURN_IF_ERROR(batches_->End(false));
+  state_->keyless.erase(table);
+  return host_->List({.item_prefix = prefix}, [this](const restore::Version& version) {
+    RETURN_IF_ERROR(batches_->MakeRoom());
+    DeleteRow(version.item, version.package);
+    return Status::Ok();
   });
 }
 
-// Records in the log that it may lack rows of the table until the table is reconciled.
-void Capturer::MarkPending(TableShape table) {
-  if (touches_ != nullptr) touches_->Pending(table.name, current_.lsn);
-  state_->pending.insert(table.name);
-  table.storage.clear();
-  if (state_->Record(table)) Add(PutDraft(TableItem(table.name), capture::EncodeTable(table)));
+void Capturer::WriteRow(const std::string& item, std::string payload,
+                        const capture::Placement& place) {
+  state_->packages.Set(item, place.package);
+  state_->wide.Put(item, payload);
+  if (touches_ != nullptr) touches_->Row(item, current_.lsn);
+  batches_->Add(PutDraft(item, capture::StoredPayload(std::move(payload)), place));
+  ++counts_->rows;
 }
 
-void Capturer::Add(v1::Draft draft) {
-  const std::string& item = draft.item();
-  // `current_.lsn` is where the commit record begins, until the commit itself.
-  if (touches_ != nullptr && item.starts_with(kRowPrefix)) touches_->Row(item, current_.lsn);
-  newest_[item] = batch_.drafts().size();
-  batch_.Add(std::move(draft));
-}
-
-// Ends the batch before the current change.
-Status Capturer::FlushBeforeChange() {
-  current_.changes = change_ - 1;
-  return Flush(false);
-}
-
-Status Capturer::Flush(bool last) {
-  current_.last = last;
-  marker_ = current_;
-  ++current_.part;
-  newest_.clear();
-  Batch batch = batch_.End(marker_);
-  batch.canary = std::exchange(canary_, false);
-  return host_->Emit(std::move(batch));
-}
-
-v1::Draft PutDraft(const std::string& item, std::string payload,
-                   const capture::Placement& placement) {
-  v1::Draft draft = MakeDraft(v1::RECORD_KIND_PUT, placement.package, item, std::move(payload));
-  draft.set_title(placement.title);
-  draft.set_value(placement.value);
-  draft.set_unit(placement.unit);
-  *draft.mutable_documents() = {placement.documents.begin(), placement.documents.end()};
-  return draft;
-}
-
-v1::Draft MarkerDraft(const std::string& source, const Marker& marker) {
-  return PutDraft(TransactionItem(source, marker.last), capture::EncodeMarker(marker));
-}
-
-Batch OpenBatch::End(const Marker& marker) {
-  drafts_.push_back(MarkerDraft(options_.source, marker));
-  bytes_ = 0;
-  return {.drafts = std::exchange(drafts_, {}), .marker = marker};
-}
-
-Status PartWriter::Add(v1::Draft draft) {
-  if (batch_.Full()) RETURN_IF_ERROR(Emit(false));
-  batch_.Add(std::move(draft));
-  return Status::Ok();
-}
-
-Status PartWriter::Put(const std::string& item, std::string payload,
-                       const capture::Placement& placement) {
-  const auto put = [this](const std::string& part, std::string bytes) {
-    return Add(PutDraft(part, std::move(bytes)));
-  };
-  RETURN_IF_ERROR(capture::WriteParts(payload, put));
-  return Add(PutDraft(item, capture::StoredPayload(std::move(payload)), placement));
-}
-
-Status PartWriter::Emit(bool last) {
-  marker_.changes = written();
-  marker_.last = last;
-  Batch batch = batch_.End(marker_);
-  if (!last) ++marker_.part;
-  return emit_(std::move(batch));
-}
-
-Result<Marker> PartWriter::Finish() {
-  RETURN_IF_ERROR(Emit(true));
-  return marker_;
+void Capturer::DeleteRow(const std::string& item, const std::string& package) {
+  state_->packages.Set(item, kNoPackage);
+  state_->wide.Forget(item);
+  if (touches_ != nullptr) touches_->Row(item, current_.lsn);
+  batches_->Add(DeleteDraft(item, package));
+  ++counts_->rows;
 }
 
 }  // namespace kembar::agent

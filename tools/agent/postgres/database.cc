@@ -2,16 +2,16 @@
 // database.cc — see database.h.
 #include "tools/agent/postgres/database.h"
 
+#include <spdlog/spdlog.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
 
-#include "tools/agent/postgres/captured_state.h"
+#include "tools/restore/sql.h"
 
 namespace kembar::agent {
 namespace {
 
-using postgres::Number;
 using postgres::QuoteIdent;
 using postgres::QuoteTable;
 using postgres::Rows;
@@ -33,7 +33,7 @@ Lsn LsnOf(const Value& value) {
 std::string WhyRefused(const postgres::TableInfo& table) {
   const capture::TableShape& shape = table.shape;
   for (const capture::Column& column : shape.columns) {
-    const bool key = std::find(shape.key.begin(), shape.key.end(), column.name) != shape.key.end();
+    const bool key = std::ranges::find(shape.key, column.name) != shape.key.end();
     if (column.generated && key) return "its key has the generated column " + column.name;
   }
   const bool by_key = table.replica_identity == 'd' || table.replica_identity == 'i';
@@ -75,32 +75,17 @@ std::string NamesText(const std::vector<TableName>& tables) {
   std::vector<std::string> names;
   names.reserve(tables.size());
   for (const TableName& table : tables) names.push_back(table.Display());
-  return NamesText(names);
+  return restore::NamesText(names);
 }
 
-bool Inventory::Has(const TableName& table) const {
-  return refused.contains(table) ||
-         std::any_of(captured.begin(), captured.end(),
-                     [&](const postgres::TableInfo& info) { return info.shape.name == table; });
-}
-
-void Inventory::Refuse(const TableName& table, const std::string& why) {
-  refused[table] = why;
-  std::erase_if(captured,
-                [&](const postgres::TableInfo& info) { return info.shape.name == table; });
-}
-
-postgres::ConnectOptions Database::Options(const PostgresConfig& config, const std::string& role) {
+postgres::ConnectOptions Database::Options(const std::string& role) const {
   // Only the stream uses the plain name. No other connection may look like the synchronous standby.
-  return {.dsn = config.dsn,
-          .application_name =
-              role.empty() ? config.application_name : config.application_name + "-" + role};
+  return {config_.dsn, config_.application_name + (role.empty() ? "" : "-" + role)};
 }
 
-Result<std::unique_ptr<Database>> Database::Open(const PostgresConfig& config) {
-  ASSIGN_OR_RETURN(auto connection, postgres::Connection::Open(Options(config, "agent")));
-  RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = 'local'; SET lock_timeout = '5s'"));
-  return std::unique_ptr<Database>(new Database(config, std::move(connection)));
+Status Database::Connect() {
+  ASSIGN_OR_RETURN(connection_, postgres::Connection::Open(Options("agent")));
+  return connection_->Execute("SET synchronous_commit = 'local'; SET lock_timeout = '5s'");
 }
 
 Status Database::Check() {
@@ -108,75 +93,27 @@ Status Database::Check() {
   ASSIGN_OR_RETURN(
       const Rows rows,
       connection_->Query("SELECT current_setting('wal_level'), rolreplication OR rolsuper, "
-                         "has_database_privilege(current_database(), 'CREATE'), current_user, "
-                         "pg_catalog.pg_is_in_recovery(), (SELECT setting "
+                         "current_user, pg_catalog.pg_is_in_recovery(), (SELECT setting "
                          "FROM pg_catalog.pg_settings WHERE name = 'data_directory') "
                          "FROM pg_catalog.pg_roles WHERE rolname = current_user"));
   if (rows.empty()) return Status(Code::kInvalid, where + ": the role is not in pg_roles");
   const std::vector<Value>& row = rows[0];
-  if (where.starts_with("host=/")) data_dir_ = Text(row[5]);
-  if (Text(row[4]) == "t") {
+  if (where.starts_with("host=/")) data_dir_ = Text(row[4]);
+  if (row[3] == "t") {
     return Status(Code::kUnavailable, where + ": the server is a standby",
                   "capture from the primary server");
   }
-  if (Text(row[0]) != "logical") {
+  if (row[0] != "logical") {
     return Status(Code::kInvalid, where + ": wal_level is " + Text(row[0]) + ", not logical",
                   "sudo -u postgres psql -c \"ALTER SYSTEM SET wal_level = logical\" && "
                   "sudo systemctl restart postgresql");
   }
-  if (Text(row[1]) != "t") {
+  if (row[1] != "t") {
     return Status(
-        Code::kInvalid, where + ": role " + Text(row[3]) + " may not replicate",
-        "sudo -u postgres psql -c 'ALTER ROLE " + QuoteIdent(Text(row[3])) + " REPLICATION'");
+        Code::kInvalid, where + ": role " + Text(row[2]) + " may not replicate",
+        "sudo -u postgres psql -c 'ALTER ROLE " + QuoteIdent(Text(row[2])) + " REPLICATION'");
   }
-  return Status::Ok();
-}
-
-// The first row names the application's role: the non-superuser that owns most tables.
-Status Database::CheckRights() {
-  ASSIGN_OR_RETURN(
-      const Rows rows,
-      connection_->Query("SELECT n.nspname, c.relname, r.rolname, r.rolsuper, "
-                         "pg_catalog.pg_has_role(c.relowner, 'USAGE'), current_user, "
-                         "pg_catalog.current_database(), pg_catalog.has_database_privilege("
-                         "pg_catalog.current_database(), 'CREATE') FROM pg_catalog.pg_class c "
-                         "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
-                         "JOIN pg_catalog.pg_roles r ON r.oid = c.relowner "
-                         "WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^pg_' "
-                         "AND n.nspname NOT IN ('information_schema', 'kembar') "
-                         "ORDER BY r.rolsuper, count(*) OVER (PARTITION BY r.oid) DESC, 1, 2"));
-  if (!rows.empty() && Text(rows[0][7]) != "t") {
-    return Status(
-        Code::kPrecondition,
-        "role " + Text(rows[0][5]) + " cannot create its publication in " + Text(rows[0][6]),
-        "sudo -u postgres psql -c 'GRANT CREATE ON DATABASE " + QuoteIdent(Text(rows[0][6])) +
-            " TO " + QuoteIdent(Text(rows[0][5])) + "'");
-  }
-  for (const std::vector<Value>& row : rows) {
-    const TableName table{Text(row[0]), Text(row[1])};
-    if (Text(row[4]) == "t" || !Captures(config_, table)) continue;
-    const std::string owner = QuoteIdent(Text(row[2]));
-    const std::string statement =
-        Text(row[3]) == "t"
-            ? "ALTER TABLE " + QuoteTable(table) + " OWNER TO " + QuoteIdent(Text(rows.front()[2]))
-            : "GRANT " + owner + " TO " + QuoteIdent(Text(row[5]));
-    return Status(Code::kPrecondition,
-                  "table " + table.Display() + " belongs to " + owner + ", so role " +
-                      Text(row[5]) + " cannot record it",
-                  "sudo -u postgres psql -d " + Text(row[6]) + " -c '" + statement + "'");
-  }
-  return Status::Ok();
-}
-
-Status Database::CheckKeptWal() {
-  ASSIGN_OR_RETURN(const Value keeps,
-                   connection_->QueryValue("SELECT setting FROM pg_catalog.pg_settings "
-                                           "WHERE name = 'max_slot_wal_keep_size'"));
-  if (keeps != "-1") return Status::Ok();  // before version 13 there is no limit to set
-  return Status(Code::kPrecondition,
-                "while this agent is down, the server keeps WAL for it until its disk is full",
-                "sudo -u postgres psql -c \"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'\" -c "
-                "'SELECT pg_reload_conf()'");
+  return {};
 }
 
 Result<Inventory> ReadInventory(postgres::Connection* connection, const PostgresConfig& config) {
@@ -202,15 +139,12 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
     const auto member = inventory.published.find(name);
     const bool sent = member != inventory.published.end() && !member->second.empty();
     table.shape.storage = sent ? table.shape.storage + "/" + member->second : "";
-    const bool canary = name == kCanaryTable && config.canary_every_s > 0;
-    if (!table.has_rows || (!Captures(config, name) && !canary)) continue;
+    if (!table.has_rows || !Captures(config, name)) continue;
+    const std::string why = WhyRefused(table);
     if (table.unlogged) {
       inventory.unlogged.push_back(name);
-      continue;
-    }
-    const std::string why = WhyRefused(table);
-    if (why.empty()) {
-      inventory.captured.push_back(std::move(table));
+    } else if (why.empty()) {
+      inventory.captured[name] = table;
     } else {
       if (why == kNoIdentity) inventory.without_identity.push_back(name);
       inventory.refused[name] = why;
@@ -222,38 +156,32 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
 // While this statement waits for its lock, it blocks all readers of the table. If a table is busy
 // or belongs to another role, the next schema check tries again.
 Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
+  spdlog::info("source={} setting REPLICA IDENTITY FULL on {}", config_.Source(),
+               NamesText(tables));
   for (const TableName& table : tables) {
     const Status status =
         connection_->Execute("SET lock_timeout = '200ms'; ALTER TABLE ONLY " + QuoteTable(table) +
                              " REPLICA IDENTITY FULL; SET lock_timeout = '5s'");
     if (connection_->sqlstate().empty()) RETURN_IF_ERROR(status);  // the connection is gone
   }
-  return Status::Ok();
+  return {};
 }
 
-Status Database::PreparePublication(Inventory* inventory, bool ours) {
-  const std::string name = QuoteIdent(config_.publication);
-  RETURN_IF_ERROR(PrepareOptions(name, ours));
-  std::map<TableName, std::string> published = inventory->published;
-  std::vector<TableName> add;
-  for (const postgres::TableInfo& table : inventory->captured) {
-    const auto known = published.find(table.shape.name);
-    if (known != published.end() && !known->second.empty()) {
-      published.erase(known);
-    } else {
-      add.push_back(table.shape.name);
-    }
+Result<Inventory> Database::PrepareTables(bool ours) {
+  ASSIGN_OR_RETURN(Inventory inventory, ReadInventory(connection(), config_));
+  if (!inventory.without_identity.empty() && config_.set_replica_identity) {
+    RETURN_IF_ERROR(SetReplicaIdentityFull(inventory.without_identity));
+    ASSIGN_OR_RETURN(inventory, ReadInventory(connection(), config_));
   }
-  const std::string alter = "ALTER PUBLICATION " + name;
-  for (const auto& [table, member] : published) {
-    RETURN_IF_ERROR(connection_->Execute(alter + " DROP TABLE ONLY " + QuoteTable(table)));
-  }
-  return AddToPublication(alter, add, inventory);
+  RETURN_IF_ERROR(PreparePublication(ours));
+  RETURN_IF_ERROR(PublishTables(&inventory));
+  return inventory;
 }
 
 // Creates the publication, or restores options that somebody has changed. Its tables are then read
 // again, because ReadInventory notices the change, too.
-Status Database::PrepareOptions(const std::string& name, bool ours) {
+Status Database::PreparePublication(bool ours) {
+  const std::string name = QuoteIdent(config_.publication);
   const int version = connection_->server_version();
   ASSIGN_OR_RETURN(
       const Rows found,
@@ -262,8 +190,8 @@ Status Database::PrepareOptions(const std::string& name, bool ours) {
                              (version >= kVersionViaRoot ? " AND NOT pubviaroot" : "") +
                              " FROM pg_catalog.pg_publication WHERE pubname = $1",
                          {config_.publication}));
-  const bool all_tables = !found.empty() && Text(found[0][0]) == "t";
-  if (!found.empty() && !all_tables && Text(found[0][1]) == "t") return Status::Ok();
+  const bool all_tables = !found.empty() && found[0][0] == "t";
+  if (!found.empty() && !all_tables && found[0][1] == "t") return {};
   if (!found.empty() && !ours) {
     return Status(Code::kInvalid,
                   connection_->where() + ": publication " + config_.publication +
@@ -281,13 +209,20 @@ Status Database::PrepareOptions(const std::string& name, bool ours) {
       (version >= kVersionViaRoot ? ", publish_via_partition_root = false)" : ")"));
 }
 
-// Adds all tables at once. If that fails, adds them one by one: one may belong to another role.
-Status Database::AddToPublication(const std::string& alter, const std::vector<TableName>& tables,
-                                  Inventory* inventory) {
+Status Database::PublishTables(Inventory* inventory) {
+  const std::string alter = "ALTER PUBLICATION " + QuoteIdent(config_.publication);
+  for (const auto& [table, version] : inventory->published) {
+    if (!version.empty() && inventory->captured.contains(table)) continue;
+    RETURN_IF_ERROR(connection_->Execute(alter + " DROP TABLE ONLY " + QuoteTable(table)));
+  }
+  std::vector<TableName> tables;
   std::string list;
-  for (const TableName& table : tables) {
+  for (const auto& [table, info] : inventory->captured) {
+    if (!info.shape.storage.empty()) continue;  // it is published, see ReadInventory
+    tables.push_back(table);
     list += (list.empty() ? "" : ", ONLY ") + QuoteTable(table);
   }
+  // Add all tables at once. If that fails, add them one by one: one may belong to another role.
   const std::string add = alter + " ADD TABLE ONLY ";
   if (list.empty() || connection_->Execute(add + list).ok()) return {};
   for (const TableName& table : tables) {
@@ -302,7 +237,7 @@ Status Database::AddToPublication(const std::string& alter, const std::vector<Ta
 Status Database::PrepareCanary() {
   ASSIGN_OR_RETURN(const Value table,
                    connection_->QueryValue("SELECT pg_catalog.to_regclass('kembar.canary')"));
-  if (table) return Status::Ok();
+  if (table) return {};
   return connection_->Execute(
       "CREATE SCHEMA IF NOT EXISTS kembar; "
       "CREATE TABLE IF NOT EXISTS kembar.canary (source text PRIMARY KEY, at timestamptz NOT "
@@ -317,7 +252,7 @@ Status Database::WriteCanary() {
       {config_.name});
 }
 
-Result<bool> Database::CanaryIsOlder(const std::string& at) {
+Result<bool> Database::CanaryIsOlder(std::string_view at) {
   ASSIGN_OR_RETURN(const Value table,
                    connection_->QueryValue("SELECT pg_catalog.to_regclass('kembar.canary')"));
   // A missing table proves nothing, because somebody may have dropped it.
@@ -331,48 +266,39 @@ Result<bool> Database::CanaryIsOlder(const std::string& at) {
 
 Result<std::optional<SlotState>> Database::ReadSlot() {
   const bool wal_status = connection_->server_version() >= kVersionWalStatus;
-  std::string sql =
-      "SELECT plugin, database = current_database(), confirmed_flush_lsn, "
-      "pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), restart_lsn)::bigint, ";
-  sql += wal_status ? "wal_status" : "'reserved'";
-  sql += " FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
+  const std::string sql =
+      std::string("SELECT plugin = 'pgoutput' AND database = current_database(), ") +
+      (wal_status ? "wal_status" : "'reserved'") +
+      ", confirmed_flush_lsn, pg_catalog.pg_current_wal_lsn(), "
+      "pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), restart_lsn)::bigint, "
+      "EXISTS (SELECT 1 FROM pg_catalog.pg_stat_replication r "
+      "WHERE r.pid = s.active_pid AND r.sync_state <> 'async') "
+      "FROM pg_catalog.pg_replication_slots s WHERE slot_name = $1";
   ASSIGN_OR_RETURN(const Rows rows, connection_->Query(sql, {config_.slot}));
   if (rows.empty()) return std::optional<SlotState>();
   const std::vector<Value>& row = rows[0];
-  if (Text(row[0]) != "pgoutput" || Text(row[1]) != "t") {
+  if (row[0] != "t") {
     return Status(Code::kInvalid,
                   connection_->where() + ": slot " + config_.slot +
                       " is not ours: it belongs to another plugin or another database",
                   "set postgres.slot to another name");
   }
-  SlotState state{.confirmed = LsnOf(row[2]), .retained_bytes = Number(row[3])};
-  if (Text(row[4]) == "lost" || !row[3]) {
+  SlotState state{.confirmed = LsnOf(row[2]),
+                  .written = LsnOf(row[3]),
+                  .retained_bytes = postgres::Number(row[4]),
+                  .synchronous = row[5] == "t"};
+  if (row[1] == "lost" || !row[4]) {
     state.why_lost = "the server has removed WAL that it needs (max_slot_wal_keep_size)";
+  }
+  struct statvfs disk {};
+  if (!data_dir_.empty() && ::statvfs(data_dir_.c_str(), &disk) == 0) {
+    state.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
   }
   return std::optional<SlotState>(std::move(state));
 }
 
 Status Database::DropSlot() {
   return connection_->Execute("SELECT pg_catalog.pg_drop_replication_slot($1)", {config_.slot});
-}
-
-Result<ServerState> Database::ReadServer() {
-  ServerState state;
-  ASSIGN_OR_RETURN(state.slot, ReadSlot());
-  ASSIGN_OR_RETURN(
-      const Rows rows,
-      connection_->Query("SELECT pg_catalog.pg_current_wal_lsn(), EXISTS (SELECT 1 "
-                         "FROM pg_catalog.pg_stat_replication r "
-                         "JOIN pg_catalog.pg_replication_slots s ON s.active_pid = r.pid "
-                         "WHERE s.slot_name = $1 AND r.sync_state <> 'async')",
-                         {config_.slot}));
-  state.wal = LsnOf(rows.at(0).at(0));
-  state.synchronous = Text(rows[0].at(1)) == "t";
-  struct statvfs disk {};
-  if (!data_dir_.empty() && ::statvfs(data_dir_.c_str(), &disk) == 0) {
-    state.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
-  }
-  return state;
 }
 
 Result<std::string> Database::OpenTransactions() {
@@ -387,15 +313,6 @@ Result<std::string> Database::OpenTransactions() {
                        "WHERE backend_xid IS NOT NULL AND pid <> pg_catalog.pg_backend_pid() "
                        "ORDER BY 2 LIMIT 3) AS open (what, since)"));
   return Text(rows.at(0).at(0));
-}
-
-Result<std::optional<capture::TableShape>> Database::VisibleShape(uint32_t oid) {
-  ASSIGN_OR_RETURN(const std::vector<postgres::TableInfo> tables,
-                   postgres::ListTables(connection_.get()));
-  for (const postgres::TableInfo& table : tables) {
-    if (table.oid == oid) return std::optional<capture::TableShape>(table.shape);
-  }
-  return std::optional<capture::TableShape>();
 }
 
 SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot) {

@@ -13,12 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "replicator/base/status.h"
 #include "tools/agent/config.h"
-#include "tools/capture/facts.h"
 #include "tools/postgres/catalog.h"
-#include "tools/postgres/connection.h"
-#include "tools/restore/sql.h"
 
 namespace kembar::agent {
 
@@ -26,7 +22,7 @@ using capture::Lsn;
 
 // The tables to capture, and those that can't be.
 struct Inventory {
-  std::vector<postgres::TableInfo> captured;
+  std::map<TableName, postgres::TableInfo> captured;
   std::map<TableName, std::string> refused;  // with the reason; the log keeps their old rows
   std::vector<TableName> without_identity;   // refused: no key, no REPLICA IDENTITY FULL
   std::vector<TableName> unlogged;
@@ -35,19 +31,21 @@ struct Inventory {
   std::map<TableName, std::string> published;
 
   // Whether the database still has the table, so that the log should keep it.
-  bool Has(const TableName& table) const;
-  void Refuse(const TableName& table, const std::string& why);
+  bool Has(const TableName& table) const {
+    return captured.contains(table) || refused.contains(table);
+  }
+  void Refuse(const TableName& table, const std::string& why) {
+    refused[table] = why;
+    captured.erase(table);
+  }
 };
 
+// The replication slot, and what the server says about it.
 struct SlotState {
   std::string why_lost;  // empty: its WAL is still there
   Lsn confirmed = 0;
+  Lsn written = 0;  // the server has written WAL up to here
   uint64_t retained_bytes = 0;
-};
-
-struct ServerState {
-  Lsn wal = 0;  // the server has written WAL up to here
-  std::optional<SlotState> slot;
   bool synchronous = false;                 // commits wait for the slot's standby
   std::optional<uint64_t> disk_free_bytes;  // for WAL; only if the server is on this machine
 };
@@ -56,44 +54,37 @@ struct ServerState {
 // agent itself. It waits only briefly for a lock that would block an application.
 class Database {
  public:
-  static Result<std::unique_ptr<Database>> Open(const PostgresConfig& config);
+  explicit Database(const PostgresConfig& config) : config_(config) {}
 
+  Status Connect();
+  postgres::Connection* connection() { return connection_.get(); }
+  // The options for a further connection. `role` is added to its application_name.
+  postgres::ConnectOptions Options(const std::string& role) const;
   // Checks wal_level and the role's privileges. kInvalid: the error says what to set.
   Status Check();
-  // Checks that the role may create its publication and capture all configured tables.
-  Status CheckRights();
-  // Checks that the server limits the WAL that it keeps while the agent is not connected.
-  Status CheckKeptWal();
-  Status SetReplicaIdentityFull(const std::vector<TableName>& tables);
-  // Creates the publication, or adds and removes tables, so that it has exactly the captured ones.
-  // A table that the server does not publish is marked as refused. `ours`: the agent has used this
+
+  // Lists the tables, and sets REPLICA IDENTITY FULL where it is needed and allowed. Then creates
+  // the publication, or adds and removes tables, so that it has exactly the captured ones. A table
+  // that the server does not publish is marked as refused. `ours`: the agent has used this
   // publication before, so it corrects wrong options. Otherwise, wrong options give kInvalid,
   // because the publication may belong to somebody else.
-  Status PreparePublication(Inventory* inventory, bool ours);
+  Result<Inventory> PrepareTables(bool ours);
   // Creates the schema and the table of the canary. Fails if the role lacks the rights.
   Status PrepareCanary();
   Status WriteCanary();
   // Whether the server's canary row is older than `at`, or is missing although its table exists.
-  Result<bool> CanaryIsOlder(const std::string& at);
+  Result<bool> CanaryIsOlder(std::string_view at);
 
+  // nullopt: there is no slot. kInvalid: the slot belongs to somebody else.
   Result<std::optional<SlotState>> ReadSlot();
   Status DropSlot();
-  Result<ServerState> ReadServer();
   // Describes the oldest open transactions that have written something. A snapshot waits for them.
   Result<std::string> OpenTransactions();
 
-  // The table as the catalog shows it now; nullopt: it is not visible there.
-  Result<std::optional<capture::TableShape>> VisibleShape(uint32_t oid);
-  postgres::Connection* connection() { return connection_.get(); }
-
-  static postgres::ConnectOptions Options(const PostgresConfig& config, const std::string& role);
-
  private:
-  Database(const PostgresConfig& config, std::unique_ptr<postgres::Connection> connection)
-      : config_(config), connection_(std::move(connection)) {}
-  Status PrepareOptions(const std::string& name, bool ours);
-  Status AddToPublication(const std::string& alter, const std::vector<TableName>& tables,
-                          Inventory* inventory);
+  Status SetReplicaIdentityFull(const std::vector<TableName>& tables);
+  Status PreparePublication(bool ours);
+  Status PublishTables(Inventory* inventory);
 
   const PostgresConfig& config_;
   std::unique_ptr<postgres::Connection> connection_;
@@ -103,7 +94,7 @@ class Database {
 // Lists the tables that `connection` sees, now or in its snapshot.
 Result<Inventory> ReadInventory(postgres::Connection* connection, const PostgresConfig& config);
 
-using restore::NamesText;
+// "a.b, a.c and 3 more": for messages.
 std::string NamesText(const std::vector<TableName>& tables);
 
 struct SchemaTexts {

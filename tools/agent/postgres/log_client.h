@@ -3,29 +3,20 @@
 // committed records from the primary. LogWriter appends the source's batches.
 #pragma once
 
-#include <algorithm>
-#include <deque>
-#include <functional>
-#include <memory>
-#include <mutex>
-#include <optional>
-#include <stop_token>
-#include <string>
-#include <thread>
-#include <vector>
+#include <poll.h>
 
-#include "tools/agent/postgres/captured_state.h"
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <thread>
+
+#include "node/service/fd.h"
+#include "node/service/mutex.h"
 #include "tools/agent/postgres/capturer.h"
-#include "tools/agent/postgres/wakeup.h"
 #include "tools/client/appender.h"
-#include "tools/client/cluster.h"
-#include "tools/client/follower.h"
-#include "tools/restore/log_reader.h"
+#include "tools/restore/captured.h"
 
 namespace kembar::agent {
-
-// The most batches in flight. A killed session may leave this many on their way to the log.
-inline constexpr size_t kBatchesInFlightMax = 512;
 
 struct LogStanding {
   uint64_t position = 0;  // of the source's last batch
@@ -37,14 +28,9 @@ struct LogStanding {
 // Thread-safety: none; belongs to the thread of its session.
 class LogClient {
  public:
-  struct Options {
-    std::vector<std::string> nodes;
-    std::string log;  // empty: the only one
-    std::string source;
-    client::Millis timeout{15'000};
-  };
-  explicit LogClient(Options options)
-      : options_(std::move(options)), cluster_(options_.nodes, channels_) {}
+  LogClient(const AgentConfig& config, std::string source,
+            client::Millis timeout = client::Millis(15'000))
+      : source_(std::move(source)), timeout_(timeout), cluster_(config.nodes), log_(config.log) {}
 
   // Finds the log and its primary.
   Status Connect();
@@ -68,23 +54,48 @@ class LogClient {
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
   // Like restore::LogReader::List, but ignores `query.as_of`.
   Status List(restore::ItemQuery query, const restore::LogReader::EachVersion& each);
-  // Calls `read` with a reader of the log and with the moment that `read` must ask for. That moment
-  // includes everything up to the index from ReadAsOf.
-  Status Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read);
+  // Reads the tables, sequences, SQL and mapping. Call it after Fence.
+  Result<restore::Captured> ReadCaptured();
   // kInvalid: the log holds another database whose capture is not retired. That is not allowed,
   // because table names could collide, and a log has only one schema.
   Status CheckOnlyDatabase();
 
  private:
   friend class LogWriter;
+  // Calls `read` with a reader of the log and with the moment that `read` must ask for.
+  Status Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read);
 
-  const Options options_;
-  const std::shared_ptr<client::ChannelPool> channels_ = std::make_shared<client::ChannelPool>();
+  const std::string source_;
+  const client::Millis timeout_;
   client::Cluster cluster_;
-  std::string log_;
-  std::unique_ptr<client::PrimaryFollower> follower_;
+  std::string log_;  // empty until Connect has found the only one
+  std::optional<client::PrimaryFollower> follower_;
   uint64_t as_of_ = 0;     // 0: not known, so reads show the newest state
   uint64_t position_ = 0;  // of the last Append; 0: there was none
+};
+
+// Lets other threads wake a thread that waits in poll.
+//
+// Thread-safety: any thread may call Wake. Only the waiting thread calls the rest.
+class Wakeup {
+ public:
+  void Wake() {
+    if (!woken_.exchange(true)) Signal(fd_);
+  }
+  // The descriptor is readable after Wake, until Wait is called.
+  int fd() const { return fd_.get(); }
+  // Waits until Wake is called or the timeout expires.
+  void Wait(int timeout_ms) {
+    pollfd waiting{.fd = fd(), .events = POLLIN, .revents = 0};
+    eventfd_t count = 0;
+    if (::poll(&waiting, 1, timeout_ms) <= 0) return;
+    ::eventfd_read(fd(), &count);
+    woken_ = false;
+  }
+
+ private:
+  const Fd fd_ = MakeSignal();
+  std::atomic<bool> woken_ = false;  // fd_ is readable
 };
 
 // Appends batches on its own thread, so that the session's thread can answer the PostgreSQL server
@@ -94,63 +105,47 @@ class LogClient {
 class LogWriter {
  public:
   // Starts at the position from LogClient::Fence. Gives up when nothing was acknowledged for 20 s.
-  // Acknowledgements and failures wake `wakeup`. `wakeup` and `log` must outlive the writer. The
-  // destructor drops unacknowledged batches.
+  // Acknowledgements and failures wake `wakeup`, which must outlive the writer. The destructor
+  // drops unacknowledged batches.
   LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup);
 
-  // Takes a batch and never waits. The caller must stay below kBatchesInFlightMax. Batches that
-  // follow each other closely are collected for a moment, because a group costs the sites hardly
-  // more than one batch.
+  // Takes a batch and never waits. The caller must wait for room. Batches that follow each other
+  // closely are collected for a moment, because a group costs the sites hardly more than one batch.
   void Push(Batch batch);
   // Sends the collected batches at once, because somebody waits for them.
   void Hurry();
-  bool HasRoom() const;
-  bool Idle() const {  // everything is acknowledged
-    const std::lock_guard lock(mutex_);
-    return waiting_.empty();
-  }
-  Status status() const {
-    const std::lock_guard lock(mutex_);
-    return ended_;
-  }
 
-  struct Acknowledged {
-    Marker boundary;  // the last marker with `last`
-    uint64_t canaries = 0;
-    int64_t committed_us = 0;  // of the last transaction
-    uint64_t index = 0;
-    uint64_t batches = 0;
+  struct Progress {
+    Status status;       // why the writer has given up
+    size_t waiting = 0;  // batches that are not acknowledged
+    size_t waiting_bytes = 0;
+    // The following fields describe what was acknowledged; 0: nothing yet.
+    Lsn boundary = 0;       // of the last marker with `last`
+    uint64_t index = 0;     // of the last record
+    int64_t canary_us = 0;  // when the last canary was acknowledged
+
+    bool HasRoom() const;
   };
-  Acknowledged acknowledged() const {
-    const std::lock_guard lock(mutex_);
-    return acknowledged_;
+  Progress progress() const {
+    const MutexLock lock(&mutex_);
+    return progress_;
   }
 
  private:
-  struct Waiting {
-    uint64_t position = 0;
-    size_t bytes = 0;
-    Batch batch;  // without its drafts once the appender has them
-  };
-  Status Write(const std::stop_token& stop);
-  Status GiveWaiting();
+  Status Write(const std::stop_token& stop, const std::string& source, uint64_t position);
+  std::vector<Batch> TakeCollected();
   void OnAck(const v1::AppendResponse& response);
 
-  const std::string source_;
   Wakeup* const wakeup_;
-  client::Cluster cluster_;    // used only by thread_
-  client::Appender appender_;  // used only by thread_
-  const uint64_t position_at_start_;
+  // Only thread_ uses these three.
+  client::Cluster cluster_;
+  client::Appender appender_;
+  std::deque<Batch> sent_;  // not acknowledged; the appender has their drafts
 
-  mutable std::mutex mutex_;
-  std::deque<Waiting> waiting_;  // not acknowledged
-  size_t given_ = 0;             // how many of them the appender has
-  bool hurry_ = false;
-  size_t waiting_bytes_ = 0;
-  uint64_t position_ = 0;
-  Status ended_;
-  Acknowledged acknowledged_;
-
+  mutable Mutex mutex_;
+  std::vector<Batch> collected_ GUARDED_BY(mutex_);
+  bool hurry_ GUARDED_BY(mutex_) = false;
+  Progress progress_ GUARDED_BY(mutex_);
   std::jthread thread_;
 };
 

@@ -4,9 +4,6 @@
 
 #include <spdlog/spdlog.h>
 
-#include "replicator/log/record.h"
-#include "replicator/schema/items.h"
-
 namespace kembar::agent {
 namespace {
 
@@ -23,86 +20,85 @@ constexpr seconds kShutdownWait{10};
 
 Status Session::Loop() {
   while (!stop_.stop_requested()) {
-    RETURN_IF_ERROR(writer_->status());
+    RETURN_IF_ERROR(writer_->progress().status);
     RETURN_IF_ERROR(Feedback(false));
-    if (!capturer_->in_transaction()) RETURN_IF_ERROR(Boundary());
+    if (!capturer_.in_transaction()) RETURN_IF_ERROR(Boundary());
     RETURN_IF_ERROR(Next());
   }
-  return Shutdown();
+  Shutdown();
+  return {};
 }
 
 // Reports to the server what the log has committed. An acknowledged boundary is reported at once,
 // because a commit may be waiting for it.
 Status Session::Feedback(bool now) {
-  const LogWriter::Acknowledged acknowledged = writer_->acknowledged();
+  const Lsn acknowledged = writer_->progress().boundary;
   const auto time = Clock::now();
-  const bool moved = complete_ && acknowledged.boundary.lsn > confirmed_;
+  const bool moved = complete_ && acknowledged > confirmed_;
   const bool due = now || reply_wanted_ || time - feedback_at_ >= kFeedbackEvery ||
                    (moved && time - feedback_at_ >= kFeedbackPause);
-  if (!due) return Status::Ok();
-  if (moved) confirmed_ = acknowledged.boundary.lsn;
+  if (!due) return {};
+  if (moved) confirmed_ = acknowledged;
   RETURN_IF_ERROR(stream_->SendStatus(std::max(covered_, confirmed_), confirmed_, now));
   feedback_at_ = time;
   reply_wanted_ = false;
-  return Status::Ok();
+  return {};
 }
 
 // Does all work other than streaming. It runs between transactions.
 Status Session::Boundary() {
   if (snapshot_) RETURN_IF_ERROR(AdvanceSnapshot());
-  const bool wanted = !complete_ || rewrite_packages_ || !DueTables().empty();
-  if (!snapshot_ && wanted && Clock::now() >= snapshot_after_) {
-    RETURN_IF_ERROR(BeginSnapshot(false));
+  if (!snapshot_ && Clock::now() >= snapshot_after_) {
+    const bool needed = !complete_ || rewrite_packages_ || !DueTables().empty();
+    if (needed || context_->audit_wanted || audit_.Due()) RETURN_IF_ERROR(BeginSnapshot(!needed));
   }
-  if (held_ || HoldsStream()) return Status::Ok();
+  if (held_ || HoldsStream()) return {};
   RETURN_IF_ERROR(Periodic());
-  return complete_ ? AdvanceIdle() : Status::Ok();
+  return AdvanceIdle();
 }
 
 // Confirms WAL that has no captured changes. Otherwise the server would keep it for ever, and
 // commits that changed no captured table would wait. A marker is written to the log first, because
 // a slot that is ahead of the log always means that changes were lost.
 Status Session::AdvanceIdle() {
-  const Lsn boundary = capturer_->marker().lsn;
-  if (covered_ <= boundary || !writer_->Idle()) return Status::Ok();
-  const bool due = synchronous_ || covered_ - boundary >= kAdvanceBytes ||
+  const Lsn boundary = batches_.ended.lsn;
+  if (covered_ <= boundary || !Idle()) return {};
+  const bool due = stats_.slot.synchronous || covered_ - boundary >= kAdvanceBytes ||
                    Clock::now() - advanced_at_ >= kAdvanceEvery;
-  if (!due) return Status::Ok();
-  RETURN_IF_ERROR(capturer_->VerifyResent());
+  if (!due) return {};
+  RETURN_IF_ERROR(capturer_.VerifyResent());
   advanced_at_ = Clock::now();
-  capturer_->StartAfter({.lsn = covered_});
-  return EmitAside({});
+  batches_.ended = {.lsn = covered_};
+  return batches_.EndAside();
 }
 
 Status Session::Next() {
-  if (held_ && !HoldsStream()) return capturer_->Handle(*std::exchange(held_, std::nullopt));
+  if (held_ && !HoldsStream()) return capturer_.Handle(*std::exchange(held_, std::nullopt));
   if (held_ || HoldsStream()) {
-    wakeup_->Wait(50);
+    context_->wakeup.Wait(50);
     return Status::Ok();
   }
   int timeout_ms = snapshot_ ? 50 : 500;
-  if (complete_ && writer_->acknowledged().boundary.lsn > confirmed_) timeout_ms = 1;
-  Result<std::optional<postgres::StreamEvent>> event = stream_->Receive(timeout_ms, wakeup_->fd());
-  if (!event.ok()) return OnStreamFailure(event.status());
+  if (complete_ && writer_->progress().boundary > confirmed_) timeout_ms = 1;
+  Result<std::optional<postgres::StreamEvent>> event =
+      stream_->Receive(timeout_ms, context_->wakeup.fd());
+  if (!event.ok() && stream_->sqlstate() == "42704") {
+    // The publication did not exist at the position that the server decodes. The slot can never get
+    // past that position.
+    stream_.reset();
+    spdlog::error("source={} slot {} can't be read: {}; it is created again", source_,
+                  postgres_.slot, event.status().ToString());
+    RETURN_IF_ERROR(database_.DropSlot());
+  }
+  RETURN_IF_ERROR(event.status());
   if (*event) return OnEvent(**std::move(event));
-  wakeup_->Wait(0);
-  return Status::Ok();
-}
-
-// The publication did not exist at the position that the server decodes. The slot can never get
-// past that position.
-Status Session::OnStreamFailure(Status status) {
-  if (stream_->sqlstate() != "42704") return status;
-  stream_.reset();
-  spdlog::error("source={} slot {} can't be read: {}; it is created again", source_, postgres_.slot,
-                status.ToString());
-  RETURN_IF_ERROR(database_->DropSlot());
-  return status;
+  context_->wakeup.Wait(0);
+  return {};
 }
 
 Status Session::OnEvent(postgres::StreamEvent event) {
   if (const auto* keepalive = std::get_if<postgres::StreamKeepalive>(&event)) {
-    if (!capturer_->in_transaction()) covered_ = std::max(covered_, keepalive->end);
+    if (!capturer_.in_transaction()) covered_ = std::max(covered_, keepalive->end);
     reply_wanted_ = reply_wanted_ || keepalive->reply_wanted;
     return Status::Ok();
   }
@@ -110,47 +106,41 @@ Status Session::OnEvent(postgres::StreamEvent event) {
                    postgres::DecodePgMessage(std::get<postgres::StreamData>(event).bytes));
   if (const auto* begin = std::get_if<postgres::BeginMessage>(&message)) {
     covered_ = std::max(covered_, begin->commit_lsn);
-    if (snapshot_ && snapshot_->slot && Reached(snapshot_->slot->consistent_point)) {
+    if (HoldsStream()) {
       held_ = std::move(message);
       return Status::Ok();
     }
   }
-  RETURN_IF_ERROR(capturer_->Handle(message));
-  covered_ = std::max(covered_, capturer_->handled());
-  return Status::Ok();
+  RETURN_IF_ERROR(capturer_.Handle(message));
+  covered_ = std::max(covered_, capturer_.handled());
+  return {};
 }
 
 Status Session::Tick() {
-  RETURN_IF_ERROR(writer_->status());
+  RETURN_IF_ERROR(writer_->progress().status);
   if (stop_.stop_requested()) return Status(Code::kCancelled, "stopping");
   return Feedback(false);
 }
 
 Status Session::WaitIdle() {
   writer_->Hurry();
-  while (!writer_->Idle()) {
+  while (!Idle()) {
     RETURN_IF_ERROR(Tick());
-    wakeup_->Wait(100);
+    context_->wakeup.Wait(100);
   }
-  log_.ReadAsOf(writer_->acknowledged().index);
-  return writer_->status();
+  log_.ReadAsOf(writer_->progress().index);
+  return writer_->progress().status;
 }
 
 Status Session::Emit(Batch batch) {
-  while (!writer_->HasRoom()) {
+  while (!writer_->progress().HasRoom()) {
     RETURN_IF_ERROR(Tick());
-    wakeup_->Wait(100);
+    context_->wakeup.Wait(100);
   }
   RETURN_IF_ERROR(Tick());
   writer_->Push(std::move(batch));
-  if (synchronous_) writer_->Hurry();
-  return Status::Ok();
-}
-
-Status Session::EmitAside(std::vector<v1::Draft> drafts) {
-  Batch batch{.drafts = std::move(drafts), .marker = capturer_->marker()};
-  batch.drafts.push_back(MarkerDraft(source_, batch.marker));
-  return Emit(std::move(batch));
+  if (stats_.slot.synchronous) writer_->Hurry();
+  return {};
 }
 
 Result<std::optional<std::string>> Session::CurrentPayload(const std::string& package,
@@ -159,37 +149,30 @@ Result<std::optional<std::string>> Session::CurrentPayload(const std::string& pa
   return log_.Get(package, item);
 }
 
-Status Session::VisitRows(const TableName& table, const EachRow& each) {
+Status Session::List(restore::ItemQuery query, const restore::LogReader::EachVersion& each) {
   RETURN_IF_ERROR(WaitIdle());
-  return log_.List({.item_prefix = RowPrefix(table)}, [&](const restore::Version& version) {
-    return each(version.package, version.item);  // Emit calls Tick
+  return log_.List(std::move(query), [&](restore::Version version) {
+    RETURN_IF_ERROR(Tick());
+    return each(std::move(version));
   });
 }
 
-Result<std::map<std::string, std::string>> Session::PackageRows(const std::string& package) {
-  RETURN_IF_ERROR(WaitIdle());
-  std::map<std::string, std::string> rows;
-  RETURN_IF_ERROR(log_.List({.package = package, .item_prefix = kRowPrefix, .with_payload = true},
-                            [&](restore::Version version) {
-                              rows[version.item] = std::move(version.payload);
-                              return Tick();
-                            }));
-  return rows;
+Result<std::optional<TableShape>> Session::VisibleShape(uint32_t oid) {
+  ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(database_.connection()));
+  const auto table = std::ranges::find(tables, oid, &postgres::TableInfo::oid);
+  return table == tables.end() ? std::nullopt : std::optional(table->shape);
 }
 
 // Waits for the batches in flight. The server later sends again what was not confirmed.
-Status Session::Shutdown() {
+void Session::Shutdown() {
   const auto deadline = Clock::now() + kShutdownWait;
-  while (!writer_->Idle() && writer_->status().ok() && Clock::now() < deadline) {
-    wakeup_->Wait(50);
+  while (!Idle() && writer_->progress().status.ok() && Clock::now() < deadline) {
+    context_->wakeup.Wait(50);
   }
-  const LogWriter::Acknowledged acknowledged = writer_->acknowledged();
-  if (complete_) confirmed_ = std::max(confirmed_, acknowledged.boundary.lsn);
-  const Status told = stream_->SendStatus(std::max(covered_, confirmed_), confirmed_, false);
+  const Status told = Feedback(true);
   if (!told.ok()) spdlog::warn("source={} {}", source_, told.ToString());
   spdlog::info("source={} stopped at {}, {}", source_, capture::FormatLsn(confirmed_),
-               writer_->Idle() ? "everything acknowledged" : "the rest is sent again");
-  return Status::Ok();
+               Idle() ? "everything acknowledged" : "the rest is sent again");
 }
 
 }  // namespace kembar::agent

@@ -5,11 +5,9 @@
 #include <algorithm>
 
 #include "node/service/clock.h"
-#include "replicator/base/bytes.h"
-#include "replicator/log/record.h"
-#include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
 #include "tools/agent/postgres/session.h"
+#include "tools/restore/sql.h"
 
 namespace kembar::agent {
 
@@ -17,188 +15,140 @@ using postgres::Text;
 
 Status Session::Periodic() {
   const auto when_due = [this](Period* period, Status (Session::*work)()) -> Status {
-    if (!period->Due()) return Status::Ok();
+    if (!period->Due()) return {};
     RETURN_IF_ERROR((this->*work)());
-    period->Done();
-    return Status::Ok();
+    period->done = Clock::now();
+    return {};
   };
   RETURN_IF_ERROR(when_due(&poll_, &Session::PollServer));
-  if (!complete_) return Status::Ok();
   RETURN_IF_ERROR(when_due(&canary_, &Session::Canary));
   // Do not wait for an idle moment: under load, none comes. Wait only for room in the writer.
-  if (!writer_->HasRoom()) return Status::Ok();
-  RETURN_IF_ERROR(when_due(&sequences_due_, &Session::Sequences));
+  if (!writer_->progress().HasRoom()) return {};
+  RETURN_IF_ERROR(when_due(&sequences_, &Session::Sequences));
   if (IsDone(schema_dump_)) RETURN_IF_ERROR(TakeSchema());
-  if (schema_due_.Due() && !schema_dump_.valid()) {
-    schema_due_.Done();
+  if (schema_.Due() && !schema_dump_.valid()) {
+    schema_.done = Clock::now();
     RETURN_IF_ERROR(CheckSchema());
     if (!snapshot_) schema_dump_ = BeginSchemaDump(postgres_.dsn, "");
     schema_outdated_ = false;
   }
-  RETURN_IF_ERROR(when_due(&large_objects_due_, &Session::LargeObjects));
-  if (audit_due_.Due() || wakeup_->TakeAudit()) audit_asked_ = true;
-  const bool free = !snapshot_ && !rewrite_packages_ && DueTables().empty();
-  if (!audit_asked_ || !free || Clock::now() < snapshot_after_) return Status::Ok();
-  audit_asked_ = false;
-  audit_due_.Done();
-  return BeginSnapshot(true);
+  return when_due(&large_objects_, &Session::LargeObjects);
 }
 
+// Measures how far the log is behind the server, and publishes all statistics.
 Status Session::PollServer() {
-  ASSIGN_OR_RETURN(const ServerState server, database_->ReadServer());
-  synchronous_ = server.synchronous;
-  const std::string lost = server.slot ? server.slot->why_lost : "it is gone";
-  if (!lost.empty()) {
-    return Status(Code::kUnavailable, "slot " + postgres_.slot + " is lost: " + lost);
-  }
-  // When no batch is in flight, everything before `covered_` is in the log.
-  const bool idle = writer_->Idle() && complete_ && !capturer_->in_transaction();
-  const Lsn safe = idle ? std::max(covered_, confirmed_) : confirmed_;
-  const int64_t now = WallUs();
-  // Under load, the server is always ahead. So measure when we pass an earlier position of it.
-  const bool level = complete_ && safe >= server.wal;
-  const bool passed = complete_ && target_us_ != 0 && safe >= target_wal_;
-  const int64_t caught_up_us = level ? now : target_us_;
-  if (level || passed || target_us_ == 0) {
-    target_wal_ = server.wal;
-    target_us_ = now;
-  }
-  // The server reports how far it has decoded only when we ask.
-  if (!level) RETURN_IF_ERROR(Feedback(true));
-  board_->Update([&](SourceStats* stats) {
-    stats->server_seen_us = now;
-    stats->retained_wal_bytes = server.slot->retained_bytes;
-    stats->wal_disk_free_bytes = server.disk_free_bytes;
-    stats->lag_bytes = server.wal > safe ? server.wal - safe : 0;
-    stats->synchronous = server.synchronous;
-    if (level || passed) stats->caught_up_us = caught_up_us;
-    if (level || passed || safe > stats->reached_lsn) stats->NoteProgress(now);
-    stats->reached_lsn = std::max(stats->reached_lsn, safe);
-  });
-  ReportProgress();
-  return Status::Ok();
-}
-
-void Session::ReportProgress() {
-  const LogWriter::Acknowledged acknowledged = writer_->acknowledged();
-  const Capturer::Counts counts = capturer_->TakeCounts();
-  board_->Update([&](SourceStats* stats) {
-    stats->rows += counts.rows;
-    stats->transactions += counts.transactions;
-    stats->incomplete += counts.incomplete;
-    stats->batches += acknowledged.batches - reported_acknowledged_.batches;
-    for (const auto& [table, rows] : counts.unmapped) stats->unmapped[table.Display()] += rows;
-    if (acknowledged.committed_us != 0) stats->committed_us = acknowledged.committed_us;
-    if (acknowledged.canaries != reported_acknowledged_.canaries) stats->canary_us = WallUs();
-  });
-  ReportTables();
-  reported_acknowledged_ = acknowledged;
-}
-
-// Lists what is not in the log, with the reasons.
-std::map<std::string, LeftOutTable> Session::NotCaptured() const {
-  std::map<std::string, LeftOutTable> tables;
-  for (const auto& [table, why] : inventory_.refused) tables[table.Display()] = {.why = why};
-  for (const TableName& table : state_.pending) {
-    const auto failure = failures_.find(table);
-    tables[table.Display()] = failure == failures_.end()
-                                  ? LeftOutTable{.why = "it is not copied yet", .passes = true}
-                                  : failure->second.told;
-  }
-  for (const auto& [sequence, table] : refused_sequences_) {
-    tables.try_emplace(table.Display(),
-                       LeftOutTable{.why = "no right to read sequence " + sequence.Display()});
-  }
-  if (!refused_objects_.empty()) {
-    tables["large objects"] = {.why = "no right to read " + NamesText(refused_objects_)};
-  }
-  return tables;
-}
-
-void Session::ReportTables() {
-  std::map<std::string, LeftOutTable> tables = NotCaptured();
+  ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
+  const std::string lost = slot ? slot->why_lost : "it is gone";
+  if (!lost.empty()) return {Code::kUnavailable, "slot " + postgres_.slot + " is lost: " + lost};
   const int64_t now_us = WallUs();
-  board_->Update([&](SourceStats* stats) {
-    for (auto& [name, table] : tables) {
-      const auto known = stats->not_captured.find(name);
-      table.since_us = known == stats->not_captured.end() ? now_us : known->second.since_us;
-    }
-    stats->not_captured = std::move(tables);
-  });
+  stats_.slot = *slot;
+  stats_.server_seen_us = now_us;
+  const LogWriter::Progress log = writer_->progress();
+  if (log.canary_us != 0) stats_.canary_us = log.canary_us;
+
+  // When no batch is in flight, everything before `covered_` is in the log.
+  const Lsn safe = log.waiting == 0 ? std::max(covered_, confirmed_) : confirmed_;
+  const bool in_sync = safe >= slot->written;
+  stats_.lag_bytes = in_sync ? 0 : slot->written - safe;
+  // Under load, the server is always ahead. So measure when we pass an earlier position of it.
+  const bool caught_up = in_sync || (target_us_ != 0 && safe >= target_wal_);
+  if (caught_up) stats_.caught_up_us = in_sync ? now_us : target_us_;
+  if (caught_up || safe > stats_.reached_lsn) stats_.NoteProgress(now_us);
+  stats_.reached_lsn = std::max(stats_.reached_lsn, safe);
+  if (caught_up || target_us_ == 0) {
+    target_wal_ = slot->written;
+    target_us_ = now_us;
+  }
+  ListNotCaptured();
+  context_->Publish();
+  // The server reports how far it has decoded only when we ask.
+  return in_sync ? Status::Ok() : Feedback(true);
+}
+
+// Lists in the statistics what is not in the log, with the reasons.
+void Session::ListNotCaptured() {
+  const std::map<std::string, LeftOutTable> before = std::exchange(stats_.not_captured, {});
+  // The first reason for a name stays.
+  const auto add = [&](const std::string& name, const std::string& why, bool passes) {
+    const int64_t since_us = before.contains(name) ? before.at(name).since_us : WallUs();
+    stats_.not_captured.insert({name, {why, since_us, passes}});
+  };
+  for (const auto& [table, failure] : failures_) {
+    add(table.Display(), failure.why.message(), failure.why.code() == Code::kUnavailable);
+  }
+  for (const TableName& table : state_.pending) add(table.Display(), "it is not copied yet", true);
+  for (const auto& [table, why] : inventory_.refused) add(table.Display(), why, false);
+  for (const auto& [sequence, table] : refused_sequences_) {
+    add(table.Display(), "no right to read sequence " + sequence.Display(), false);
+  }
+  if (refused_objects_.empty()) return;
+  add("large objects", "no right to read " + restore::NamesText(refused_objects_), false);
+}
+
+// Switches the canary on, or off because of the error.
+void Session::SetCanary(const Status& status) {
+  stats_.canary_on = status.ok();
+  stats_.canary_why_off = status.message();
+  if (!status.ok()) spdlog::warn("source={} no canary: {}", source_, status.ToString());
 }
 
 Status Session::Canary() {
-  if (!canary_on_) return Status::Ok();
-  Status status = database_->WriteCanary();
-  const std::string& sqlstate = database_->connection()->sqlstate();
-  board_->Update([](SourceStats* stats) {
-    if (stats->canary_us == 0) stats->canary_us = WallUs();
-  });
+  if (!stats_.canary_on) return {};
+  if (stats_.canary_us == 0) stats_.canary_us = WallUs();
+  Status status = database_.WriteCanary();
+  const std::string& sqlstate = database_.connection()->sqlstate();
   // The table is locked, or somebody dropped it: that must not stop the capture.
-  if (status.ok() || sqlstate == "55P03") return Status::Ok();
+  if (status.ok() || sqlstate == "55P03") return {};
   if (sqlstate != "42P01" && sqlstate != "3F000" && sqlstate != "42501") return status;
-  spdlog::warn("source={} no canary any more: {}", source_, status.ToString());
-  canary_on_ = false;
-  board_->Update([&](SourceStats* stats) {
-    stats->canary_on = false;
-    stats->canary_why_off = status.message();
-  });
-  return Status::Ok();
+  SetCanary(status);
+  return {};
 }
 
 Status Session::Sequences() {
   auto listed = postgres::ListSequences(
-      database_->connection(), [this](const TableName& name) { return Captures(postgres_, name); });
+      database_.connection(), [this](const TableName& name) { return Captures(postgres_, name); });
   // A sequence is locked, was dropped, or has a new owner. The next period tries again.
-  const std::string& sqlstate = database_->connection()->sqlstate();
+  const std::string& sqlstate = database_.connection()->sqlstate();
   const bool passes = sqlstate == "55P03" || sqlstate == "42P01" || sqlstate == "42501";
-  if (!listed.ok() && passes) return Status::Ok();
+  if (!listed.ok() && passes) return {};
   RETURN_IF_ERROR(listed.status());
-  std::map<TableName, capture::SequenceState> now = std::move(listed->readable);
-  std::map<TableName, capture::SequenceState>& before = recorded_.sequences;
-  // The log keeps the last known values of sequences that cannot be read.
-  for (const auto& [name, table] : listed->refused) {
-    if (const auto known = before.find(name); known != before.end()) now.insert(*known);
+  std::map<TableName, capture::SequenceState>& logged = recorded_.sequences;
+  for (const auto& [name, state] : listed->readable) {
+    // A new sequence differs, too, because its value is never empty.
+    if (std::exchange(logged[name], state) == state) continue;
+    batches_.Add(PutDraft(SequenceItem(name), capture::EncodeSequence(state)));
   }
+  // The log keeps the last known values of sequences that cannot be read.
+  std::erase_if(logged, [&](const auto& entry) {
+    if (listed->readable.contains(entry.first) || listed->refused.contains(entry.first))
+      return false;
+    batches_.Add(DeleteDraft(SequenceItem(entry.first)));
+    return true;
+  });
   refused_sequences_ = std::move(listed->refused);
   std::erase_if(refused_sequences_,
                 [this](const auto& entry) { return !Captures(postgres_, entry.second); });
-  std::vector<v1::Draft> drafts;
-  for (const auto& [name, state] : now) {
-    const auto known = before.find(name);
-    if (known != before.end() && known->second == state) continue;
-    drafts.push_back(PutDraft(SequenceItem(name), capture::EncodeSequence(state)));
-  }
-  for (const auto& [name, state] : before) {
-    if (now.contains(name)) continue;
-    drafts.push_back(MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage, SequenceItem(name), {}));
-  }
-  before = std::move(now);
-  return drafts.empty() ? Status::Ok() : EmitAside(std::move(drafts));
+  return EmitAside();
 }
 
 // Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
 Status Session::CheckSchema() {
-  RETURN_IF_ERROR(ReadTables());
-  RETURN_IF_ERROR(database_->PreparePublication(&inventory_, true));
-  if (!complete_) return Status::Ok();  // the full copy will include all of them
-  std::vector<v1::Draft> drafts;
-  for (TableShape& table : Changed()) {
-    state_.pending.insert(table.name);
-    table.storage.clear();
-    if (!state_.Record(table)) continue;
-    drafts.push_back(PutDraft(TableItem(table.name), capture::EncodeTable(table)));
+  ASSIGN_OR_RETURN(inventory_, database_.PrepareTables(true));
+  if (!complete_) return {};  // the full copy will include all of them
+  for (const TableShape& table : Changed()) {
+    if (state_.MarkPending(table)) batches_.Add(TableDraft(state_.tables.at(table.name)));
   }
-  if (drafts.empty()) return Status::Ok();
-  spdlog::info("source={} the schema changed: {} tables are reconciled", source_, drafts.size());
-  return EmitAside(std::move(drafts));
+  if (const size_t tables = batches_.open.drafts.size(); tables > 0) {
+    spdlog::info("source={} the schema changed: {} tables are reconciled", source_, tables);
+  }
+  return EmitAside();
 }
 
 // Lists the tables in which the log differs from `inventory_`, with their recorded shape if any.
 std::vector<TableShape> Session::Changed() const {
   std::vector<TableShape> changed;
-  for (const postgres::TableInfo& table : inventory_.captured) {
-    const auto recorded = state_.tables.find(table.shape.name);
+  for (const auto& [name, table] : inventory_.captured) {
+    const auto recorded = state_.tables.find(name);
     if (recorded == state_.tables.end()) {
       changed.push_back(table.shape);
     } else if (recorded->second != table.shape || table.shape.storage.empty()) {
@@ -215,12 +165,13 @@ std::vector<TableShape> Session::Changed() const {
 Status Session::TakeSchema() {
   const SchemaDump dump = std::exchange(schema_dump_, {});
   NoteSchema(dump.get().status());
-  if (schema_outdated_) return Status::Ok();
+  if (schema_outdated_) return {};
   std::vector<v1::Draft> drafts = NewSchema(dump.get());
-  if (drafts.empty()) return Status::Ok();
+  if (drafts.empty()) return {};
   // Mark changed tables as pending before their SQL reaches the log.
   RETURN_IF_ERROR(CheckSchema());
-  return EmitAside(std::move(drafts));
+  for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
+  return EmitAside();
 }
 
 // Returns records for the parts of a dump that the log does not have yet.
@@ -240,57 +191,50 @@ std::vector<v1::Draft> Session::NewSchema(const Result<SchemaTexts>& dump) {
 // Large objects are not in the stream. So read them all, and write those that changed.
 Status Session::LargeObjects() {
   std::map<std::string, Digest> known;
-  RETURN_IF_ERROR(log_.List({.package = kNoPackage, .item_prefix = kLargeObjectPrefix},
-                            [&](const restore::Version& version) {
-                              known[version.item] = version.sha256;
-                              return Tick();
-                            }));
+  const auto note = [&](const restore::Version& version) {
+    known[version.item] = version.sha256;
+    return Tick();
+  };
+  log_.ReadAsOf(writer_->progress().index);  // that includes what the last period has written
+  RETURN_IF_ERROR(log_.List({.package = kNoPackage, .item_prefix = kLargeObjectPrefix}, note));
   ASSIGN_OR_RETURN(const postgres::Rows objects,
-                   database_->connection()->Query(
+                   database_.connection()->Query(
                        "SELECT oid FROM pg_catalog.pg_largeobject_metadata ORDER BY oid"));
   refused_objects_.clear();
-  if (objects.empty() && known.empty()) return Status::Ok();
-  // Each batch repeats the boundary: these records belong to no transaction.
-  PartWriter writer(capturer_->NewBatch(), {}, [this](Batch batch) {
-    batch.drafts.pop_back();
-    return batch.drafts.empty() ? Status::Ok() : EmitAside(std::move(batch.drafts));
-  });
-  for (const std::vector<postgres::Value>& row : objects) {
-    RETURN_IF_ERROR(OneLargeObject(Text(row[0]), &known, &writer));
+  for (const auto& row : objects) RETURN_IF_ERROR(OneLargeObject(Text(row[0]), &known));
+  for (const auto& [item, digest] : known) {
+    batches_.Add(DeleteDraft(item));
+    if (batches_.Full()) RETURN_IF_ERROR(EmitAside());
   }
-  for (const auto& [item, digest] : known) RETURN_IF_ERROR(writer.Delete(kNoPackage, item));
-  return writer.Finish().status();
+  return EmitAside();
 }
 
 // Removes the object's parts from `known`. Parts that remain in the end were deleted.
-Status Session::OneLargeObject(const std::string& oid, std::map<std::string, Digest>* known,
-                               PartWriter* writer) {
+Status Session::OneLargeObject(const std::string& oid, std::map<std::string, Digest>* known) {
   const auto number = postgres::Number<uint32_t>(oid);
   for (uint64_t part = 0;; ++part) {
     RETURN_IF_ERROR(Tick());
-    const auto rows = database_->connection()->Query(
+    const Result<postgres::Value> hex = database_.connection()->QueryValue(
         "SELECT pg_catalog.encode(pg_catalog.lo_get($1::oid, $2::bigint, $3::int), 'hex')",
         {oid, std::to_string(part * kPartBytes), std::to_string(kPartBytes)});
-    if (!rows.ok() && database_->connection()->sqlstate() == "42704") break;  // gone meanwhile
-    if (!rows.ok() && database_->connection()->sqlstate() == "42501") {
+    const std::string& sqlstate = database_.connection()->sqlstate();
+    if (!hex.ok() && sqlstate == "42704") return {};  // it was deleted meanwhile
+    if (!hex.ok() && sqlstate == "42501") {
       refused_objects_.push_back(oid);
       // The log keeps the parts that it already has.
       while (known->erase(LargeObjectItem(number, part)) > 0) ++part;
-      break;
+      return {};
     }
-    RETURN_IF_ERROR(rows.status());
-    if (rows->empty()) break;
-    std::optional<std::string> bytes = FromHex(Text((*rows)[0][0]));
-    if (!bytes) return Status(Code::kCorrupt, "bytea is not in hex form");
-    if (bytes->empty() && part > 0) break;
-    const bool end = bytes->size() < kPartBytes;
+    RETURN_IF_ERROR(hex.status());
+    const std::optional<std::string> bytes = FromHex(Text(*hex));
+    if (!bytes) return {Code::kCorrupt, "bytea is not in hex form"};
+    if (bytes->empty() && part > 0) return {};
     const std::string item = LargeObjectItem(number, part);
     const auto before = known->extract(item);
-    const bool equal = !before.empty() && before.mapped() == Sha256({*bytes});
-    if (!equal) RETURN_IF_ERROR(writer->Put(item, *std::move(bytes)));
-    if (end) break;
+    if (!before || before.mapped() != Sha256({*bytes})) batches_.Add(PutDraft(item, *bytes));
+    if (batches_.Full()) RETURN_IF_ERROR(EmitAside());
+    if (bytes->size() < kPartBytes) return {};
   }
-  return Status::Ok();
 }
 
 }  // namespace kembar::agent

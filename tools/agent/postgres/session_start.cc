@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_start.cc — see session.h: reads the positions of server and log, and sets up both.
+// session_start.cc — see session.h: reads the positions of server and log, and sets up both. It
+// also has the component, which starts one session after the other.
 #include <spdlog/spdlog.h>
 
 #include <array>
-
 #include <nlohmann/json.hpp>
 
-#include "replicator/log/record.h"
-#include "replicator/schema/items.h"
+#include "node/service/clock.h"
 #include "tools/agent/postgres/session.h"
 
 namespace kembar::agent {
@@ -21,281 +20,251 @@ std::string EncodeIdentity(const postgres::SystemIdentity& identity) {
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 
-std::optional<postgres::SystemIdentity> DecodeIdentity(const std::string& payload) try {
+postgres::SystemIdentity DecodeIdentity(const std::string& payload) try {
   const nlohmann::json json = nlohmann::json::parse(payload);
-  return postgres::SystemIdentity{.system_identifier = json.value("system_identifier", ""),
-                                  .timeline = json.value("timeline", 0U),
-                                  .database = json.value("database", "")};
+  return {.system_identifier = json.value("system_identifier", ""),
+          .timeline = json.value("timeline", 0U),
+          .database = json.value("database", "")};
 } catch (const nlohmann::json::exception&) {
-  return {};
+  return {.system_identifier = "unknown", .database = "unknown"};
+}
+
+// Starts one session after the other, until `stop` or until an error must end the agent.
+Status RunSessions(SessionContext* context, const std::stop_token& stop) {
+  constexpr client::Millis kRetryFirst{200};
+  constexpr client::Millis kRetryLongest{3'000};
+  const std::stop_callback wake(stop, [context] { context->wakeup.Wake(); });
+  SourceStats& stats = context->stats;
+  for (client::Millis pause = kRetryFirst;; pause = std::min(pause * 2, kRetryLongest)) {
+    Status status = Session(context, stop).Run();
+    if (status.ok() || stop.stop_requested()) return {};
+    if (status.code() == Code::kInvalid && !context->has_streamed) return status;
+    context->discontinued = status.code() == Code::kDiverged;
+    if (stats.state != "starting") pause = kRetryFirst;
+    spdlog::error("source={} {}; trying again in {} ms", context->config.postgres->Source(),
+                  status.ToString(), pause.count());
+    stats.state = "waiting";
+    stats.trouble = status.ToString();
+    if (stats.failing_since_us == 0) stats.failing_since_us = WallUs();
+    ++stats.reconnects;
+    context->Publish();
+    if (!client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + pause)) return {};
+  }
 }
 
 }  // namespace
 
-Session::Session(const AgentConfig& config, SessionOptions options, std::stop_token stop,
-                 StatsBoard* board, Wakeup* wakeup)
-    : postgres_(*config.postgres),
-      options_(options),
-      stop_(std::move(stop)),
-      source_(postgres_.Source()),
-      board_(board),
-      wakeup_(wakeup),
-      log_({.nodes = config.nodes, .log = config.log, .source = source_}),
-      state_(&postgres_.mapping) {
-  // The first audit is a whole period after the start: the copy has just compared everything.
-  audit_due_.Done();
-  schema_due_.Done();
+Component MakePostgres(const AgentConfig& config, bool accept_new_database) {
+  const std::shared_ptr<SessionContext> context(
+      new SessionContext{.config = config,
+                         .accept_new_database = accept_new_database,
+                         .stats = {.started_us = WallUs()}});
+  context->Publish();
+  const auto report = [context](MetricsPage* page) {
+    const MutexLock lock(&context->mutex);
+    return ReportOf(context->published, *context->config.postgres, WallUs(), page);
+  };
+  const auto ask_audit = [context] {
+    context->audit_wanted = true;
+    context->wakeup.Wake();
+  };
+  return {[context](const std::stop_token& stop) { return RunSessions(context.get(), stop); },
+          report, ask_audit};
 }
 
 Status Session::Run() {
-  board_->Update([](SourceStats* stats) {
-    stats->state = "starting";
-    stats->waits_for.clear();
-  });
-  RETURN_IF_ERROR(Connect());
-  RETURN_IF_ERROR(CheckBoth());
+  stats_.state = "starting";
+  stats_.waits_for.clear();
+  context_->Publish();
+  RETURN_IF_ERROR(database_.Connect());
+  RETURN_IF_ERROR(database_.Check());
+  ASSIGN_OR_RETURN(stream_, postgres::ReplicationStream::Open(database_.Options("")));
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity identity, stream_->IdentifySystem());
+  RETURN_IF_ERROR(log_.Connect());
+
+  // These checks can refuse the start, before anything is written to the server or the log.
+  RETURN_IF_ERROR(log_.CheckOnlyDatabase());
+  ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, IdentityItem(source_)));
+  if (recorded) RETURN_IF_ERROR(CheckIdentity(identity, *recorded));
+  RETURN_IF_ERROR(CheckHistory(identity.flushed));
+  RETURN_IF_ERROR(CheckKeys());
+
+  std::vector<v1::Draft> drafts;
+  if (recorded != EncodeIdentity(identity)) {
+    drafts.push_back(PutDraft(IdentityItem(source_), EncodeIdentity(identity)));
+  }
+  ASSIGN_OR_RETURN(const LogStanding standing, log_.Fence(drafts, context_->discontinued));
+  RETURN_IF_ERROR(PrepareServer(standing.marker));
   RETURN_IF_ERROR(LoadLog());
-  RETURN_IF_ERROR(PrepareServer());
-  RETURN_IF_ERROR(LoadRows());
-  RETURN_IF_ERROR(StartStream());
+  RETURN_IF_ERROR(StartStream(standing));
   return Loop();
 }
 
-// Marks kInvalid as fatal. Use it for checks that no retry can pass.
-Status Session::FatalIfInvalid(Status status) {
-  fatal_ = status.code() == Code::kInvalid;
-  return status;
-}
-
-Status Session::Connect() {
-  Result<std::unique_ptr<Database>> database = Database::Open(postgres_);
-  RETURN_IF_ERROR(FatalIfInvalid(database.status()));
-  database_ = *std::move(database);
-  RETURN_IF_ERROR(FatalIfInvalid(database_->Check()));
-  ASSIGN_OR_RETURN(stream_, postgres::ReplicationStream::Open(Database::Options(postgres_, "")));
-  ASSIGN_OR_RETURN(identity_, stream_->IdentifySystem());
-  return log_.Connect();
-}
-
 // Another database under the same name must not be mixed into this log.
-Status Session::CheckIdentity() {
-  RETURN_IF_ERROR(FatalIfInvalid(log_.CheckOnlyDatabase()));
-  ASSIGN_OR_RETURN(const std::optional<std::string> payload,
-                   log_.Get(kNoPackage, IdentityItem(source_)));
-  if (payload) {
-    const std::optional<postgres::SystemIdentity> known = DecodeIdentity(*payload);
-    const bool same = known && known->system_identifier == identity_.system_identifier &&
-                      known->database == identity_.database;
-    if (!same && !options_.accept_new_database) {
-      return FatalIfInvalid(Status(
-          Code::kInvalid,
-          "the log holds another database under the name " + source_ + ": system " +
-              (known ? known->system_identifier + ", database " + known->database : "unknown") +
-              "; this is system " + identity_.system_identifier + ", database " +
-              identity_.database,
-          "give this one another postgres.name, or start once with --accept-new-database: the log "
-          "then becomes equal to this one, and its history stays"));
-    }
-    if (same && identity_.timeline < known->timeline && !options_.accept_new_database) {
-      return Status(Code::kPrecondition,
-                    "this server is on timeline " + std::to_string(identity_.timeline) +
-                        ", and the log is on " + std::to_string(known->timeline) +
-                        ": another server took over from it",
-                    "point postgres.dsn at it, or keep this one: --accept-new-database");
-    }
-    if (!same || known->timeline != identity_.timeline) {
-      discontinued_ = true;
-      spdlog::warn("source={} the server is not as recorded ({}): everything is reconciled",
-                   source_, same ? "another timeline" : "another database, accepted");
-    }
+Status Session::CheckIdentity(const postgres::SystemIdentity& server, const std::string& recorded) {
+  const auto text = [](const postgres::SystemIdentity& identity) {
+    return "system " + identity.system_identifier + ", database " + identity.database;
+  };
+  const postgres::SystemIdentity known = DecodeIdentity(recorded);
+  const bool same = text(known) == text(server);
+  if (!same && !context_->accept_new_database) {
+    return {Code::kInvalid,
+            "the log holds another database under the name " + source_ + ": " + text(known) +
+                "; this is " + text(server),
+            "give this one another postgres.name, or start once with --accept-new-database: the "
+            "log then becomes equal to this one, and its history stays"};
   }
-  const std::string now = EncodeIdentity(identity_);
-  if (!payload || *payload != now) {
-    identity_record_ = {PutDraft(IdentityItem(source_), now)};
+  if (server.timeline < known.timeline && !context_->accept_new_database) {
+    return {Code::kPrecondition,
+            "this server is on timeline " + std::to_string(server.timeline) +
+                ", and the log is on " + std::to_string(known.timeline) +
+                ": another server took over from it",
+            "point postgres.dsn at it, or keep this one: --accept-new-database"};
   }
-  return Status::Ok();
+  if (same && known.timeline == server.timeline) return {};
+  context_->discontinued = true;
+  spdlog::warn("source={} the server is not as recorded ({}): everything is reconciled", source_,
+               same ? "another timeline" : "another database, accepted");
+  return {};
 }
 
 // Checks that the server is not an older copy of the one that wrote the log. If its WAL has grown
 // past the log's marker since, the canary reveals the old copy. The capturer also checks this when
 // the server sends the last transaction again.
-Status Session::CheckHistory(const Marker& marker) {
-  if (marker.last && identity_.flushed < marker.lsn) {
+Status Session::CheckHistory(Lsn flushed) {
+  ASSIGN_OR_RETURN(const LogStanding standing, log_.Standing());
+  const Marker& marker = standing.marker;
+  if (marker.last && flushed < marker.lsn) {
     spdlog::error("source={} the server is at {} and the log at {}: it was set back", source_,
-                  capture::FormatLsn(identity_.flushed), capture::FormatLsn(marker.lsn));
-    discontinued_ = true;
+                  capture::FormatLsn(flushed), capture::FormatLsn(marker.lsn));
+    context_->discontinued = true;
   }
   const std::array<std::string_view, 1> key = {postgres_.name};
-  ASSIGN_OR_RETURN(const std::optional<std::string> canary,
-                   log_.Get(kNoPackage, RowItem(kCanaryTable, key)));
-  if (!canary) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto canary, log_.Get(kNoPackage, RowItem(kCanaryTable, key)));
+  if (!canary) return {};
   ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(*canary));
-  const capture::Value* at = row.Find("at");
-  if (at == nullptr || !*at) return Status::Ok();
-  ASSIGN_OR_RETURN(const bool older, database_->CanaryIsOlder(**at));
+  const capture::ValueView at = row.Text("at");
+  if (!at) return {};
+  ASSIGN_OR_RETURN(const bool older, database_.CanaryIsOlder(*at));
   if (older) {
     spdlog::error("source={} the canary of {} is in the log but not in the server: it was set back",
-                  source_, **at);
-    discontinued_ = true;
+                  source_, *at);
+    context_->discontinued = true;
   }
-  return Status::Ok();
+  return {};
 }
 
-// Runs all checks that can refuse the start, before anything is written to the server or the log.
-Status Session::CheckBoth() {
-  RETURN_IF_ERROR(CheckIdentity());
-  ASSIGN_OR_RETURN(const LogStanding before, log_.Standing());
-  RETURN_IF_ERROR(CheckHistory(before.marker));
-  ASSIGN_OR_RETURN(inventory_, ReadInventory(database_->connection(), postgres_));
-  const std::vector<TableName>& tables = inventory_.without_identity;
-  if (tables.empty() || postgres_.set_replica_identity || !options_.first) return Status::Ok();
-  return FatalIfInvalid(
-      {Code::kInvalid,
-       "tables without a primary key can't be captured as they are: " + NamesText(tables),
-       "set postgres.set_replica_identity = true (the agent then runs ALTER TABLE … REPLICA "
-       "IDENTITY FULL), or name them in postgres.exclude"});
+// Later, a table without a key only raises an alarm, because the other tables must be captured.
+Status Session::CheckKeys() {
+  if (postgres_.set_replica_identity || context_->has_streamed) return {};
+  ASSIGN_OR_RETURN(const Inventory tables, ReadInventory(database_.connection(), postgres_));
+  if (tables.without_identity.empty()) return {};
+  return {Code::kInvalid,
+          "tables without a primary key can't be captured as they are: " +
+              NamesText(tables.without_identity),
+          "set postgres.set_replica_identity = true (the agent then runs ALTER TABLE … REPLICA "
+          "IDENTITY FULL), or name them in postgres.exclude"};
 }
 
+// Reads what the log holds. That includes the package of each row, and the counts of equal rows in
+// tables without a key.
 Status Session::LoadLog() {
-  ASSIGN_OR_RETURN(standing_, log_.Fence(identity_record_, discontinued_));
-  const Marker& marker = standing_.marker;
-  // During a reconciliation, or before the first one, the log shows no consistent moment.
-  complete_ = marker.lsn != 0 && (marker.last || marker.xid != 0);
-  RETURN_IF_ERROR(log_.Read([this](restore::LogReader* log, const v1::AsOf& as_of) -> Status {
-    const restore::Boundary here{.source = source_, .index = as_of.index(), .marker = {}};
-    ASSIGN_OR_RETURN(recorded_, restore::ReadCaptured(log, here));
-    return {};
-  }));
+  ASSIGN_OR_RETURN(recorded_, log_.ReadCaptured());
   state_.tables = std::move(recorded_.tables);
   rewrite_packages_ = recorded_.mapping != postgres_.mapping.text();
-  return Status::Ok();
-}
-
-// Loads the package of each row, and counts equal rows in tables without a key.
-Status Session::LoadRows() {
   for (const auto& [name, shape] : state_.tables) state_.packages.Learn(shape);
-  std::set<TableName> seen;
   const auto each = [&](const restore::Version& version) {
     const ItemName name = ParseItem(version.item);
     if (name.kind != ItemKind::kRow) return Status::Ok();
-    seen.insert(name.table);
+    // Rows without a table item come from an interrupted copy. The next copy reconciles them.
+    if (!state_.tables.contains(name.table))
+      state_.Record({.name = name.table, .root = name.table});
     state_.packages.Set(version.item, version.package);
     if (const auto key = ParseKeylessKey(name.key)) {
-      state_.keyless.AtLeast(name.table, key->digest, key->n);
+      uint64_t& count = state_.keyless[name.table][key->digest];
+      count = std::max(count, key->n);
     }
     return stop_.stop_requested() ? Status(Code::kCancelled, "stopping") : Status::Ok();
   };
   RETURN_IF_ERROR(log_.List({.item_prefix = kRowPrefix}, each));
-  if (const auto& units = postgres_.mapping.unit_table()) {
-    RETURN_IF_ERROR(log_.List({.item_prefix = RowPrefix(units->table), .with_payload = true},
-                              [&](const restore::Version& version) -> Status {
-                                ASSIGN_OR_RETURN(const capture::Row row,
-                                                 capture::DecodeRow(version.payload));
-                                state_.packages.NoteUnit(version.item, row);
-                                return Status::Ok();
-                              }));
-  }
-  // Rows without a table item come from an interrupted copy. The next copy reconciles them.
-  for (const TableName& table : seen) {
-    state_.tables.try_emplace(table, TableShape{.name = table, .root = table});
-  }
-  return Status::Ok();
+  const std::optional<capture::UnitTable>& units = postgres_.mapping.unit_table();
+  if (!units) return {};
+  const auto note_unit = [this](const restore::Version& version) -> Status {
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
+    state_.packages.NoteUnit(version.item, row);
+    return {};
+  };
+  return log_.List({.item_prefix = RowPrefix(units->table), .with_payload = true}, note_unit);
 }
 
-Status Session::PrepareServer() {
+// `logged` is the log's last marker.
+Status Session::PrepareServer(const Marker& logged) {
   if (postgres_.canary_every_s > 0) {
-    Status status = database_->PrepareCanary();
+    Status status = database_.PrepareCanary();
     if (status.code() == Code::kUnavailable) return status;
-    canary_on_ = status.ok();
-    board_->Update([&](SourceStats* stats) {
-      stats->canary_on = status.ok();
-      stats->canary_why_off = status.ok() ? std::string() : status.message();
-    });
-    if (!status.ok()) spdlog::warn("source={} no canary: {}", source_, status.ToString());
+    SetCanary(status);
   }
-  RETURN_IF_ERROR(ReadTables());
+  ASSIGN_OR_RETURN(inventory_, database_.PrepareTables(logged.lsn != 0));
   if (!inventory_.unlogged.empty()) {
     spdlog::warn("source={} unlogged tables are not captured: {}", source_,
                  NamesText(inventory_.unlogged));
   }
-  const bool ours = standing_.marker.lsn != 0;
-  RETURN_IF_ERROR(FatalIfInvalid(database_->PreparePublication(&inventory_, ours)));
-  return PrepareSlot();
+  return PrepareSlot(logged);
 }
 
-// Lists the tables. Sets REPLICA IDENTITY FULL where it is needed and allowed.
-Status Session::ReadTables() {
-  ASSIGN_OR_RETURN(inventory_, ReadInventory(database_->connection(), postgres_));
-  if (inventory_.without_identity.empty() || !postgres_.set_replica_identity) return Status::Ok();
-  spdlog::info("source={} setting REPLICA IDENTITY FULL on {}", source_,
-               NamesText(inventory_.without_identity));
-  RETURN_IF_ERROR(database_->SetReplicaIdentityFull(inventory_.without_identity));
-  ASSIGN_OR_RETURN(inventory_, ReadInventory(database_->connection(), postgres_));
-  return Status::Ok();
-}
-
-Status Session::PrepareSlot() {
-  ASSIGN_OR_RETURN(std::optional<SlotState> slot, database_->ReadSlot());
-  const Lsn held = standing_.marker.lsn;
-  std::string lost = discontinued_ ? "the server does not match the end of the log" : "";
+// Decides whether the stream can continue after `logged`. If not, everything is copied.
+Status Session::PrepareSlot(const Marker& logged) {
+  // During a reconciliation, or before the first one, the log shows no consistent moment.
+  const bool consistent = logged.lsn != 0 && (logged.last || logged.xid != 0);
+  ASSIGN_OR_RETURN(std::optional<SlotState> slot, database_.ReadSlot());
+  std::string lost = context_->discontinued ? "the server does not match the end of the log" : "";
   if (slot && !slot->why_lost.empty()) {
     lost = slot->why_lost;
-    RETURN_IF_ERROR(database_->DropSlot().Prepend("drop slot " + postgres_.slot));
+    RETURN_IF_ERROR(database_.DropSlot().Prepend("drop slot " + postgres_.slot));
     slot.reset();
-  } else if (slot && complete_ && slot->confirmed > held) {
+  } else if (slot && consistent && slot->confirmed > logged.lsn) {
     lost = "it is at " + capture::FormatLsn(slot->confirmed) + ", beyond the log's " +
-           capture::FormatLsn(held);
-  } else if (!slot && held != 0) {
+           capture::FormatLsn(logged.lsn);
+  } else if (!slot && logged.lsn != 0) {
     lost = "it is gone";
   }
   if (!lost.empty()) {
     spdlog::error("source={} slot {} lost changes: {}; everything is copied again, history is kept",
                   source_, postgres_.slot, lost);
-    board_->Update([](SourceStats* stats) { ++stats->slots_lost; });
-    complete_ = false;
+    ++stats_.slots_lost;
   }
-  resent_ = slot && slot->confirmed < held;
-  return slot ? Status::Ok() : CreateSlot();
+  if (!slot) return CreateSlot();
+  complete_ = consistent && lost.empty();
+  if (!complete_) return {};
+  batches_.ended = logged;
+  if (logged.last) confirmed_ = logged.lsn;
+  // The stream starts at the slot's position. The server sends again what the log holds beyond it.
+  if (slot->confirmed < logged.lsn) capturer_.ExpectResent();
+  return {};
 }
 
 Status Session::CreateSlot() {
   spdlog::info("source={} creating slot {}", source_, postgres_.slot);
-  complete_ = false;
   say_at_ = Clock::now() + std::chrono::seconds(2);
   RETURN_IF_ERROR(stream_->BeginCreateSlot(postgres_.slot, false));
   while (!stop_.stop_requested()) {
     ASSIGN_OR_RETURN(const auto slot, PollSlot(stream_.get(), 200));
-    if (slot) return Status::Ok();
+    if (slot) return {};
   }
-  return Status(Code::kCancelled, "stopping");
+  return {Code::kCancelled, "stopping"};
 }
 
-Status Session::StartStream() {
-  CapturerOptions options{.source = source_,
-                          .records_max = postgres_.transaction_records_max,
-                          .bytes_max = postgres_.transaction_bytes_max};
-  options.captures = [this](const TableName& table) {
-    return Captures(postgres_, table) || (canary_on_ && table == kCanaryTable);
-  };
-  capturer_ = std::make_unique<Capturer>(options, &postgres_.mapping, &state_,
-                                         static_cast<CaptureHost*>(this));
-  if (complete_) {
-    capturer_->StartAfter(standing_.marker, resent_);
-    if (standing_.marker.last) confirmed_ = standing_.marker.lsn;
-  }
-  writer_ = std::make_unique<LogWriter>(log_, standing_, wakeup_);
-  // Start at the slot's position. The server sends again what the log holds beyond it. The capturer
-  // skips that, and uses it to check that this is the same server.
+Status Session::StartStream(const LogStanding& standing) {
+  writer_.emplace(log_, standing, &context_->wakeup);
   RETURN_IF_ERROR(stream_->Start(postgres_.slot, postgres_.publication));
-  streamed_ = true;
+  context_->has_streamed = true;
+  context_->accept_new_database = false;  // yet another database must be refused again
   spdlog::info("source={} streaming from {} log={} position={} packages={}{}", source_,
-               capture::FormatLsn(complete_ ? standing_.marker.lsn : 0), log_.log(),
-               standing_.position, state_.packages.size(),
-               complete_ ? "" : ", after a copy of everything");
-  board_->Update([this](SourceStats* stats) {
-    stats->state = complete_ ? "streaming" : "copying";
-    if (!complete_) stats->canary_us = 0;  // none is written until everything is copied
-  });
+               capture::FormatLsn(batches_.ended.lsn), log_.log(), standing.position,
+               state_.packages.size(), complete_ ? "" : ", after a copy of everything");
+  stats_.state = complete_ ? "streaming" : "copying";
+  if (!complete_) stats_.canary_us = 0;  // none is written until everything is copied
+  context_->Publish();
   return CheckSchema();
 }
 

@@ -5,16 +5,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/agent/postgres/database.h"
+#include "tools/restore/sql.h"
 
 namespace kembar::agent {
+namespace {
 
-int64_t ProgressUs(const SourceStats& s, const PostgresConfig& config) {
-  if (!s.canary_on || s.canary_us == 0) return s.progress_us;
-  return std::min(s.progress_us, s.canary_us + config.canary_every_s * 1'000'000);
-}
-
-std::vector<Alarm> Alarms(const SourceStats& s, const PostgresConfig& config, int64_t now_us) {
+std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& config,
+                                  int64_t now_us) {
   std::vector<Alarm> alarms;
   const auto add = [&](Condition condition, std::vector<std::string> values = {}) {
     alarms.push_back({condition, std::move(values), {}});
@@ -31,11 +28,11 @@ std::vector<Alarm> Alarms(const SourceStats& s, const PostgresConfig& config, in
         {WholeSeconds(lag)});
   }
   // When the kept WAL is as large as the free space, the disk may soon be full.
-  const bool fills = s.retained_wal_bytes >= config.retained_wal_critical_bytes ||
-                     (s.wal_disk_free_bytes && s.retained_wal_bytes >= *s.wal_disk_free_bytes);
-  if (fills || s.retained_wal_bytes >= config.retained_wal_warn_bytes) {
+  const bool fills = s.slot.retained_bytes >= config.retained_wal_critical_bytes ||
+                     (s.slot.disk_free_bytes && s.slot.retained_bytes >= *s.slot.disk_free_bytes);
+  if (fills || s.slot.retained_bytes >= config.retained_wal_warn_bytes) {
     add(fills ? Condition::kWalFillsDisk : Condition::kWalKept,
-        {std::to_string(s.retained_wal_bytes >> 20)});
+        {std::to_string(s.slot.retained_bytes >> 20)});
   }
   if (!s.trouble.empty()) add(Condition::kCaptureFails, {s.trouble});
   if (s.slots_lost > 0) add(Condition::kHistoryGap);
@@ -44,7 +41,7 @@ std::vector<Alarm> Alarms(const SourceStats& s, const PostgresConfig& config, in
     const bool early = table.passes && AgeSeconds(table.since_us, now_us) < critical_lag;
     if (!early) tables.push_back(name + " (" + table.why + ")");
   }
-  if (!tables.empty()) add(Condition::kTablesNotCaptured, {NamesText(tables)});
+  if (!tables.empty()) add(Condition::kTablesNotCaptured, {restore::NamesText(tables)});
   if (!s.schema_trouble.empty()) add(Condition::kSchemaNotCaptured, {s.schema_trouble});
   if (!s.waits_for.empty()) add(Condition::kCopyWaits, {s.waits_for});
   const double canary = AgeSeconds(s.canary_us, now_us);
@@ -56,45 +53,54 @@ std::vector<Alarm> Alarms(const SourceStats& s, const PostgresConfig& config, in
   return WorstFirst(std::move(alarms));
 }
 
-void AddMetrics(const SourceStats& s, const std::string& source, const std::vector<Alarm>& alarms,
-                int64_t now_us, MetricsPage* page) {
-  SourceMetrics out("kembar_agent_", source, now_us, page);
-  out.State(s.state, {"starting", "copying", "streaming", "waiting", "stopped"});
+}  // namespace
+
+Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_us,
+                MetricsPage* page) {
+  Report report{.component = "source " + config.Source(),
+                .state = s.state,
+                .alarms = PostgresAlarms(s, config, now_us),
+                .source = config.Source(),
+                .progress_us = s.progress_us,
+                .every_s = config.canary_every_s};
+  // Progress counts from end to end, so the canary must have arrived, too.
+  if (s.canary_on && s.canary_us != 0) {
+    report.progress_us = std::min(s.progress_us, s.canary_us + config.canary_every_s * 1'000'000);
+  }
+  const SourceMetrics out{"kembar_agent_", report.source, now_us, page};
+  out.Health(report, {"starting", "copying", "streaming", "waiting"});
   out.Gauge("retained_wal_bytes",
             "WAL that the server keeps for the slot; as of the last answer of the server.",
-            s.retained_wal_bytes);
+            s.slot.retained_bytes);
   out.Gauge("lag_bytes", "WAL that is not covered by the log yet.", s.lag_bytes);
   out.Age("lag_seconds",
           "Time since all that the server had committed was in the log; +Inf: it never was.",
           s.caught_up_us);
   out.Age("server_age_seconds", "Time since the server last answered.", s.server_seen_us);
-  out.Gauge("committed_timestamp_seconds",
-            "Commit time of the last transaction that is in the log; 0: none.",
-            static_cast<double>(s.committed_us) / 1e6);
   out.Gauge("canary_on", "Whether a canary row is written.", s.canary_on);
   out.Age("canary_age_seconds",
           "Time since a canary last came into the log; +Inf: none is expected.", s.canary_us);
-  out.Gauge("synchronous", "Whether commits of the server wait for this source.", s.synchronous);
+  out.Gauge("synchronous", "Whether commits of the server wait for this source.",
+            s.slot.synchronous);
   out.Gauge("not_captured_tables", "Tables that should be in the log, and are not.",
             s.not_captured.size());
   out.Age("audit_age_seconds", "Time since the last audit; +Inf: none yet.", s.audit_us);
   out.Gauge("audit_differences", "Rows that differed in the last audit.", s.audit_differences);
-  out.Counter("rows_total", "Rows written to the log.", s.rows);
-  out.Counter("transactions_total", "Transactions written to the log.", s.transactions);
-  out.Counter("batches_total", "Batches that the log acknowledged.", s.batches);
+  out.Counter("rows_total", "Rows written to the log.", s.counts.rows);
+  out.Counter("transactions_total", "Transactions written to the log.", s.counts.transactions);
   out.Counter("reconnects_total", "Sessions after the first.", s.reconnects);
   out.Counter("slots_lost_total", "Times that changes were lost and copied again.", s.slots_lost);
   out.Counter("reconciliations_total", "Reconciliations, first copies included.",
               s.reconciliations);
-  out.Counter("reconciled_rows_total", "Rows that reconciliations wrote.", s.reconciled_rows);
   out.Counter("incomplete_changes_total",
-              "Changes whose row was not known; their tables were reconciled.", s.incomplete);
+              "Changes whose row was not known; their tables were reconciled.",
+              s.counts.incomplete);
   out.Counter("audit_repaired_total", "Rows that audits found and repaired.", s.audit_repaired);
-  for (const auto& [table, rows] : s.unmapped) {
+  for (const auto& [table, rows] : s.counts.unmapped) {
     page->Counter("kembar_agent_unmapped_rows_total", "Rows that belong to no package.", rows,
-                  {{"source", source}, {"table", table}});
+                  {{"source", report.source}, {"table", table.Display()}});
   }
-  out.Alarms(alarms);
+  return report;
 }
 
 }  // namespace kembar::agent
