@@ -2,13 +2,10 @@
 // checks.cc — see component.h: what an agent tests before it starts.
 #include <unistd.h>
 
-#include <utility>
-
 #include "node/service/clock.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
-#include "tools/client/cluster.h"
 #include "tools/documents/tree.h"
 #include "tools/restore/standby.h"
 

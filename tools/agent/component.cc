@@ -338,13 +338,10 @@ Component MakeDocumentsSink(const AgentConfig& agent) {
   const DocumentsSinkConfig& config = *agent.documents_sink;
   const auto find = [finder = std::make_shared<LogFinder>(agent, config, "documents sink"),
                      source = config.source]() -> Result<documents::FoundCapture> {
-    ASSIGN_OR_RETURN(FoundLog log, finder->Find());
-    documents::FoundCapture found;
-    ASSIGN_OR_RETURN(found.source, documents::FindCapture(log.status, source));
-    found.node = std::move(log.node);
-    found.log = log.status.log();
-    found.newest = [finder] { return finder->Newest(); };
-    return found;
+    ASSIGN_OR_RETURN(const FoundLog log, finder->Find());
+    ASSIGN_OR_RETURN(const std::string capture, documents::FindCapture(log.status, source));
+    return documents::FoundCapture{log.node, log.status.log(), capture,
+                                   [finder] { return finder->Newest(); }};
   };
   return MakeStandby("documents sink", agent, config,
                      std::make_shared<documents::DirectorySink>(config.options, find));

@@ -126,7 +126,7 @@ class Capturer {
     postgres::RelationMessage message;
     TableShape shape;
     std::vector<std::string> columns;
-    std::vector<size_t> key;  // places of the key's columns; empty: a multiset
+    std::vector<size_t> key;  // places of the key's columns; empty: the table has no key
     bool altered = false;     // its columns differ from the previous description
     bool checked = false;     // it was compared with its record in the log
     bool captured = false;

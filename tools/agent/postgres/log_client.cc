@@ -29,26 +29,23 @@ constexpr size_t kGatherBytesMax = size_t{256} << 10;
 }  // namespace
 
 Status LogClient::Connect() {
-  cluster_.LookOnlyFor(log_);
-  RETURN_IF_ERROR(cluster_.Refresh());
-  ASSIGN_OR_RETURN(log_, cluster_.ResolveLog(log_));
-  cluster_.LookOnlyFor(log_);  // further logs may be created later
-  follower_.emplace(&cluster_, log_);
-  return follower_->Get(Deadline::After(timeout_)).status();
+  RETURN_IF_ERROR(follower_.FindLog());
+  cluster_.LookOnlyFor(log());  // further logs may be created later
+  return follower_.Get(Deadline::After(timeout_)).status();
 }
 
 Status LogClient::Append(std::vector<v1::Draft> drafts) {
-  return client::AppendNext(&*follower_, source_, std::move(drafts), &position_, timeout_).status();
+  return client::AppendNext(&follower_, source_, std::move(drafts), &position_, timeout_).status();
 }
 
 Result<LogStanding> LogClient::Standing() {
   const Deadline deadline = Deadline::After(timeout_);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
-                   client::ReadSourcePosition(&*follower_, source_, deadline));
+                   client::ReadSourcePosition(&follower_, source_, deadline));
   LogStanding standing{.position = last.position(), .marker = {.part = 0, .last = false}};
   if (last.position() == 0) return standing;
-  ASSIGN_OR_RETURN(const auto node, follower_->Get(deadline));
-  auto request = client::RequestFor<v1::ReadRequest>(log_);
+  ASSIGN_OR_RETURN(const auto node, follower_.Get(deadline));
+  auto request = client::RequestFor<v1::ReadRequest>(log());
   request.set_from(last.index());
   request.set_to(last.index());
   v1::Record record;
@@ -61,7 +58,7 @@ Result<LogStanding> LogClient::Standing() {
       (kind != ItemKind::kTransaction && kind != ItemKind::kTransactionPart)) {
     return Status(Code::kCorrupt,
                   "the last record of source " + source_ + ", at index " +
-                      std::to_string(last.index()) + " of log " + log_ + ", is not a marker",
+                      std::to_string(last.index()) + " of log " + log() + ", is not a marker",
                   "does something else append under this name? give the source another name");
   }
   ASSIGN_OR_RETURN(standing.marker, capture::DecodeMarker(record.payload()));
@@ -77,13 +74,13 @@ Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool 
       standing.marker.xid = 0;
       standing.marker.last = false;
     }
-    auto request = client::RequestFor<v1::AppendRequest>(log_);
+    auto request = client::RequestFor<v1::AppendRequest>(log());
     request.set_source(source_);
     request.set_after_position(standing.position);
     request.set_position(standing.position + kSessionPositions);
     for (const v1::Draft& draft : drafts) *request.add_drafts() = draft;
     *request.add_drafts() = MarkerDraft(source_, standing.marker);
-    const auto appended = client::AppendOnce(&*follower_, request, timeout_);
+    const auto appended = client::AppendOnce(&follower_, request, timeout_);
     if (appended.ok()) {
       standing.position = request.position();
       ReadAsOf(appended->index());
@@ -98,11 +95,10 @@ Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool 
 
 Status LogClient::Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read) {
   const v1::AsOf as_of = as_of_ > 0 ? restore::AtIndex(as_of_) : v1::AsOf();
-  return client::ReadCommitted(&*follower_, Deadline::After(timeout_),
-                               [&](client::NodeStubs* node) {
-                                 restore::LogReader log(cluster_.Stubs(node->address), log_);
-                                 return read(&log, as_of);
-                               });
+  return client::ReadCommitted(&follower_, Deadline::After(timeout_), [&](client::NodeStubs* node) {
+    restore::LogReader reader(cluster_.Stubs(node->address), log());
+    return read(&reader, as_of);
+  });
 }
 
 Result<std::optional<std::string>> LogClient::Get(const std::string& package,
@@ -146,7 +142,7 @@ Status LogClient::CheckOnlyDatabase() {
     const bool other = source.starts_with(kDatabaseSources) && source != source_;
     if (!other || last.second == ItemKind::kRetired) continue;
     return {Code::kInvalid,
-            "log " + log_ + " already holds the database " + source + ", and a log holds one",
+            "log " + log() + " already holds the database " + source + ", and a log holds one",
             "create another log for " + source_ + " (kembarctl log create). If the capture of " +
                 source + " has ended for good: kembarctl source retire " + source};
   }
@@ -158,7 +154,7 @@ LogWriter::LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* 
       cluster_(log.cluster_),
       // The window is larger than what can be in flight, so the appender never waits for room.
       appender_(&cluster_,
-                {.log = log.log_,
+                {.log = log.log(),
                  .source = log.source_,
                  .window = 2 * kBatchesInFlightMax,
                  .window_bytes = 8 * kBytesInFlightMax,

@@ -30,11 +30,14 @@ class LogClient {
  public:
   LogClient(const AgentConfig& config, std::string source,
             client::Millis timeout = client::Millis(15'000))
-      : source_(std::move(source)), timeout_(timeout), cluster_(config.nodes), log_(config.log) {}
+      : source_(std::move(source)),
+        timeout_(timeout),
+        cluster_(config.nodes),
+        follower_(&cluster_, config.log) {}
 
   // Finds the log and its primary.
   Status Connect();
-  const std::string& log() const { return log_; }
+  const std::string& log() const { return follower_.log(); }
 
   // Appends under the name of the source. Use it only for records that may be lost or repeated,
   // such as a report of the current state.
@@ -68,8 +71,7 @@ class LogClient {
   const std::string source_;
   const client::Millis timeout_;
   client::Cluster cluster_;
-  std::string log_;  // empty until Connect has found the only one
-  std::optional<client::PrimaryFollower> follower_;
+  client::PrimaryFollower follower_;
   uint64_t as_of_ = 0;     // 0: not known, so reads show the newest state
   uint64_t position_ = 0;  // of the last Append; 0: there was none
 };

@@ -25,7 +25,15 @@ Status Session::Loop() {
     if (!capturer_.in_transaction()) RETURN_IF_ERROR(Boundary());
     RETURN_IF_ERROR(Next());
   }
-  Shutdown();
+  // Wait for the batches in flight. The server later sends again what was not confirmed.
+  const auto deadline = Clock::now() + kShutdownWait;
+  while (!Idle() && writer_->progress().status.ok() && Clock::now() < deadline) {
+    context_->wakeup.Wait(50);
+  }
+  const Status told = Feedback(true);
+  if (!told.ok()) spdlog::warn("source={} {}", source_, told.ToString());
+  spdlog::info("source={} stopped at {}, {}", source_, capture::FormatLsn(confirmed_),
+               Idle() ? "everything acknowledged" : "the rest is sent again");
   return {};
 }
 
@@ -161,18 +169,6 @@ Result<std::optional<TableShape>> Session::VisibleShape(uint32_t oid) {
   ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(database_.connection()));
   const auto table = std::ranges::find(tables, oid, &postgres::TableInfo::oid);
   return table == tables.end() ? std::nullopt : std::optional(table->shape);
-}
-
-// Waits for the batches in flight. The server later sends again what was not confirmed.
-void Session::Shutdown() {
-  const auto deadline = Clock::now() + kShutdownWait;
-  while (!Idle() && writer_->progress().status.ok() && Clock::now() < deadline) {
-    context_->wakeup.Wait(50);
-  }
-  const Status told = Feedback(true);
-  if (!told.ok()) spdlog::warn("source={} {}", source_, told.ToString());
-  spdlog::info("source={} stopped at {}, {}", source_, capture::FormatLsn(confirmed_),
-               Idle() ? "everything acknowledged" : "the rest is sent again");
 }
 
 }  // namespace kembar::agent
