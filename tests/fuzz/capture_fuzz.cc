@@ -16,7 +16,6 @@
 #include "replicator/schema/limits.h"
 #include "tools/capture/facts.h"
 #include "tools/capture/mapping.h"
-#include "tools/capture/parts.h"
 #include "tools/capture/row.h"
 #include "tools/postgres/copy_text.h"
 

@@ -6,7 +6,10 @@
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/check.h"
+#include "replicator/base/decimal.h"
+#include "replicator/schema/items.h"
 #include "replicator/schema/json_text.h"
+#include "replicator/schema/limits.h"
 
 namespace kembar::capture {
 namespace {
@@ -91,6 +94,10 @@ bool HasTwice(const std::vector<std::string>& columns) {
   return std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end();
 }
 
+std::string PartsPrefix(std::string_view payload) {
+  return kPayloadPartPrefix + ToHex(Sha256({payload})) + "/";
+}
+
 }  // namespace
 
 const Value* Row::Find(std::string_view column) const {
@@ -126,6 +133,43 @@ Result<Row> DecodeRow(std::string_view payload) {
   RETURN_IF_ERROR(Parser(payload).Read(&row));
   if (HasTwice(row.columns)) return Status(Code::kCorrupt, "row: a column appears twice");
   return row;
+}
+
+std::string StoredPayload(std::string payload) {
+  if (payload.size() <= kPayloadBytesMax) return payload;
+  return PartsPrefix(payload) + std::to_string((payload.size() - 1) / kPartBytes + 1);
+}
+
+Digest StoredDigest(std::string_view payload) {
+  if (payload.size() <= kPayloadBytesMax) return Sha256({payload});
+  return Sha256({StoredPayload(std::string(payload))});
+}
+
+Status WriteParts(std::string_view payload, const PutPart& put) {
+  if (payload.size() <= kPayloadBytesMax) return {};
+  const std::string prefix = PartsPrefix(payload);
+  for (size_t part = 0; part * kPartBytes < payload.size(); ++part) {
+    RETURN_IF_ERROR(put(prefix + std::to_string(part),
+                        std::string(payload.substr(part * kPartBytes, kPartBytes))));
+  }
+  return {};
+}
+
+bool IsReference(std::string_view stored) { return stored.starts_with(kPayloadPartPrefix); }
+
+Result<std::string> ReadParts(std::string_view reference, const GetPart& get) {
+  const size_t slash = reference.rfind('/') + 1;
+  const std::string prefix(reference.substr(0, slash));
+  uint64_t parts = 0;
+  ReadNumber(reference.substr(slash), &parts);
+  std::string payload;
+  for (uint64_t part = 0; part < parts; ++part) {
+    ASSIGN_OR_RETURN(const std::string bytes, get(prefix + std::to_string(part)));
+    payload += bytes;
+  }
+  if (PartsPrefix(payload) == prefix) return payload;
+  return Status(Code::kCorrupt,
+                "the parts of " + std::string(reference) + " are not the right ones");
 }
 
 }  // namespace kembar::capture

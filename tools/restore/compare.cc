@@ -11,7 +11,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
-#include "tools/capture/parts.h"
+#include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
 #include "tools/restore/standby.h"
 

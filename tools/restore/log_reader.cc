@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "replicator/log/record.h"
-#include "tools/capture/parts.h"
+#include "tools/capture/row.h"
 #include "tools/client/reader.h"
 
 namespace kembar::restore {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "tools/capture/parts.h"
+#include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/objects.h"

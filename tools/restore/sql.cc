@@ -8,7 +8,7 @@
 #include "replicator/base/check.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/limits.h"
-#include "tools/capture/parts.h"
+#include "tools/capture/row.h"
 
 namespace kembar::restore {
 

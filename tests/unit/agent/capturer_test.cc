@@ -10,7 +10,7 @@
 
 #include "replicator/schema/limits.h"
 #include "tests/unit/agent/pg_bytes.h"
-#include "tools/capture/parts.h"
+#include "tools/capture/row.h"
 
 namespace kembar::agent {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "replicator/schema/limits.h"
-#include "tools/capture/parts.h"
+#include "tools/capture/row.h"
 #include "tools/client/follower.h"
 #include "tools/restore/sql.h"
 
@@ -24,7 +24,7 @@ bool SameKey(const std::vector<std::string>& key, const RelationMessage& relatio
   for (const RelationColumn& column : relation.columns) {
     if (!column.key) continue;
     ++flagged;
-    if (std::ranges::find(key, column.name) == key.end()) return false;
+    if (!restore::Contains(key, column.name)) return false;
   }
   return flagged == key.size();
 }

@@ -33,7 +33,7 @@ Lsn LsnOf(const Value& value) {
 std::string WhyRefused(const postgres::TableInfo& table) {
   const capture::TableShape& shape = table.shape;
   for (const capture::Column& column : shape.columns) {
-    const bool key = std::ranges::find(shape.key, column.name) != shape.key.end();
+    const bool key = restore::Contains(shape.key, column.name);
     if (column.generated && key) return "its key has the generated column " + column.name;
   }
   const bool by_key = table.replica_identity == 'd' || table.replica_identity == 'i';
@@ -216,17 +216,16 @@ Status Database::PublishTables(Inventory* inventory) {
     RETURN_IF_ERROR(connection_->Execute(alter + " DROP TABLE ONLY " + QuoteTable(table)));
   }
   std::vector<TableName> tables;
-  std::string list;
   for (const auto& [table, info] : inventory->captured) {
-    if (!info.shape.storage.empty()) continue;  // it is published, see ReadInventory
-    tables.push_back(table);
-    list += (list.empty() ? "" : ", ONLY ") + QuoteTable(table);
+    if (info.shape.storage.empty()) tables.push_back(table);  // see ReadInventory: not published
   }
   // Add all tables at once. If that fails, add them one by one: one may belong to another role.
-  const std::string add = alter + " ADD TABLE ONLY ";
-  if (list.empty() || connection_->Execute(add + list).ok()) return {};
+  const auto only = [](const TableName& table) { return "ONLY " + QuoteTable(table); };
+  const std::string add = alter + " ADD TABLE ";
+  if (tables.empty() || connection_->Execute(add + restore::CommaList(tables, only)).ok())
+    return {};
   for (const TableName& table : tables) {
-    Status status = connection_->Execute(add + QuoteTable(table));
+    Status status = connection_->Execute(add + only(table));
     if (status.ok()) continue;
     if (connection_->sqlstate().empty()) return status;  // the connection is gone
     inventory->Refuse(table, status.message());
