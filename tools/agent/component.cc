@@ -339,8 +339,8 @@ Component MakeDocumentsSink(const AgentConfig& agent) {
   const auto find = [finder = std::make_shared<LogFinder>(agent, config, "documents sink"),
                      source = config.source]() -> Result<documents::FoundCapture> {
     ASSIGN_OR_RETURN(const FoundLog log, finder->Find());
-    ASSIGN_OR_RETURN(const std::string capture, documents::FindCapture(log.status, source));
-    return documents::FoundCapture{log.node, log.status.log(), capture,
+    ASSIGN_OR_RETURN(const std::string name, documents::FindCapture(log.status, source));
+    return documents::FoundCapture{log.node, log.status.log(), name,
                                    [finder] { return finder->Newest(); }};
   };
   return MakeStandby("documents sink", agent, config,

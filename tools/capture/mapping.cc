@@ -133,6 +133,7 @@ Status Mapping::CheckParent(const MemberTable& member, const ConfigSection& sect
   const std::string parent = member.parent.Display();
   if (FindPackage(member.parent) == nullptr && FindMember(member.parent) == nullptr) {
     std::vector<std::string> names;
+    names.reserve(packages_.size() + members_.size());
     for (const PackageTable& other : packages_) names.push_back(other.table.Display());
     for (const MemberTable& other : members_) names.push_back(other.table.Display());
     std::erase(names, member.table.Display());

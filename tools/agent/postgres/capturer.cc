@@ -88,11 +88,12 @@ void BatchWriter::Add(v1::Draft draft) {
 
 Status BatchWriter::AddParts(std::string_view payload) {
   if (payload.size() <= kPayloadBytesMax) return {};
-  RETURN_IF_ERROR(capture::WriteParts(payload, [this](const std::string& item, std::string part) {
+  const auto add = [this](const std::string& item, std::string part) {
     RETURN_IF_ERROR(MakeRoom());
     Add(PutDraft(item, std::move(part)));
     return Status::Ok();
-  }));
+  };
+  RETURN_IF_ERROR(capture::WriteParts(payload, add));
   // The batch counts as full, so that the next change finds the whole payload in the log.
   open.bytes = std::max<size_t>(open.bytes, config_.transaction_bytes_max);
   return {};
@@ -344,8 +345,9 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   RETURN_IF_ERROR(batches_->AddParts(payload));
   const capture::Placement place =
       state_->packages.Place(relation.shape, item, relation.columns, row);
-  if (place.package == kNoPackage && !config_.mapping.packages().empty())
+  if (place.package == kNoPackage && !config_.mapping.packages().empty()) {
     ++counts_->unmapped[table];
+  }
   const std::string& old_item = was.empty() ? item : was;
   const std::string old_package = state_->packages.Of(old_item);
   // A new row may still be in a package of the log, too. It must not exist twice.
@@ -376,8 +378,9 @@ Status Capturer::MoveDescendants(const std::string& from) {
   std::multimap<size_t, std::string> by_rank;  // parents before their children
   for (const auto& [item, payload] : payloads) {
     const auto table = state_->tables.find(ParseItem(item).table);
-    if (table != state_->tables.end())
+    if (table != state_->tables.end()) {
       by_rank.emplace(config_.mapping.Rank(table->second.root), item);
+    }
   }
   for (const auto& [rank, item] : by_rank) {
     const TableShape& table = state_->tables.at(ParseItem(item).table);

@@ -222,8 +222,9 @@ Status Database::PublishTables(Inventory* inventory) {
   // Add all tables at once. If that fails, add them one by one: one may belong to another role.
   const auto only = [](const TableName& table) { return "ONLY " + QuoteTable(table); };
   const std::string add = alter + " ADD TABLE ";
-  if (tables.empty() || connection_->Execute(add + restore::CommaList(tables, only)).ok())
+  if (tables.empty() || connection_->Execute(add + restore::CommaList(tables, only)).ok()) {
     return {};
+  }
   for (const TableName& table : tables) {
     Status status = connection_->Execute(add + only(table));
     if (status.ok()) continue;

@@ -120,8 +120,9 @@ Status Session::Sequences() {
   }
   // The log keeps the last known values of sequences that cannot be read.
   std::erase_if(logged, [&](const auto& entry) {
-    if (listed->readable.contains(entry.first) || listed->refused.contains(entry.first))
+    if (listed->readable.contains(entry.first) || listed->refused.contains(entry.first)) {
       return false;
+    }
     batches_.Add(DeleteDraft(SequenceItem(entry.first)));
     return true;
   });

@@ -177,8 +177,9 @@ Status Session::LoadLog() {
     const ItemName name = ParseItem(version.item);
     if (name.kind != ItemKind::kRow) return Status::Ok();
     // Rows without a table item come from an interrupted copy. The next copy reconciles them.
-    if (!state_.tables.contains(name.table))
+    if (!state_.tables.contains(name.table)) {
       state_.Record({.name = name.table, .root = name.table});
+    }
     state_.packages.Set(version.item, version.package);
     if (const auto key = ParseKeylessKey(name.key)) {
       uint64_t& count = state_.keyless[name.table][key->digest];
