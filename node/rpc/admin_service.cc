@@ -161,7 +161,7 @@ class AdminService final : public v1::Admin::Service {
   }
 
   grpc::Status CreateLog(ServerContext* call, const v1::CreateLogRequest* request,
-                         v1::CreateLogResponse* response) override {
+                         v1::OrderResponse* response) override {
     const std::string& log = request->log();
     const auto create = [&]() -> kembar::Status {
       if (log.empty()) return {Code::kInvalid, "log: must be named"};
@@ -193,7 +193,7 @@ class AdminService final : public v1::Admin::Service {
   }
 
   grpc::Status Promote(ServerContext* call, const v1::PromoteRequest* request,
-                       v1::PromoteResponse* response) override {
+                       v1::OrderResponse* response) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       PromoteRequest order{.epoch = request->epoch()};
       RETURN_IF_ERROR(FromProto(request->control(), &order.state).Prepend("control"));
@@ -212,7 +212,7 @@ class AdminService final : public v1::Admin::Service {
   }
 
   grpc::Status Approve(ServerContext* call, const v1::ApproveRequest* request,
-                       v1::ApproveResponse* /*response*/) override {
+                       v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       const Act act = request->remove() ? Act::kRemoval : Act::kLoss;
       if (request->ask() || !gate_.knows_callers()) return SecondPerson(*call, log, act).status();
@@ -228,7 +228,7 @@ class AdminService final : public v1::Admin::Service {
   }
 
   grpc::Status PauseAppends(ServerContext* call, const v1::PauseAppendsRequest* request,
-                            v1::PauseAppendsResponse* /*response*/) override {
+                            v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       const int64_t for_ms = request->for_ms();
       if (for_ms < 0 || for_ms > kPauseMsMax) {
@@ -240,7 +240,7 @@ class AdminService final : public v1::Admin::Service {
   }
 
   grpc::Status ChangeConfig(ServerContext* call, const v1::ChangeConfigRequest* request,
-                            v1::ChangeConfigResponse* response) override {
+                            v1::OrderResponse* response) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       kembar::ChangeConfig order{.actor = gate_.Actor(*call, request->actor()),
                                  .reason = request->reason()};
@@ -252,7 +252,7 @@ class AdminService final : public v1::Admin::Service {
   }
 
   grpc::Status AppendNote(ServerContext* call, const v1::AppendNoteRequest* request,
-                          v1::AppendNoteResponse* response) override {
+                          v1::OrderResponse* response) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       RETURN_IF_ERROR(CheckText("text", request->text()));
       const std::string author = gate_.knows_callers() ? gate_.Actor(*call, "") + ": " : "";
@@ -261,23 +261,19 @@ class AdminService final : public v1::Admin::Service {
   }
 
   grpc::Status Repair(ServerContext* call, const v1::RepairRequest* request,
-                      v1::RepairResponse* response) override {
+                      v1::OrderResponse* response) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       RETURN_IF_ERROR(CheckOwnPerson(*call));
       RepairRequest order{.actor = gate_.Actor(*call, request->actor()),
                           .reason = request->reason()};
       RETURN_IF_ERROR(CheckText("actor", order.actor));
       RETURN_IF_ERROR(CheckText("reason", order.reason));
-      ASSIGN_OR_RETURN(const Reply reply, Order(*call, log, std::move(order)));
-      response->set_quarantined(reply.quarantined);
-      response->set_from_index(reply.index);
-      response->set_primary(reply.primary);
-      return reply.status;
+      return Order(*call, log, std::move(order), response);
     });
   }
 
   grpc::Status RemoveLog(ServerContext* call, const v1::RemoveLogRequest* request,
-                         v1::RemoveLogResponse* /*response*/) override {
+                         v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       RETURN_IF_ERROR(CheckOwnPerson(*call));
       RETURN_IF_ERROR(SecondPerson(*call, log, Act::kRemoval).status());
@@ -444,13 +440,12 @@ class AdminService final : public v1::Admin::Service {
   Result<Reply> Order(const ServerContext& call, const std::string& log, Event order) {
     return AwaitReply(call, [&](auto done) { engine_->Order(log, std::move(order), done); });
   }
-  // For an order that writes a record: the response says which.
-  template <class Response>
   kembar::Status Order(const ServerContext& call, const std::string& log, Event order,
-                       Response* response) {
+                       v1::OrderResponse* response) {
     ASSIGN_OR_RETURN(const Reply reply, Order(call, log, std::move(order)));
-    if constexpr (requires { response->epoch(); }) response->set_epoch(reply.epoch);
+    response->set_epoch(reply.epoch);
     response->set_index(reply.index);
+    response->set_quarantined(reply.quarantined);
     return {};
   }
 

@@ -86,7 +86,7 @@ Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
   request.set_actor(Context::Actor());
   request.set_reason(context->ReasonOr("created"));
   ToProto(config, request.mutable_config());
-  ASSIGN_OR_RETURN(const v1::CreateLogResponse created,
+  ASSIGN_OR_RETURN(const v1::OrderResponse created,
                    Call(node->admin.get(), &v1::Admin::Stub::CreateLog, request, context->timeout(),
                         "create log " + options.log));
   return Answer{{{"log", options.log},
@@ -114,7 +114,7 @@ Result<Answer> Change(Context* context, const Config& config, const std::string&
   ToProto(config, request.mutable_config());
   request.set_actor(Context::Actor());
   request.set_reason(context->ReasonOr(what));
-  ASSIGN_OR_RETURN(const v1::ChangeConfigResponse changed,
+  ASSIGN_OR_RETURN(const v1::OrderResponse changed,
                    Call(primary->admin.get(), &v1::Admin::Stub::ChangeConfig, request,
                         context->timeout(), "change log " + context->log()));
   return Answer{{{"index", changed.index()},

@@ -74,14 +74,14 @@ Result<Answer> RunRepair(Context* context, const std::string& name) {
   auto request = client::RequestFor<v1::RepairRequest>(log);
   request.set_actor(Context::Actor());
   request.set_reason(context->selected.reason);
-  ASSIGN_OR_RETURN(const v1::RepairResponse done,
+  ASSIGN_OR_RETURN(const v1::OrderResponse done,
                    Call(cluster->Stubs(node->address)->admin.get(), &v1::Admin::Stub::Repair,
                         request, context->timeout(), "repair " + name));
   auto note = client::RequestFor<v1::AppendNoteRequest>(log);
   note.set_text(
       fmt::format("repair of node {} by {}: {}\nalarm: {}\nquarantined there: {} records from {}",
                   node->name, Context::Actor(), context->ReasonOr("no reason given"),
-                  node->Log(log)->hard().alarm(), done.quarantined(), done.from_index()));
+                  node->Log(log)->hard().alarm(), done.quarantined(), done.index()));
   const auto noted = Call(cluster->Stubs(primary->address)->admin.get(),
                           &v1::Admin::Stub::AppendNote, note, kNoteWait, "the log");
   if (!noted.ok()) {
@@ -93,7 +93,7 @@ Result<Answer> RunRepair(Context* context, const std::string& name) {
   return Answer{{{"node", name},
                  {"log", log},
                  {"quarantined", done.quarantined()},
-                 {"from_index", done.from_index()}},
+                 {"from_index", done.index()}},
                 Line("{node} follows the primary of log {log} again: {quarantined} records from "
                      "{from_index} on are in quarantine there")};
 }

@@ -100,7 +100,7 @@ class NodeBlobTest : public ::testing::Test {
     }
     request.mutable_config()->set_sync_mirrors(1);
     request.mutable_config()->set_mode(v1::MODE_MAX_PROTECTION);
-    v1::CreateLogResponse response;
+    v1::OrderResponse response;
     const grpc::Status status = tebo_.admin->CreateLog(&context, request, &response);
     ASSERT_TRUE(status.ok()) << status.error_message();
     ASSERT_TRUE(WaitUntil([this] { return IsProtected(tebo_); }));

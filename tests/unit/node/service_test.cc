@@ -439,7 +439,7 @@ TEST_F(ServiceTest, AdminCreatesFailsOverAndShowsQuarantine) {
   create.set_log("tebo");
   create.set_actor("operator@tebo");
   ToProto(MakeControl({"tebo", "jambi"}).config, create.mutable_config());
-  v1::CreateLogResponse created;
+  v1::OrderResponse created;
   {
     ClientContext context;
     const auto status = tebo_.admin->CreateLog(&context, create, &created);
@@ -476,7 +476,7 @@ TEST_F(ServiceTest, AdminCreatesFailsOverAndShowsQuarantine) {
   v1::PromoteRequest promote;
   promote.set_epoch(fence.epoch());
   *promote.mutable_control() = fenced.control();
-  v1::PromoteResponse promoted;
+  v1::OrderResponse promoted;
   {
     ClientContext context;
     const auto status = jambi_.admin->Promote(&context, promote, &promoted);
@@ -517,7 +517,7 @@ TEST_F(ServiceTest, AdminStatusVerifyPauseConfigNote) {
     EXPECT_EQ(status.logs(0).peers(0).address(), "jambi:9") << "not where it was at first";
   }
   v1::PauseAppendsRequest pause;
-  v1::PauseAppendsResponse paused;
+  v1::OrderResponse paused;
   v1::AppendResponse appended;
   pause.set_for_ms(60'000);
   {
@@ -533,7 +533,7 @@ TEST_F(ServiceTest, AdminStatusVerifyPauseConfigNote) {
   EXPECT_TRUE(Append(tebo_, Request(1), &appended).ok());
   v1::AppendNoteRequest note;
   note.set_text("diganti disk");
-  v1::AppendNoteResponse noted;
+  v1::OrderResponse noted;
   {
     ClientContext context;
     ASSERT_TRUE(tebo_.admin->AppendNote(&context, note, &noted).ok());
@@ -542,7 +542,7 @@ TEST_F(ServiceTest, AdminStatusVerifyPauseConfigNote) {
   v1::ChangeConfigRequest change;
   *change.mutable_config() = status.logs(0).control().config();
   change.mutable_config()->set_mode(v1::MODE_MAX_PERFORMANCE);
-  v1::ChangeConfigResponse changed;
+  v1::OrderResponse changed;
   {
     ClientContext context;
     ASSERT_TRUE(tebo_.admin->ChangeConfig(&context, change, &changed).ok());
