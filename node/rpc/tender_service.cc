@@ -20,8 +20,6 @@ constexpr size_t kAnswerBytes = size_t{512} << 10;  // about; one entry may be l
 
 static_assert(ToProtoEnum<v1::PackageState>(PackageState::kAtRisk) == v1::PACKAGE_STATE_AT_RISK);
 
-v1::RecordKind KindToProto(RecordKind kind) { return static_cast<v1::RecordKind>(kind); }
-
 void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_package(ReadableText(in.package));
   out->set_title(ReadableText(in.title));
@@ -35,23 +33,12 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_state(ToProtoEnum<v1::PackageState>(in.state));
 }
 
-void ToProto(const ItemInfo& in, v1::Item* out) {
-  out->set_item(ReadableText(in.latest.item));
-  out->set_versions(in.versions);
-  out->set_index(in.latest.index);
-  out->set_time_us(in.latest.time_us);
-  out->set_kind(KindToProto(in.latest.kind));
-  out->set_payload_bytes(in.latest.payload_bytes);
-  out->set_payload_sha256(std::string(AsBytes(in.latest.payload_sha256)));
-  for (const std::string& document : in.missing) out->add_missing(ReadableText(document));
-}
-
 void ToProto(const ItemVersion& in, v1::ItemVersion* out) {
   out->set_package(ReadableText(in.package));
   out->set_item(ReadableText(in.item));
   out->set_index(in.index);
   out->set_time_us(in.time_us);
-  out->set_kind(KindToProto(in.kind));
+  out->set_kind(static_cast<v1::RecordKind>(in.kind));
   for (const std::string& document : in.documents) out->add_documents(ReadableText(document));
   out->set_payload_bytes(in.payload_bytes);
   out->set_payload_sha256(std::string(AsBytes(in.payload_sha256)));
@@ -79,8 +66,7 @@ class Answers {
     return true;
   }
   // Like Added, for an item whose payload must still be put into the answer.
-  template <class Item>
-  bool AddedWith(Result<Record> record, Item* item, size_t bytes) {
+  bool AddedWith(Result<Record> record, v1::ItemVersion* item, size_t bytes) {
     if (!record.ok()) failure_ = record.status();
     if (record.ok()) item->set_payload(std::move(record->payload));
     return record.ok() && Added(bytes + item->payload().size());
@@ -129,9 +115,11 @@ class TenderService final : public v1::Tender::Service {
       ASSIGN_OR_RETURN(const PackageInfo package, FindPackage(store_, scope, request->package()));
       ToProto(package, answers.current()->mutable_package());
       return ForEachItem(store_, scope, package.package, [&](const ItemInfo& item) {
-        v1::Item* out = answers.current()->add_items();
-        ToProto(item, out);
-        const size_t bytes = item.latest.item.size();
+        v1::ItemVersion* out = answers.current()->add_items();
+        ToProto(item.latest, out);
+        out->set_versions(item.versions);
+        for (const std::string& document : item.missing) out->add_missing(ReadableText(document));
+        const size_t bytes = package.package.size() + item.latest.item.size();
         if (!request->with_payload()) return answers.Added(bytes);
         return answers.AddedWith(ReadRecord(store_, scope.log, item.latest.index), out, bytes);
       });

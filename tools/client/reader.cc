@@ -72,7 +72,7 @@ Result<std::vector<v1::Package>> ListPackages(NodeStubs* node,
 }
 
 Status ShowPackage(NodeStubs* node, const v1::ShowPackageRequest& request, const Deadline& deadline,
-                   v1::Package* package, const Each<v1::Item>& each) {
+                   v1::Package* package, const Each<v1::ItemVersion>& each) {
   return ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request, deadline,
                     [&](const auto& response) {
                       if (response.has_package()) *package = response.package();

@@ -34,7 +34,7 @@ Result<std::vector<v1::Package>> ListPackages(NodeStubs* node,
                                               const v1::ListPackagesRequest& request);
 // Sets `package` before the first item.
 Status ShowPackage(NodeStubs* node, const v1::ShowPackageRequest& request, const Deadline& deadline,
-                   v1::Package* package, const Each<v1::Item>& each);
+                   v1::Package* package, const Each<v1::ItemVersion>& each);
 Status PackageHistory(NodeStubs* node, const v1::PackageHistoryRequest& request,
                       const Each<v1::Record>& each);
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,

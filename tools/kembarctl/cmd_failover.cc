@@ -57,7 +57,7 @@ std::string Described(client::NodeStubs* node, const std::string& log, const std
   request.set_package(name);
   v1::Package package;
   client::ShowPackage(node, request, client::Deadline::After(client::Millis(1'000)), &package,
-                      [](const v1::Item&) { return false; })
+                      [](const v1::ItemVersion&) { return false; })
       .IgnoreError();
   std::string line = name;
   if (!package.title().empty()) line += "  " + package.title();

@@ -41,7 +41,7 @@ Json PackageJson(const v1::Package& package) {
               {"state", PackageStateText(package.state())}};
 }
 
-Json ItemJson(const v1::Item& item, bool with_payload) {
+Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
   Json json{{"item", item.item()},
             {"versions", item.versions()},
             {"index", item.index()},
@@ -144,7 +144,7 @@ Json AskSite(client::Cluster* cluster, const client::NodeView& view,
              const v1::ShowPackageRequest& request) {
   v1::Package package;
   std::vector<std::string> missing;
-  const auto add = [&missing](const v1::Item& item) {
+  const auto add = [&missing](const v1::ItemVersion& item) {
     missing.insert(missing.end(), item.missing().begin(), item.missing().end());
     return true;
   };
@@ -255,7 +255,7 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   ASSIGN_OR_RETURN(const auto node, context->Reader());
   v1::Package package;
   Json items = Json::array();
-  const auto add = [&](const v1::Item& item) {
+  const auto add = [&](const v1::ItemVersion& item) {
     items.push_back(ItemJson(item, options.payload));
     return true;
   };
