@@ -70,11 +70,11 @@ HttpAnswer MirrorPage(const NodeSnapshot& snapshot, const HttpQuery& query) {
 int64_t MirrorLagMs(const ReplicaStatus& mirror) {
   // Without contact nobody knows what the primary has appended since, so silence counts as lag.
   const bool heard = mirror.state != LogState::kNoPrimary;
-  return heard && mirror.durable_index >= mirror.primary_last_index ? 0 : mirror.level_ms_ago;
+  return heard && mirror.durable_index >= mirror.primary_last_index ? 0 : mirror.in_sync_ms_ago;
 }
 
 int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
-  return mirror.durable_index >= primary.last_index ? 0 : mirror.level_ms_ago;
+  return mirror.durable_index >= primary.last_index ? 0 : mirror.in_sync_ms_ago;
 }
 
 HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const PackageReader& packages) {

@@ -47,7 +47,6 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
   }
   if (!in.packages) return;
   v1::PackageTotals* totals = out->mutable_packages();
-  totals->set_as_of(in.packages->as_of);
   totals->set_complete(in.packages->complete);
   totals->set_incomplete(in.packages->incomplete);
   totals->set_at_risk(in.packages->at_risk);
@@ -143,8 +142,9 @@ class AdminService final : public v1::Admin::Service {
     response->set_http_address(parts_.http_address);
     response->set_wall_us(facts.wall_us);
     response->set_disk_full_us(facts.disk_full_us);
-    for (const Alarm& alarm : NodeAlarms(facts))
+    for (const Alarm& alarm : NodeAlarms(facts)) {
       ToProto(alarm, parts_.node, response->add_alarms());
+    }
     for (const auto& [log, known] : facts.logs) {
       v1::LogStatus* to = response->add_logs();
       ToProto(log, known, to);
@@ -153,8 +153,8 @@ class AdminService final : public v1::Admin::Service {
       for (v1::PeerStatus& peer : *to->mutable_peers()) {
         // The log knows the address that the peer had when it became a member.
         const auto now = peers.find(peer.name());
-        if (now != peers.end() && !now->second.address.empty())
-          peer.set_address(now->second.address);
+        if (now == peers.end() || now->second.address.empty()) continue;
+        peer.set_address(now->second.address);
       }
     }
     return grpc::Status::OK;

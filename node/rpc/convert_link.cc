@@ -125,7 +125,6 @@ void Write(const Heartbeat& in, v1::Heartbeat* out) {
   out->set_seq(in.seq);
   out->set_last_index(in.last_index);
   out->set_commit_index(in.commit_index);
-  out->set_wall_us(in.wall_us);
   out->set_probe_index(in.probe_index);
   out->set_probe_root(BytesOf(in.probe_root));
 }
@@ -138,7 +137,6 @@ Status Read(v1::Heartbeat* in, Heartbeat* out) {
   out->seq = in->seq();
   out->last_index = in->last_index();
   out->commit_index = in->commit_index();
-  out->wall_us = in->wall_us();
   out->probe_index = in->probe_index();
   RETURN_IF_ERROR(CheckNames({&out->primary, &out->primary_address, &out->log_uuid}));
   return ReadDigest(in->probe_root(), "probe_root", &out->probe_root);

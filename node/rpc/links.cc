@@ -113,7 +113,7 @@ void Links::OnMessage(const std::string& from, const std::string& log, LinkPaylo
   // A Holding is about the sender alone. It counts only once the sender is a member, and it is not
   // repeated then.
   const bool stranger = !std::holds_alternative<Holding>(payload) && engine_->IsStranger(from, log);
-  if (stranger) ReportRefusal(Refused::kMessage, from, "it is no node of log " + log);
+  if (stranger) ReportRefusal(Refused::kMessage, from, "it is not a node of log " + log);
   // The replica tells a stranger why it does not listen.
   if (auto* message = std::get_if<Message>(&payload)) {
     return engine_->PeerMessage(from, log, std::move(*message));
@@ -170,7 +170,7 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   // here, but only when a peer is new or has a new directory.
   Peer& peer = peers_.at(name);
   const Result<Identity> shown = stream->Certified();
-  const PeerIdentity now{hello.node_uuid(), hello.born_us(),
+  const PeerIdentity now{hello.node_uuid(), hello.created_us(),
                          shown.ok() ? shown->institution : peer.identity.institution};
   const Status saved = now == peer.identity ? Status() : options_.remember(name, now);
   if (!saved.ok()) return {Code::kUnavailable, saved.ToString()};
@@ -244,17 +244,17 @@ Status Links::CheckDirectory(const v1::LinkHello& hello) const {
   const PeerIdentity& known = peers_.at(name).identity;
   if (known.uuid == uuid) return {};
   const int64_t latest_us = WallUs() + kClockErrorUs;
-  if (hello.born_us() > latest_us) {
+  if (hello.created_us() > latest_us) {
     return {Code::kPrecondition, "the directory of " + name + " says that it was made on " +
-                                     FormatTime(hello.born_us()) + " (set the clock of " + name +
+                                     FormatTime(hello.created_us()) + " (set the clock of " + name +
                                      " and start it once with --rebuild)"};
   }
-  if (known.uuid.empty() || known.born_us > latest_us || hello.born_us() > known.born_us) {
+  if (known.uuid.empty() || known.born_us > latest_us || hello.created_us() > known.born_us) {
     return {};
   }
   return {Code::kPrecondition,
           "an older directory of " + name + " has come back: identity " + uuid + ", made " +
-              FormatTime(hello.born_us()) + "; " + known.uuid + ", made " +
+              FormatTime(hello.created_us()) + "; " + known.uuid + ", made " +
               FormatTime(known.born_us) + ", has taken its place (if the clock of " + name +
               " was wrong when it was made, set it and start " + name + " once with --rebuild)"};
 }

@@ -163,7 +163,7 @@ void ToProto(const std::string& log, const ReplicaStatus& in, v1::LogStatus* out
   out->set_commit_index(in.commit_index);
   out->set_primary_last_index(in.primary_last_index);
   out->set_primary_contact_ms_ago(in.primary_contact_ms_ago);
-  out->set_level_ms_ago(in.level_ms_ago);
+  out->set_in_sync_ms_ago(in.in_sync_ms_ago);
   ToProto(in.control, out->mutable_control());
   out->set_control_index(in.control_index);
   v1::HardState* hard = out->mutable_hard();
@@ -180,7 +180,7 @@ void ToProto(const std::string& log, const ReplicaStatus& in, v1::LogStatus* out
     to->set_connected(peer.connected);
     to->set_durable_index(peer.durable_index);
     to->set_commit_index(peer.commit_index);
-    to->set_level_ms_ago(peer.level_ms_ago);
+    to->set_in_sync_ms_ago(peer.in_sync_ms_ago);
     to->set_contact_ms_ago(peer.contact_ms_ago);
     to->set_lag_bytes(peer.lag_bytes);
     to->set_trouble(peer.trouble);

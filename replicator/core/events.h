@@ -157,7 +157,6 @@ struct Reply {
   std::shared_ptr<const AppendRequest> repeated;
   uint32_t sites = 0;        // append: how many sites hold it durably now
   uint64_t quarantined = 0;  // repair: how many records
-  std::string primary;       // repair: whose log is followed
   std::optional<FenceAnswer> fence;
 };
 using Action = std::variant<Persist, Send, ReadAndSend, Reply>;

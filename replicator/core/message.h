@@ -28,7 +28,6 @@ struct Heartbeat {
   uint64_t seq = 0;  // grows; the answer repeats it. 0: it asks for a promise
   uint64_t last_index = 0;
   uint64_t commit_index = 0;
-  int64_t wall_us = 0;
   // "Do you hold the same records up to here?" The answer is Position::probe_match.
   uint64_t probe_index = 0;
   Digest probe_root{};

@@ -297,7 +297,7 @@ ReplicaStatus Replica::status(Now now) const {
   s.durable_root = durable_root_;
   s.primary_last_index = is_primary() ? last_index_ : following_.last_index;
   s.primary_contact_ms_ago = is_primary() ? 0 : ago(following_.contact_ms);
-  s.level_ms_ago = is_primary() ? 0 : ago(following_.in_sync_ms);
+  s.in_sync_ms_ago = is_primary() ? 0 : ago(following_.in_sync_ms);
   s.control = control_;
   s.control_index = control_index_;
   s.history = history_;
@@ -316,7 +316,7 @@ ReplicaStatus Replica::status(Now now) const {
                        .connected = peer.connected,
                        .durable_index = peer.progress.match(),
                        .commit_index = peer.commit,
-                       .level_ms_ago = ago(peer.progress.in_sync_ms()),
+                       .in_sync_ms_ago = ago(peer.progress.in_sync_ms()),
                        .contact_ms_ago = ago(peer.contact_ms),
                        .lag_bytes = LagBytes(peer.progress.match()),
                        .trouble = peer.trouble});

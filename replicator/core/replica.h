@@ -47,7 +47,7 @@ struct PeerStatus {
   bool connected = false;
   uint64_t durable_index = 0;  // as last acknowledged, root verified
   uint64_t commit_index = 0;
-  int64_t level_ms_ago = -1;  // since it was last in sync; -1: never with this primary
+  int64_t in_sync_ms_ago = -1;  // since it was last in sync; -1: never with this primary
   int64_t contact_ms_ago = -1;
   // Bytes that the peer does not hold yet. This is exact for records that are still in memory here.
   // For older ones it is estimated from the average record written or read since this node started.
@@ -68,7 +68,7 @@ struct ReplicaStatus {
   Digest durable_root{};
   uint64_t primary_last_index = 0;  // mirror: as the primary last said
   int64_t primary_contact_ms_ago = -1;
-  int64_t level_ms_ago = -1;  // mirror: since it was last in sync with the primary
+  int64_t in_sync_ms_ago = -1;  // mirror: since it was last in sync with the primary
   ControlState control;
   uint64_t control_index = 0;
   EpochHistory history;

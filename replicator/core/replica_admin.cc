@@ -213,8 +213,7 @@ Status Replica::OnRepair(const RepairRequest& order) {
   Reply reply{.ticket = order.ticket,
               .index = after + 1,
               .epoch = following_.epoch,
-              .quarantined = last_index_ - after,
-              .primary = following_.primary};
+              .quarantined = last_index_ - after};
   if (after == last_index_) {
     PersistHard({.reply = std::move(reply)});
   } else {

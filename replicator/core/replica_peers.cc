@@ -42,7 +42,6 @@ Heartbeat Replica::MakeHeartbeat(uint64_t epoch, uint64_t probe_index) const {
           .log_uuid = log_uuid_,
           .last_index = last_index_,
           .commit_index = commit_index_,
-          .wall_us = now_.wall_us,
           .probe_index = root ? probe_index : 0,
           .probe_root = root ? *root : merkle::EmptyRoot()};
 }

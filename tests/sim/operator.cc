@@ -200,7 +200,7 @@ std::vector<failover::NodeFact> Operator::Facts() const {
                      .promised_epoch = status.hard.promised_epoch,
                      .promised_to = status.hard.promised_to,
                      .contact_ms_ago = status.primary_contact_ms_ago,
-                     .in_sync_ms_ago = status.level_ms_ago,
+                     .in_sync_ms_ago = status.in_sync_ms_ago,
                      .held = {.name = name,
                               .directory = status.directory,
                               .durable_index = status.durable_index,

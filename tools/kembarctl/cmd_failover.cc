@@ -153,7 +153,7 @@ class FailoverRun {
     fact.epoch = status->epoch();
     fact.last_index = status->last_index();
     fact.contact_ms_ago = status->primary_contact_ms_ago();
-    fact.in_sync_ms_ago = status->level_ms_ago();
+    fact.in_sync_ms_ago = status->in_sync_ms_ago();
     const Status asked = AskPromise({}, &fact);
     if (asked.ok()) return fact;
     if (asked.code() == Code::kDenied) {

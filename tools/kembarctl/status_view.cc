@@ -108,11 +108,11 @@ void SetLag(const LogView& view, const Voice* own, const v1::PeerStatus* peer, N
     row->lag_seconds = 0;
     return;
   }
-  int64_t in_sync_ms = own != nullptr ? own->log->level_ms_ago() : -1;
+  int64_t in_sync_ms = own != nullptr ? own->log->in_sync_ms_ago() : -1;
   if (peer != nullptr && in_sync_ms < 0) {
-    in_sync_ms = peer->level_ms_ago();
-  } else if (peer != nullptr && peer->level_ms_ago() >= 0 && row->linked) {
-    in_sync_ms = std::min(in_sync_ms, peer->level_ms_ago());
+    in_sync_ms = peer->in_sync_ms_ago();
+  } else if (peer != nullptr && peer->in_sync_ms_ago() >= 0 && row->linked) {
+    in_sync_ms = std::min(in_sync_ms, peer->in_sync_ms_ago());
   }
   if (in_sync_ms < 0) return;
   const bool in_sync = *row->lag_records == 0 && row->linked && in_sync_ms <= kSilenceMs;

@@ -188,15 +188,12 @@ class FakeNode : public v1::Admin::Service,
     }
     return grpc::Status::OK;
   }
-  grpc::Status Put(grpc::ServerContext*, const v1::PutRequest* request,
-                   v1::PutResponse* response) override {
+  grpc::Status Put(grpc::ServerContext*, const v1::PutRequest* request, v1::PutResponse*) override {
     const std::lock_guard lock(mutex_);
-    uint64_t stored = 0;
     for (const std::string& chunk : request->chunks()) {
       bytes_put_ += chunk.size();
-      if (chunks_.emplace(Sha256({chunk}), chunk).second) ++stored;
+      chunks_.emplace(Sha256({chunk}), chunk);
     }
-    response->set_stored(stored);
     return grpc::Status::OK;
   }
   grpc::Status Ensure(grpc::ServerContext* context, const v1::EnsureRequest* request,
@@ -221,7 +218,6 @@ class FakeNode : public v1::Admin::Service,
       const auto at = chunks_.find(DigestFromBytes(digest));
       if (at == chunks_.end()) return {grpc::StatusCode::NOT_FOUND, "not here"};
       v1::GetResponse response;
-      response.set_digest(digest);
       response.set_chunk(at->second);
       writer->Write(response);
     }

@@ -206,8 +206,8 @@ using Nodes = std::vector<client::NodeView>;
 
 void SetLag(Nodes* nodes, int64_t ms) {
   LogOf(&nodes->at(0))->set_durable_index(50);
-  LogOf(&nodes->at(0))->set_level_ms_ago(ms);
-  LogOf(&nodes->at(1))->mutable_peers(0)->set_level_ms_ago(ms);
+  LogOf(&nodes->at(0))->set_in_sync_ms_ago(ms);
+  LogOf(&nodes->at(1))->mutable_peers(0)->set_in_sync_ms_ago(ms);
 }
 
 void LoseMirror(Nodes* nodes, v1::Mode mode) {

@@ -46,7 +46,7 @@ ReplicaStatus PrimaryStatus() {
                           .connected = true,
                           .durable_index = 98,
                           .commit_index = 97,
-                          .level_ms_ago = 1500,
+                          .in_sync_ms_ago = 1500,
                           .contact_ms_ago = 20,
                           .trouble = {}});
   return status;
@@ -60,7 +60,7 @@ ReplicaStatus Mirror() {
   status.durable_index = status.last_index = 90;
   status.primary_last_index = 100;
   status.primary_contact_ms_ago = 250;
-  status.level_ms_ago = 4000;
+  status.in_sync_ms_ago = 4000;
   return status;
 }
 
@@ -116,7 +116,7 @@ TEST(Metrics, NeverShowTheUnknownAsWell) {
   ReplicaStatus mirror;  // has never heard of a primary
   snapshot.logs["new"] = {mirror};
   ReplicaStatus primary = PrimaryStatus();
-  primary.peers[0].level_ms_ago = -1;
+  primary.peers[0].in_sync_ms_ago = -1;
   primary.peers[0].contact_ms_ago = -1;
   primary.peers[0].durable_index = 0;
   snapshot.logs["old"] = {primary};

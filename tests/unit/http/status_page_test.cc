@@ -27,7 +27,7 @@ NodeSnapshot Node(LogState state) {
   status.durable_index = status.commit_index = 1'234'567;
   status.primary_last_index = 1'234'569;
   status.primary_contact_ms_ago = 95'000;
-  status.level_ms_ago = 3'700'000;
+  status.in_sync_ms_ago = 3'700'000;
   snapshot.logs["lpse-tebo"] = {status};
   return snapshot;
 }

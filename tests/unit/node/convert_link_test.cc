@@ -62,17 +62,15 @@ TEST(ConvertLink, SmallMessagesSurvive) {
                        .seq = 4,
                        .last_index = 12,
                        .commit_index = 11,
-                       .wall_us = -5,
                        .probe_index = 9,
                        .probe_root = DigestOf("p")};
   auto got = RoundTrip(beat);
   ASSERT_TRUE(got.ok()) << got.status().ToString();
   const auto& h = std::get<Heartbeat>(*got);
   EXPECT_EQ(std::tie(h.epoch, h.primary, h.primary_address, h.log_uuid, h.seq, h.last_index,
-                     h.commit_index, h.wall_us, h.probe_index, h.probe_root),
+                     h.commit_index, h.probe_index, h.probe_root),
             std::tie(beat.epoch, beat.primary, beat.primary_address, beat.log_uuid, beat.seq,
-                     beat.last_index, beat.commit_index, beat.wall_us, beat.probe_index,
-                     beat.probe_root));
+                     beat.last_index, beat.commit_index, beat.probe_index, beat.probe_root));
 
   const Position position{.epoch = 3,
                           .seq = 4,

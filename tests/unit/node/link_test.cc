@@ -336,7 +336,7 @@ TEST(Link, RefusalsSayWhy) {
   EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   EXPECT_THAT(status.error_message(), HasSubstr("copied data directory"));
   v1::LinkMessage from_the_future = Hello("jambi", "u");
-  from_the_future.mutable_hello()->set_born_us(INT64_MAX);
+  from_the_future.mutable_hello()->set_created_us(INT64_MAX);
   status = Greet(port, from_the_future);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   EXPECT_THAT(status.error_message(), HasSubstr("set the clock of jambi"));

@@ -40,7 +40,7 @@ inline client::NodeView View(const std::string& name, v1::Role role) {
   log->set_commit_index(100);
   log->set_primary_last_index(100);
   log->set_primary_contact_ms_ago(role == v1::ROLE_PRIMARY ? 0 : 50);
-  log->set_level_ms_ago(role == v1::ROLE_PRIMARY ? 0 : 50);
+  log->set_in_sync_ms_ago(role == v1::ROLE_PRIMARY ? 0 : 50);
   SetControl(log);
   if (role == v1::ROLE_PRIMARY) {
     auto* peer = log->add_peers();
@@ -50,7 +50,7 @@ inline client::NodeView View(const std::string& name, v1::Role role) {
     peer->set_connected(true);
     peer->set_durable_index(100);
     peer->set_commit_index(100);
-    peer->set_level_ms_ago(50);
+    peer->set_in_sync_ms_ago(50);
     peer->set_contact_ms_ago(50);
   }
   return view;

@@ -62,7 +62,7 @@ TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
   nodes[1] = Silent("tebo");
   LogOf(&nodes[0])->set_state(v1::LOG_STATE_NO_PRIMARY);
   LogOf(&nodes[0])->set_primary_contact_ms_ago(540'000);
-  LogOf(&nodes[0])->set_level_ms_ago(541'000);
+  LogOf(&nodes[0])->set_in_sync_ms_ago(541'000);
   const std::string text = Text(nodes);
   EXPECT_THAT(text, StartsWith("Critical: Tebo has not answered since 15 Nov 2023 05:04:20 WIB.\n"
                                "Data up to 15 Nov 2023 05:04:19 WIB is safe in Jambi.\n"
@@ -83,7 +83,7 @@ TEST_F(StatusTextTest, TheMirrorSiteIsAway) {
   peer->set_connected(false);
   peer->set_durable_index(80);
   peer->set_contact_ms_ago(180'000);
-  peer->set_level_ms_ago(181'000);
+  peer->set_in_sync_ms_ago(181'000);
   const std::string text = Text(nodes);
   EXPECT_THAT(text, StartsWith("Critical: Jambi has not answered since 15 Nov 2023 05:10:20 WIB.\n"
                                "What SPSE accepted after 15 Nov 2023 05:10:19 WIB is in Tebo only, "

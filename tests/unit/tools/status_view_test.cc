@@ -51,7 +51,7 @@ TEST(LogView, ASilentMirrorIsShownAsThePrimaryKnowsIt) {
   peer->set_connected(false);
   peer->set_durable_index(90);
   peer->set_contact_ms_ago(120'000);
-  peer->set_level_ms_ago(125'000);
+  peer->set_in_sync_ms_ago(125'000);
   const LogView view = MakeLogView(nodes, "lpse");
   EXPECT_EQ(view.nodes[0].durable_index, 90u);
   EXPECT_EQ(view.nodes[0].lag_records, 10u);
@@ -67,7 +67,7 @@ TEST(LogView, WhatIsNotKnownIsNull) {
   peer->set_connected(false);
   peer->set_durable_index(0);
   peer->set_contact_ms_ago(-1);
-  peer->set_level_ms_ago(-1);
+  peer->set_in_sync_ms_ago(-1);
   const Json json = StatusJson(MakeLogView(nodes, "lpse"));
   EXPECT_TRUE(json["nodes"][0]["durable_index"].is_null());
   EXPECT_TRUE(json["nodes"][0]["lag_seconds"].is_null());
@@ -77,7 +77,7 @@ TEST(LogView, WhatIsNotKnownIsNull) {
 TEST(LogView, WithoutThePrimaryTheMirrorSpeaks) {
   std::vector<client::NodeView> nodes{View("jambi", v1::ROLE_MIRROR), Silent("tebo")};
   LogOf(&nodes[0])->set_state(v1::LOG_STATE_NO_PRIMARY);
-  LogOf(&nodes[0])->set_level_ms_ago(30'000);
+  LogOf(&nodes[0])->set_in_sync_ms_ago(30'000);
   LogOf(&nodes[0])->set_primary_contact_ms_ago(30'000);
   const LogView view = MakeLogView(nodes, "lpse");
   EXPECT_EQ(view.state, v1::LOG_STATE_NO_PRIMARY);
@@ -163,16 +163,16 @@ TEST(Check, LagHasThresholds) {
         std::pair(601'000, Severity::kCritical)}) {
     std::vector<client::NodeView> nodes = Both();
     LogOf(&nodes[0])->set_durable_index(50);
-    LogOf(&nodes[0])->set_level_ms_ago(level_ms);
-    LogOf(&nodes[1])->mutable_peers(0)->set_level_ms_ago(level_ms);
+    LogOf(&nodes[0])->set_in_sync_ms_ago(level_ms);
+    LogOf(&nodes[1])->mutable_peers(0)->set_in_sync_ms_ago(level_ms);
     EXPECT_EQ(Judge(nodes).severity, severity) << level_ms;
   }
 }
 
 TEST(Check, UnknownLagIsAWarning) {
   std::vector<client::NodeView> nodes = Both();
-  LogOf(&nodes[0])->set_level_ms_ago(-1);
-  LogOf(&nodes[1])->mutable_peers(0)->set_level_ms_ago(-1);
+  LogOf(&nodes[0])->set_in_sync_ms_ago(-1);
+  LogOf(&nodes[1])->mutable_peers(0)->set_in_sync_ms_ago(-1);
   const Verdict verdict = Judge(nodes);
   EXPECT_EQ(verdict.severity, Severity::kWarning);
   EXPECT_THAT(verdict.line, HasSubstr("'lag_seconds_jambi'=U"));
