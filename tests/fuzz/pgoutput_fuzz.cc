@@ -7,7 +7,6 @@
 
 #include "replicator/base/check.h"
 #include "tools/postgres/pgoutput.h"
-#include "tools/postgres/replication.h"
 
 namespace {
 
@@ -23,19 +22,15 @@ size_t Size(const postgres::Tuple& tuple) {
 }
 
 struct SizeOf {
-  size_t operator()(const postgres::InsertMessage& m) const { return Size(m.row); }
-  size_t operator()(const postgres::UpdateMessage& m) const {
-    CHECK(m.old_row != postgres::OldRow::kNone || m.before.empty());
-    return Size(m.before) + Size(m.row);
-  }
-  size_t operator()(const postgres::DeleteMessage& m) const {
-    CHECK(m.old_row != postgres::OldRow::kNone);
-    return Size(m.before);
+  size_t operator()(const postgres::ChangeMessage& m) const {
+    const bool has_old = m.old_row != postgres::OldRow::kNone;
+    CHECK(has_old || m.before.empty());
+    CHECK(has_old || m.kind != postgres::ChangeMessage::Kind::kDelete);
+    return Size(m.before) + Size(m.row) + 4 * m.relations.size();
   }
   size_t operator()(const postgres::RelationMessage& m) const {
     return m.columns.size() + m.name.table.size();
   }
-  size_t operator()(const postgres::TruncateMessage& m) const { return 4 * m.relations.size(); }
   template <class Other>
   size_t operator()(const Other&) const {
     return 0;
@@ -46,7 +41,7 @@ struct SizeOf {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
-  const auto event = postgres::DecodeStreamEvent(bytes);  // what carries such a message
+  const auto event = postgres::DecodeStreamData(bytes);  // what carries such a message
   CHECK(event.ok() || event.status().code() == kembar::Code::kCorrupt);
   const auto message = postgres::DecodePgMessage(bytes);
   if (!message.ok()) {

@@ -4,10 +4,37 @@
 
 #include <limits>
 
+#include "replicator/base/bytes.h"
+
 namespace kembar::postgres {
 namespace {
 
 constexpr uint8_t kKeyColumn = 1;
+
+// Reads integers and texts as PostgreSQL's protocol writes them: big-endian, texts end with a zero
+// byte. After a failure it behaves as ByteReader.
+class WireReader : private ByteReader {
+ public:
+  using ByteReader::AtEnd, ByteReader::Fail, ByteReader::ok, ByteReader::Raw, ByteReader::rest,
+      ByteReader::U8;
+  using ByteReader::ByteReader;
+
+  uint16_t U16() { return static_cast<uint16_t>(BigEndian(2)); }
+  uint32_t U32() { return static_cast<uint32_t>(BigEndian(4)); }
+  uint64_t U64() { return BigEndian(8); }
+  std::string Text() {
+    const std::string_view text = Raw(rest().find('\0'));  // fails if there is no zero byte
+    Raw(1);
+    return std::string(text);
+  }
+
+ private:
+  uint64_t BigEndian(size_t bytes) {
+    uint64_t value = 0;
+    for (const char c : Raw(bytes)) value = value << 8 | static_cast<uint8_t>(c);
+    return value;
+  }
+};
 
 int64_t ReadTime(WireReader* in) {
   const auto time = static_cast<int64_t>(in->U64());
@@ -28,17 +55,6 @@ Tuple ReadTuple(WireReader* in) {
   return tuple;
 }
 
-Tuple ReadNewRow(WireReader* in) {
-  if (in->U8() != 'N') in->Fail();
-  return ReadTuple(in);
-}
-
-OldRow ReadOldKind(WireReader* in) {
-  const uint8_t tag = in->U8();
-  if (tag != 'K' && tag != 'O') in->Fail();
-  return tag == 'O' ? OldRow::kFull : OldRow::kKey;
-}
-
 CommitMessage ReadCommit(WireReader* in) {
   if (in->U8() != 0) in->Fail();  // flags, unused
   in->U64();                      // where the commit record begins
@@ -47,6 +63,7 @@ CommitMessage ReadCommit(WireReader* in) {
   return commit;
 }
 
+// Here and below we rely on this: C++ evaluates what stands in braces from left to right.
 RelationMessage ReadRelation(WireReader* in) {
   RelationMessage relation{.id = in->U32(),
                            .name = {in->Text(), in->Text()},
@@ -62,30 +79,38 @@ RelationMessage ReadRelation(WireReader* in) {
   return relation;
 }
 
-UpdateMessage ReadUpdate(WireReader* in) {
-  const uint32_t relation = in->U32();
-  if (in->rest().starts_with('N')) return {relation, OldRow::kNone, {}, ReadNewRow(in)};
-  return {relation, ReadOldKind(in), ReadTuple(in), ReadNewRow(in)};
+ChangeMessage ReadRowChange(ChangeMessage::Kind kind, WireReader* in) {
+  ChangeMessage change{.kind = kind, .relations = {in->U32()}};
+  const bool only_new = kind == ChangeMessage::Kind::kInsert ||
+                        (kind == ChangeMessage::Kind::kUpdate && in->rest().starts_with('N'));
+  if (!only_new) {
+    const uint8_t tag = in->U8();
+    if (tag != 'K' && tag != 'O') in->Fail();
+    change.old_row = tag == 'O' ? OldRow::kFull : OldRow::kKey;
+    change.before = ReadTuple(in);
+  }
+  if (kind == ChangeMessage::Kind::kDelete) return change;
+  if (in->U8() != 'N') in->Fail();
+  change.row = ReadTuple(in);
+  return change;
 }
 
-TruncateMessage ReadTruncate(WireReader* in) {
-  TruncateMessage truncate;
+ChangeMessage ReadTruncate(WireReader* in) {
+  ChangeMessage truncate{.kind = ChangeMessage::Kind::kTruncate};
   const uint32_t relations = in->U32();
   in->U8();  // CASCADE, RESTART IDENTITY
   for (uint32_t i = 0; i < relations && in->ok(); ++i) truncate.relations.push_back(in->U32());
   return truncate;
 }
 
-// The fields of each message are declared in the order in which the server sends them. C++ reads
-// what stands in braces from left to right.
 PgMessage ReadMessage(uint8_t tag, WireReader* in) {
   switch (tag) {
     case 'B': return BeginMessage{in->U64(), ReadTime(in), in->U32()};
     case 'C': return ReadCommit(in);
     case 'R': return ReadRelation(in);
-    case 'I': return InsertMessage{in->U32(), ReadNewRow(in)};
-    case 'U': return ReadUpdate(in);
-    case 'D': return DeleteMessage{in->U32(), ReadOldKind(in), ReadTuple(in)};
+    case 'I': return ReadRowChange(ChangeMessage::Kind::kInsert, in);
+    case 'U': return ReadRowChange(ChangeMessage::Kind::kUpdate, in);
+    case 'D': return ReadRowChange(ChangeMessage::Kind::kDelete, in);
     case 'T': return ReadTruncate(in);
     case 'O':
     case 'Y':
@@ -103,6 +128,19 @@ Result<PgMessage> DecodePgMessage(std::string_view bytes) {
   if (in.AtEnd()) return message;
   return Status(Code::kCorrupt, "pgoutput message of type " + std::to_string(tag) + " and " +
                                     std::to_string(bytes.size()) + " bytes is malformed");
+}
+
+Result<PgMessage> DecodeStreamData(std::string_view bytes) {
+  WireReader in(bytes);
+  const uint8_t tag = in.U8();
+  const Lsn lsn = in.U64();
+  // XLogData goes on with another place and a time, a keepalive with a time. We need none of them.
+  in.Raw(tag == 'w' ? 16 : 8);
+  if (tag == 'w' && in.ok()) return DecodePgMessage(in.rest());
+  const KeepaliveMessage keepalive{lsn, in.U8() != 0};
+  if (tag == 'k' && in.AtEnd()) return PgMessage(keepalive);
+  return Status(Code::kCorrupt,
+                "replication message of " + std::to_string(bytes.size()) + " bytes is malformed");
 }
 
 }  // namespace kembar::postgres

@@ -14,36 +14,10 @@
 #include <variant>
 #include <vector>
 
-#include "replicator/base/bytes.h"
 #include "replicator/base/status.h"
 #include "tools/capture/facts.h"
 
 namespace kembar::postgres {
-
-// Reads integers and texts as PostgreSQL's protocol writes them: big-endian, texts end with a zero
-// byte. After a failure it behaves as ByteReader.
-class WireReader : private ByteReader {
- public:
-  using ByteReader::AtEnd, ByteReader::Fail, ByteReader::ok, ByteReader::Raw, ByteReader::rest,
-      ByteReader::U8;
-  using ByteReader::ByteReader;
-
-  uint16_t U16() { return static_cast<uint16_t>(BigEndian(2)); }
-  uint32_t U32() { return static_cast<uint32_t>(BigEndian(4)); }
-  uint64_t U64() { return BigEndian(8); }
-  std::string Text() {
-    const std::string_view text = Raw(rest().find('\0'));  // fails if there is no zero byte
-    Raw(1);
-    return std::string(text);
-  }
-
- private:
-  uint64_t BigEndian(size_t bytes) {
-    uint64_t value = 0;
-    for (const char c : Raw(bytes)) value = value << 8 | static_cast<uint8_t>(c);
-    return value;
-  }
-};
 
 using capture::Lsn;
 
@@ -79,35 +53,33 @@ struct TupleValue {
 };
 using Tuple = std::vector<TupleValue>;
 
-struct InsertMessage {
-  uint32_t relation = 0;
-  Tuple row;
-};
 // What the server sends of the old row: nothing, its key (other columns are NULL), or all of it.
 enum class OldRow : uint8_t { kNone, kKey, kFull };
-struct UpdateMessage {
-  uint32_t relation = 0;
+struct ChangeMessage {
+  enum class Kind : uint8_t { kInsert, kUpdate, kDelete, kTruncate };
+  Kind kind = Kind::kInsert;
+  std::vector<uint32_t> relations;  // only a truncate may have several
   OldRow old_row = OldRow::kNone;
-  Tuple before;
-  Tuple row;
+  Tuple before;  // of an update or a delete
+  Tuple row;     // of an insert or an update
 };
-struct DeleteMessage {
-  uint32_t relation = 0;
-  OldRow old_row = OldRow::kKey;
-  Tuple before;
-};
-struct TruncateMessage {
-  std::vector<uint32_t> relations;
+// Comes from the server itself, not from the plugin. Everything that was committed before `end` was
+// sent.
+struct KeepaliveMessage {
+  Lsn end = 0;
+  bool reply_wanted = false;
 };
 // Origins, types and what pg_logical_emit_message() says: nothing that changes a table.
 struct OtherMessage {};
 
-using PgMessage = std::variant<BeginMessage, CommitMessage, RelationMessage, InsertMessage,
-                               UpdateMessage, DeleteMessage, TruncateMessage, OtherMessage>;
+using PgMessage = std::variant<BeginMessage, CommitMessage, RelationMessage, ChangeMessage,
+                               KeepaliveMessage, OtherMessage>;
 
 // `bytes` is one message, as XLogData carries it. Binary values, streamed transactions and
 // two-phase messages give kCorrupt, because we never ask for them.
 Result<PgMessage> DecodePgMessage(std::string_view bytes);
+// Decodes one CopyData of the stream: XLogData with its message, or a keepalive.
+Result<PgMessage> DecodeStreamData(std::string_view bytes);
 
 // PostgreSQL counts microseconds from 2000-01-01.
 inline constexpr int64_t kPostgresEpochUs = 946'684'800'000'000;

@@ -11,25 +11,9 @@
 #include <cstring>
 
 #include "node/service/clock.h"
-#include "tools/postgres/pgoutput.h"
+#include "replicator/base/bytes.h"
 
 namespace kembar::postgres {
-
-Result<StreamEvent> DecodeStreamEvent(std::string_view bytes) {
-  WireReader in(bytes);
-  const uint8_t tag = in.U8();
-  if (tag == 'w') {
-    in.Raw(24);  // two places in the WAL and a time; of no use to pgoutput's version 1
-    if (in.ok()) return StreamEvent(StreamData{std::string(in.rest())});
-  } else if (tag == 'k') {
-    const Lsn end = in.U64();
-    in.U64();  // the server's time
-    const bool reply_wanted = in.U8() != 0;
-    if (in.AtEnd()) return StreamEvent(StreamKeepalive{end, reply_wanted});
-  }
-  return Status(Code::kCorrupt,
-                "replication message of " + std::to_string(bytes.size()) + " bytes is malformed");
-}
 
 std::string EncodeStandbyStatus(Lsn received, Lsn flushed, int64_t now_us, bool reply_wanted) {
   std::string out = "r";
@@ -101,18 +85,18 @@ Status ReplicationStream::WaitReadable(int timeout_ms, int wake_fd) {
   return Status::Ok();
 }
 
-Result<std::optional<StreamEvent>> ReplicationStream::Receive(int timeout_ms, int wake_fd) {
+Result<std::optional<PgMessage>> ReplicationStream::Receive(int timeout_ms, int wake_fd) {
   char* buffer = nullptr;
   int size = PQgetCopyData(conn_, &buffer, 1);
   if (size == 0) {
     RETURN_IF_ERROR(WaitReadable(timeout_ms, wake_fd));
     size = PQgetCopyData(conn_, &buffer, 1);
   }
-  if (size == 0) return std::optional<StreamEvent>();
+  if (size == 0) return std::optional<PgMessage>();
   const std::unique_ptr<char, void (*)(void*)> owned(buffer, PQfreemem);
   if (size > 0) {
-    ASSIGN_OR_RETURN(StreamEvent event, DecodeStreamEvent({buffer, static_cast<size_t>(size)}));
-    return std::optional<StreamEvent>(std::move(event));
+    ASSIGN_OR_RETURN(PgMessage message, DecodeStreamData({buffer, static_cast<size_t>(size)}));
+    return std::optional<PgMessage>(std::move(message));
   }
   if (size == -2) return Failure(nullptr);
   // The server ended the stream: with an error, or because it shuts down.

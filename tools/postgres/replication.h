@@ -12,14 +12,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 
-#include "tools/capture/facts.h"
 #include "tools/postgres/connection.h"
+#include "tools/postgres/pgoutput.h"
 
 namespace kembar::postgres {
-
-using capture::Lsn;
 
 struct SystemIdentity {
   std::string system_identifier;  // of the cluster, decimal
@@ -32,17 +29,6 @@ struct CreatedSlot {
   Lsn consistent_point = 0;  // transactions whose commit record begins before are in the snapshot
   std::string snapshot;      // exported; lives until the next use of this connection
 };
-
-// One message of the plugin.
-struct StreamData {
-  std::string bytes;
-};
-// Everything that was committed before `end` was sent.
-struct StreamKeepalive {
-  Lsn end = 0;
-  bool reply_wanted = false;
-};
-using StreamEvent = std::variant<StreamData, StreamKeepalive>;
 
 class ReplicationStream : private Connection {
  public:
@@ -57,9 +43,10 @@ class ReplicationStream : private Connection {
 
   // Starts the stream at the slot's position.
   Status Start(const std::string& slot, const std::string& publication);
-  // The next event, or nullopt after the timeout or when `wake_fd` becomes readable. kUnavailable:
-  // the connection ended. A server's error carries its SQLSTATE in the message; see sqlstate().
-  Result<std::optional<StreamEvent>> Receive(int timeout_ms, int wake_fd = -1);
+  // The next message, or nullopt after the timeout or when `wake_fd` becomes readable.
+  // kUnavailable: the connection ended. A server's error carries its SQLSTATE in the message; see
+  // sqlstate().
+  Result<std::optional<PgMessage>> Receive(int timeout_ms, int wake_fd = -1);
   // `flushed` and everything before is safe: the server may forget it, and commits that wait for a
   // synchronous standby return.
   Status SendStatus(Lsn received, Lsn flushed, bool reply_wanted);
@@ -71,8 +58,6 @@ class ReplicationStream : private Connection {
   Status WaitReadable(int timeout_ms, int wake_fd = -1);
 };
 
-// Decodes XLogData or a keepalive from CopyData. Any other bytes give kCorrupt.
-Result<StreamEvent> DecodeStreamEvent(std::string_view bytes);
 std::string EncodeStandbyStatus(Lsn received, Lsn flushed, int64_t now_us, bool reply_wanted);
 
 }  // namespace kembar::postgres

@@ -39,7 +39,7 @@ TEST(PgOutput, Relation) {
 TEST(PgOutput, RowsTellNullEmptyAndUnchangedApart) {
   const auto message = DecodePgMessage(pg::Update(7, 'O', {"1", {}}, {"", pg::kUnchanged}));
   ASSERT_TRUE(message.ok());
-  const auto& update = std::get<UpdateMessage>(*message);
+  const auto& update = std::get<ChangeMessage>(*message);
   EXPECT_EQ(update.old_row, OldRow::kFull);
   EXPECT_EQ(update.before[1].kind, TupleValue::Kind::kNull);
   EXPECT_EQ(update.row[0].kind, TupleValue::Kind::kText);
@@ -71,19 +71,19 @@ TEST(PgOutput, BinaryValuesAndUnknownMessagesAreRefused) {
 TEST(Replication, Envelopes) {
   std::string data = "w";
   for (int i = 0; i < 3; ++i) pg::Number(&data, 5, 8);
-  const auto event = DecodeStreamEvent(data + "payload");
+  const auto event = DecodeStreamData(data + pg::Commit(10, 20));
   ASSERT_TRUE(event.ok());
-  EXPECT_EQ(std::get<StreamData>(*event).bytes, "payload");
+  EXPECT_EQ(std::get<CommitMessage>(*event).end_lsn, 20u);
   std::string keepalive = "k";
   pg::Number(&keepalive, 99, 8);
   pg::Number(&keepalive, 0, 8);
   keepalive.push_back('\1');
-  const auto alive = DecodeStreamEvent(keepalive);
+  const auto alive = DecodeStreamData(keepalive);
   ASSERT_TRUE(alive.ok());
-  EXPECT_EQ(std::get<StreamKeepalive>(*alive).end, 99u);
-  EXPECT_TRUE(std::get<StreamKeepalive>(*alive).reply_wanted);
-  EXPECT_FALSE(DecodeStreamEvent("w123").ok());
-  EXPECT_FALSE(DecodeStreamEvent("").ok());
+  EXPECT_EQ(std::get<KeepaliveMessage>(*alive).end, 99u);
+  EXPECT_TRUE(std::get<KeepaliveMessage>(*alive).reply_wanted);
+  EXPECT_FALSE(DecodeStreamData("w123").ok());
+  EXPECT_FALSE(DecodeStreamData("").ok());
 }
 
 TEST(Replication, StandbyStatus) {

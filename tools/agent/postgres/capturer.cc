@@ -135,18 +135,8 @@ Status Capturer::Handle(const postgres::PgMessage& message) {
   // session that resumes there makes the whole change again.
   current_.changes = changes_++;
   if (skipping_ || changes_ <= skip_changes_) return {};
-  if (const auto* insert = std::get_if<postgres::InsertMessage>(&message)) {
-    return OnChange(insert->relation, message);
-  }
-  if (const auto* update = std::get_if<postgres::UpdateMessage>(&message)) {
-    return OnChange(update->relation, message);
-  }
-  if (const auto* gone = std::get_if<postgres::DeleteMessage>(&message)) {
-    return OnChange(gone->relation, message);
-  }
-  for (const uint32_t id : std::get<postgres::TruncateMessage>(message).relations) {
-    RETURN_IF_ERROR(OnChange(id, message));
-  }
+  const auto& change = std::get<postgres::ChangeMessage>(message);
+  for (const uint32_t id : change.relations) RETURN_IF_ERROR(OnChange(id, change));
   return {};
 }
 
@@ -197,7 +187,7 @@ void Capturer::OnRelation(const RelationMessage& message) {
   for (const RelationColumn& column : message.columns) relation.columns.push_back(column.name);
 }
 
-Status Capturer::OnChange(uint32_t id, const postgres::PgMessage& change) {
+Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   const auto found = relations_.find(id);
   if (found == relations_.end()) {
     return {Code::kCorrupt,
@@ -255,20 +245,17 @@ void Capturer::MarkPending(const TableShape& table) {
   if (state_->MarkPending(table)) batches_->Add(TableDraft(state_->tables.at(table.name)));
 }
 
-Status Capturer::WriteChange(const Relation& relation, const postgres::PgMessage& change) {
-  if (const auto* insert = std::get_if<postgres::InsertMessage>(&change)) {
-    if (insert->row.size() != relation.columns.size()) return Unusable();
-    return PutRow(relation, {}, ValuesOf(insert->row));
-  }
-  if (const auto* update = std::get_if<postgres::UpdateMessage>(&change)) {
-    return Update(relation, *update);
-  }
-  if (const auto* gone = std::get_if<postgres::DeleteMessage>(&change)) {
-    ASSIGN_OR_RETURN(const std::string item, TakeOldItem(relation, gone->old_row, gone->before));
+Status Capturer::WriteChange(const Relation& relation, const postgres::ChangeMessage& change) {
+  using Kind = postgres::ChangeMessage::Kind;
+  if (change.kind == Kind::kTruncate) return Truncate(relation.message.name);
+  if (change.kind == Kind::kDelete) {
+    ASSIGN_OR_RETURN(const std::string item, TakeOldItem(relation, change.old_row, change.before));
     DeleteRow(item, state_->packages.Of(item));
     return {};
   }
-  return Truncate(relation.message.name);
+  if (change.row.size() != relation.columns.size()) return Unusable();
+  if (change.kind == Kind::kUpdate) return Update(relation, change);
+  return PutRow(relation, {}, ValuesOf(change.row));
 }
 
 // A part of the key is missing if the replica identity is an index other than the primary key.
@@ -298,8 +285,7 @@ Result<std::string> Capturer::TakeOldItem(const Relation& relation, postgres::Ol
 
 // The server does not send a large value again if it is unchanged. The value then comes from the
 // old row, of which the server sends all, or the key, or nothing. Otherwise it comes from the log.
-Status Capturer::Update(const Relation& relation, const postgres::UpdateMessage& update) {
-  if (update.row.size() != relation.columns.size()) return Unusable();
+Status Capturer::Update(const Relation& relation, const postgres::ChangeMessage& update) {
   const postgres::Tuple& old =
       update.old_row == postgres::OldRow::kNone ? update.row : update.before;
   ASSIGN_OR_RETURN(const std::string was, TakeOldItem(relation, update.old_row, old));

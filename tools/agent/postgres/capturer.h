@@ -116,6 +116,7 @@ class Capturer {
   // Notes all further changes in `touches`. Null stops this.
   void NoteTouches(Touches* touches) { touches_ = touches; }
 
+  // The caller handles keepalives itself.
   Status Handle(const postgres::PgMessage& message);
   bool in_transaction() const { return in_transaction_; }
   // All transactions up to this LSN were handled, also those without captured changes.
@@ -136,16 +137,16 @@ class Capturer {
   Status OnBegin(const postgres::BeginMessage& begin);
   Status OnCommit(const postgres::CommitMessage& commit);
   void OnRelation(const postgres::RelationMessage& message);
-  Status OnChange(uint32_t id, const postgres::PgMessage& change);
+  Status OnChange(uint32_t id, const postgres::ChangeMessage& change);
   Status Check(Relation* relation);
   void MarkPending(const TableShape& table);
 
   // These return kCorrupt if the change does not fit its relation, or the log lacks its row.
-  Status WriteChange(const Relation& relation, const postgres::PgMessage& change);
+  Status WriteChange(const Relation& relation, const postgres::ChangeMessage& change);
   static Result<std::string> KeyedItem(const Relation& relation, const Values& row);
   Result<std::string> TakeOldItem(const Relation& relation, postgres::OldRow sent,
                                   const postgres::Tuple& row);
-  Status Update(const Relation& relation, const postgres::UpdateMessage& update);
+  Status Update(const Relation& relation, const postgres::ChangeMessage& update);
   Result<capture::Row> RowBefore(const std::string& item);
   Status PutRow(const Relation& relation, const std::string& was, const Values& row);
   Status MoveDescendants(const std::string& from);

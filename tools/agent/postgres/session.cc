@@ -88,7 +88,7 @@ Status Session::Next() {
   }
   int timeout_ms = snapshot_ ? 50 : 500;
   if (complete_ && writer_->progress().boundary > confirmed_) timeout_ms = 1;
-  Result<std::optional<postgres::StreamEvent>> event =
+  Result<std::optional<postgres::PgMessage>> event =
       stream_->Receive(timeout_ms, context_->wakeup.fd());
   if (!event.ok() && stream_->sqlstate() == "42704") {
     // The publication did not exist at the position that the server decodes. The slot can never get
@@ -99,19 +99,17 @@ Status Session::Next() {
     RETURN_IF_ERROR(database_.DropSlot());
   }
   RETURN_IF_ERROR(event.status());
-  if (*event) return OnEvent(**std::move(event));
+  if (*event) return OnMessage(**std::move(event));
   context_->wakeup.Wait(0);
   return {};
 }
 
-Status Session::OnEvent(postgres::StreamEvent event) {
-  if (const auto* keepalive = std::get_if<postgres::StreamKeepalive>(&event)) {
+Status Session::OnMessage(postgres::PgMessage message) {
+  if (const auto* keepalive = std::get_if<postgres::KeepaliveMessage>(&message)) {
     if (!capturer_.in_transaction()) covered_ = std::max(covered_, keepalive->end);
     reply_wanted_ = reply_wanted_ || keepalive->reply_wanted;
     return Status::Ok();
   }
-  ASSIGN_OR_RETURN(postgres::PgMessage message,
-                   postgres::DecodePgMessage(std::get<postgres::StreamData>(event).bytes));
   if (const auto* begin = std::get_if<postgres::BeginMessage>(&message)) {
     covered_ = std::max(covered_, begin->commit_lsn);
     if (HoldsStream()) {

@@ -90,7 +90,7 @@ class Session : private CaptureHost {
   Status Boundary();
   Status AdvanceIdle();
   Status Next();
-  Status OnEvent(postgres::StreamEvent event);
+  Status OnMessage(postgres::PgMessage message);
   Status Tick();
   Status WaitIdle();
   bool Idle() const { return writer_->progress().waiting == 0; }  // everything is acknowledged
