@@ -285,7 +285,7 @@ Report ReportOf(const restore::SinkStatus& s, const SinkConfig& config, int64_t 
 Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& config,
                 int64_t now_us, MetricsPage* page) {
   std::vector<Alarm> alarms =
-      StandbyAlarms(s.state, s.error, AgeSeconds(s.level_us, now_us), config);
+      StandbyAlarms(s.state, s.error, AgeSeconds(s.in_sync_us, now_us), config);
   if (s.held > 0) alarms.push_back({Condition::kStandbyHeld, {std::to_string(s.held)}});
   if (s.refused > 0) {
     alarms.push_back({Condition::kStandbyIncomplete, {std::to_string(s.refused), s.why_refused}});
@@ -294,7 +294,7 @@ Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& co
   const SourceMetrics out{"kembar_agent_documents_sink_", s.source, now_us, page};
   out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
   out.Gauge("lag_seconds", "How far the standby directory is behind the log; +Inf: never in sync.",
-            std::floor(AgeSeconds(s.level_us, now_us)));
+            std::floor(AgeSeconds(s.in_sync_us, now_us)));
   out.Gauge("applied_index", "Every record up to this index was applied.", s.applied_index);
   out.Gauge("files", "Files of the source in the log.", s.files);
   out.Gauge("pending", "Files that are still to be written.", s.pending);

@@ -237,7 +237,7 @@ class DirectorySink::Session {
     const auto clean = [](const std::string&, int fd) { RemoveUnfinished(fd); };
     const TreeScan scan = tree.Scan("", {.skip = IsOwnFile, .entered = clean});
     for (const auto& [path, facts] : scan.files) changed_.insert(path);
-    if (facts_.level_us == 0) facts_.state = "filling";
+    if (facts_.in_sync_us == 0) facts_.state = "filling";
     facts_.source = found_.source;
     sink_->Publish();
     return {};
@@ -339,7 +339,7 @@ class DirectorySink::Session {
         refused_.empty() ? ""
                          : EncodePath(refused_.begin()->first) + ": " + refused_.begin()->second;
     facts_.applied_index = seen_;
-    facts_.level_us = asked_us_;
+    facts_.in_sync_us = asked_us_;
     sink_->Publish();
     if (news) {
       sink_->on_note(true, sink_->options_.dir + " follows " + found_.source + " of log " +

@@ -78,7 +78,7 @@ struct DirectorySinkStatus {
   uint64_t bytes = 0;              // in the files that it wrote
   uint64_t deleted = 0;            // files that this process deleted
   uint64_t applied_index = 0;      // every record up to here was applied
-  int64_t level_us = 0;            // when the directory was last in sync with the log; 0: never
+  int64_t in_sync_us = 0;          // when the directory was last in sync with the log; 0: never
 };
 
 // The capture that the sink follows, and the node from which it reads.

@@ -207,7 +207,7 @@ class Sink::Applier {
 };
 
 double SinkStatus::LagSeconds(int64_t now_us) const {
-  return AgeSeconds(std::max(applied_time_us, level_us), now_us);
+  return AgeSeconds(std::max(applied_time_us, in_sync_us), now_us);
 }
 
 // A session has one connection to the database and one to the log. It runs until something fails.
@@ -251,7 +251,7 @@ class Sink::Session {
     facts_.source = newest.source;
     facts_.newest_index = newest.index;
     facts_.newest_time_us = newest.time_us;
-    if (position_.index >= newest.index) facts_.level_us = asked_us;
+    if (position_.index >= newest.index) facts_.in_sync_us = asked_us;
     sink_->Publish();
     return newest;
   }

@@ -30,7 +30,7 @@ struct SinkStatus {
   int64_t applied_time_us = 0;  // when that transaction was committed at the source
   uint64_t newest_index = 0;    // of the log's newest boundary, as last asked
   int64_t newest_time_us = 0;
-  int64_t level_us = 0;       // when the database was last in sync with the log; 0: never
+  int64_t in_sync_us = 0;     // when the database was last in sync with the log; 0: never
   uint64_t refused = 0;       // parts that the server refused in the last filling
   std::string why_refused;    // the first of them, with the reason
   uint64_t transactions = 0;  // applied by this process

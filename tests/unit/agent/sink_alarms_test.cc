@@ -18,7 +18,7 @@ SinkStatus Level() {
           .applied_time_us = kNow - 2'000'000,
           .newest_index = 9,
           .newest_time_us = kNow - 2'000'000,
-          .level_us = kNow - 500'000};
+          .in_sync_us = kNow - 500'000};
 }
 
 std::vector<Alarm> SinkAlarms(const SinkStatus& status, const SinkConfig& config, int64_t now_us) {
@@ -66,7 +66,7 @@ TEST(SinkAlarms, BehindAndFailing) {
 
 TEST(SinkAlarms, ALevelLogThatStandsStillIsTold) {
   SinkStatus status = Level();
-  status.level_us = kNow + 400'000'000;
+  status.in_sync_us = kNow + 400'000'000;
   const auto alarms = SinkAlarms(status, {}, kNow + 400'000'000);
   ASSERT_EQ(alarms.size(), 1u);
   EXPECT_EQ(SeverityOf(alarms[0]), Severity::kWarning);

@@ -290,7 +290,7 @@ std::vector<Alarm> OfSink(const std::function<void(restore::SinkStatus*)>& cause
   restore::SinkStatus status;
   status.state = "following";
   status.applied_index = status.newest_index = 9;
-  status.applied_time_us = status.newest_time_us = status.level_us = kNow;
+  status.applied_time_us = status.newest_time_us = status.in_sync_us = kNow;
   cause(&status);
   MetricsPage page;
   return agent::ReportOf(status, {}, kNow, &page).alarms;
@@ -300,7 +300,7 @@ std::vector<Alarm> OfDocumentsSink(
     const std::function<void(documents::DirectorySinkStatus*)>& cause) {
   documents::DirectorySinkStatus status;
   status.state = "following";
-  status.level_us = kNow;
+  status.in_sync_us = kNow;
   cause(&status);
   MetricsPage page;
   return agent::ReportOf(status, {}, kNow, &page).alarms;
@@ -341,9 +341,9 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kSinkStopped, OfSink([](auto* s) { s->state = "stopped"; })},
       {Condition::kSinkFails, OfSink([](auto* s) { s->state = "failing"; })},
       {Condition::kStandbyFarBehind,
-       OfSink([](auto* s) { s->applied_time_us = s->level_us = Ago(9'000); })},
+       OfSink([](auto* s) { s->applied_time_us = s->in_sync_us = Ago(9'000); })},
       {Condition::kStandbyBehind,
-       OfSink([](auto* s) { s->applied_time_us = s->level_us = Ago(70); })},
+       OfSink([](auto* s) { s->applied_time_us = s->in_sync_us = Ago(70); })},
       {Condition::kStandbyFilling, OfSink([](auto* s) { *s = {.state = "filling"}; })},
       {Condition::kStandbyEmpty, OfSink([](auto* s) { *s = {.state = "following"}; })},
       {Condition::kStandbyHeld, OfDocumentsSink([](auto* s) { s->held = 120; })},

@@ -50,7 +50,7 @@ TEST(RowHistoryTest, RowsMoveBetweenPackages) {
 
 TEST(SinkStatusTest, SilenceIsNoLagOfZero) {
   SinkStatus status{.applied_index = 9, .applied_time_us = 1'000'000, .newest_index = 9};
-  status.level_us = 100'000'000;
+  status.in_sync_us = 100'000'000;
   EXPECT_EQ(status.LagSeconds(100'000'000), 0);
   EXPECT_EQ(status.LagSeconds(160'000'000), 60);
   status.newest_index = 12;
