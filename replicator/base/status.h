@@ -13,10 +13,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 
 namespace kembar {
 
@@ -83,15 +83,15 @@ namespace internal {
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(Status status) : value_(std::move(status)) {}  // NOLINT(google-explicit-constructor)
-  Result(T value) : value_(std::move(value)) {}         // NOLINT(google-explicit-constructor)
+  Result(Status status) : status_(std::move(status)) {}  // NOLINT(google-explicit-constructor)
+  Result(T value) : value_(std::move(value)) {}          // NOLINT(google-explicit-constructor)
 
-  bool ok() const { return std::holds_alternative<T>(value_); }
-  Status status() const { return ok() ? Status() : std::get<Status>(value_); }
+  bool ok() const { return value_.has_value(); }
+  Status status() const { return status_; }
 
   // As Status::Prepend.
   Result Prepend(std::string_view doing) && {
-    return ok() ? std::move(*this) : Result(std::get<Status>(value_).Prepend(doing));
+    return ok() ? std::move(*this) : Result(status_.Prepend(doing));
   }
 
   // The value; asking a failed Result for it is a broken invariant and aborts.
@@ -103,10 +103,12 @@ class [[nodiscard]] Result {
 
  private:
   T& Checked() {
-    if (!ok()) internal::DieBadResultAccess(std::get<Status>(value_));
-    return std::get<T>(value_);
+    if (!ok()) internal::DieBadResultAccess(status_);
+    return *value_;
   }
-  std::variant<Status, T> value_;
+  // A std::variant of the two is smaller, but much slower to compile.
+  Status status_;
+  std::optional<T> value_;
 };
 
 #define KEMBAR_CONCAT_INNER(a, b) a##b
