@@ -71,7 +71,7 @@ class Disk:
         times, record = [], os.urandom(size * self.batch)
         with open(self._path, "wb", buffering=0) as file:
             until = time.monotonic() + seconds
-            while time.monotonic() < until:
+            while not times or time.monotonic() < until:
                 began = time.monotonic()
                 file.write(record)
                 os.fdatasync(file.fileno())

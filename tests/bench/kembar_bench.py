@@ -70,7 +70,7 @@ def parse():
         command.add_argument("--dir", default=tempfile.gettempdir(),
                              help="where to make directories: on the disk that is measured")
         for option, (value, meaning) in numbers.items():
-            command.add_argument(f"--{option}", type=int, default=value, help=f"{meaning} ({value})")
+            command.add_argument(f"--{option}", type=type(value), default=value, help=f"{meaning} ({value})")
         return command
 
     local("postgres", "what capture costs a PostgreSQL server, beside pg_recvlogical and its own synchronous standby",
@@ -81,16 +81,16 @@ def parse():
           rows=(1_000_000, "rows of the table"),
           updates=(0, "how often each row is updated while it is captured"))
     local("compare", "records that are durable at two sites, beside PostgreSQL, etcd and Redis",
-          seconds=(3, "how long each system is measured in each round"),
+          seconds=(3.0, "how long each system is measured in each round"),
           rounds=(3, "how often each is measured; medians are shown"), size=(1000, "bytes of a record")
           ).add_argument("--clients", type=int, nargs="+", default=[1, 16, 64, 256], help="(1 16 64 256)")
     local("certificates", "what mutual TLS and rights cost, without a line between the sites and with one",
-          seconds=(2, "how long each load is measured in each round"), line=(10, "the line's round trip in ms"),
+          seconds=(2.0, "how long each load is measured in each round"), line=(10, "the line's round trip in ms"),
           rounds=(7, "how often each is measured; medians are shown"), size=(1000, "bytes of a record"))
     local("attack", "how long honest appends take while somebody misuses a node that this command starts",
-          seconds=(3, "how long each attack lasts in each round"), rounds=(3, "how often; medians are shown"))
+          seconds=(3.0, "how long each attack lasts in each round"), rounds=(3, "how often; medians are shown"))
     local("hub", "the same load on one of many logs and on all of them, and what idle logs cost",
-          size=(1000, "bytes of a record"), seconds=(3, "how long each number of logs is measured in each round"),
+          size=(1000, "bytes of a record"), seconds=(3.0, "how long each number of logs is measured in each round"),
           rounds=(3, "how often each is measured; medians are shown")
           ).add_argument("--logs", type=int, nargs="+", default=[1, 10, 100, 1000], help="(1 10 100 1000)")
     local("length", "how a node with a long log starts and answers, beside a log with a hundredth of the records",

@@ -96,6 +96,7 @@ class Client {
     client::Backoff backoff;
     while (MayBegin(acknowledged_)) {
       const Status status = options_.stream ? RunStream() : RunUnary();
+      failed_ |= !status.ok();
       if (status.ok() || Stopped()) continue;
       ++errors_;
       std::fprintf(stderr, "%s: %s\n", source_.c_str(), status.ToString().c_str());
@@ -114,8 +115,10 @@ class Client {
     return std::min(ToMillis(options_.timeout_s), shared_->end.remaining() + client::Millis(2'000));
   }
   bool Stopped() const { return g_stop || shared_->end.expired(); }
-  // Whether this client may send another record after `begun` ones.
+  // Whether this client may send another record after `begun` ones. It always tries the first, so
+  // that the shortest run on the slowest machine has a figure.
   bool MayBegin(uint64_t begun) const {
+    if (begun == 0 && !failed_ && !g_stop) return true;
     return !Stopped() && (options_.records == 0 || begun < options_.records);
   }
 
@@ -157,6 +160,7 @@ class Client {
   uint64_t duplicates_ = 0;
   uint64_t errors_ = 0;
   uint64_t acknowledged_ = 0;
+  bool failed_ = false;
 };
 
 Status Client::RunUnary() {

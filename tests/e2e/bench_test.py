@@ -33,21 +33,21 @@ class Bench(ClusterTest):
 
     @unittest.skipIf(absent(), absent())
     def test_compare(self):
-        figures = self.bench("compare", "--clients", "2", "--seconds", "1", "--rounds", "1")
+        figures = self.bench("compare", "--clients", "2", "--seconds", "0.2", "--rounds", "1")
         self.assertIn("PostgreSQL, synchronous standby", [figure["peer"] for figure in figures])
         for figure in figures:
             self.assertLess(0, figure["records_per_second"], figure)
         say(f"compare: {len(figures)} systems measured")
 
     def test_hub(self):
-        figures = self.bench("hub", "--logs", "1", "3", "--seconds", "1", "--rounds", "1")
+        figures = self.bench("hub", "--logs", "1", "3", "--seconds", "0.2", "--rounds", "1")
         self.assertEqual([figure["logs"] for figure in figures], [1, 3])
         for figure in figures:
             self.assertLess(0, figure["records_per_second"], figure)
         say("hub: one busy log, alone and among idle ones")
 
     def test_certificates(self):
-        figures = self.bench("certificates", "--seconds", "1", "--rounds", "1")
+        figures = self.bench("certificates", "--seconds", "0.2", "--rounds", "1")
         self.assertEqual([figure["line_ms"] for figure in figures], 3 * [0] + 3 * [10])
 
     def test_attack(self):

@@ -19,6 +19,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cmath>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
@@ -135,10 +136,11 @@ int main(int argc, char** argv) {
   std::vector<std::vector<double>> times(puts.size());
   std::vector<std::thread> threads;
   const Clock::time_point began = Clock::now();
-  const Clock::time_point end = began + std::chrono::seconds(std::atoi(argv[4]));
+  const Clock::time_point end =
+      began + std::chrono::milliseconds(std::lround(1000 * std::atof(argv[4])));
   for (size_t i = 0; i < puts.size(); ++i) {
     threads.emplace_back([&, i] {
-      for (Clock::time_point at = Clock::now(); at < end;) {
+      for (Clock::time_point at = Clock::now(); at < end || times[i].empty();) {
         puts[i](std::to_string(i) + "/" + std::to_string(times[i].size() % 1'000), value);
         const Clock::time_point done = Clock::now();
         times[i].push_back(std::chrono::duration<double, std::milli>(done - at).count());
