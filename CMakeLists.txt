@@ -47,6 +47,7 @@ if(KEMBAR_SANITIZE)
     add_compile_options(-fno-sanitize=vptr,function)
     if(KEMBAR_SANITIZE MATCHES "address")
       add_compile_options(-fsanitize-address-outline-instrumentation)  # the same checks compile a quarter faster
+      add_compile_options(-fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/tests/ubsan.ignore)
     endif()
   endif()
 endif()

@@ -1,9 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The pure core: no gRPC, no RocksDB, no threads, no clock. Three libraries, each of which knows only
+# The pure core: no gRPC, no RocksDB, no threads, no clock. Four libraries, each of which knows only
 # those before it.
-if(KEMBAR_SANITIZE MATCHES "address")
-  add_compile_options(-O1)  # The simulator would take too long without it.
-endif()
 file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.cc)
 add_library(kembar_base STATIC ${BASE_SOURCES})
 target_link_libraries(kembar_base PUBLIC kembar_warnings PRIVATE OpenSSL::Crypto)
@@ -16,7 +13,18 @@ file(GLOB SCHEMA_SOURCES CONFIGURE_DEPENDS schema/*.cc)
 add_library(kembar_schema STATIC ${SCHEMA_SOURCES})
 target_link_libraries(kembar_schema PUBLIC kembar_base PRIVATE nlohmann_json::nlohmann_json)
 
-file(GLOB REPLICATOR_SOURCES CONFIGURE_DEPENDS log/*.cc core/*.cc content/*.cc failover/*.cc
-  health/*.cc)
+# Records, their hashes, and what a store must do.
+file(GLOB LOG_SOURCES CONFIGURE_DEPENDS log/*.cc)
+add_library(kembar_log STATIC ${LOG_SOURCES})
+target_link_libraries(kembar_log PUBLIC kembar_schema)
+
+# The state machines that decide.
+file(GLOB REPLICATOR_SOURCES CONFIGURE_DEPENDS core/*.cc content/*.cc failover/*.cc health/*.cc)
 add_library(kembar_replicator STATIC ${REPLICATOR_SOURCES})
-target_link_libraries(kembar_replicator PUBLIC kembar_schema)
+target_link_libraries(kembar_replicator PUBLIC kembar_log)
+
+# Every record of every test goes through these two.
+if(KEMBAR_SANITIZE MATCHES "address")
+  target_compile_options(kembar_base PRIVATE -O1)
+  target_compile_options(kembar_log PRIVATE -O1)
+endif()

@@ -29,7 +29,7 @@ endif()
 add_library(kembar_memory_store STATIC memory_store.cc)
 target_link_libraries(kembar_memory_store PUBLIC kembar_replicator)
 if(KEMBAR_SANITIZE MATCHES "address")
-  target_compile_options(kembar_memory_store PRIVATE -O1)  # as for replicator/
+  target_compile_options(kembar_memory_store PRIVATE -O1)  # as for replicator/log
 endif()
 
 # unit_FOLDER: all tests of unit/FOLDER, linked with these libraries.

@@ -5,7 +5,7 @@
 set(KEMBAR_FUZZ_SECONDS 8 CACHE STRING "How long ctest runs each fuzz target")
 
 # The code under test tells libFuzzer which of its branches an input reached.
-foreach(library kembar_base kembar_schema kembar_replicator)
+foreach(library kembar_base kembar_schema kembar_log kembar_replicator)
   target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
 endforeach()
 
