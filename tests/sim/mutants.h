@@ -2,6 +2,7 @@
 // mutants.h — the defects of mutants.txt, which kembar-mutants contains (mutate.py).
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -14,7 +15,8 @@ namespace kembar::sim {
 struct Mutant {
   std::string name;
   std::string what;
-  bool documents = false;  // it is in the exchange or the ledger, which have their own simulation
+  bool documents = false;   // it is in the exchange or the ledger, with their own simulation
+  uint64_t first_seed = 0;  // tried before all others
 };
 extern const std::vector<Mutant> kMutants;
 

@@ -25,7 +25,7 @@ constexpr char kUsage[] =
     "           within so many seeds or by a story, which must then be told in another way\n"
     "       kembar-mutants --seed S NAME   one mutant, one seed, with its whole trace\n";
 
-constexpr uint64_t kSeedsFirst = 100;  // most defects show in them; the stories come next
+constexpr uint64_t kSeedsFirst = 20;  // most defects show in them; the stories come next
 
 // Returns what the seed has found wrong, or nothing.
 std::string Try(const Mutant& mutant, uint64_t seed, Trace* trace) {
@@ -36,8 +36,9 @@ std::string Try(const Mutant& mutant, uint64_t seed, Trace* trace) {
 
 // 0 when a seed or a story catches the defect that is switched on.
 int Catch(const Mutant& mutant, uint64_t seeds, const std::vector<std::string>& stories) {
-  for (uint64_t seed = 1; seed <= seeds; ++seed) {
-    for (const std::string& story : seed == kSeedsFirst ? stories : std::vector<std::string>()) {
+  for (uint64_t turn = 0; turn <= seeds; ++turn) {
+    const uint64_t seed = turn == 0 ? mutant.first_seed : turn;
+    for (const std::string& story : turn == kSeedsFirst ? stories : std::vector<std::string>()) {
       if (RunScenario(story, /*rewrite=*/false).empty()) continue;
       std::printf("%-24s %s\n", mutant.name.c_str(), story.c_str());
       return 0;

@@ -8,7 +8,8 @@ Usage: mutate.py SOURCE_DIR OUT_DIR FILE…
 A mutant in mutants.txt is a line `NAME: what is broken`, then `@ FILE`, then the text `- OLD` that
 stands once in that file and the text `+ NEW` in its place. Lines that follow each other make one text.
 OLD and NEW are either expressions of one type, or whole statements. Where OLD needs some text around
-it to be found, [[ ]] stand around what is replaced.
+it to be found, [[ ]] stand around what is replaced. A line `? SEED` names a seed that has caught a
+rare defect before; that seed is tried first.
 """
 import json
 import os
@@ -17,8 +18,8 @@ import sys
 
 
 def read_mutants(path):
-    """[(name, what, [(file, old, new)])]"""
-    mutants = []
+    """[(name, what, [(file, old, new)])], and {name: seed}"""
+    mutants, seeds = [], {}
     for number, line in enumerate(open(path, encoding="utf-8"), 1):
         line = line.rstrip("\n")
         if not line or line[0] == "#":
@@ -26,6 +27,8 @@ def read_mutants(path):
         mark, text = line[0], line[2:]
         if line[:2] == "@ ":
             file = text
+        elif mark == "?":
+            seeds[mutants[-1][0]] = int(text)
         elif mark == "-" and last != "-":
             mutants[-1][2].append([file, text, ""])
         elif mark == "-":
@@ -38,7 +41,7 @@ def read_mutants(path):
         else:
             sys.exit(f"{path}:{number}: not a line of a mutant")
         last = mark
-    return mutants
+    return mutants, seeds
 
 
 errors = []
@@ -69,7 +72,7 @@ def switch(old, broken):
 def main():
     source, out, files = sys.argv[1], sys.argv[2], sys.argv[3:]
     here = os.path.dirname(os.path.abspath(__file__))
-    mutants = read_mutants(os.path.join(here, "mutants.txt"))
+    mutants, seeds = read_mutants(os.path.join(here, "mutants.txt"))
     for file in files:
         text = open(os.path.join(source, file), encoding="utf-8").read()
         places = {}
@@ -89,8 +92,8 @@ def main():
         sys.exit("\n".join(errors))
     lines = ['#include "tests/sim/mutants.h"', "namespace kembar { int broken = 0; }",
              "const std::vector<kembar::sim::Mutant> kembar::sim::kMutants = {"]
-    lines += [f"    {{{json.dumps(name)}, {json.dumps(what)}, {json.dumps('/content/' in edits[0][0])}}},"
-              for name, what, edits in mutants] + ["};\n"]
+    lines += [f"    {{{json.dumps(name)}, {json.dumps(what)}, {json.dumps('/content/' in edits[0][0])}, "
+              f"{seeds.get(name, 0)}}}," for name, what, edits in mutants] + ["};\n"]
     write(os.path.join(out, "mutants.cc"), "\n".join(lines))
 
 
