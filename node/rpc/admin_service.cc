@@ -85,14 +85,15 @@ std::set<std::string> NodesOf(const std::string& institution, const PeerViews& p
 }
 
 // Another institution hears only of its own nodes, and of those of the logs that it may see.
-void HideOtherPeers(const ServerContext& call, const PeerViews& peers, NodeFacts* facts) {
+void HideOtherPeers(const ServerContext& call, PeerViews* peers, NodeFacts* facts) {
   const std::string institution = ForeignInstitution(call);
   if (institution.empty()) return;
-  const std::set<std::string> his = NodesOf(institution, peers);
+  const std::set<std::string> his = NodesOf(institution, *peers);
   const auto hidden = [&](const auto& peer) {
     const auto has = [&peer](const auto& log) { return Belongs(peer.first, log.second); };
     return !his.contains(peer.first) && std::ranges::none_of(facts->logs, has);
   };
+  std::erase_if(*peers, hidden);
   std::erase_if(facts->refused_links, hidden);
   std::erase_if(facts->clocks_apart_ms, hidden);
 }
@@ -130,11 +131,11 @@ class AdminService final : public v1::Admin::Service {
 
   grpc::Status Status(ServerContext* call, const v1::StatusRequest* request,
                       v1::StatusResponse* response) override {
-    const PeerViews peers = parts_.peers();
+    PeerViews peers = parts_.peers();
     auto logs = StatusOf(*call, request->log(), Right::kStatus, peers);
     if (!logs.ok()) return gate_.Answer(request->log(), logs.status(), call);
     NodeFacts facts = parts_.facts(*std::move(logs));
-    HideOtherPeers(*call, peers, &facts);
+    HideOtherPeers(*call, &peers, &facts);
     response->set_node(parts_.node);
     response->set_node_uuid(engine_->store()->node_uuid());
     response->set_version(KEMBAR_VERSION);
