@@ -96,9 +96,11 @@ void LinkStream::FinishWhenIdle() {
   void* const tag = Then([this](bool) {
     // The reason of the peer counts, unless this node has cancelled the call.
     if (!received_.ok() && received_.error_code() != grpc::StatusCode::CANCELLED) {
-      const bool untrusted = received_.error_code() == grpc::StatusCode::UNAUTHENTICATED;
-      why_ = {untrusted ? Code::kDenied : FromGrpc(received_, dial_context_).code(),
-              received_.error_message()};
+      Code code = FromGrpc(received_, dial_context_).code();
+      if (received_.error_code() == grpc::StatusCode::UNAUTHENTICATED) code = Code::kDenied;
+      // An older node sends only gRPC's code, which is the same for these two.
+      if (code == Code::kNotPrimary) code = Code::kPrecondition;
+      why_ = {code, received_.error_message()};
     }
     links_->OnEnd({shared_from_this(), this}, why_);
   });

@@ -350,6 +350,23 @@ TEST(Link, RefusalsSayWhy) {
   EXPECT_EQ(Greet(port, ping).error_code(), grpc::StatusCode::INVALID_ARGUMENT);
 }
 
+TEST(Link, ARefusalWithoutOurOwnCodeIsAnAlarmToo) {
+  struct OlderNode final : v1::Replication::Service {
+    grpc::Status Link(grpc::ServerContext*,
+                      grpc::ServerReaderWriter<v1::LinkMessage, v1::LinkMessage>*) override {
+      return {grpc::StatusCode::FAILED_PRECONDITION, "a copied data directory"};
+    }
+  } older;
+  grpc::ServerBuilder builder;
+  builder.RegisterService(&older);
+  int port = 0;
+  Listen("127.0.0.1:0", &builder, &port);
+  const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
+  const LinkedNode tebo("tebo", FreePort(), {{"jambi", At(port)}});
+  ASSERT_TRUE(WaitUntil([&] { return !tebo.Refused().empty(); }));
+  EXPECT_THAT(tebo.Refused(), ElementsAre(Pair("jambi", "a copied data directory")));
+}
+
 TEST(Link, AHelloIsShortAndPlain) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});
