@@ -10,6 +10,7 @@
 #include <grpcpp/security/tls_credentials_options.h>
 
 #include <fcntl.h>
+#include <openssl/crypto.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -38,6 +39,8 @@ constexpr unsigned kReloadSeconds = 2;
 // shared key, which nobody has. This runs before main, while there is no other thread.
 [[maybe_unused]] const int kOnlyTls13 =
     ::setenv("GRPC_SSL_CIPHER_SUITES", "PSK-AES256-GCM-SHA384", /*replace=*/1);
+// Otherwise OpenSSL frees its locks at the program's end, while threads of gRPC may still use them.
+[[maybe_unused]] const int kNoCleanup = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
 Result<std::string> ReadFile(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
