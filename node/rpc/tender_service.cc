@@ -66,10 +66,10 @@ class Answers {
     return true;
   }
   // Like Added, for an item whose payload must still be put into the answer.
-  bool AddedWith(Result<Record> record, v1::ItemVersion* item, size_t bytes) {
+  bool AddedWith(Result<Record> record, v1::ItemVersion* item) {
     if (!record.ok()) failure_ = record.status();
     if (record.ok()) item->set_payload(std::move(record->payload));
-    return record.ok() && Added(bytes + item->payload().size());
+    return record.ok() && Added(item->ByteSizeLong());
   }
   // Writes what is left, unless the listing has failed.
   Status Finish(const Status& listed) {
@@ -119,9 +119,8 @@ class TenderService final : public v1::Tender::Service {
         ToProto(item.latest, out);
         out->set_versions(item.versions);
         for (const std::string& document : item.missing) out->add_missing(ReadableText(document));
-        const size_t bytes = package.package.size() + item.latest.item.size();
-        if (!request->with_payload()) return answers.Added(bytes);
-        return answers.AddedWith(ReadRecord(store_, scope.log, item.latest.index), out, bytes);
+        if (!request->with_payload()) return answers.Added(out->ByteSizeLong());
+        return answers.AddedWith(ReadRecord(store_, scope.log, item.latest.index), out);
       });
     });
   }
@@ -158,9 +157,8 @@ class TenderService final : public v1::Tender::Service {
         if (request->referring() && version.documents.empty()) return true;
         v1::ItemVersion* out = answers.current()->add_items();
         ToProto(version, out);
-        const size_t bytes = version.package.size() + version.item.size() + sizeof(Digest);
-        if (!request->with_payload()) return answers.Added(bytes);
-        return answers.AddedWith(ReadRecord(store_, scope.log, version.index), out, bytes);
+        if (!request->with_payload()) return answers.Added(out->ByteSizeLong());
+        return answers.AddedWith(ReadRecord(store_, scope.log, version.index), out);
       });
     });
   }
