@@ -3,6 +3,7 @@
 any client would, and can be a node that lies."""
 import socket
 import struct
+import time
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY = 0, 1, 3, 4, 6, 7
@@ -50,7 +51,11 @@ def call(address, path, message=b"", seconds=5, tls=None):
     with tls.wrap_socket(plain) if tls else plain as connection:
         connection.sendall(_request(address, path, message))
         body = said = b""
+        # The node pings every three seconds, so the socket's own time-out does not end a call that has no answer.
+        deadline = time.monotonic() + max(seconds, 60)
         while True:
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"the node is alive, but does not answer {path}")
             header = _read_exactly(connection, 9)
             size = struct.unpack(">I", b"\x00" + header[:3])[0]
             kind, flags, stream = struct.unpack(">BBI", header[3:])
