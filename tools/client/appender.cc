@@ -124,7 +124,7 @@ Status Appender::OnEnd(const Deadline& give_up) {
   const bool silent = IsUnexplained(stream_->status);
   Status status = FromGrpc(stream_->status, stream_->context);
   if (status.ok()) status = Status(Code::kUnavailable, "the node closed the stream");
-  follower_.Failed();
+  follower_.Failed(PrimaryFrom(stream_->context));
   stream_.reset();
   sent_ = sent_bytes_ = 0;
   if (!IsRetryable(status.code())) return status;

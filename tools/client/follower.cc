@@ -39,6 +39,16 @@ Result<std::shared_ptr<NodeStubs>> PrimaryFollower::Get(const Deadline& deadline
   return current_;
 }
 
+void PrimaryFollower::Failed(const PrimaryHint& hint) {
+  // Records are sent only to a node that has answered, because only then its name was checked.
+  const auto is_named = [&hint](const NodeView& node) {
+    return node.reachable && node.address == hint.address;
+  };
+  hinted_ = !hinted_ && current_ != nullptr && hint.address != current_->address &&
+            std::ranges::any_of(cluster_->nodes(), is_named);
+  current_ = hinted_ ? cluster_->Stubs(hint.address) : nullptr;
+}
+
 Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Millis attempt,
                              const std::stop_token& stop) {
   Backoff backoff;
@@ -55,8 +65,9 @@ Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Milli
     Deadline::After(std::min(attempt, deadline.remaining()) + Millis(500)).ApplyTo(&context);
     const grpc::Status result = call(**node, &context);
     Status status = FromGrpc(result, context);
+    if (status.ok()) hinted_ = false;
     if (status.ok() || !IsRetryable(status.code())) return status;
-    Failed();
+    Failed(PrimaryFrom(context));
     if (last.ok() || !IsUnexplained(result)) last = std::move(status);
   } while (backoff.Wait(deadline));
   return last;

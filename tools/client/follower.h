@@ -22,8 +22,10 @@ class PrimaryFollower {
   Status FindLog();
   // Returns the last known primary. If none is known, searches for it until the deadline.
   Result<std::shared_ptr<NodeStubs>> Get(const Deadline& deadline);
-  // Reports that a call to the node from Get failed. The next Get searches again.
-  void Failed() { current_ = nullptr; }
+  // Reports that a call to the node from Get failed. The next Get uses the node that the hint
+  // names, because a search waits for each silent node. Without a hint, and after a second hint in
+  // a row, it searches.
+  void Failed(const PrimaryHint& hint = {});
 
   // Calls the primary until it answers, a retry cannot solve the error, or the deadline passes. One
   // attempt takes about `attempt` at most. `stop` is noticed between attempts (kCancelled).
@@ -39,6 +41,7 @@ class PrimaryFollower {
   Cluster* const cluster_;
   std::string log_;
   std::shared_ptr<NodeStubs> current_;
+  bool hinted_ = false;  // current_ came from a hint, and no Call to it has succeeded yet
 };
 
 // Creates one record of a batch. The caller may then set the details of its package.

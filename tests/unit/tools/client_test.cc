@@ -4,8 +4,11 @@
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
+
 #include "proto/wire/connection.h"
 #include "tools/client/cluster.h"
+#include "tools/client/follower.h"
 #include "tools/client/reader.h"
 
 namespace kembar::client {
@@ -96,6 +99,69 @@ TEST(Discovery, AHubIsAskedOnlyAboutTheWantedLog) {
   EXPECT_NE(with_silent.Find("bungo"), nullptr);
   EXPECT_EQ(OfLog(with_silent.nodes(), "tebo").size(), 1u);
   server->Shutdown();
+}
+
+// A node of the log "lpse". With `successor`, it says in its status that it is the primary, but
+// refuses appends and names that address.
+class SwitchedNode {
+ public:
+  SwitchedNode(const std::string& name, const std::string& successor) {
+    admin_.name = name;
+    admin_.role = successor.empty() ? v1::ROLE_MIRROR : v1::ROLE_PRIMARY;
+    log_.successor = successor;
+    grpc::ServerBuilder builder;
+    Listen("127.0.0.1:0", &builder, &port_);
+    builder.RegisterService(&admin_).RegisterService(&log_);
+    server_ = builder.BuildAndStart();
+  }
+  std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
+  int asked() const { return admin_.asked; }
+
+ private:
+  struct AdminService final : v1::Admin::Service {
+    grpc::Status Status(grpc::ServerContext*, const v1::StatusRequest*,
+                        v1::StatusResponse* response) override {
+      ++asked;
+      response->set_node(name);
+      response->add_logs()->set_log("lpse");
+      response->mutable_logs(0)->set_role(role);
+      return grpc::Status::OK;
+    }
+    std::string name;
+    v1::Role role = v1::ROLE_MIRROR;
+    std::atomic<int> asked = 0;
+  };
+  struct LogService final : v1::Log::Service {
+    grpc::Status Append(grpc::ServerContext* context, const v1::AppendRequest*,
+                        v1::AppendResponse*) override {
+      if (successor.empty()) return grpc::Status::OK;
+      AddPrimary({"jambi", successor}, context);
+      return ToGrpc({Code::kNotPrimary, "not the primary"}, context);
+    }
+    std::string successor;
+  };
+
+  AdminService admin_;
+  LogService log_;
+  int port_ = 0;
+  std::unique_ptr<grpc::Server> server_;
+};
+
+TEST(PrimaryFollower, GoesToThePrimaryThatANodeNamesWithoutASearch) {
+  SwitchedNode jambi("jambi", "");
+  SwitchedNode tebo("tebo", jambi.address());
+  Cluster cluster({tebo.address(), jambi.address()});
+  PrimaryFollower follower(&cluster, "lpse");
+  EXPECT_TRUE(AppendOnce(&follower, {}, Millis(20'000)).ok());
+  EXPECT_EQ(tebo.asked(), 1);
+}
+
+TEST(PrimaryFollower, SendsNothingToANodeWhoseNameWasNotChecked) {
+  SwitchedNode stranger("jambi", "");
+  SwitchedNode tebo("tebo", stranger.address());
+  Cluster cluster({tebo.address()});
+  PrimaryFollower follower(&cluster, "lpse");
+  EXPECT_FALSE(AppendOnce(&follower, {}, Millis(300)).ok());
 }
 
 TEST(Discovery, AsksEveryAddressOnce) {
