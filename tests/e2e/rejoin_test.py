@@ -127,6 +127,7 @@ class Rejoin(ProxiedTest):
         self.assertIn("tebo: data that only one site had accepted was set aside 1 times", done.out)
         seen = cluster.ctl_json("acknowledge", "tebo", "--reason", "looked at it")
         self.assertEqual([alarm["id"] for alarm in seen["acknowledged"]], ["quarantine"])
+        self.assertNotIn("was set aside", cluster.try_ctl("check").out, "it ends at once")
         wait_for("the warning to end", lambda: cluster.try_ctl("check").code == 0)
         cluster["jambi"].kill9()
         wait_for("the log to have no primary", lambda: cluster.status()["state"] == "no-primary")

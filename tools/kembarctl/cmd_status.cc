@@ -213,8 +213,25 @@ Result<v1::AppendResponse> State(Context* context, const std::string& item) {
                       Dump({{"by", Context::Actor()}, {"reason", context->selected.reason}}));
 }
 
-Result<Answer> RunAcknowledge(Context* context, const std::string& node) {
-  ASSIGN_OR_RETURN(const client::NodeView* view, context->Site(node));
+// A node reads an acknowledgement a moment after it is committed. Waits for that, so that a `check`
+// after this command does not show the alarms. An alarm that needs a second person may stay.
+void WaitUntilEnded(Context* context, const std::string& node, const std::set<std::string>& keys) {
+  const client::Deadline give_up = context->deadline().Within(client::Millis(3'000));
+  const auto is_one = [&](const v1::Alarm& alarm) {
+    return alarm.log() == context->log() && keys.contains(alarm.key());
+  };
+  client::Backoff backoff;
+  while (true) {
+    const client::NodeView view = context->cluster()->Ask(node);
+    if (std::none_of(view.status.alarms().begin(), view.status.alarms().end(), is_one)) return;
+    if (!backoff.Wait(give_up))
+      return Note("note: " + node + " still raises an acknowledged alarm");
+  }
+}
+
+Result<Answer> RunAcknowledge(Context* context, const std::string& typed) {
+  ASSIGN_OR_RETURN(const client::NodeView* view, context->Site(typed));
+  const std::string node = view->name;  // the node looks for its name as it writes it
   const Identity* const self = OwnIdentity();
   if (self != nullptr &&
       (self->kind != Identity::Kind::kPerson || self->institution != view->institution)) {
@@ -223,12 +240,15 @@ Result<Answer> RunAcknowledge(Context* context, const std::string& node) {
                   "somebody of that site types this command");
   }
   Json alarms = Json::array();
+  std::set<std::string> keys;
   const v1::StatusResponse status = view->status;  // Appending may refresh the views.
   for (const v1::Alarm& alarm : status.alarms()) {
     if (alarm.key().empty() || alarm.log() != context->log()) continue;
     RETURN_IF_ERROR(State(context, AcknowledgedItem(node, alarm.key())).status());
     alarms.push_back({{"id", alarm.id()}, {"text", alarm.text()}});
+    keys.insert(alarm.key());
   }
+  WaitUntilEnded(context, node, keys);
   return Answer{{{"node", node}, {"acknowledged", std::move(alarms)}},
                 Stack({Each("acknowledged", Line("acknowledged: {text}")),
                        Line("{acknowledged:size} alarms of {node} acknowledged")})};
