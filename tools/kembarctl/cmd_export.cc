@@ -151,8 +151,8 @@ Status UploadDocument(const LogCopy& copy, std::string_view payload,
 
 // Appends what the log lacks, and counts the records. Each record keeps its source and position, so
 // that an import that was interrupted goes on.
-Status AppendCopy(Context* context, LogCopy* copy, uint64_t* read, uint64_t* appended) {
-  ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(context, copy));
+Status AppendCopy(Context* context, const CopyPlan& plan, LogCopy* copy, uint64_t* read,
+                  uint64_t* appended) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
   documents::Uploader uploader(follower, {.timeout = context->timeout()}, /*stop=*/{});
   std::unique_ptr<client::Appender> appender;
@@ -197,8 +197,9 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
             "copy the files again from an intact copy, or export the log again; to import what is "
             "left: --incomplete");
   }
+  ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(context, &copy));
   uint64_t read = 0, appended = 0;
-  RETURN_IF_ERROR(AppendCopy(context, &copy, &read, &appended)
+  RETURN_IF_ERROR(AppendCopy(context, plan, &copy, &read, &appended)
                       .Prepend("import " + options.dir)
                       .WithHint("run the same import again: it continues where it stopped"));
   const size_t missing = copy.Missing().size();
