@@ -220,8 +220,7 @@ uint64_t DiskBytesAt(const std::string& dir) {
   return sum;
 }
 
-// ---- RocksDatabase
-// ----------------------------------------------------------------------------------
+// ---- RocksDatabase -----------------------------------------------------------------------------
 
 struct RocksDatabase::Errors : rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
@@ -261,7 +260,8 @@ Status RocksDatabase::OpenFiles() {
     all.emplace_back(kFamilyNames[static_cast<size_t>(which)], OptionsOf(which, options_));
     std::erase(others, all.back().name);
   }
-  for (const std::string& name : others) all.emplace_back(name, rocksdb::ColumnFamilyOptions());
+  // RocksDB sizes its write-ahead log by the largest buffer of any family, also of an unused one.
+  for (const std::string& name : others) all.emplace_back(name, OptionsOf(Family::kMeta, options_));
 
   rocksdb::DB* opened = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(options, dir(), all, &handles_, &opened);
@@ -273,8 +273,9 @@ Status RocksDatabase::OpenFiles() {
             options_.damage_hint};
   }
   RETURN_IF_ERROR(Map(status, doing));
-  for (size_t i = 0; i < options_.families.size(); ++i)
+  for (size_t i = 0; i < options_.families.size(); ++i) {
     families_[options_.families[i]] = handles_[i];
+  }
   return {};
 }
 
@@ -322,6 +323,7 @@ Result<std::optional<std::string>> RocksDatabase::Get(Family in, const std::stri
                                                       const rocksdb::Snapshot* moment) const {
   rocksdb::ReadOptions options;
   options.snapshot = moment;
+  options.fill_cache = in != Family::kChunks;  // a chunk is rarely read twice
   std::string value;
   const rocksdb::Status status = rocks_->Get(options, family(in), key, &value);
   if (status.IsNotFound()) return std::optional<std::string>();
