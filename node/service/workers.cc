@@ -29,21 +29,22 @@ Workers::Workers(const char* name, size_t threads, Poller poller) : poller_(std:
 
 bool Workers::IsCurrent() const { return current_workers == this; }
 
-void Workers::Wake(Clock::time_point due) {
-  if (!poller_.poll) return wake_.NotifyOne();
-  MutexLock lock(&mutex_);
-  if (due >= polls_until_) return;  // most timers are cancelled, and wake nobody
+bool Workers::MustWake(Clock::time_point due) {
+  if (!poller_.poll) return true;
+  if (due >= polls_until_) return false;  // most timers are cancelled, and wake nobody
   polls_until_ = kEarliest;
-  lock.Unlock();
-  if (!IsCurrent()) poller_.wake();
+  return !IsCurrent();
 }
+
+void Workers::Wake() { poller_.poll ? poller_.wake() : wake_.NotifyOne(); }
 
 void Workers::Run(Job job) {
   MutexLock lock(&mutex_);
   if (stopping_) return;
   jobs_.push_back(std::move(job));
+  if (!MustWake(kEarliest)) return;
   lock.Unlock();
-  Wake(kEarliest);
+  Wake();
 }
 
 uint64_t Workers::At(Clock::time_point when, Job fire) {
@@ -51,8 +52,9 @@ uint64_t Workers::At(Clock::time_point when, Job fire) {
   if (stopping_) return 0;
   const uint64_t id = next_id_++;
   by_id_[id] = queue_.emplace(std::pair(when, id), std::move(fire)).first;
+  if (!MustWake(when)) return id;
   lock.Unlock();
-  Wake(when);
+  Wake();
   return id;
 }
 
@@ -83,9 +85,10 @@ void Workers::Stop() {
   by_id_.clear();
   const Queue timers = std::exchange(queue_, {});
   const std::deque<Job> jobs = std::exchange(jobs_, {});
+  const bool wakes = MustWake(kEarliest);
   lock.Unlock();
+  if (wakes) Wake();
   wake_.NotifyAll();
-  Wake(kEarliest);
   for (std::thread& thread : threads_) {
     if (thread.joinable()) thread.join();
   }

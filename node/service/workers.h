@@ -39,7 +39,8 @@ class Workers {
   // Jobs begin in order of arrival, and never inside this call.
   void Run(Job job);
   bool IsCurrent() const;  // whether the caller is one of these threads
-  // Returns an id for Cancel, never 0; 0 after Stop.
+  // Returns an id for Cancel, never 0; 0 after Stop. A job that blocks may delay a timer, even if
+  // another thread is free.
   uint64_t At(Clock::time_point when, Job fire);
   uint64_t After(std::chrono::milliseconds delay, Job fire);
   // Runs the job again and again until Stop, each time after this pause.
@@ -54,7 +55,8 @@ class Workers {
  private:
   using Queue = std::map<std::pair<Clock::time_point, uint64_t>, Job>;  // by time and id
   void Loop();
-  void Wake(Clock::time_point due);  // for something new that is due at this time
+  bool MustWake(Clock::time_point due) REQUIRES(mutex_);  // for something new that is due then
+  void Wake();
 
   const Poller poller_;
   Mutex mutex_;

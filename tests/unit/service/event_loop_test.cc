@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <future>
+#include <utility>
 
 #include "node/service/workers.h"
 
@@ -34,6 +35,30 @@ TEST(EventLoop, AJobThatRepeatsItselfDoesNotStarveTimers) {
   loop.After(std::chrono::milliseconds(1), [&] { fired.set_value(); });
   fired.get_future().wait();
   loop.Stop();
+}
+
+TEST(EventLoop, JobsAndTimersWakeAPoller) {
+  Mutex mutex;
+  CondVar wake;
+  bool woken = false;
+  const auto poll = [&](EventLoop::Clock::time_point until) {
+    MutexLock lock(&mutex);
+    while (!std::exchange(woken, false) && wake.WaitUntil(&lock, until)) {
+    }
+  };
+  const auto notify = [&] {
+    const MutexLock lock(&mutex);
+    woken = true;
+    wake.NotifyOne();
+  };
+  EventLoop loop("test", {.poll = poll, .wake = notify});
+  for (int i = 0; i < 200; ++i) {
+    std::promise<void> fired;
+    const std::future<void> done = fired.get_future();
+    loop.After({}, [&] { fired.set_value(); });
+    done.wait();
+    loop.RunAndWait([] {});
+  }
 }
 
 TEST(EventLoop, EveryRepeatsItsJobUntilStop) {
