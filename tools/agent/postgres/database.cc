@@ -167,19 +167,18 @@ Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
   return {};
 }
 
-Result<Inventory> Database::PrepareTables(bool ours) {
+Result<Inventory> Database::PrepareTables() {
   ASSIGN_OR_RETURN(Inventory inventory, ReadInventory(connection(), config_));
   if (!inventory.without_identity.empty() && config_.set_replica_identity) {
     RETURN_IF_ERROR(SetReplicaIdentityFull(inventory.without_identity));
     ASSIGN_OR_RETURN(inventory, ReadInventory(connection(), config_));
   }
-  RETURN_IF_ERROR(PreparePublication(ours));
+  RETURN_IF_ERROR(PreparePublication(/*ours=*/true));
   RETURN_IF_ERROR(PublishTables(&inventory));
   return inventory;
 }
 
-// Creates the publication, or restores options that somebody has changed. Its tables are then read
-// again, because ReadInventory notices the change, too.
+// After a change of the options, all tables are read again, because ReadInventory notices it.
 Status Database::PreparePublication(bool ours) {
   const std::string name = QuoteIdent(config_.publication);
   const int version = connection_->server_version();

@@ -63,12 +63,13 @@ class Database {
   // Checks wal_level and the role's privileges. kInvalid: the error says what to set.
   Status Check();
 
-  // Lists the tables, and sets REPLICA IDENTITY FULL where it is needed and allowed. Then creates
-  // the publication, or adds and removes tables, so that it has exactly the captured ones. A table
-  // that the server does not publish is marked as refused. `ours`: the agent has used this
-  // publication before, so it corrects wrong options. Otherwise, wrong options give kInvalid,
-  // because the publication may belong to somebody else.
-  Result<Inventory> PrepareTables(bool ours);
+  // Creates the publication. `ours`: the agent has used it before, so it corrects wrong options.
+  // Otherwise, wrong options give kInvalid, because the publication may belong to somebody else.
+  Status PreparePublication(bool ours);
+  // Lists the tables, and sets REPLICA IDENTITY FULL where it is needed and allowed. Then makes our
+  // publication have exactly the captured ones. A table that the server does not publish is marked
+  // as refused.
+  Result<Inventory> PrepareTables();
   // Creates the schema and the table of the canary. Fails if the role lacks the rights.
   Status PrepareCanary();
   Status WriteCanary();
@@ -83,7 +84,6 @@ class Database {
 
  private:
   Status SetReplicaIdentityFull(const std::vector<TableName>& tables);
-  Status PreparePublication(bool ours);
   Status PublishTables(Inventory* inventory);
 
   const PostgresConfig& config_;

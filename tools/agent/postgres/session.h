@@ -24,7 +24,8 @@ namespace kembar::agent {
 struct SessionContext {
   const AgentConfig config;
   bool accept_new_database = false;
-  bool has_streamed = false;  // until then, an error that no retry can solve ends the agent
+  bool has_streamed = false;
+  bool refuses = false;       // the last session found that the agent must end
   bool discontinued = false;  // the server does not match the end of the log
   SourceStats stats;
 
@@ -75,6 +76,7 @@ class Session : private CaptureHost {
   };
 
   // session_start.cc
+  Status RefuseIfInvalid(Status check);
   Status CheckIdentity(const postgres::SystemIdentity& server, const std::string& recorded);
   Status CheckHistory(Lsn flushed);
   Status CheckKeys();

@@ -134,7 +134,7 @@ Status Session::Sequences() {
 
 // Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
 Status Session::CheckSchema() {
-  ASSIGN_OR_RETURN(inventory_, database_.PrepareTables(true));
+  ASSIGN_OR_RETURN(inventory_, database_.PrepareTables());
   if (!complete_) return {};  // the full copy will include all of them
   for (const TableShape& table : Changed()) {
     if (state_.MarkPending(table)) batches_.Add(TableDraft(state_.tables.at(table.name)));

@@ -38,7 +38,7 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
   for (client::Millis pause = kRetryFirst;; pause = std::min(pause * 2, kRetryLongest)) {
     Status status = Session(context, stop).Run();
     if (status.ok() || stop.stop_requested()) return {};
-    if (status.code() == Code::kInvalid && !context->has_streamed) return status;
+    if (context->refuses) return status;
     context->discontinued = status.code() == Code::kDiverged;
     if (stats.state != "starting") pause = kRetryFirst;
     spdlog::error("source={} {}; trying again in {} ms", context->config.postgres->Source(),
@@ -76,18 +76,18 @@ Status Session::Run() {
   stats_.state = "starting";
   stats_.waits_for.clear();
   context_->Publish();
-  RETURN_IF_ERROR(database_.Connect());
-  RETURN_IF_ERROR(database_.Check());
+  RETURN_IF_ERROR(RefuseIfInvalid(database_.Connect()));
+  RETURN_IF_ERROR(RefuseIfInvalid(database_.Check()));
   ASSIGN_OR_RETURN(stream_, postgres::ReplicationStream::Open(database_.Options("")));
   ASSIGN_OR_RETURN(const postgres::SystemIdentity identity, stream_->IdentifySystem());
   RETURN_IF_ERROR(log_.Connect());
 
   // These checks can refuse the start, before anything is written to the server or the log.
-  RETURN_IF_ERROR(log_.CheckOnlyDatabase());
+  RETURN_IF_ERROR(RefuseIfInvalid(log_.CheckOnlyDatabase()));
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, IdentityItem(source_)));
-  if (recorded) RETURN_IF_ERROR(CheckIdentity(identity, *recorded));
+  if (recorded) RETURN_IF_ERROR(RefuseIfInvalid(CheckIdentity(identity, *recorded)));
   RETURN_IF_ERROR(CheckHistory(identity.flushed));
-  RETURN_IF_ERROR(CheckKeys());
+  RETURN_IF_ERROR(RefuseIfInvalid(CheckKeys()));
 
   std::vector<v1::Draft> drafts;
   if (recorded != EncodeIdentity(identity)) {
@@ -98,6 +98,13 @@ Status Session::Run() {
   RETURN_IF_ERROR(LoadLog());
   RETURN_IF_ERROR(StartStream(standing));
   return Loop();
+}
+
+// Before the first stream, a check that finds a wrong setup ends the agent. kInvalid from other
+// steps is retried: the server also gives it when a table or a slot has just vanished.
+Status Session::RefuseIfInvalid(Status check) {
+  context_->refuses = check.code() == Code::kInvalid && !context_->has_streamed;
+  return check;
 }
 
 // Another database under the same name must not be mixed into this log.
@@ -205,7 +212,8 @@ Status Session::PrepareServer(const Marker& logged) {
     if (status.code() == Code::kUnavailable) return status;
     SetCanary(status);
   }
-  ASSIGN_OR_RETURN(inventory_, database_.PrepareTables(logged.lsn != 0));
+  RETURN_IF_ERROR(RefuseIfInvalid(database_.PreparePublication(/*ours=*/logged.lsn != 0)));
+  ASSIGN_OR_RETURN(inventory_, database_.PrepareTables());
   if (!inventory_.unlogged.empty()) {
     spdlog::warn("source={} unlogged tables are not captured: {}", source_,
                  NamesText(inventory_.unlogged));
@@ -217,7 +225,9 @@ Status Session::PrepareServer(const Marker& logged) {
 Status Session::PrepareSlot(const Marker& logged) {
   // During a reconciliation, or before the first one, the log shows no consistent moment.
   const bool consistent = logged.lsn != 0 && (logged.last || logged.xid != 0);
-  ASSIGN_OR_RETURN(std::optional<SlotState> slot, database_.ReadSlot());
+  const Result<std::optional<SlotState>> found = database_.ReadSlot();
+  RETURN_IF_ERROR(RefuseIfInvalid(found.status()));
+  std::optional<SlotState> slot = *found;
   std::string lost = context_->discontinued ? "the server does not match the end of the log" : "";
   if (slot && !slot->why_lost.empty()) {
     lost = slot->why_lost;
