@@ -64,8 +64,9 @@ Status Auditor::Begin(const Tree& tree) {
     AddTrouble({file.package, path, tree.Stat(path).ok() ? "content" : kExtraInLog});
   }
   for (const auto& [path, file] : before) {
-    if (!now.contains(path) && tree.Stat(path).ok())
+    if (!now.contains(path) && tree.Stat(path).ok()) {
       AddTrouble({file.package, path, kMissingInLog});
+    }
   }
   // What an earlier audit found may still wait for an operator.
   for (const Trouble& trouble : last_.troubles) {

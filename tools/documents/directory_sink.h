@@ -45,7 +45,7 @@ class Claim {
   static Result<Claim> Make(const Tree& tree, const std::string& owner);
 
   const Standing& standing() const { return standing_; }
-  // A power cut may undo this write. Then the sink checks some files again.
+  // Does not sync, so a power cut may undo this write. Then the sink checks some files again.
   Status Write(const Standing& standing);
 
  private:

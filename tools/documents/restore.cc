@@ -127,8 +127,8 @@ class Restorer {
     if (facts.status().code() == Code::kNotFound) return false;
     if (!facts.ok()) return other;
     Document there;
-    if (!HasContent(tree_, *facts, document, &there))
-      return overwrite_ ? Result<bool>(false) : other;
+    const bool same = HasContent(tree_, *facts, document, &there);
+    if (!same) return overwrite_ ? Result<bool>(false) : other;
     if (LooksRestored(*facts, document)) return true;
     if (!overwrite_) return Status(Code::kExists, "its mode or time differs");
     // The content is right: correct only mode and time, if it is still the same file.

@@ -114,8 +114,7 @@ class DocumentsSource::Capture {
     return std::min(wait_ms, std::clamp<int64_t>(options_.settle_ms / 4, 20, 500));
   }
 
-  // ---- Is this the right directory?
-  // --------------------------------------------------------------
+  // ---- Is this the right directory? -------------------------------------------------------------
 
   void Recognize(const Tree& tree) {
     const Result<FileFacts> confirmation = tree.Stat(kConfirmFile);
@@ -178,8 +177,7 @@ class DocumentsSource::Capture {
     return {};
   }
 
-  // ---- Finding changes
-  // ---------------------------------------------------------------------------
+  // ---- Finding changes --------------------------------------------------------------------------
 
   bool Skips(const std::string& path) const {
     const auto matches = [&path](const auto& pattern) { return pattern.Matches(path, nullptr); };
@@ -270,8 +268,7 @@ class DocumentsSource::Capture {
     return mounts == recorder_.mounts() ? Status() : recorder_.RecordMounts(std::move(mounts));
   }
 
-  // ---- Recording files
-  // ---------------------------------------------------------------------------
+  // ---- Recording files --------------------------------------------------------------------------
 
   // Decides whether a file that may have changed is ready to be recorded.
   Candidates::Verdict Judge(const Tree& tree, const std::string& path, Settling* settling) {
@@ -324,8 +321,7 @@ class DocumentsSource::Capture {
     return {};
   }
 
-  // ---- Recording deletions
-  // -----------------------------------------------------------------------
+  // ---- Recording deletions ----------------------------------------------------------------------
 
   Status DeleteVanished(const Tree& tree) {
     const std::vector<std::string> paths = SurelyVanished(tree);
@@ -423,8 +419,7 @@ class DocumentsSource::Capture {
            " % of all files vanished at once";
   }
 
-  // ---- Reporting
-  // ---------------------------------------------------------------------------------
+  // ---- Reporting --------------------------------------------------------------------------------
 
   void NoteUnreadable(const std::string& path, const std::string& why) {
     if (!unreadable_.insert(path).second) return;
