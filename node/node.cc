@@ -270,7 +270,6 @@ Status Parts::StartServer() {
                            .ledgers = ledgers.get(),
                            .node = config.name,
                            .address = address,
-                           .http_address = http_at,
                            .peers = std::bind_front(&Links::Peers, links.get()),
                            .facts = std::bind_front(&Parts::Facts, this),
                            .check_files = [this] { return store->CheckFiles(); },

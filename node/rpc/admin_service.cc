@@ -140,7 +140,6 @@ class AdminService final : public v1::Admin::Service {
     response->set_node_uuid(engine_->store()->node_uuid());
     response->set_version(KEMBAR_VERSION);
     response->set_address(parts_.address);
-    response->set_http_address(parts_.http_address);
     response->set_wall_us(facts.wall_us);
     response->set_disk_full_us(facts.disk_full_us);
     for (const Alarm& alarm : NodeAlarms(facts)) {

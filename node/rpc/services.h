@@ -33,9 +33,8 @@ struct ServiceParts {
   BlobRunner* runner = nullptr;
   const Ledgers* ledgers = nullptr;  // null: nothing is known about documents
 
-  std::string node;          // this node's name
-  std::string address;       // where tools and clients reach it
-  std::string http_address;  // status page and metrics; empty: none
+  std::string node;     // this node's name
+  std::string address;  // where tools and clients reach it
   std::function<PeerViews()> peers;
   // What the node knows about itself and about these logs.
   std::function<NodeFacts(std::map<std::string, ReplicaStatus> logs)> facts;
