@@ -22,8 +22,7 @@ constexpr int64_t kHeartbeatsPerSilence = 3;
 static_assert(kSilenceMs.max >= kHeartbeatsPerSilence * kHeartbeatMs.max);
 
 Status CheckLogPattern(const std::string& log) {
-  const bool printable = std::none_of(log.begin(), log.end(), [](char c) { return c == ' '; });
-  if (printable && (log == "*" || log.find('*') == std::string::npos)) return {};
+  if (log == "*" || log.find_first_of(" *") == std::string::npos) return {};
   return {Code::kInvalid, Quoted(log) + " is not a log id", "\"*\" alone stands for every log"};
 }
 constinit const ConfigRange kLogIds{.text = "a list of log ids, or `[\"*\"]`",
@@ -251,10 +250,9 @@ std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) 
 }
 
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer) {
-  return std::any_of(config.accept_logs.begin(), config.accept_logs.end(),
-                     [log](const std::string& one) { return one == "*" || one == log; }) &&
-         std::any_of(config.peers.begin(), config.peers.end(),
-                     [peer](const PeerConfig& known) { return known.name == peer; });
+  const auto fits = [log](const std::string& one) { return one == "*" || one == log; };
+  return std::ranges::any_of(config.accept_logs, fits) &&
+         std::ranges::count(config.peers, peer, &PeerConfig::name) != 0;
 }
 
 }  // namespace kembar

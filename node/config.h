@@ -68,7 +68,7 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config);
 // the value that it has in `running`. Returns those that the file changes, such as "node.listen".
 std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next);
 
-// Whether a log that this node offers may be mirrored here.
+// Whether a log that a peer offers may be mirrored here.
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer);
 
 }  // namespace kembar

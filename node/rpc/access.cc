@@ -84,7 +84,7 @@ Status CheckWho(const std::string& text) {
 Status CheckRight(const std::string& text) {
   constexpr std::string_view kAppendAs = "append:";
   if (text.starts_with(kAppendAs) && text.size() > kAppendAs.size()) return {};
-  if (std::find(kRights.begin(), kRights.end(), text) != kRights.end()) return {};
+  if (std::ranges::count(kRights, text) != 0) return {};
   return {Code::kInvalid, Quoted(text) + " is not a right",
           DidYouMean(text, {kRights.begin(), kRights.end()})};
 }

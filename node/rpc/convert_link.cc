@@ -63,6 +63,7 @@ void WriteEntries(const Entries& in, size_t compress_from, v1::Entries* out) {
 }
 
 Status DecompressFrames(const v1::Entries& in, FrameBatch* out) {
+  if (in.frames_size() != 0) return {Code::kInvalid, "frames and frames_zstd: only one may be set"};
   const uint64_t size = in.frames_bytes();
   if (size == 0 || size > kEntriesBytesMax) {
     return {Code::kInvalid, "frames_bytes: " + std::to_string(size) + ", must be 1 to " +
@@ -92,15 +93,9 @@ Status Read(v1::Entries* in, Entries* out) {
   batch->first_index = in->first_index();
   RETURN_IF_ERROR(ReadDigest(in->prev_root(), "prev_root", &batch->prev_root));
   RETURN_IF_ERROR(ReadDigest(in->root(), "root", &batch->root));
-  if (!in->frames_zstd().empty()) {
-    if (in->frames_size() != 0) {
-      return {Code::kInvalid, "frames and frames_zstd: only one may be set"};
-    }
-    RETURN_IF_ERROR(DecompressFrames(*in, batch.get()));
-  } else {
-    batch->frames.reserve(static_cast<size_t>(in->frames_size()));
-    for (std::string& frame : *in->mutable_frames()) batch->frames.push_back(std::move(frame));
-  }
+  batch->frames.reserve(static_cast<size_t>(in->frames_size()));
+  for (std::string& frame : *in->mutable_frames()) batch->frames.push_back(std::move(frame));
+  if (!in->frames_zstd().empty()) RETURN_IF_ERROR(DecompressFrames(*in, batch.get()));
   if (batch->frames.empty()) return {Code::kInvalid, "frames: none"};
   for (const std::string& frame : batch->frames) {
     if (frame.size() < kFrameBytesMin) return {Code::kInvalid, "frames: one is too short"};

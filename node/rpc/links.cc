@@ -286,8 +286,8 @@ void Links::SetLink(const std::string& name, Stream link) {
 
 // Keeps the reason if it is an alarm. Returns whether it is worth a line in the log.
 bool Links::NoteFailure(const std::string& name, const Status& why) {
-  if (why.code() == Code::kPrecondition && peers_.contains(name))
-    peers_[name].refused = why.message();
+  const bool alarm = why.code() == Code::kPrecondition && peers_.contains(name);
+  if (alarm) peers_[name].refused = why.message();
   return !stopping_ && why.code() != Code::kExists;
 }
 

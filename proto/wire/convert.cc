@@ -13,14 +13,12 @@ namespace {
 
 Status DraftFromProto(v1::Draft* draft, Draft* out) {
   const v1::Draft& in = *draft;
-  switch (in.kind()) {
-    case v1::RECORD_KIND_PUT: out->kind = RecordKind::kPut; break;
-    case v1::RECORD_KIND_DELETE: out->kind = RecordKind::kDelete; break;
-    case v1::RECORD_KIND_NOTE: out->kind = RecordKind::kNote; break;
-    default:
-      return {Code::kInvalid, "kind: must be PUT, DELETE or NOTE, not " +
-                                  std::to_string(static_cast<int>(in.kind()))};
+  const int kind = in.kind();
+  if (kind != v1::RECORD_KIND_PUT && kind != v1::RECORD_KIND_DELETE &&
+      kind != v1::RECORD_KIND_NOTE) {
+    return {Code::kInvalid, "kind: must be PUT, DELETE or NOTE, not " + std::to_string(kind)};
   }
+  out->kind = static_cast<RecordKind>(kind);  // both have the same numbers
   out->package = in.package().empty() ? kNoPackage : in.package();
   out->item = in.item();
   out->title = in.title();
@@ -54,21 +52,18 @@ Status FromProto(v1::AppendRequest* request, AppendRequest* out) {
     return {Code::kInvalid,
             "more: only a message of AppendStream may have it, with at most 1,023 requests"};
   }
+  *out = AppendRequest();
   out->source = in.source();
   out->position = in.position();
-  out->after_position.reset();
-  if (in.has_after_position()) {
-    out->after_position = in.after_position();
-    if (in.after_position() >= in.position()) {
-      return {Code::kInvalid, "after_position: must be below position"};
-    }
+  if (in.has_after_position()) out->after_position = in.after_position();
+  if (in.has_after_position() && in.after_position() >= in.position()) {
+    return {Code::kInvalid, "after_position: must be below position"};
   }
-  out->drafts.clear();
-  out->drafts.resize(static_cast<size_t>(in.drafts_size()));
-  for (int i = 0; i < in.drafts_size(); ++i) {
-    Status status =
-        DraftFromProto(request->mutable_drafts(i), &out->drafts[static_cast<size_t>(i)]);
-    if (!status.ok()) return status.Prepend("drafts[" + std::to_string(i) + "]");
+  out->drafts.reserve(static_cast<size_t>(in.drafts_size()));
+  for (v1::Draft& draft : *request->mutable_drafts()) {
+    const size_t at = out->drafts.size();
+    const Status status = DraftFromProto(&draft, &out->drafts.emplace_back());
+    if (!status.ok()) return status.Prepend("drafts[" + std::to_string(at) + "]");
   }
   return {};
 }
