@@ -48,7 +48,8 @@ class InventoryReader {
         package = {.package = version.package};
         seen_.clear();
       }
-      return going && lookup_.ok() ? Add(version, &package) : Visit::kStop;
+      const Visit next = going ? Add(version, &package) : Visit::kStop;
+      return lookup_.ok() ? next : Visit::kStop;  // otherwise the package's state is not known
     };
     const ItemRange range{
         .package = only, .as_of = scope_.as_of, .brief = true, .statements = true};

@@ -418,6 +418,46 @@ TEST_F(InventoryTest, TheNewestDocumentOfAPathCountsWhereverItIs) {
   EXPECT_EQ(FindPackage(store_, scope, "paket/C")->state, PackageState::kComplete);
 }
 
+// Visits packages as the store does, but fails after the first of all documents.
+struct IndexThatFails final : ItemIndex {
+  explicit IndexThatFails(const ItemIndex* whole) : index(whole) {}
+  Status VisitItems(const std::string& log, const ItemRange& range,
+                    const ItemVisitor& each) const override {
+    if (range.item_prefix.empty()) return index->VisitItems(log, range, each);
+    RETURN_IF_ERROR(index->VisitItems(log, range, [&each](const ItemVersion& version) {
+      each(version);
+      return Visit::kStop;
+    }));
+    return {Code::kIo, "the disk has failed"};
+  }
+  Result<uint64_t> FindPosition(const std::string&, const std::string&, uint64_t) const override {
+    return uint64_t{0};
+  }
+  Result<SourcePosition> LastPosition(const std::string&, const std::string&,
+                                      uint64_t) const override {
+    return SourcePosition();
+  }
+  Status VisitPositions(const std::string&, const PositionVisitor&) const override { return {}; }
+  Status MarkStale() override { return {}; }
+  const ItemIndex* index;
+};
+
+TEST_F(InventoryTest, APackageIsNotShownIfItsDocumentsCannotBeLookedUp) {
+  Put("paket/A", "document/x.pdf");
+  Put("paket/C", "document/x.pdf");
+  const uint64_t newest = last_;
+  Refer("paket/B", "x.pdf");
+  InventoryScope scope = Now();
+  scope.documents = Here(last_, {newest});
+  Strings shown;
+  const auto show = [&shown](const PackageInfo& package) {
+    shown.push_back(package.package);
+    return true;
+  };
+  EXPECT_EQ(ForEachPackage(IndexThatFails(&store_), scope, show).code(), Code::kIo);
+  EXPECT_EQ(shown, Strings{"paket/A"});  // paket/B would seem to be complete
+}
+
 TEST_F(InventoryTest, ItemsSayWhichDocumentsAreMissing) {
   Put("paket/1", "document/a.pdf");
   const uint64_t a = last_;
