@@ -71,8 +71,11 @@ Status PackageCounter::Forget(const std::string& log) {
 
 void PackageCounter::Run() {
   if (round_.empty()) {
-    if (auto statuses = engine_->ReadStatus({}); statuses.ok()) round_ = *std::move(statuses);
-    std::erase_if(logs_, [this](const auto& log) { return !round_.contains(log.first); });
+    // This fails only while the engine stops. Then what is known about the logs must stay.
+    if (auto statuses = engine_->ReadStatus({}); statuses.ok()) {
+      round_ = *std::move(statuses);
+      std::erase_if(logs_, [this](const auto& log) { return !round_.contains(log.first); });
+    }
   }
   int64_t rest_us = 0;
   while (!round_.empty() && rest_us == 0) {
