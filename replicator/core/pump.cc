@@ -133,7 +133,8 @@ void Pump::Written(std::vector<WriteResult> results, Now now) {
 }
 
 void Pump::SetConnected(const std::string& peer, bool connected, Now now) {
-  connected ? void(connected_.insert(peer)) : void(connected_.erase(peer));
+  connected_.erase(peer);
+  if (connected) connected_.insert(peer);
   for (auto& [log, slot] : slots_) {
     StepSlot(slot.get(), connected ? Event(Connected{peer}) : Event(Disconnected{peer}), now);
   }

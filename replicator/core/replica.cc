@@ -98,7 +98,8 @@ Actions Replica::Flush(Now now) {
 }
 
 void Replica::OnConnection(const std::string& peer, bool connected) {
-  connected ? void(links_.insert(peer)) : void(links_.erase(peer));
+  links_.erase(peer);
+  if (connected) links_.insert(peer);
   // The primary may have restarted with an old disk: compare again.
   if (peer == following_.primary) following_.verified_index = 0;
   Peer* known = FindPeer(peer);
