@@ -284,19 +284,11 @@ Status BlobStore::failure() const {
 Status BlobStore::Read(const std::string& log, const Digest& digest, std::string* chunk) const {
   const std::string key = Key(log, digest);
   auto read = db_->Get(Family::kChunks, key);
-  const auto take = [&] {
-    *chunk = read.ok() ? std::move(*read).value_or("") : "";
-    return !chunk->empty() && Sha256({*chunk}) == digest;
-  };
-  if (take()) return {};
-  // A Put may have come in between, so chunk and index are read again, both at one moment. The
-  // first read needs no View, which would keep Remove from erasing contents.
-  const View view(*db_);
-  read = view.Get(Family::kChunks, key);
-  if (take()) return {};
   const Status error = read.status();
+  *chunk = error.ok() ? std::move(*read).value_or("") : "";
+  if (!chunk->empty() && Sha256({*chunk}) == digest) return {};
   const std::string name = "chunk " + ToHex(digest);
-  ASSIGN_OR_RETURN(const auto size, view.Get(Family::kChunkSizes, key).Prepend("look up " + name));
+  ASSIGN_OR_RETURN(const auto size, db_->Get(Family::kChunkSizes, key).Prepend("look up " + name));
   if (!size) return {Code::kNotFound, name + " is not held here"};
   if (!chunk->empty())
     return {Code::kCorrupt, name + " is altered: its content does not match its name"};
@@ -325,7 +317,8 @@ Result<std::vector<Digest>> BlobStore::Missing(const std::string& log,
   return missing;
 }
 
-// Reads the chunk once more while nobody writes it, and returns what Get returns.
+// A Put that comes between the two reads of Read makes the chunk look damaged. So this reads it
+// once more while nobody writes it, and returns what Get returns.
 Status BlobStore::SetAside(const std::string& log, const Digest& digest, std::string* chunk) {
   const auto reserved = Reserve({{log, digest}});
   RETURN_IF_ERROR(failure());
