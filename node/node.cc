@@ -170,7 +170,6 @@ Status Parts::OpenStore() {
   // The chunks are inside the data directory, so that a copy of that directory is complete.
   BlobStoreOptions of_blobs;
   of_blobs.dir = config.data + "/blobs";
-  of_blobs.reserve_bytes = kBlobReserves * config.disk_reserve_bytes;
   of_blobs.warn = [](std::string_view line) { spdlog::warn("blobs text=\"{}\"", line); };
   ASSIGN_OR_RETURN(blobs, BlobStore::Open(of_blobs));
   disk = std::make_unique<DiskWatch>(config.data);

@@ -127,8 +127,7 @@ std::shared_ptr<void> BlobStore::Reserve(std::set<ChunkId> ids) {
           }};
 }
 
-BlobStore::BlobStore(const BlobStoreOptions& options)
-    : reserve_bytes_(options.reserve_bytes), warn_(options.warn) {}
+BlobStore::BlobStore(const BlobStoreOptions& options) : warn_(options.warn) {}
 
 BlobStore::~BlobStore() = default;
 
@@ -238,18 +237,16 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
     }
     RETURN_IF_ERROR(Write(&batch));
   }
-  {
-    MutexLock lock(&mutex_);
-    stats_.duplicates += digests.size() - missing.size();
-    stats_.put_chunks += missing.size();
-    stats_.put_bytes += bytes;
-    if (!missing.empty()) {
-      stats_.logs[log].chunks += missing.size();
-      stats_.logs[log].bytes += bytes;
-    }
-  }
+  MutexLock lock(&mutex_);
+  stats_.duplicates += digests.size() - missing.size();
+  if (missing.empty()) return digests;
+  stats_.put_chunks += missing.size();
+  stats_.put_bytes += bytes;
+  stats_.logs[log].chunks += missing.size();
+  stats_.logs[log].bytes += bytes;
+  lock.Unlock();
   if (fresh != nullptr) *fresh += missing.size();
-  if (on_stored_ && !missing.empty()) on_stored_(log, missing);
+  if (on_stored_) on_stored_(log, missing);
   return digests;
 }
 

@@ -49,7 +49,6 @@ class RocksDatabase;
 struct BlobStoreOptions {
   std::string dir;
   size_t write_buffer_bytes = size_t{32} << 20;
-  uint64_t reserve_bytes = 0;  // a Put that would leave less free on the disk is refused
   // Receives warnings (RocksDB's, and damaged blob files), one line at a time, from any thread.
   std::function<void(std::string_view line)> warn = nullptr;
 };
@@ -157,7 +156,7 @@ class BlobStore {
   Status WriteAndDelete(const std::string& log, const Digest& digest, rocksdb::WriteBatch* batch);
 
   std::unique_ptr<RocksDatabase> db_;
-  std::atomic<uint64_t> reserve_bytes_;
+  std::atomic<uint64_t> reserve_bytes_ = 0;
   const std::function<void(std::string_view)> warn_;
   std::atomic<bool> doubtful_ = false;
   OnStoredFn on_stored_;

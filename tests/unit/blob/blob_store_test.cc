@@ -570,10 +570,9 @@ TEST_F(BlobStoreTest, AFailedSyncClosesTheStore) {
 }
 
 TEST_F(BlobStoreTest, ANearlyFullDiskIsRefusedBeforeWriting) {
-  BlobStoreOptions options = Options(dir());
-  options.reserve_bytes = uint64_t{1} << 62;
-  auto store = BlobStore::Open(options);
+  auto store = BlobStore::Open(Options(dir()));
   ASSERT_FINE(store.status());
+  (*store)->SetLimits(uint64_t{1} << 62, {});
   const Status status = PutOne(**store, "chunk").status();
   EXPECT_EQ(status.code(), Code::kFull) << status.ToString();
   EXPECT_TRUE((*store)->failure().ok());
