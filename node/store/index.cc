@@ -339,8 +339,7 @@ Status RocksStore::BringIndexUp(const std::string& log, const IndexProgress& pro
   ASSIGN_OR_RETURN(LogEnd applied,
                    ReadEnd(View(index_->db()), Family::kPositions, keys::AppliedKey(log)));
   // A replica can't start without these. They are read now, while the index can still be rebuilt.
-  ASSIGN_OR_RETURN(const Positions positions, LastPositions(log));
-  RETURN_IF_ERROR(CheckPositions(log, positions, end.last_index));
+  RETURN_IF_ERROR(LastPositions(log).status());
   if (applied == end) return {};
   const Result<Digest> root = RootAt(log, applied.last_index);
   if (!root.ok() || *root != applied.root) {
@@ -369,6 +368,8 @@ Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) 
   RETURN_IF_ERROR(index_->Store());
   Positions positions;
   PrefixScan scan(index_->db(), Family::kPositions, keys::PositionsPrefix(log));
+  // The end is read after the scan was opened, because the log may grow.
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
   scan.SeekToFirst();
   while (scan.Valid()) {
     keys::Parser first(scan.rest());
@@ -379,20 +380,14 @@ Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) 
     if (!scan.Valid()) return Malformed(log, "a malformed position");
     const uint64_t position = scan.Number();
     ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
+    if (index > end.last_index) {
+      return CorruptAt(log, index, "a position of source " + source + " beyond the log's end");
+    }
     positions[source] = {position, index};
     scan.Seek(keys::PrefixEnd(keys::WithText(keys::PositionsPrefix(log), source)));
   }
   RETURN_IF_ERROR(scan.status().Prepend("log " + log));
   return positions;
-}
-
-Status RocksStore::CheckPositions(const std::string& log, const Positions& positions,
-                                  uint64_t last_index) {
-  for (const auto& [source, at] : positions) {
-    if (at.second <= last_index) continue;
-    return CorruptAt(log, at.second, "a position of source " + source + " beyond the log's end");
-  }
-  return {};
 }
 
 Status RocksStore::MarkStale() {

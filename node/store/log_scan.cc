@@ -140,10 +140,7 @@ merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t
     }
     const uint64_t last_leaf = (offset + 1) << level;
     scan->Seek(last_leaf);
-    RETURN_IF_ERROR(scan->status().Prepend(place));
-    if (!scan->Valid() || scan->index() != last_leaf) {
-      return Status(Code::kCorrupt, place + " is missing", kRebuildHint);
-    }
+    RETURN_IF_ERROR(scan->Expect(last_leaf).Prepend(place));
     return DigestFromBytes(scan->hashes().substr(level * sizeof(Digest), sizeof(Digest)));
   };
 }

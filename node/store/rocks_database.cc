@@ -7,7 +7,6 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/table.h>
-#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <array>
@@ -203,11 +202,10 @@ Status CheckDirectoryFree(const std::string& dir) {
 }
 
 Result<uint64_t> FreeBytesAt(const std::string& dir) {
-  struct statvfs space {};
-  if (::statvfs(dir.c_str(), &space) != 0) {
-    return FileError("statvfs " + dir, {errno, std::generic_category()});
-  }
-  return uint64_t{space.f_bavail} * space.f_frsize;
+  std::error_code error;
+  const uint64_t available = fs::space(dir, error).available;
+  if (error) return FileError("measure the free space of " + dir, error);
+  return available;
 }
 
 uint64_t DiskBytesAt(const std::string& dir) {

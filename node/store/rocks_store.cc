@@ -225,7 +225,6 @@ Result<Recovered> RocksStore::Recover(const std::string& log) const {
   }
   RETURN_IF_ERROR(RecoverEnd(view, log, &out));
   RETURN_IF_ERROR(RecoverControl(view, log, &out));
-  RETURN_IF_ERROR(CheckPositions(log, out.positions, out.last_index));
   return out;
 }
 

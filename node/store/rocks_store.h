@@ -118,8 +118,6 @@ class RocksStore final : public Store {
   Status OpenIndex(RocksDatabaseOptions options, const IndexProgress& progress);
   Status BringIndexUp(const std::string& log, const IndexProgress& progress);
   Result<Positions> LastPositions(const std::string& log) const;
-  static Status CheckPositions(const std::string& log, const Positions& positions,
-                               uint64_t last_index);
 
   // Constant after Open.
   const size_t quarantine_chunk_bytes_;
