@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // recent_test.cc — which of the newest batches RecentBatches gives, and what it forgets.
-#include "node/engine/recent.h"
+#include "node/engine/engine_disk.h"
 
 #include <gtest/gtest.h>
 
