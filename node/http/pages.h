@@ -18,7 +18,7 @@
 #include "node/engine/engine.h"
 #include "node/http/html.h"
 #include "node/service/http_server.h"
-#include "node/service/process_use.h"
+#include "node/service/program.h"
 #include "node/view/sources.h"
 #include "node/view/watch.h"
 #include "replicator/content/exchange.h"

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <fstream>
 
 #include "node/service/fd.h"
 
@@ -26,6 +27,16 @@ Result<std::string> ReadProgramOutput(const Fd& file, const std::string& name) {
 }
 
 }  // namespace
+
+ProcessUse ReadProcessUse() {
+  ProcessUse use{.no_descriptors = !MakeSignal().ok()};
+  std::ifstream status("/proc/self/status");
+  for (std::string word; status >> word;) {
+    if (word == "Threads:") status >> use.threads;
+    if (word == "VmRSS:" && status >> use.resident_bytes) use.resident_bytes <<= 10U;
+  }
+  return use;
+}
 
 Result<pid_t> StartProgram(Program program) {
   std::vector<char*> words, variables;

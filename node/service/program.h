@@ -1,18 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
-// program.h — starts other programs, without a shell. A program inherits neither the open files nor
-// the blocked signals of this process.
+// program.h — measures this program, and starts others, without a shell. These inherit neither the
+// open files nor the blocked signals of this process.
 //
 // Thread-safety: any thread.
 #pragma once
 
 #include <unistd.h>
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "replicator/base/status.h"
 
 namespace kembar {
+
+// What this process uses now. gRPC 1.51 limits both, but does not say how much of a limit is used.
+struct ProcessUse {
+  uint64_t threads = 0;
+  uint64_t resident_bytes = 0;
+  bool no_descriptors = false;  // then the numbers cannot be read, and are 0
+};
+ProcessUse ReadProcessUse();
 
 struct Program {
   std::vector<std::string> words;             // its name or path, and its arguments
