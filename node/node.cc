@@ -284,7 +284,7 @@ Status Parts::StartServer() {
   listener->Start(std::move(take));
   if (http_socket) {
     const bool local = IsLoopback(ParseHostPort(config.http)->host);
-    http = HttpServer::Start(
+    http = std::make_unique<HttpServer>(
         *std::move(http_socket),
         NodePages([this] { return Snapshot(); }, {local ? engine.get() : nullptr, ledgers.get()}));
   }

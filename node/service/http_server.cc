@@ -138,10 +138,6 @@ bool HttpServer::Serve(Client* client) const {
   return client->sent < client->answer.size();
 }
 
-std::unique_ptr<HttpServer> HttpServer::Start(ListeningSocket socket, HttpPages pages) {
-  return std::unique_ptr<HttpServer>(new HttpServer(std::move(socket), std::move(pages)));
-}
-
 void HttpServer::Stop() {
   if (!thread_.joinable()) return;
   Signal(stop_);

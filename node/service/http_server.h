@@ -10,7 +10,6 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
@@ -37,7 +36,8 @@ std::string AnswerHttp(const HttpPages& pages, std::string_view request);
 
 class HttpServer {
  public:
-  static std::unique_ptr<HttpServer> Start(ListeningSocket socket, HttpPages pages);
+  HttpServer(ListeningSocket socket, HttpPages pages)
+      : socket_(std::move(socket)), pages_(std::move(pages)), thread_([this] { Run(); }) {}
   ~HttpServer() { Stop(); }
 
   // Answers the requests that have arrived, then closes. Idempotent.
@@ -54,8 +54,6 @@ class HttpServer {
     size_t sent = 0;     // of the answer
   };
 
-  HttpServer(ListeningSocket socket, HttpPages pages)
-      : socket_(std::move(socket)), pages_(std::move(pages)), thread_([this] { Run(); }) {}
   void Run();
   void Accept();
   // Returns false when the client is finished or has gone.

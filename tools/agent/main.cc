@@ -40,7 +40,8 @@ class AgentDaemon : public Daemon {
     const auto health = [this](const HttpQuery&) { return HealthOf(Reports()); };
     const auto metrics = [this, name = config_.name](const HttpQuery&) { return Metrics(name); };
     if (socket) {
-      http_ = HttpServer::Start(*std::move(socket), {{"/healthz", health}, {"/metrics", metrics}});
+      http_ = std::make_unique<HttpServer>(*std::move(socket),
+                                           HttpPages{{"/healthz", health}, {"/metrics", metrics}});
     }
     return "agent=" + config_.name + " http=" + (http_ ? http_->address() : "-");
   }

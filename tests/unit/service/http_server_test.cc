@@ -24,15 +24,17 @@ using ::testing::StartsWith;
 std::unique_ptr<HttpServer> Start() {
   auto socket = ListeningSocket::Open("127.0.0.1:0");
   EXPECT_TRUE(socket.ok()) << socket.status().ToString();
-  return HttpServer::Start(
-      *std::move(socket),
-      {{"/page",
-        [](const HttpQuery& query) {
-          const auto lang = query.find("lang");
-          return HttpAnswer{.body = lang == query.end() ? "none" : lang->second, .status = 503};
-        }},
-       {"/metrics",
-        [](const HttpQuery&) { return HttpAnswer{.body = "x 1\n", .type = kMetricsType}; }}});
+  return std::make_unique<HttpServer>(
+      *std::move(socket), HttpPages{{"/page",
+                                     [](const HttpQuery& query) {
+                                       const auto lang = query.find("lang");
+                                       return HttpAnswer{
+                                           .body = lang == query.end() ? "none" : lang->second,
+                                           .status = 503};
+                                     }},
+                                    {"/metrics", [](const HttpQuery&) {
+                                       return HttpAnswer{.body = "x 1\n", .type = kMetricsType};
+                                     }}});
 }
 
 // What the server sends until it closes the connection.
