@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <cmath>
 #include <memory>
-#include <string_view>
 #include <type_traits>
 
 #include "node/service/clock.h"
@@ -70,22 +69,30 @@ class LogFinder {
   std::string node_;  // the name of the chosen one
 };
 
-// The alarms that both kinds of standby have: it fails, or lags too much. `lag_s` is infinite while
-// the standby is empty.
-std::vector<Alarm> StandbyAlarms(std::string_view state, const std::string& error, double lag_s,
-                                 const StandbyConfig& config) {
+// Completes the report of a standby with what both kinds have: it fails, or lags too much. `lag_s`
+// is infinite while the standby is empty.
+Report StandbyReport(const std::string& name, const auto& status, double lag_s,
+                     const StandbyConfig& config, const std::vector<Alarm>& own_alarms,
+                     const SourceMetrics& out) {
   std::vector<Alarm> alarms;
-  if (state == "stopped") alarms.push_back({Condition::kSinkStopped, {error}});
-  if (state == "failing") alarms.push_back({Condition::kSinkFails, {error}});
+  if (status.state == "stopped") alarms.push_back({Condition::kSinkStopped, {status.error}});
+  if (status.state == "failing") alarms.push_back({Condition::kSinkFails, {status.error}});
   if (std::isinf(lag_s)) {
-    const bool begins = state == "starting" || state == "filling";
+    const bool begins = status.state == "starting" || status.state == "filling";
     alarms.push_back({begins ? Condition::kStandbyFilling : Condition::kStandbyEmpty});
   } else if (lag_s >= static_cast<double>(config.lag_warn_s)) {
     const bool late = lag_s >= static_cast<double>(config.lag_critical_s);
     alarms.push_back(
         {late ? Condition::kStandbyFarBehind : Condition::kStandbyBehind, {WholeSeconds(lag_s)}});
   }
-  return alarms;
+  alarms.insert(alarms.end(), own_alarms.begin(), own_alarms.end());
+  Report report{.component = status.source.empty() ? name : name + " " + status.source,
+                .state = status.state,
+                .alarms = WorstFirst(std::move(alarms))};
+  out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
+  out.Gauge("lag_seconds", "How far the standby is behind the log; +Inf: it was never in sync.",
+            std::floor(lag_s));
+  return report;
 }
 
 // Gives the node and the database of this machine priority for CPU and disk. Linux sets both for
@@ -121,12 +128,6 @@ Component MakeStandby(const std::string& name, const AgentConfig& agent, const C
     return Status::Ok();
   };
   return {run, [=](MetricsPage* page) { return ReportOf(sink->status(), config, WallUs(), page); }};
-}
-
-Report StandbyReport(const std::string& name, const auto& status, std::vector<Alarm> alarms) {
-  return {.component = status.source.empty() ? name : name + " " + status.source,
-          .state = status.state,
-          .alarms = WorstFirst(std::move(alarms))};
 }
 
 std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
@@ -245,9 +246,10 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
               s.audit_repaired);
   out.Counter("recorded_total", "Versions of documents that were recorded.", s.recorded);
   out.Counter("deleted_total", "Deletions that were recorded.", s.deleted);
-  out.Counter("bytes_sent_total", "Bytes of contents that were sent.", s.bytes_sent);
-  out.Counter("chunks_sent_total", "Chunks that were sent.", s.chunks_sent);
-  out.Counter("chunks_known_total", "Chunks that the node had already.", s.chunks_known);
+  out.Counter("bytes_sent_total", "Bytes of contents that were sent.", s.upload.bytes_sent);
+  out.Counter("chunks_sent_total", "Chunks that were sent.", s.upload.sent);
+  out.Counter("chunks_known_total", "Chunks that the node had already.",
+              s.upload.chunks - s.upload.sent);
   out.Counter("reconciliations_total", "Times that the whole tree was scanned.", s.reconciliations);
   out.Counter("events_lost_total", "Times that events were lost.", s.events_lost);
   return report;
@@ -255,7 +257,7 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
 
 Report ReportOf(const restore::SinkStatus& s, const SinkConfig& config, int64_t now_us,
                 MetricsPage* page) {
-  std::vector<Alarm> alarms = StandbyAlarms(s.state, s.error, s.LagSeconds(now_us), config);
+  std::vector<Alarm> alarms;
   if (s.refused > 0) {
     alarms.push_back({Condition::kStandbyLeftOut, {std::to_string(s.refused), s.why_refused}});
   }
@@ -265,11 +267,7 @@ Report ReportOf(const restore::SinkStatus& s, const SinkConfig& config, int64_t 
       quiet >= static_cast<double>(config.quiet_warn_s)) {
     alarms.push_back({Condition::kSourceQuiet, {WholeSeconds(quiet)}});
   }
-  Report report = StandbyReport("sink", s, std::move(alarms));
   const SourceMetrics out{"kembar_agent_sink_", s.source, now_us, page};
-  out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
-  out.Gauge("lag_seconds", "How far the standby database is behind the log; +Inf: it is empty.",
-            std::floor(s.LagSeconds(now_us)));
   out.Gauge("applied_index", "Index of the last record in the standby database; 0: none.",
             s.applied_index);
   out.Gauge("newest_index", "Index of the log's newest transaction, as last read.", s.newest_index);
@@ -279,22 +277,17 @@ Report ReportOf(const restore::SinkStatus& s, const SinkConfig& config, int64_t 
   out.Counter("transactions_total", "Transactions that were applied.", s.transactions);
   out.Counter("fillings_total", "Times that the standby database was filled from the beginning.",
               s.fillings);
-  return report;
+  return StandbyReport("sink", s, s.LagSeconds(now_us), config, alarms, out);
 }
 
 Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& config,
                 int64_t now_us, MetricsPage* page) {
-  std::vector<Alarm> alarms =
-      StandbyAlarms(s.state, s.error, AgeSeconds(s.in_sync_us, now_us), config);
+  std::vector<Alarm> alarms;
   if (s.held > 0) alarms.push_back({Condition::kStandbyHeld, {std::to_string(s.held)}});
   if (s.refused > 0) {
     alarms.push_back({Condition::kStandbyIncomplete, {std::to_string(s.refused), s.why_refused}});
   }
-  Report report = StandbyReport("documents sink", s, std::move(alarms));
   const SourceMetrics out{"kembar_agent_documents_sink_", s.source, now_us, page};
-  out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
-  out.Gauge("lag_seconds", "How far the standby directory is behind the log; +Inf: never in sync.",
-            std::floor(AgeSeconds(s.in_sync_us, now_us)));
   out.Gauge("applied_index", "Every record up to this index was applied.", s.applied_index);
   out.Gauge("files", "Files of the source in the log.", s.files);
   out.Gauge("pending", "Files that are still to be written.", s.pending);
@@ -305,7 +298,7 @@ Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& co
   out.Counter("written_total", "Files that were written.", s.written);
   out.Counter("bytes_total", "Bytes in the files that were written.", s.bytes);
   out.Counter("deleted_total", "Files that were deleted.", s.deleted);
-  return report;
+  return StandbyReport("documents sink", s, AgeSeconds(s.in_sync_us, now_us), config, alarms, out);
 }
 
 Component MakeDocuments(const AgentConfig& config) {

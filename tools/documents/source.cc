@@ -454,13 +454,10 @@ class DocumentsSource::Capture {
   }
 
   void Publish(const char* state) {
-    const UploadTotals& totals = recorder_.totals();
     facts_.state = state;
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
-    facts_.bytes_sent = totals.bytes_sent;
-    facts_.chunks_sent = totals.sent;
-    facts_.chunks_known = totals.chunks - totals.sent;
+    facts_.upload = recorder_.totals();
     facts_.unreadable = unreadable_.size();
     facts_.unreadable_records = recorder_.unreadable();
     facts_.watches = watcher_.watches();

@@ -23,6 +23,7 @@
 #include "replicator/schema/items.h"
 #include "tools/capture/mapping.h"
 #include "tools/documents/plan.h"
+#include "tools/documents/upload.h"
 #include "tools/documents/watcher.h"
 
 namespace kembar::documents {
@@ -55,10 +56,8 @@ struct SourceStatus {
   uint64_t pending = 0;   // changed files that are not recorded yet
   uint64_t recorded = 0;  // versions that this process recorded
   uint64_t deleted = 0;
-  uint64_t bytes_sent = 0;
-  uint64_t chunks_sent = 0;
-  uint64_t chunks_known = 0;  // chunks that the primary already had
-  uint64_t symlinks = 0;      // skipped in the last reconciliation
+  UploadTotals upload;
+  uint64_t symlinks = 0;  // skipped in the last reconciliation
   uint64_t special = 0;
   uint64_t unreadable = 0;          // files and directories that could not be read
   uint64_t unreadable_records = 0;  // records of all sources in the log
