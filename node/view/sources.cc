@@ -3,6 +3,7 @@
 #include "node/view/sources.h"
 
 #include <algorithm>
+#include <set>
 
 #include "node/service/clock.h"
 #include "replicator/log/control.h"
@@ -163,26 +164,21 @@ Status Sources::Rewind(const std::string& log, const Applied& committed) {
 // The newest version of a report says as much as all its versions. But every version of an
 // acknowledgement is read, because the newest one may be forged.
 Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const {
-  IndexSet records;
+  std::set<uint64_t> records;
   for (const std::string_view prefix : kPrefixes) {
     const ItemRange range{
         .package = kNoPackage, .item_prefix = std::string(prefix), .as_of = as_of, .brief = true};
     RETURN_IF_ERROR(store_->VisitItems(log, range, [&](const ItemVersion& version) {
-      records.Add(version.index);
+      records.insert(version.index);
       return prefix == kAcknowledgedPrefix ? Visit::kNext : Visit::kNextItem;
     }));
   }
   Log state;
-  Status unreadable;
   // They come in the order of the log, so progress after a retirement ends the retirement.
-  RETURN_IF_ERROR(
-      ForEachFrame(*store_, log, records, [&](uint64_t /*index*/, std::string_view frame) {
-        const Result<Record> record = DecodeRecord(frame);
-        if (record.ok()) Take(*record, &state);
-        unreadable = record.status();
-        return record.ok();
-      }));
-  RETURN_IF_ERROR(unreadable);
+  for (const uint64_t index : records) {
+    ASSIGN_OR_RETURN(const Record record, ReadRecord(*store_, log, index));
+    Take(record, &state);
+  }
   // If the first record is damaged, no alarm reports a missing first drill. `verify` finds it.
   const Result<Record> first = ReadRecord(*store_, log, 1);
   if (as_of > 0 && first.ok()) state.drills.log_begun_us = first->time_us;
