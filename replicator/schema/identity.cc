@@ -23,21 +23,14 @@ Result<Identity> ParseIdentity(std::string_view uri) {
                      "kinds are node, agent and person");
   if (!uri.starts_with(kIdentityScheme)) return wrong;
   uri.remove_prefix(kIdentityScheme.size());
-  const size_t kind_at = uri.find('/');
-  if (kind_at == std::string_view::npos) return wrong;
-  const size_t name_at = uri.find('/', kind_at + 1);
-  if (name_at == std::string_view::npos) return wrong;
-  Identity identity{.institution = std::string(uri.substr(0, kind_at)),
-                    .name = std::string(uri.substr(name_at + 1))};
-  if (!IsPlainName(identity.institution, kIdentityPartBytesMax) ||
-      !IsPlainName(identity.name, kIdentityPartBytesMax)) {
-    return wrong;
-  }
-  const std::string_view kind = uri.substr(kind_at + 1, name_at - kind_at - 1);
+  const std::string institution(uri.substr(0, uri.find('/')));
+  uri.remove_prefix(institution.size());
   for (size_t i = 0; i < kIdentityKinds.size(); ++i) {
-    if (kIdentityKinds.at(i) != kind) continue;
-    identity.kind = static_cast<Identity::Kind>(i);
-    return identity;
+    const std::string kind = "/" + std::string(kIdentityKinds.at(i)) + "/";
+    if (!uri.starts_with(kind) || !IsPlainName(institution, kIdentityPartBytesMax)) continue;
+    const std::string name(uri.substr(kind.size()));
+    if (!IsPlainName(name, kIdentityPartBytesMax)) break;
+    return Identity{institution, static_cast<Identity::Kind>(i), name};
   }
   return wrong;
 }
