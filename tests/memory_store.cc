@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "replicator/base/check.h"
+#include "replicator/log/items.h"
 
 namespace kembar {
 

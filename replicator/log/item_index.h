@@ -38,9 +38,9 @@ struct ItemVersion {
 
 // Records of these kinds are versions of an item. Control records, notes and kinds that this
 // program does not know are not.
-bool IsItem(RecordKind kind);
-// The version that a record creates. `record.kind` satisfies IsItem (CHECKed).
-ItemVersion MakeItemVersion(const RecordView& record);
+inline bool IsItem(RecordKind kind) {
+  return kind == RecordKind::kPut || kind == RecordKind::kDelete;
+}
 
 // What a record says about its package is indexed too, as versions of items with these names. So
 // the newest title of a package is found without reading older versions. Other items have no such

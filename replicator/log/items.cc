@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "replicator/base/check.h"
+
 namespace kembar {
 namespace {
 
@@ -15,6 +17,22 @@ namespace {
 constexpr size_t kPickedAtOnce = 4096;
 
 }  // namespace
+
+ItemVersion MakeItemVersion(const RecordView& record) {
+  CHECK(IsItem(record.kind));
+  return ItemVersion{.package = std::string(record.package),
+                     .item = std::string(record.item),
+                     .index = record.index,
+                     .time_us = record.time_us,
+                     .kind = record.kind,
+                     .payload_bytes = record.payload.size(),
+                     .payload_sha256 = Sha256({record.payload}),
+                     .title = std::string(record.title),
+                     .value = std::string(record.value),
+                     .unit = std::string(record.unit),
+                     .documents = {record.documents.begin(), record.documents.end()},
+                     .refers = !record.documents.empty()};
+}
 
 Status ForEachVersion(const ItemIndex& index, const std::string& log, const ItemQuery& query,
                       const std::function<bool(const ItemVersion&)>& each) {

@@ -15,6 +15,9 @@
 
 namespace kembar {
 
+// The version that a record creates. `record.kind` satisfies IsItem (CHECKed).
+ItemVersion MakeItemVersion(const RecordView& record);
+
 // Selects items and their versions. An empty field sets no condition.
 struct ItemQuery {
   std::string package;         // exactly this package (also "-"); others are not read
