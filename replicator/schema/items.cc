@@ -134,17 +134,9 @@ std::string LargeObjectItem(uint32_t oid, uint64_t part) {
   return Joined(kLargeObjectPrefix, std::to_string(oid)) + "/" + std::to_string(part);
 }
 
-std::string MappingItem(std::string_view source) { return Joined(kMappingPrefix, source); }
 std::string TransactionItem(std::string_view source, bool last) {
   return Joined(last ? kTransactionPrefix : kTransactionPartPrefix, source);
 }
-std::string AuditItem(std::string_view source) { return Joined(kAuditPrefix, source); }
-std::string RetiredItem(std::string_view source) { return Joined(kRetiredPrefix, source); }
-std::string IdentityItem(std::string_view source) { return Joined(kIdentityPrefix, source); }
-std::string MountsItem(std::string_view source) { return Joined(kMountsPrefix, source); }
-std::string ProgressItem(std::string_view source) { return Joined(kProgressPrefix, source); }
-std::string TroubleItem(std::string_view source) { return Joined(kTroublePrefix, source); }
-std::string DrillItem(std::string_view node) { return Joined(kDrillPrefix, node); }
 std::string AcknowledgedItem(std::string_view node, std::string_view alarm_key) {
   return Joined(kAcknowledgedPrefix, node) + "/" + std::string(alarm_key);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// items.h — the names of all items that Kembar itself writes into a log. One function builds each
-// form, and ParseItem reads them all (docs/capture.md, docs/documents.md).
+// items.h — the names of all items that Kembar itself writes into a log. A function builds each
+// form that needs encoding, and ParseItem reads them all (docs/capture.md, docs/documents.md).
 //
 // Every name has exactly one spelling. A part that would make the name too long for a log is
 // replaced by "~" and the part's SHA-256.
@@ -121,16 +121,8 @@ std::string TableItem(const TableName& table);
 std::string SequenceItem(const TableName& sequence);
 std::string LargeObjectItem(uint32_t oid, uint64_t part);
 
-std::string MappingItem(std::string_view source);
 // `last`: this is the transaction's last batch, so that the log is at a transaction boundary there.
 std::string TransactionItem(std::string_view source, bool last);
-std::string AuditItem(std::string_view source);
-std::string RetiredItem(std::string_view source);
-std::string IdentityItem(std::string_view source);
-std::string MountsItem(std::string_view source);
-std::string ProgressItem(std::string_view source);
-std::string TroubleItem(std::string_view source);
-std::string DrillItem(std::string_view node);
 // The item that says that a person at the node's site has seen this alarm.
 std::string AcknowledgedItem(std::string_view node, std::string_view alarm_key);
 

@@ -66,17 +66,17 @@ void TryItem(std::string_view bytes) {
     case ItemKind::kPreData: CHECK(item == kPreDataItem); break;
     case ItemKind::kPostData: CHECK(item == kPostDataItem); break;
     case ItemKind::kLargeObject: CHECK(kLargeObjectPrefix + name.key == item); break;
-    case ItemKind::kMapping: CHECK(MappingItem(name.key) == item); break;
+    case ItemKind::kMapping: CHECK(kMappingPrefix + name.key == item); break;
     case ItemKind::kTransaction: CHECK(TransactionItem(name.key, true) == item); break;
     case ItemKind::kTransactionPart: CHECK(TransactionItem(name.key, false) == item); break;
-    case ItemKind::kAudit: CHECK(AuditItem(name.key) == item); break;
-    case ItemKind::kRetired: CHECK(RetiredItem(name.key) == item); break;
-    case ItemKind::kIdentity: CHECK(IdentityItem(name.key) == item); break;
-    case ItemKind::kProgress: CHECK(ProgressItem(name.key) == item); break;
-    case ItemKind::kTrouble: CHECK(TroubleItem(name.key) == item); break;
+    case ItemKind::kAudit: CHECK(kAuditPrefix + name.key == item); break;
+    case ItemKind::kRetired: CHECK(kRetiredPrefix + name.key == item); break;
+    case ItemKind::kIdentity: CHECK(kIdentityPrefix + name.key == item); break;
+    case ItemKind::kProgress: CHECK(kProgressPrefix + name.key == item); break;
+    case ItemKind::kTrouble: CHECK(kTroublePrefix + name.key == item); break;
     case ItemKind::kAcknowledged: break;  // its parts are not taken apart
-    case ItemKind::kDrill: CHECK(DrillItem(name.key) == item); break;
-    case ItemKind::kMounts: CHECK(MountsItem(name.key) == item); break;
+    case ItemKind::kDrill: CHECK(kDrillPrefix + name.key == item); break;
+    case ItemKind::kMounts: CHECK(kMountsPrefix + name.key == item); break;
     case ItemKind::kDocument: CHECK(kDocumentPrefix + name.key == item); break;
     case ItemKind::kManual: CHECK(kManualPrefix + name.key == item); break;
     case ItemKind::kOther: CHECK(name.key.empty()); break;

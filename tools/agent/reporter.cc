@@ -32,7 +32,7 @@ Status ReportUntilFailure(const std::stop_token& stop, const AgentConfig& config
       const std::string& source = report.source;
       if (source.empty()) continue;
       if (!diaries.contains(source)) {
-        ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, TroubleItem(source)));
+        ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, kTroublePrefix + source));
         diaries.try_emplace(source, source, recorded.value_or(""));
       }
       std::ranges::move(diaries.at(source).Look(report, WallUs()), std::back_inserter(drafts));
@@ -72,14 +72,14 @@ std::vector<v1::Draft> ReportDiary::Look(const Report& report, int64_t now_us) {
   const int64_t every_s = report.every_s > 0 ? report.every_s : kProgressEveryS;
   if (std::abs(report.progress_us - progress_us_) >= every_s * 500'000) {
     progress_us_ = report.progress_us;
-    drafts.push_back(PutDraft(ProgressItem(report.source), {}));
+    drafts.push_back(PutDraft(kProgressPrefix + report.source, {}));
   }
   std::string trouble = TroubleOf(report, now_us);
   const bool begins_or_ends = trouble.empty() != recorded_.empty();
   if (trouble == recorded_ || (!begins_or_ends && now_us - trouble_written_us_ < kRewriteUs)) {
     return drafts;
   }
-  const std::string item = TroubleItem(report.source);
+  const std::string item = kTroublePrefix + report.source;
   drafts.push_back(trouble.empty() ? DeleteDraft(item) : PutDraft(item, trouble));
   recorded_ = std::move(trouble);
   trouble_written_us_ = now_us;

@@ -85,8 +85,8 @@ Status Auditor::Continue(const Tree& tree, const IsHeldFn& is_held) {
   });
   if (repaired > 0 && differing.empty()) unwritten_ = true;
   if (!unwritten_) return {};
-  RETURN_IF_ERROR(
-      recorder_->RecordFact(AuditItem(options_.Source()), EncodeAudit(last_, kTroublesRecorded)));
+  RETURN_IF_ERROR(recorder_->RecordFact(kAuditPrefix + options_.Source(),
+                                        EncodeAudit(last_, kTroublesRecorded)));
   unwritten_ = false;
   note_(last_.equal(), "audit: " + std::to_string(last_.files) + " files compared, " +
                            std::to_string(last_.troubles.size()) + " differ");

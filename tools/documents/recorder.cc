@@ -64,14 +64,15 @@ Status Recorder::Load() {
   std::vector<Trouble> unreadable;
   std::string mounts;  // one encoded path on each line
   const auto take_mounts = [&](const v1::ItemVersion& version) {
-    if (version.item() == MountsItem(source_)) mounts = version.payload();
+    if (version.item() == kMountsPrefix + source_) mounts = version.payload();
     return Status();
   };
   const auto list = [&](client::NodeStubs* node) -> Status {
     unreadable.clear();
     ASSIGN_OR_RETURN(
         listed, ListDocuments(node, log, as_of, {.source = source_, .stop = stop_}, &unreadable));
-    return client::ForEachLiving(node, log, as_of, kNoPackage, MountsItem(source_), take_mounts);
+    return client::ForEachLiving(node, log, as_of, kNoPackage, kMountsPrefix + source_,
+                                 take_mounts);
   };
   const Status status = client::ReadCommitted(&follower_, deadline, list);
   if (!status.ok()) follower_.Failed();
@@ -163,7 +164,7 @@ Status Recorder::RecordFact(const std::string& item, const std::string& payload)
 Status Recorder::RecordMounts(std::set<std::string> mounts) {
   std::string lines;
   for (const std::string& path : mounts) lines += EncodePath(path) + "\n";
-  RETURN_IF_ERROR(RecordFact(MountsItem(source_), lines));
+  RETURN_IF_ERROR(RecordFact(kMountsPrefix + source_, lines));
   mounts_ = std::move(mounts);
   return {};
 }

@@ -282,7 +282,7 @@ Result<std::string> SiteToTry(Context* context) {
 Result<Json> DrillAndRecord(Context* context, const DrillOptions& options) {
   ASSIGN_OR_RETURN(context->selected.at, SiteToTry(context));
   const Drill drill = Driller(context, options).Run();
-  const auto recorded = context->Put(kNoPackage, DrillItem(drill.site), EncodeDrill(drill));
+  const auto recorded = context->Put(kNoPackage, kDrillPrefix + drill.site, EncodeDrill(drill));
   RETURN_IF_ERROR(recorded.status().Prepend("the drill " + std::string(DrillWord(drill.result)) +
                                             ", but cannot be recorded"));
   return DrillJson(drill);

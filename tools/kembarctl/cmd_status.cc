@@ -273,7 +273,7 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
                     "see kembarctl source list");
     }
   }
-  ASSIGN_OR_RETURN(const v1::AppendResponse answer, State(context, RetiredItem(source)));
+  ASSIGN_OR_RETURN(const v1::AppendResponse answer, State(context, kRetiredPrefix + source));
   return Answer{
       {{"source", source}, {"index", answer.index()}},
       Line("{source} is retired since record {index}; a new record from it makes it active again")};

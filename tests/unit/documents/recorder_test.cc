@@ -30,7 +30,7 @@ class NodeThatHidesMounts : public FakeNode {
 // Otherwise the files of a disk that is missing could be taken for deleted.
 TEST(Recorder, KeepsTheKnownMountsWhenTheLogCannotBeReadAgain) {
   NodeThatHidesMounts node;
-  node.Put("-", MountsItem("documents/uji"), "arsip\n");
+  node.Put("-", kMountsPrefix + std::string("documents/uji"), "arsip\n");
   const Result<capture::Mapping> mapping = capture::Mapping::Parse(kSourceMapping, "m");
   Recorder recorder({node.address()}, "", "documents/uji", {}, &*mapping, {});
   ASSERT_TRUE(recorder.Load().ok());

@@ -92,13 +92,13 @@ TEST(Items, AreReadBack) {
   EXPECT_EQ(TransactionItem(source, true), "transaction/postgres/tebo");
   EXPECT_EQ(TransactionItem(source, false), "transaction-part/postgres/tebo");
   const std::vector<std::pair<ItemKind, std::string>> items = {
-      {ItemKind::kMapping, MappingItem(source)},
+      {ItemKind::kMapping, kMappingPrefix + source},
       {ItemKind::kTransaction, TransactionItem(source, true)},
       {ItemKind::kTransactionPart, TransactionItem(source, false)},
-      {ItemKind::kAudit, AuditItem(source)},
-      {ItemKind::kRetired, RetiredItem(source)},
-      {ItemKind::kIdentity, IdentityItem(source)},
-      {ItemKind::kMounts, MountsItem(source)},
+      {ItemKind::kAudit, kAuditPrefix + source},
+      {ItemKind::kRetired, kRetiredPrefix + source},
+      {ItemKind::kIdentity, kIdentityPrefix + source},
+      {ItemKind::kMounts, kMountsPrefix + source},
       {ItemKind::kAcknowledged, kAcknowledgedPrefix + source},
       {ItemKind::kManual, ManualItem("postgres/tebo")},
       {ItemKind::kDocument, DocumentItem(source)}};

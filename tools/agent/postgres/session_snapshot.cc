@@ -219,7 +219,8 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
     }
   }
   if (std::exchange(rewrite_packages_, false)) {
-    RETURN_IF_ERROR(batches_.AddChange(PutDraft(MappingItem(source_), postgres_.mapping.text())));
+    RETURN_IF_ERROR(
+        batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.text())));
   }
   if (snapshot_->audit) RETURN_IF_ERROR(PutAudit(differences, changed));
   RETURN_IF_ERROR(batches_.End(true));
@@ -254,7 +255,7 @@ Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64
   ListNotCaptured();
   std::string audit = EncodeAudit(snapshot_->slot->consistent_point, stats_.audit_us, differences,
                                   stats_.not_captured);
-  return batches_.AddChange(PutDraft(AuditItem(source_), std::move(audit)));
+  return batches_.AddChange(PutDraft(kAuditPrefix + source_, std::move(audit)));
 }
 
 }  // namespace kembar::agent

@@ -84,14 +84,14 @@ Status Session::Run() {
 
   // These checks can refuse the start, before anything is written to the server or the log.
   RETURN_IF_ERROR(RefuseIfInvalid(log_.CheckOnlyDatabase()));
-  ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, IdentityItem(source_)));
+  ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
   if (recorded) RETURN_IF_ERROR(RefuseIfInvalid(CheckIdentity(identity, *recorded)));
   RETURN_IF_ERROR(CheckHistory(identity.flushed));
   RETURN_IF_ERROR(RefuseIfInvalid(CheckKeys()));
 
   std::vector<v1::Draft> drafts;
   if (recorded != EncodeIdentity(identity)) {
-    drafts.push_back(PutDraft(IdentityItem(source_), EncodeIdentity(identity)));
+    drafts.push_back(PutDraft(kIdentityPrefix + source_, EncodeIdentity(identity)));
   }
   ASSIGN_OR_RETURN(const LogStanding standing, log_.Fence(drafts, context_->discontinued));
   RETURN_IF_ERROR(PrepareServer(standing.marker));
