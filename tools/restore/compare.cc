@@ -7,7 +7,6 @@
 #include <future>
 #include <map>
 #include <tuple>
-#include <unordered_map>
 
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"

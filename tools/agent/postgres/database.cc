@@ -5,8 +5,6 @@
 #include <spdlog/spdlog.h>
 #include <sys/statvfs.h>
 
-#include <algorithm>
-
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
