@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// reader.h — reads long answers of a node as a stream, one record or one row at a time.
+// reader.h — calls a node. Long answers are read as a stream, one record or one row at a time.
 //
 // Each function asks one node. It blocks until the answer ends, `each` returns false, or an error
 // occurs. No function retries: the caller decides what to do after an error. A function without a
@@ -8,17 +8,73 @@
 // Thread-safety: may be called from many threads.
 #pragma once
 
+#include <grpcpp/grpcpp.h>
+
 #include <functional>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include "proto/wire/rpc_status.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
 #include "tools/client/channel.h"
 #include "tools/client/deadline.h"
 
 namespace kembar::client {
+
+// One call to a node's service, with one answer. `what` begins the message of an error.
+template <class Stub, class Request, class Response>
+Result<Response> Call(Stub* stub,
+                      grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
+                      const Request& request, Millis timeout, const std::string& what) {
+  grpc::ClientContext context;
+  Deadline::After(timeout).ApplyTo(&context);
+  Response response;
+  const grpc::Status status = (stub->*method)(&context, request, &response);
+  if (!status.ok()) return FromGrpc(status, context).Prepend(what);
+  return response;
+}
+
+template <class Stub, class Request, class Response>
+using StreamMethod = std::unique_ptr<grpc::ClientReader<Response>> (Stub::*)(grpc::ClientContext*,
+                                                                             const Request&);
+
+// One call whose answer is a stream. Reads it to its end, or until `take` returns false.
+template <class Stub, class Request, class Response, class Take>
+Status ReadStream(const std::unique_ptr<Stub>& stub, StreamMethod<Stub, Request, Response> method,
+                  const Request& request, const Take& take,
+                  const Deadline& deadline = Deadline::Never()) {
+  grpc::ClientContext context;
+  deadline.ApplyTo(&context);
+  const std::unique_ptr<grpc::ClientReader<Response>> reader = (*stub.*method)(&context, request);
+  Response response;
+  bool stopped = false;
+  while (!stopped && reader->Read(&response)) stopped = !take(response);
+  // Read also returns false for a message that gRPC cannot decode. Finish would then wait for ever.
+  const bool torn = !stopped && reader->Read(&response);
+  if (stopped || torn) {
+    context.TryCancel();
+    while (reader->Read(&response)) {
+    }
+  }
+  const grpc::Status status = reader->Finish();
+  if (torn) return {Code::kCorrupt, "the answer is not whole: a message could not be decoded"};
+  return stopped ? Status::Ok() : FromGrpc(status, context);
+}
+
+// The same for an answer that fits into memory. Returns its messages merged into one.
+template <class Stub, class Request, class Response>
+Result<Response> ReadWhole(const std::unique_ptr<Stub>& stub,
+                           StreamMethod<Stub, Request, Response> method, const Request& request) {
+  Response whole;
+  const auto add = [&whole](const Response& part) {
+    whole.MergeFrom(part);
+    return true;
+  };
+  RETURN_IF_ERROR(ReadStream(stub, method, request, add));
+  return whole;
+}
 
 template <class T>
 using Each = std::function<bool(const T&)>;
@@ -32,11 +88,6 @@ Status WatchRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadl
 // Returns all packages that the request asks for. A log has some tens of thousands.
 Result<std::vector<v1::Package>> ListPackages(NodeStubs* node,
                                               const v1::ListPackagesRequest& request);
-// Sets `package` before the first item.
-Status ShowPackage(NodeStubs* node, const v1::ShowPackageRequest& request, const Deadline& deadline,
-                   v1::Package* package, const Each<v1::ItemVersion>& each);
-Status PackageHistory(NodeStubs* node, const v1::PackageHistoryRequest& request,
-                      const Each<v1::Record>& each);
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
                  const Each<v1::ItemVersion>& each);
 // Like ListItems, for a request with as_records. DecodeRecord reads the records.
@@ -47,15 +98,8 @@ Status ListItemRecords(NodeStubs* node, const v1::ListItemsRequest& request,
 Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                      const std::string& package, std::string_view item_prefix,
                      const std::function<Status(const v1::ItemVersion&)>& each);
-// One item with its payload. kNotFound: the log never had this item.
-Status GetItem(NodeStubs* node, const v1::GetItemRequest& request, const Deadline& deadline,
-               v1::ItemVersion* item);
 // Reads chunks in this order. kNotFound, kCorrupt: the node has no intact copy of the next one.
 Status GetChunks(NodeStubs* node, const std::string& log, std::span<const Digest> digests,
                  const Deadline& deadline, const Each<v1::GetResponse>& each);
-Status ReadQuarantine(NodeStubs* node, const v1::ReadQuarantineRequest& request,
-                      const Each<v1::Record>& each);
-Status Verify(NodeStubs* node, const v1::VerifyRequest& request,
-              const Each<v1::VerifyResponse>& each);
 
 }  // namespace kembar::client

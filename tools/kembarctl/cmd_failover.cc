@@ -56,8 +56,12 @@ std::string Described(client::NodeStubs* node, const std::string& log, const std
   auto request = client::RequestFor<v1::ShowPackageRequest>(log);
   request.set_package(name);
   v1::Package package;
-  client::ShowPackage(node, request, client::Deadline::After(client::Millis(1'000)), &package,
-                      [](const v1::ItemVersion&) { return false; })
+  const auto take_first = [&package](const v1::ShowPackageResponse& part) {
+    package = part.package();
+    return false;
+  };
+  client::ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request, take_first,
+                     client::Deadline::After(client::Millis(1'000)))
       .IgnoreError();
   std::string line = name;
   if (!package.title().empty()) line += "  " + package.title();

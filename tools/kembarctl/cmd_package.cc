@@ -54,13 +54,13 @@ Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
   return json;
 }
 
-// Creates a request for the log, at the moment of --as-of.
+// Creates a request for the package that the operator has typed, at the moment of --as-of.
 template <class Request>
-Result<Request> Prepare(Context* context) {
+Result<Request> Prepare(Context* context, const std::string& typed) {
   RETURN_IF_ERROR(context->Open());
   auto request = client::RequestFor<Request>(context->log());
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
-  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) *request.mutable_as_of() = as_of;
+  ASSIGN_OR_RETURN(*request.mutable_package(), CompletePackage(context, typed));
+  ASSIGN_OR_RETURN(*request.mutable_as_of(), AsOf(context));
   return request;
 }
 
@@ -72,9 +72,9 @@ bool Says(const std::string& text, const std::string& part) {
 // ---- package list, package find ----------------------------------------------------------------
 
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  ASSIGN_OR_RETURN(auto request, Prepare<v1::ListPackagesRequest>(context));
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  ASSIGN_OR_RETURN(std::vector<v1::Package> packages, client::ListPackages(node.get(), request));
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  ASSIGN_OR_RETURN(std::vector<v1::Package> packages, log->Packages(as_of));
   std::erase_if(packages, [&filter](const v1::Package& one) { return !Matches(filter, one); });
   const std::string code = packages.size() == 1 ? Printable(packages[0].package()) : "CODE";
   const Layout next = Fixed(NextText("kembarctl package show " + code));
@@ -139,24 +139,26 @@ Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
 
 // ---- package show ------------------------------------------------------------------------------
 
+Result<v1::ShowPackageResponse> ReadPackage(const client::NodeStubs& node,
+                                            const v1::ShowPackageRequest& request) {
+  return client::ReadWhole(node.tender, &v1::Tender::Stub::ShowPackage, request);
+}
+
 // The state of the package at one node, with the documents that are missing there.
 Json AskSite(client::Cluster* cluster, const client::NodeView& view,
              const v1::ShowPackageRequest& request) {
-  v1::Package package;
+  const auto read =
+      view.reachable ? ReadPackage(*cluster->Stubs(view.address), request) : view.error;
+  const auto& shown = read.ok() ? *read : v1::ShowPackageResponse::default_instance();
   std::vector<std::string> missing;
-  const auto add = [&missing](const v1::ItemVersion& item) {
+  for (const v1::ItemVersion& item : shown.items()) {
     missing.insert(missing.end(), item.missing().begin(), item.missing().end());
-    return true;
-  };
-  const Status status = !view.reachable
-                            ? view.error
-                            : client::ShowPackage(cluster->Stubs(view.address).get(), request,
-                                                  client::Deadline::Never(), &package, add);
+  }
   return {{"name", view.label()},
-          {"state", PackageStateText(package.state())},
-          {"missing_documents", package.missing_documents()},
+          {"state", PackageStateText(shown.package().state())},
+          {"missing_documents", shown.package().missing_documents()},
           {"missing", std::move(missing)},
-          {"error", status.ok() ? "" : status.ToString()}};
+          {"error", read.ok() ? "" : read.status().ToString()}};
 }
 
 struct ShowOptions {
@@ -248,21 +250,15 @@ std::string ShowText(const Json& json) {
 }
 
 Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
-  ASSIGN_OR_RETURN(const std::string name, CompletePackage(context, options.package));
-  ASSIGN_OR_RETURN(auto request, Prepare<v1::ShowPackageRequest>(context));
-  request.set_package(name);
+  ASSIGN_OR_RETURN(auto request, Prepare<v1::ShowPackageRequest>(context, options.package));
   request.set_with_payload(options.payload);
   ASSIGN_OR_RETURN(const auto node, context->Reader());
-  v1::Package package;
-  Json items = Json::array();
-  const auto add = [&](const v1::ItemVersion& item) {
-    items.push_back(ItemJson(item, options.payload));
-    return true;
-  };
-  RETURN_IF_ERROR(client::ShowPackage(node.get(), request, client::Deadline::Never(), &package, add)
-                      .Prepend("show package " + name));
-  Json json = PackageJson(package);
-  json.update({{"items", std::move(items)}, {"rows", package.items()}, {"sites", Json::array()}});
+  ASSIGN_OR_RETURN(const auto shown,
+                   ReadPackage(*node, request).Prepend("show package " + request.package()));
+  Json json = PackageJson(shown.package());
+  json["items"] =
+      ListOf(shown.items(), [&](const auto& item) { return ItemJson(item, options.payload); });
+  json.update({{"rows", shown.package().items()}, {"sites", Json::array()}});
   request.set_with_payload(false);
   for (const client::NodeView& view : client::OfLog(context->cluster()->nodes(), request.log())) {
     json["sites"].push_back(AskSite(context->cluster(), view, request));
@@ -274,17 +270,12 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
 }
 
 Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
-  ASSIGN_OR_RETURN(const std::string package, CompletePackage(context, options.package));
-  ASSIGN_OR_RETURN(auto request, Prepare<v1::PackageHistoryRequest>(context));
-  request.set_package(package);
+  ASSIGN_OR_RETURN(auto request, Prepare<v1::PackageHistoryRequest>(context, options.package));
   ASSIGN_OR_RETURN(const auto node, context->Reader());
-  Json records = Json::array();
-  const Status status = client::PackageHistory(node.get(), request, [&](const v1::Record& record) {
-    records.push_back(RecordJson(record));
-    return true;
-  });
-  RETURN_IF_ERROR(status.Prepend("history of package " + package));
-  return Answer{std::move(records),
+  ASSIGN_OR_RETURN(const auto history,
+                   client::ReadWhole(node->tender, &v1::Tender::Stub::PackageHistory, request)
+                       .Prepend("history of package " + request.package()));
+  return Answer{ListOf(history.records(), RecordJson),
                 Rows("RECORD {index:plain} | TIME {time:time} | KIND {kind} | ITEM {item} | "
                      "SOURCE {source}")};
 }

@@ -23,11 +23,16 @@ Status ReadNode(Context* context, client::NodeStubs* stubs, const std::string& n
     SetAside& aside = asides->emplace_back(SetAside{.node = name, .entry = entry});
     auto request = client::RequestFor<v1::ReadQuarantineRequest>(log);
     request.set_id(entry.id());
-    const Status status = client::ReadQuarantine(stubs, request, [&](const v1::Record& record) {
-      if (options.package.empty() || record.package() == options.package) AddRecord(record, &aside);
+    const auto take = [&](const auto& part) {
+      for (const v1::Record& record : part.records()) {
+        if (options.package.empty() || record.package() == options.package)
+          AddRecord(record, &aside);
+      }
       return true;
-    });
-    RETURN_IF_ERROR(status.Prepend("quarantine " + std::to_string(entry.id()) + " of " + name));
+    };
+    RETURN_IF_ERROR(
+        client::ReadStream(stubs->admin, &v1::Admin::Stub::ReadQuarantine, request, take)
+            .Prepend("quarantine " + std::to_string(entry.id()) + " of " + name));
   }
   return Status::Ok();
 }
@@ -67,9 +72,9 @@ Result<NewestItems> Judge(Context* context, const std::vector<SetAside>& asides,
     auto request = client::RequestFor<v1::GetItemRequest>(context->log());
     request.set_package(name.first);
     request.set_item(name.second);
-    v1::ItemVersion latest;
-    const Status status = client::GetItem(node, request, context->deadline(), &latest);
-    if (!status.ok() && status.code() != Code::kNotFound) return status;
+    const auto latest = Call(node->tender.get(), &v1::Tender::Stub::GetItem, request,
+                             context->timeout(), "read item " + name.second);
+    if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
     const std::string& source = newest.record->source();
     if (!sources.contains(source)) {
       auto of_source = client::RequestFor<v1::SourcePositionRequest>(context->log());
@@ -79,7 +84,7 @@ Result<NewestItems> Judge(Context* context, const std::vector<SetAside>& asides,
                             context->timeout(), "position of " + source));
       sources[source] = last.index();
     }
-    newest.standing = StandingOf(newest, status.ok() ? &latest : nullptr, sources[source]);
+    newest.standing = StandingOf(newest, latest.ok() ? &latest->item() : nullptr, sources[source]);
   }
   return items;
 }

@@ -173,12 +173,14 @@ Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::
   const auto request = client::RequestFor<v1::VerifyRequest>(log);
   v1::VerifyResponse last;  // has the latest counts
   std::vector<std::string> errors;
+  const auto take = [&](const v1::VerifyResponse& answer) {
+    errors.insert(errors.end(), answer.errors().begin(), answer.errors().end());
+    last = answer;
+    return true;
+  };
   const Status status =
-      !view.reachable ? view.error : client::Verify(stubs.get(), request, [&](const auto& answer) {
-        errors.insert(errors.end(), answer.errors().begin(), answer.errors().end());
-        last = answer;
-        return true;
-      });
+      view.reachable ? client::ReadStream(stubs->admin, &v1::Admin::Stub::Verify, request, take)
+                     : view.error;
   // An unfinished check counts as failed.
   if (!status.ok()) errors.push_back(status.Prepend("could not be checked").ToString());
   if (status.ok() && !last.done()) errors.push_back("not finished: the node stopped answering");

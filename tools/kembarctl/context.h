@@ -7,8 +7,6 @@
 // Thread-safety: none; kembarctl runs one command on one thread.
 #pragma once
 
-#include <grpcpp/grpcpp.h>
-
 #include <map>
 #include <memory>
 #include <string>
@@ -51,18 +49,7 @@ struct Selection {
   std::string reason;                 // why the operator makes a change; it is recorded in the log
 };
 
-// One call to a node's service, with the operator's timeout. `what` begins the message of an error.
-template <class Stub, class Request, class Response>
-Result<Response> Call(Stub* stub,
-                      grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
-                      const Request& request, client::Millis timeout, const std::string& what) {
-  grpc::ClientContext context;
-  client::Deadline::After(timeout).ApplyTo(&context);
-  Response response;
-  const grpc::Status status = (stub->*method)(&context, request, &response);
-  if (!status.ok()) return FromGrpc(status, context).Prepend(what);
-  return response;
-}
+using client::Call;
 
 class Context {
  public:

@@ -16,12 +16,9 @@ namespace {
 
 // Adds a boundary with what is missing there: documents that lack a chunk at this node, and those
 // that a row refers to but that are not there.
-Status Examine(client::NodeStubs* node, const std::string& log, const restore::Boundary& boundary,
-               std::vector<Cut>* cuts) {
+Status Examine(restore::LogReader* log, const restore::Boundary& boundary, std::vector<Cut>* cuts) {
   Cut& cut = cuts->emplace_back(Cut{.boundary = boundary});
-  auto request = client::RequestFor<v1::ListPackagesRequest>(log);
-  request.mutable_as_of()->set_index(boundary.index);
-  ASSIGN_OR_RETURN(const std::vector<v1::Package> packages, client::ListPackages(node, request));
+  ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(boundary.index)));
   for (const v1::Package& package : packages) {
     if (package.missing_documents() > 0 && cut.example.empty()) {
       cut.example = package.package() + ": " + FormatCount(package.missing_documents()) +
@@ -65,23 +62,21 @@ Result<std::unique_ptr<restore::LogReader>> OpenLog(Context* context) {
 }
 
 Result<std::vector<Cut>> FindCuts(Context* context) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  const std::string& name = context->log();
-  restore::LogReader log(node, name);
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   ASSIGN_OR_RETURN(const restore::Boundary newest,
-                   restore::FindBoundary(&log, v1::AsOf(), context->selected.source));
+                   restore::FindBoundary(log.get(), v1::AsOf(), context->selected.source));
   std::vector<Cut> cuts;
-  RETURN_IF_ERROR(Examine(node.get(), name, newest, &cuts));
+  RETURN_IF_ERROR(Examine(log.get(), newest, &cuts));
 
   // Step back by growing distances until a boundary is whole.
   uint64_t lacking = newest.index;
   for (uint64_t distance = 1; cuts.back().missing_documents > 0; distance *= 2) {
     lacking = cuts.back().boundary.index;
     const uint64_t at = lacking > distance ? lacking - distance : 1;
-    const auto earlier = restore::FindBoundary(&log, restore::AtIndex(at), newest.source);
+    const auto earlier = restore::FindBoundary(log.get(), restore::AtIndex(at), newest.source);
     if (earlier.status().code() == Code::kNotFound) return cuts;
     RETURN_IF_ERROR(earlier.status());
-    RETURN_IF_ERROR(Examine(node.get(), name, *earlier, &cuts));
+    RETURN_IF_ERROR(Examine(log.get(), *earlier, &cuts));
   }
 
   // Then bisect: nothing is missing at `whole`, and something is missing at `lacking`.
@@ -89,9 +84,9 @@ Result<std::vector<Cut>> FindCuts(Context* context) {
   while (lacking > whole + 1) {
     const uint64_t middle = whole + (lacking - whole) / 2;
     ASSIGN_OR_RETURN(const restore::Boundary boundary,
-                     restore::FindBoundary(&log, restore::AtIndex(middle), newest.source));
+                     restore::FindBoundary(log.get(), restore::AtIndex(middle), newest.source));
     const bool is_new = boundary.index > whole;
-    if (is_new) RETURN_IF_ERROR(Examine(node.get(), name, boundary, &cuts));
+    if (is_new) RETURN_IF_ERROR(Examine(log.get(), boundary, &cuts));
     if (is_new && cuts.back().missing_documents > 0) {
       lacking = boundary.index;
     } else {
@@ -144,10 +139,8 @@ Result<v1::AsOf> AsOf(Context* context) {
 
 Result<std::string> CompletePackage(Context* context, const std::string& name) {
   if (name == kNoPackage || name.find('/') != std::string::npos) return name;
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  ASSIGN_OR_RETURN(const std::vector<v1::Package> packages,
-                   client::ListPackages(
-                       node.get(), client::RequestFor<v1::ListPackagesRequest>(context->log())));
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const std::vector<v1::Package> packages, log->Packages({}));
   std::vector<std::string> found;
   for (const v1::Package& package : packages) {
     const std::string& full = package.package();

@@ -2,6 +2,7 @@
 // join.cc — see join.h.
 #include "tools/kembarctl/join.h"
 
+#include <grpcpp/grpcpp.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>

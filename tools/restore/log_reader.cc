@@ -89,11 +89,11 @@ Result<std::optional<Version>> LogReader::Get(const std::string& package, const 
   request.set_package(package);
   request.set_item(item);
   *request.mutable_as_of() = as_of;
-  v1::ItemVersion answer;
-  const Status status = client::GetItem(node_.get(), request, client::Deadline::Never(), &answer);
-  if (status.code() == Code::kNotFound) return std::optional<Version>();
-  RETURN_IF_ERROR(status.Prepend("read item " + item + " of log " + log_));
-  ASSIGN_OR_RETURN(Version version, FromProto(answer));
+  const auto answer = client::Call(node_->tender.get(), &v1::Tender::Stub::GetItem, request,
+                                   client::Millis::max(), "read item " + item + " of log " + log_);
+  if (answer.status().code() == Code::kNotFound) return std::optional<Version>();
+  RETURN_IF_ERROR(answer.status());
+  ASSIGN_OR_RETURN(Version version, FromProto(answer->item()));
   if (version.deleted) return std::optional<Version>();
   RETURN_IF_ERROR(MakeWhole(&version));
   return std::optional<Version>(std::move(version));
