@@ -9,7 +9,6 @@
 #include "tools/capture/path_pattern.h"
 #include "tools/documents/audit.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/compare_view.h"
 #include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/status_view.h"
 #include "tools/restore/audit.h"

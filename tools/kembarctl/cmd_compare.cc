@@ -7,7 +7,6 @@
 #include "replicator/base/decimal.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/compare_view.h"
 #include "tools/kembarctl/cut.h"
 
 namespace kembar::ctl {

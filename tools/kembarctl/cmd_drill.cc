@@ -15,7 +15,6 @@
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
-#include "tools/kembarctl/drill.h"
 #include "tools/kembarctl/status_view.h"
 #include "tools/postgres/scratch.h"
 #include "tools/restore/compare.h"

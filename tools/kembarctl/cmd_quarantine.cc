@@ -6,7 +6,6 @@
 #include "replicator/base/digest.h"
 #include "replicator/schema/items.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/quarantine.h"
 
 namespace kembar::ctl {
 namespace {

@@ -15,6 +15,8 @@
 #include "tools/import/import.h"
 #include "tools/kembarctl/context.h"
 #include "tools/kembarctl/layout.h"
+#include "tools/restore/compare.h"
+#include "tools/restore/thresholds.h"
 
 namespace CLI {
 class App;
@@ -107,6 +109,56 @@ struct PackageFilter {
 // A package without a known value or unit does not match a filter for it.
 bool Matches(const PackageFilter& filter, const v1::Package& package);
 
+// The settings that `init` has saved for this machine.
+inline constexpr char kSavedSites[] = "/etc/kembar/kembarctl.toml";
+// Fills each unset value of `globals` from this file, if the file exists. A `drill` uses
+// the certificate that `init` created for drills.
+Status UseSavedSites(const std::string& path, Globals* globals, bool drill = false);
+
+// ---- drill: the settings of a site (docs/restore.md, "Drill") ----------------------------------
+
+// A query for the restored database, and its expected result.
+struct DrillCheck {
+  std::string sql;
+  std::string expect;  // as psql -At prints it
+  std::string log;     // empty: every log
+};
+struct DrillConfig {
+  int64_t every_days = 30;
+  // The site's own limits; 0: no limit. A drill that exceeds one has failed.
+  int64_t seconds_max = 0;      // until everything is restored and checked
+  int64_t age_seconds_max = 0;  // of the restored moment
+  std::vector<DrillCheck> checks;
+};
+inline constexpr char kDrillConfig[] = "/etc/kembar/drill.toml";
+// If `file` is empty, reads kDrillConfig if it exists.
+Result<DrillConfig> ReadDrillConfig(const std::string& file);
+
+// ---- compare: as JSON, and as text for the Pokja (the tender committee) ------------------------
+
+// Splits the value of the missing packages by the thresholds of `date`: "total", and "count" and
+// "value" of "tender_needed", "direct_procurement_possible" and "unknown", as exact decimals.
+Json SplitMissing(const restore::CompareReport& report, const restore::Thresholds& thresholds,
+                  const std::string& date);
+
+// `missing_value` is what SplitMissing returned.
+Json CompareJson(const restore::CompareReport& report, Json missing_value);
+// The line that names the "tables_not_in_log".
+Layout NotInLog();
+// Turns the result of CompareJson into text: the packages with their titles and values, and which
+// of them must be tendered again.
+std::string CompareText(const Json& json);
+
+// ---- quarantine: which records may be appended again -------------------------------------------
+//
+// Captures and imports repeat unacknowledged records by themselves. An operator appends the other
+// records again, unless there is newer data for the item:
+//   - quarantine holds a later version;
+//   - the log got a version after the two histories separated;
+//   - the same capture has appended anything since: a running capture keeps the log equal to its
+//     database or directory.
+// In these cases, the old record would undo newer data.
+
 // Chooses records in quarantine.
 struct QuarantineOptions {
   std::string node;     // empty: all nodes
@@ -116,10 +168,29 @@ struct QuarantineOptions {
 // Returns the output of `quarantine export`.
 Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& options);
 
-// The settings that `init` has saved for this machine.
-inline constexpr char kSavedSites[] = "/etc/kembar/kembarctl.toml";
-// Fills each unset value of `globals` from this file, if the file exists. A `drill` uses
-// the certificate that `init` created for drills.
-Status UseSavedSites(const std::string& path, Globals* globals, bool drill = false);
+// The records that one node moved to quarantine at one time.
+struct SetAside {
+  std::string node;
+  v1::QuarantineEntry entry;
+  std::vector<v1::Record> records;  // puts and deletions
+  uint64_t control_records = 0;     // other records, which concern only the log itself
+};
+void AddRecord(const v1::Record& record, SetAside* aside);
+
+using ItemKey = std::pair<std::string, std::string>;  // package and item
+// Whether the log lacks a record that is in quarantine, has it, or has newer data.
+enum class Standing : uint8_t { kAbsent, kPresent, kSuperseded };
+struct Newest {
+  const v1::Record* record = nullptr;
+  uint64_t parted_at = 0;  // the first index at which the histories differ
+  Standing standing = Standing::kAbsent;
+};
+// The newest record of each item in quarantine, without its standing. `asides` must outlive the
+// result.
+std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
+
+// Judges an item's newest record in quarantine. `latest` is the item's latest version in the log
+// (null: none). `source_index` is the index of the same source's last record in the log (0: none).
+Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index);
 
 }  // namespace kembar::ctl

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <fstream>
 
-#include "tools/kembarctl/drill.h"
+#include "tools/kembarctl/commands.h"
 
 namespace kembar::ctl {
 namespace {

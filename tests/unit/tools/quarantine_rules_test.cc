@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // quarantine_rules_test.cc — which set-aside records are appended again, and which would undo
 // something newer.
-#include "tools/kembarctl/quarantine.h"
+#include "tools/kembarctl/commands.h"
 
 #include <gtest/gtest.h>
 
