@@ -208,12 +208,13 @@ CommandLine& CommandLine::Option(const std::string& name, Value value, const std
 }
 
 CommandLine& CommandLine::Shared(const std::vector<std::string>& names) {
-  const std::map<std::string, std::pair<std::string*, const char*>> shared = {
+  const std::map<std::string, std::pair<Value, const char*>> shared = {
       {"--as-of",
        {&selected_->as_of,
         "Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the newest\n"
         "moment at which no document was missing"}},
       {"--at", {&selected_->at, "The node to read from (default: the primary)"}},
+      {"--package", {&selected_->packages, "Only these packages; - means what has no package"}},
       {"--reason", {&selected_->reason, "The reason, which is recorded in the log"}},
       {"--source",
        {&selected_->source, "The capture, such as postgres/spse (default: the newest)"}}};

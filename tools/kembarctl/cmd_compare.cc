@@ -288,15 +288,11 @@ void AddCompareCommands(CommandLine* line) {
       .Option("--thresholds", &o->thresholds,
               "Limits of direct procurement, TOML (default: as built in)")
       .Option("--date", &o->date, "The day whose limits count, YYYY-MM-DD (default: today)")
-      .Option("--package", &line->selected()->packages,
-              "Only these packages; - means what belongs to no package")
-      .Shared({"--as-of", "--source", "--at"});
+      .Shared({"--package", "--as-of", "--source", "--at"});
   line->Add("compare documents", "A directory: identical, differing, missing, extra, by package",
             RunCompareDocuments, o)
       .Option("--dir", &o->dir, "The directory to compare", kRequired)
-      .Option("--package", &line->selected()->packages,
-              "Only these packages; - means what belongs to no package")
-      .Shared({"--as-of", "--source", "--at"});
+      .Shared({"--package", "--as-of", "--source", "--at"});
 }
 
 }  // namespace kembar::ctl

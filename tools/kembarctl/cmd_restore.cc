@@ -373,9 +373,7 @@ void AddRestoreCommands(CommandLine* line) {
             RunRestoreDocuments, o)
       .Option("--to", &o->dir, "The directory to write to", kRequired)
       .Option("--overwrite", &o->overwrite, "Replace files that differ")
-      .Option("--package", packages,
-              "Only the documents of these packages; - means those without one")
-      .Shared({"--as-of", "--source", "--at"});
+      .Shared({"--package", "--as-of", "--source", "--at"});
   line->Add("sink", "The warm standby that kembar-agent keeps");
   line->Add("sink promote",
             "Promote a standby database and directory: stop the sinks, set sequences, roles and "

@@ -57,7 +57,7 @@ class CommandLine {
   // Adds "--name", or "name" for a word after the command. `value` holds the default.
   CommandLine& Option(const std::string& name, Value value, const std::string& about,
                       const OptionRule& rule = {});
-  // Adds options that several commands share: --as-of, --at, --reason, --source.
+  // Adds options that several commands share: --as-of, --at, --package, --reason, --source.
   CommandLine& Shared(const std::vector<std::string>& names);
   void Footer(const char* text);
 

@@ -26,8 +26,6 @@ struct Story {
   std::set<Condition> told;
 };
 
-bool Answers(const NodeRow& row) { return row.reachable || row.linked; }
-
 const NodeRow* FindRow(const LogView& view, const std::string& name) {
   const auto row = std::ranges::find(view.nodes, name, &NodeRow::name);
   return row == view.nodes.end() ? nullptr : &*row;
@@ -124,13 +122,13 @@ Story Tell(const LogView& view) {
   }
   const NodeRow* primary = FindRow(view, view.primary);
   const NodeRow* mirror = BestMirror(view);
-  if (primary != nullptr && !Answers(*primary) && mirror != nullptr) {
+  if (primary != nullptr && !primary->answers() && mirror != nullptr) {
     return TellLostPrimary(*primary, *mirror);
   }
   const bool critical = WorstOf(view) == Severity::kCritical;
   for (const NodeRow& row : view.nodes) {
     const bool left_out = row.role == NodeRole::kLeftOut;
-    if (critical && view.primary_reachable && (row.counts || left_out) && !Answers(row)) {
+    if (critical && view.primary_reachable && (row.counts || left_out) && !row.answers()) {
       return TellLostMirror(view, row);
     }
   }

@@ -39,19 +39,14 @@ void Describe(const std::vector<Voice>& voices, LogView* view) {
   view->commit_index = speaker.log->commit_index();
   view->last_index = speaker.log->last_index();
   view->drills = DrillsOf(*speaker.log);
-  for (const auto& [node, log] : voices) {
-    if (IsPrimary(speaker)) break;
-    view->last_index = std::max({view->last_index, log->last_index(), log->primary_last_index()});
-  }
   const Voice latest = std::ranges::max(voices, {}, [](const Voice& v) {
     return std::tuple(v.log->control_index() != 0, v.log->epoch(), v.log->control_index());
   });
   view->config = latest.log->control().config();
-}
-
-const v1::PeerStatus* PeerOf(const Voice& voice, const std::string& name) {
-  const auto peer = std::ranges::find(voice.log->peers(), name, &v1::PeerStatus::name);
-  return peer == voice.log->peers().end() ? nullptr : &*peer;
+  if (IsPrimary(speaker)) return;
+  for (const auto& [node, log] : voices) {
+    view->last_index = std::max({view->last_index, log->last_index(), log->primary_last_index()});
+  }
 }
 
 // Sets the latest contact between this node and any other node, as reported by either side.
@@ -143,7 +138,9 @@ NodeRow MakeRow(const NodeView& node, const std::vector<Voice>& voices, const Lo
   const v1::PeerStatus* peer = nullptr;
   for (const Voice& voice : voices) {
     if (voice.node->name == row.name) own = &voice;
-    if (IsPrimary(voice) && voice.node->name == view.primary) peer = PeerOf(voice, row.name);
+    if (!IsPrimary(voice) || voice.node->name != view.primary) continue;
+    const auto found = std::ranges::find(voice.log->peers(), row.name, &v1::PeerStatus::name);
+    if (found != voice.log->peers().end()) peer = &*found;
   }
   row.role = RoleOf(row, own, view);
   SetReported(own, peer, &row);
@@ -207,8 +204,7 @@ void JudgeEpochs(const std::vector<Voice>& voices, LogView* view) {
 void JudgeReach(LogView* view) {
   size_t mirrors_in_contact = 0;
   for (const NodeRow& row : view->nodes) {
-    const bool in_contact = row.reachable || row.linked;
-    if (row.counts && row.name != view->primary && in_contact) ++mirrors_in_contact;
+    if (row.counts && row.name != view->primary && row.answers()) ++mirrors_in_contact;
   }
   const bool strict = view->config.mode() != v1::MODE_MAX_PERFORMANCE;
   for (const NodeRow& row : view->nodes) {

@@ -44,6 +44,8 @@ struct NodeRow {
   std::string trouble;
   std::string version;
   uint64_t quarantines = 0;
+
+  bool answers() const { return reachable || linked; }  // to anybody
 };
 
 // An alarm, with all nodes that raise it. kembarctl raises those that need several nodes.
