@@ -24,8 +24,8 @@ Status ReadNode(Context* context, client::NodeStubs* stubs, const std::string& n
     request.set_id(entry.id());
     const auto take = [&](const auto& part) {
       for (const v1::Record& record : part.records()) {
-        if (options.package.empty() || record.package() == options.package)
-          AddRecord(record, &aside);
+        const bool chosen = options.package.empty() || record.package() == options.package;
+        if (chosen) AddRecord(record, &aside);
       }
       return true;
     };
