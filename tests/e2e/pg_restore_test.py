@@ -157,6 +157,22 @@ class Restore(PgTest):
                          "--table", "public.dok", "--as-of", str(before))
         self.assertEqual(self.source.sql(DATABASE, "SELECT convert_from(lo_get(isi), 'UTF8') FROM dok"), "abc")
 
+    def test_a_repair_after_a_column_was_dropped(self):
+        """The log still has deleted rows with that column."""
+        self.capture("""CREATE TABLE berkunci (id int PRIMARY KEY, lama text); INSERT INTO berkunci VALUES (1, 'x'), (2, 'x');
+            CREATE TABLE lepas (id int, lama text); ALTER TABLE lepas REPLICA IDENTITY FULL;
+            INSERT INTO lepas VALUES (1, 'x'), (2, 'x');""")
+        tables = ("berkunci", "lepas")
+        for change in ("DELETE FROM {}", "ALTER TABLE {} DROP lama", "INSERT INTO {} VALUES (3)"):
+            self.source.sql(DATABASE, ";".join(change.format(table) for table in tables))
+            self.wait_captured(self.agent)
+        self.source.sql("postgres", "CREATE DATABASE pulih")
+        self.source.sql("pulih", "CREATE TABLE berkunci (id int PRIMARY KEY); CREATE TABLE lepas (id int)")
+        for table in tables:
+            self.cluster.ctl("--yes", "--log", LOG, "restore", "postgres", "--dsn", self.source.dsn("pulih"),
+                             "--table", f"public.{table}")
+            self.assertEqual(self.source.sql("pulih", f"SELECT id FROM {table}"), "3")
+
     def test_sequences(self):
         self.capture(SEQUENCES, sequences_every_s="3600")
         self.source.sql(DATABASE, NUMBERED)

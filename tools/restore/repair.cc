@@ -49,6 +49,15 @@ struct PlannedRow {
 };
 using Plan = std::vector<PlannedRow>;
 
+// A row that was deleted long ago may have columns that the table no longer has. Without a key, it
+// would also seem to equal rows that differ from it only in a newer column.
+std::vector<std::string> ColumnsToRead(const PlannedRow& row) {
+  if (!row.deleted) return row.row.columns;
+  const std::vector<std::string> now = PayloadColumns(*row.table);
+  const auto dropped = [&now](const std::string& column) { return !Contains(now, column); };
+  return row.key.empty() || std::ranges::any_of(row.row.columns, dropped) ? now : row.row.columns;
+}
+
 struct ForeignKey {
   TableName child, parent;
   std::vector<std::string> child_columns, parent_columns;
@@ -138,7 +147,7 @@ class Repairer {
         groups;
     std::map<std::string, std::string> found;
     for (const PlannedRow& row : rows) {
-      groups[{row.table, row.row.columns}].push_back(row.key);
+      groups[{row.table, ColumnsToRead(row)}].push_back(row.key);
       found[row.item] = "";
     }
     for (const auto& [group, keys] : groups) {
@@ -146,8 +155,9 @@ class Repairer {
       const std::vector<std::string>& columns = group.second;
       std::map<Digest, uint64_t> equal;  // the log numbers equal rows of a table without key
       const auto take = [&](FoundRow row) {
-        if (table.key.empty())
+        if (table.key.empty()) {
           row.item = KeylessRowItem(table.name, row.sha256, ++equal[row.sha256]);
+        }
         if (found.contains(row.item)) found[row.item] = std::move(row.payload);
         return Status::Ok();
       };
