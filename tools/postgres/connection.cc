@@ -53,7 +53,8 @@ std::string WhereOf(PGconn* conn) {
 
 // Explains why libpq could not connect. kInvalid: a retry cannot help, because somebody must
 // correct the server's rights or the DSN.
-Status ConnectFailure(const std::string& where, const std::string& why) {
+Status ConnectFailure(PGconn* conn) {
+  const std::string why = OneLine(PQerrorMessage(conn));
   const auto says = [&why](std::string_view words) { return why.find(words) != why.npos; };
   std::string hint;
   if (says("pg_hba.conf")) {
@@ -71,8 +72,8 @@ Status ConnectFailure(const std::string& where, const std::string& why) {
   const bool refused = says("FATAL") && (says("pg_hba.conf") || says("authentication failed") ||
                                          says("role \"") || says("database \"") ||
                                          says("no password supplied") || says("permission denied"));
-  return {refused ? Code::kInvalid : Code::kUnavailable, "cannot connect to " + where + ": " + why,
-          hint};
+  return {refused ? Code::kInvalid : Code::kUnavailable,
+          "cannot connect to " + WhereOf(conn) + ": " + why, hint};
 }
 
 Code CodeOf(std::string_view sqlstate) {
@@ -206,8 +207,7 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
   conn_ = PQconnectdbParams(keywords.data(), values.data(), /*expand_dbname=*/1);
   CHECK_MSG(conn_ != nullptr, "libpq is out of memory");
   where_ = WhereOf(conn_);
-  if (PQstatus(conn_) != CONNECTION_OK)
-    return ConnectFailure(where_, OneLine(PQerrorMessage(conn_)));
+  if (PQstatus(conn_) != CONNECTION_OK) return ConnectFailure(conn_);
   const auto ignore = [](void*, const char*) {};
   PQsetNoticeProcessor(conn_, ignore, nullptr);
   if (const int version = server_version(); version < 100000) {

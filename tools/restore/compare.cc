@@ -204,8 +204,7 @@ class Comparer {
     for (const capture::PackageTable& table : mapping_.packages()) {
       if (table.category.empty() || version.package != table.prefix + name.key) continue;
       ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
-      const capture::Value* const category = row.Find(table.category);
-      if (category != nullptr && *category) package.differing.category = **category;
+      if (const auto category = row.Text(table.category)) package.differing.category = *category;
     }
     return {};
   }
@@ -291,8 +290,8 @@ class Comparer {
       const bool gone =
           name != kNoPackage && package.missing > 0 && package.missing == package.logged;
       if (!differs && !extra && name != kNoPackage) ++report_.identical;
-      if (differs)
-        (gone ? report_.missing : report_.differing).push_back(std::move(package.differing));
+      auto& list = gone ? report_.missing : report_.differing;
+      if (differs) list.push_back(std::move(package.differing));
       if (extra) report_.extra.push_back(std::move(package.extra));
     }
     for (auto& [name, table] : tables_) report_.tables.push_back(std::move(table.finding));
@@ -363,16 +362,16 @@ Result<std::string> ExtraPlacer::Place(const capture::TableShape& table, const s
                                        const capture::Row& row) {
   index_.Learn(table);
   const capture::MemberTable* const member = mapping_->FindMember(table.root);
-  const capture::Value* const value = member == nullptr ? nullptr : row.Find(member->column);
-  // The index must know the parent first. It may be in any partition of its table.
-  for (const auto& [name, shape] : captured_->tables) {
-    if (value == nullptr || !*value) break;
-    if ((name != member->parent && shape.root != member->parent) || shape.key.size() != 1) continue;
-    const std::string_view key = **value;
-    const std::string parent_item = RowItem(name, std::span(&key, 1));
-    if (!placed_.insert(parent_item).second) continue;
-    ASSIGN_OR_RETURN(const std::optional<capture::Row> parent, find_row_(shape, **value));
-    if (parent) RETURN_IF_ERROR(Place(shape, parent_item, *parent).status());
+  if (const capture::ValueView key = member ? row.Text(member->column) : std::nullopt) {
+    // The index must know the parent first. It may be in any partition of its table.
+    for (const auto& [name, shape] : captured_->tables) {
+      const bool is_parent = name == member->parent || shape.root == member->parent;
+      if (!is_parent || shape.key.size() != 1) continue;
+      const std::string parent_item = RowItem(name, std::span(&*key, 1));
+      if (!placed_.insert(parent_item).second) continue;
+      ASSIGN_OR_RETURN(const auto parent, find_row_(shape, std::string(*key)));
+      if (parent) RETURN_IF_ERROR(Place(shape, parent_item, *parent).status());
+    }
   }
   std::string package = index_.Place(table, item, row).package;
   index_.Set(item, package);

@@ -379,8 +379,7 @@ class Repairer {
     for (const PlannedRow& row : plan_) {
       for (const capture::Column& column : row.table->columns) {
         if (row.deleted || (column.type != "oid" && column.type != "lo")) continue;
-        const capture::Value* const value = row.row.Find(column.name);
-        if (value != nullptr && *value) missing.insert(**value);
+        if (const auto oid = row.row.Text(column.name)) missing.emplace(*oid);
       }
     }
     if (missing.empty()) return {};

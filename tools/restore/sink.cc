@@ -69,8 +69,8 @@ class Sink::Applier {
         return put ? ChangeTable(name.table, record.payload)
                    : captured_.tables.contains(name.table);
       case ItemKind::kPreData:
-        return sql && !(Without(record.payload, captured_.pre_data).empty() &&
-                        Without(captured_.pre_data, record.payload).empty());
+        return sql && (!Without(record.payload, captured_.pre_data).empty() ||
+                       !Without(captured_.pre_data, record.payload).empty());
       case ItemKind::kPostData: return sql ? ChangeIndexes(record.payload) : false;
       case ItemKind::kSequence: {
         // A new sequence is a schema change, even if its SQL comes a little later.
@@ -96,13 +96,8 @@ class Sink::Applier {
       }
       RETURN_IF_ERROR(DeleteRows(connection_, captured_.tables.at(table), keys));
     }
-    Status added;
-    for (const auto& [table, rows] : std::exchange(rows_, {})) {
-      for (const auto& [name, row] : rows) {
-        for (int64_t i = 0; i < row.copies && added.ok(); ++i)
-          added = writer_.Add(table, row.payload);
-      }
-    }
+    const Status added = AddRows();
+    rows_.clear();
     gathered_ = 0;
     // The writer uses the connection until Flush returns, also after an error.
     const Status written = writer_.Flush();
@@ -122,6 +117,15 @@ class Sink::Applier {
     std::string payload;
     int64_t copies = 0;  // to be written; negative: to be deleted
   };
+
+  Status AddRows() {
+    for (const auto& [table, rows] : rows_) {
+      for (const auto& [name, row] : rows) {
+        for (int64_t i = 0; i < row.copies; ++i) RETURN_IF_ERROR(writer_.Add(table, row.payload));
+      }
+    }
+    return {};
+  }
 
   // True: the table is new, or has another form now.
   bool ChangeTable(const TableName& name, const std::string& payload) {
@@ -408,8 +412,7 @@ class Sink::Session {
     }
     const Result<bool> changed = applier_->Apply(record, name);
     if (!changed.ok()) return Judge(changed.status(), record);
-    if (*changed)
-      change_ = Change{.index = record.index, .sql_to_come = true, .why = record.Which()};
+    if (*changed) change_ = {.index = record.index, .sql_to_come = true, .why = record.Which()};
     return {};
   }
 

@@ -108,11 +108,9 @@ std::vector<std::string> PayloadColumns(const capture::TableShape& table) {
 Result<RowKey> KeyOf(const capture::Row& row, const std::vector<std::string>& columns) {
   RowKey values;
   for (const std::string& column : columns) {
-    const capture::Value* value = row.Find(column);
-    if (value == nullptr || !*value) {
-      return Status(Code::kCorrupt, "the row has no value in its key column " + column);
-    }
-    values.push_back(**value);
+    const capture::ValueView value = row.Text(column);
+    if (!value) return Status(Code::kCorrupt, "the row has no value in its key column " + column);
+    values.emplace_back(*value);
   }
   return values;
 }
