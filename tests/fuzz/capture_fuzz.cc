@@ -17,7 +17,6 @@
 #include "tools/capture/facts.h"
 #include "tools/capture/mapping.h"
 #include "tools/capture/row.h"
-#include "tools/postgres/copy_text.h"
 
 namespace kembar::capture {
 namespace {
@@ -41,17 +40,19 @@ void TryRow(std::string_view bytes) {
 
 void TryCopyRow(std::string_view bytes) {
   std::vector<std::string> storage;
-  const auto values = postgres::ParseCopyRow(bytes, &storage);
+  const auto values = ParseCopyLine(bytes, &storage);
   if (!values.ok()) {
     CHECK(values.status().code() == Code::kCorrupt);
     return;
   }
   std::string line;
-  postgres::AppendCopyRow(*values, &line);
+  const std::vector<std::string> columns(values->size(), "a"), keys(values->size(), "\"a\":");
+  const bool fits = AppendCopyLine(EncodeRow(columns, *values), keys, &line);
+  CHECK(fits);
   CHECK(line.ends_with('\n'));
   line.pop_back();
   std::vector<std::string> storage_again;
-  const auto again = postgres::ParseCopyRow(line, &storage_again);
+  const auto again = ParseCopyLine(line, &storage_again);
   CHECK(again.ok() && *again == *values);
 }
 

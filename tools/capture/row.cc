@@ -17,6 +17,10 @@ namespace {
 // A PostgreSQL table has at most 1,600 columns; this bounds what strange bytes can cost.
 constexpr size_t kColumnsMax = 4096;
 
+// The characters that COPY escapes, and the letter that follows the backslash for each.
+constexpr std::string_view kCopyEscaped = "\b\f\n\r\t\v\\";
+constexpr std::string_view kCopyLetters = "bfnrtv\\";
+
 // Reads any JSON object of texts and nulls, whoever wrote it and however it is spaced.
 class Parser {
  public:
@@ -36,6 +40,22 @@ class Parser {
     return at_ == in_.size() ? Status::Ok() : Odd("bytes after the end");
   }
 
+  // See AppendCopyLine. A restore runs this for every row of the database, so it must be fast.
+  bool ReadAsCopyLine(std::span<const std::string> keys, std::string* out) {
+    if (!Take("{")) return false;
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (i > 0) out->push_back('\t');
+      if ((i > 0 && !Take(",")) || !Take(keys[i])) return false;
+      if (Take("null")) {
+        out->append("\\N");
+      } else if (!Text(out, /*for_copy=*/true)) {
+        return false;
+      }
+    }
+    out->push_back('\n');
+    return Take("}") && at_ == in_.size();
+  }
+
  private:
   Status Odd(std::string_view what) const {
     return {Code::kCorrupt, "row: " + std::string(what) + " at byte " + std::to_string(at_)};
@@ -50,16 +70,22 @@ class Parser {
     at_ += word.size();
     return true;
   }
-  bool Text(std::string* out) {
+  bool Text(std::string* out, bool for_copy = false) {
     if (!Take("\"")) return false;
     while (true) {
-      const size_t begin = at_;
-      while (at_ < in_.size() && !MustEscape(in_[at_])) ++at_;
-      out->append(in_.substr(begin, at_ - begin));
+      size_t end = at_;
+      while (end < in_.size() && !MustEscape(in_[end])) ++end;
+      out->append(in_.substr(at_, end - at_));
+      at_ = end;
       if (at_ == in_.size()) return false;
       const char c = in_[at_++];
       if (c == '"') return true;
       if (c != '\\' || at_ == in_.size() || !Escape(in_[at_++], out)) return false;
+      // JSON escapes every character that COPY escapes, so only this place needs to look for them.
+      if (const size_t i = kCopyEscaped.find(out->back()); for_copy && i != kCopyEscaped.npos) {
+        out->back() = '\\';
+        out->push_back(kCopyLetters[i]);
+      }
     }
   }
   // `letter` follows a backslash.
@@ -133,6 +159,44 @@ Result<Row> DecodeRow(std::string_view payload) {
   RETURN_IF_ERROR(Parser(payload).Read(&row));
   if (HasTwice(row.columns)) return Status(Code::kCorrupt, "row: a column appears twice");
   return row;
+}
+
+bool AppendCopyLine(std::string_view payload, std::span<const std::string> keys, std::string* out) {
+  const size_t before = out->size();
+  if (Parser(payload).ReadAsCopyLine(keys, out)) return true;
+  out->resize(before);
+  return false;
+}
+
+Result<std::vector<ValueView>> ParseCopyLine(std::string_view line,
+                                             std::vector<std::string>* storage) {
+  if (line.find('\n') != line.npos || line.find('\r') != line.npos) {
+    return Status(Code::kCorrupt, "COPY row: a line end inside the row");
+  }
+  storage->clear();
+  const auto columns = static_cast<size_t>(std::count(line.begin(), line.end(), '\t')) + 1;
+  // The vector must never reallocate: views into short strings would dangle.
+  storage->reserve(columns);
+  std::vector<ValueView> values;
+  values.reserve(columns);
+  for (size_t at = 0; at <= line.size(); ++at) {
+    const size_t from = at;
+    while (at < line.size() && line[at] != '\t' && line[at] != '\\') ++at;
+    values.emplace_back(line.substr(from, at - from));
+    if (at == line.size() || line[at] == '\t') continue;
+    // The value has escapes. After a backslash, even a tab belongs to it.
+    std::string& text = storage->emplace_back(*values.back());
+    for (; at < line.size() && line[at] != '\t'; ++at) {
+      const bool escaped = line[at] == '\\';
+      if (escaped && ++at == line.size()) {
+        return Status(Code::kCorrupt, "COPY row: its last column ends in a backslash");
+      }
+      const size_t letter = escaped ? kCopyLetters.find(line[at]) : kCopyLetters.npos;
+      text.push_back(letter == kCopyLetters.npos ? line[at] : kCopyEscaped[letter]);
+    }
+    values.back() = line.substr(from, at - from) == "\\N" ? ValueView() : text;
+  }
+  return values;
 }
 
 std::string StoredPayload(std::string payload) {

@@ -44,6 +44,17 @@ std::string EncodeRow(std::span<const std::string> columns, std::span<const Valu
 // Accepts any bytes. kCorrupt: `payload` is not a JSON object of texts and nulls.
 Result<Row> DecodeRow(std::string_view payload);
 
+// COPY has a line for each row: \N for NULL, backslash escapes, and a tab between columns.
+// https://www.postgresql.org/docs/15/sql-copy.html
+
+// Appends the line of a payload, with its newline. `keys` are the expected columns in JSON form,
+// such as `"id":`. False, and `out` is unchanged: the payload has other columns, or is not a row.
+bool AppendCopyLine(std::string_view payload, std::span<const std::string> keys, std::string* out);
+// Parses a line without its newline; accepts any bytes. `storage` keeps the unescaped texts. The
+// views are valid as long as `storage` and `line` are.
+Result<std::vector<ValueView>> ParseCopyLine(std::string_view line,
+                                             std::vector<std::string>* storage);
+
 // A payload may be too large for one record, such as a row with a file in it. It is then cut into
 // parts, and each part has a record of its own. The item of a part contains the SHA-256 of the
 // whole payload, so a part never changes, and older versions of a row keep theirs. The record of

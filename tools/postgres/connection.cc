@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "replicator/base/check.h"
-#include "tools/postgres/copy_text.h"
 
 namespace kembar::postgres {
 namespace {
@@ -262,7 +261,7 @@ Status Connection::CopyOut(const std::string& sql, const EachRow& each) {
   while ((size = PQgetCopyData(conn_, &buffer, /*async=*/0)) > 0) {
     std::string_view line(buffer, static_cast<size_t>(size));
     if (line.ends_with('\n')) line.remove_suffix(1);
-    auto values = ParseCopyRow(line, &storage);
+    auto values = capture::ParseCopyLine(line, &storage);
     if (values.ok() && PQnfields(result.get()) == 0) values->clear();
     Status status = values.ok() ? each(*values) : values.status().Prepend(where_);
     PQfreemem(buffer);

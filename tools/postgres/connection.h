@@ -78,7 +78,7 @@ class Connection {
   // error from `each` ends the COPY.
   using EachRow = std::function<Status(std::span<const ValueView> values)>;
   Status CopyOut(const std::string& sql, const EachRow& each);
-  // Runs COPY … FROM STDIN with whole rows in text form (copy_text.h).
+  // Runs COPY … FROM STDIN with whole rows in text form (tools/capture/row.h).
   Status CopyIn(const std::string& sql, std::string_view data);
 
   // Whether BEGIN was executed, and neither COMMIT nor ROLLBACK since. The server rolls back when

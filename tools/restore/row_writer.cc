@@ -4,8 +4,8 @@
 
 #include <utility>
 
+#include "replicator/base/check.h"
 #include "replicator/schema/json_text.h"
-#include "tools/postgres/copy_text.h"
 
 namespace kembar::restore {
 namespace {
@@ -36,7 +36,7 @@ Status RowWriter::Add(const TableName& name, std::string_view payload) {
   }
   Table& table = found->second;
   const size_t before = table.data.size();
-  if (postgres::AppendPayload(payload, table.keys, &table.data)) {
+  if (capture::AppendCopyLine(payload, table.keys, &table.data)) {
     buffered_ += table.data.size() - before;
   } else {
     RETURN_IF_ERROR(AddDecoded(name, payload, &table));
@@ -46,7 +46,7 @@ Status RowWriter::Add(const TableName& name, std::string_view payload) {
   return buffered_ >= kAllBytes ? Flush() : Status::Ok();
 }
 
-// The slow way, for the first row with these columns, and for rows with unusual characters.
+// The slow way, for the first row with these columns, and for rows with a column that is left out.
 Status RowWriter::AddDecoded(const TableName& name, std::string_view payload, Table* table) {
   ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
   std::vector<std::string> columns;
@@ -69,7 +69,9 @@ Status RowWriter::AddDecoded(const TableName& name, std::string_view payload, Ta
     }
   }
   const size_t before = table->data.size();
-  postgres::AppendCopyRow(values, &table->data);
+  const bool fits =
+      capture::AppendCopyLine(capture::EncodeRow(columns, values), table->keys, &table->data);
+  CHECK(fits);
   buffered_ += table->data.size() - before;
   return {};
 }

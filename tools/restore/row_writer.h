@@ -49,7 +49,7 @@ class RowWriter {
   struct Table {
     std::vector<std::string> known;    // the columns that it has
     std::vector<std::string> columns;  // the columns of the collected rows
-    std::vector<std::string> keys;     // the same as JSON, see AppendPayload
+    std::vector<std::string> keys;     // the same as JSON, see AppendCopyLine
     std::string data;                  // the collected rows
     uint64_t rows = 0;                 // their number
   };

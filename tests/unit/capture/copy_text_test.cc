@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // copy_text_test.cc — COPY's text form, as PostgreSQL writes it.
-#include "tools/postgres/copy_text.h"
+#include "tools/capture/row.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kembar::postgres {
+namespace kembar::capture {
 namespace {
 
-using capture::ValueView;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 std::string Line(std::vector<ValueView> values) {
+  const std::vector<std::string> columns(values.size(), "a"), keys(values.size(), "\"a\":");
   std::string out;
-  AppendCopyRow(values, &out);
+  EXPECT_TRUE(AppendCopyLine(EncodeRow(columns, values), keys, &out));
   return out;
 }
 
 // "NULL" stands for nullopt; "!" for a refusal.
 std::vector<std::string> Parse(std::string_view line) {
   std::vector<std::string> storage;
-  const auto values = ParseCopyRow(line, &storage);
+  const auto values = ParseCopyLine(line, &storage);
   if (!values.ok()) {
     EXPECT_EQ(values.status().code(), Code::kCorrupt);
     EXPECT_THAT(values.status().message(), HasSubstr("COPY row"));
@@ -68,7 +68,7 @@ TEST(CopyText, RoundTripsEveryByte) {
   line.pop_back();
   EXPECT_EQ(line.find('\n'), std::string::npos);
   std::vector<std::string> storage = {"left from the row before"};
-  const auto again = ParseCopyRow(line, &storage);
+  const auto again = ParseCopyLine(line, &storage);
   ASSERT_TRUE(again.ok());
   EXPECT_EQ(*again, values);
 }
@@ -79,36 +79,37 @@ TEST(CopyText, ViewsLiveAsLongAsTheStorage) {
   std::string line = Line(values);
   line.pop_back();
   std::vector<std::string> storage;
-  const auto again = ParseCopyRow(line, &storage);
+  const auto again = ParseCopyLine(line, &storage);
   ASSERT_TRUE(again.ok());
   EXPECT_EQ(*again, values);
 }
 
-TEST(CopyText, APayloadBecomesTheSameLineUnparsed) {
-  const std::vector<std::string> columns = {"id", "na\"ma", "isi"};
+// Such an escape would mean NULL or the end of the data to the server.
+TEST(CopyText, AnEscapeThatJsonDoesNotHaveNeverReachesTheServer) {
+  const std::vector<std::string> keys = {"\"a\":"};
+  std::string out;
+  for (const char* odd : {R"({"a":"\N"})", R"({"a":"\."})", "{\"a\":\"\\\n\"}"}) {
+    EXPECT_FALSE(AppendCopyLine(odd, keys, &out)) << odd;
+  }
+  EXPECT_TRUE(AppendCopyLine(R"({"a":"\u005c.\u000a\/"})", keys, &out));
+  EXPECT_EQ(out, "\\\\.\\n/\n");
+}
+
+TEST(CopyText, OnlyAPayloadWithTheExpectedColumnsIsAppended) {
   const std::vector<std::string> keys = {"\"id\":", R"("na\"ma":)", "\"isi\":"};
-  std::string plain;
-  for (int c = 1; c < 256; ++c) {
-    if (c >= 0x20 || std::string_view("\b\f\n\r\t").find(static_cast<char>(c)) != std::string::npos)
-      plain.push_back(static_cast<char>(c));
-  }
-  for (const std::string& text : {plain, std::string(), std::string("\\N"), std::string("\x0b")}) {
-    const std::vector<ValueView> values = {text, std::nullopt, text};
-    std::string line = "before\n";
-    const bool taken = AppendPayload(capture::EncodeRow(columns, values), keys, &line);
-    EXPECT_EQ(taken, text != "\x0b");  // JSON writes it as a number
-    EXPECT_EQ(line, taken ? "before\n" + Line(values) : "before\n");
-  }
+  std::string line = "before\n";
+  EXPECT_TRUE(AppendCopyLine(R"({"id":"1","na\"ma":null,"isi":"\"\t"})", keys, &line));
+  EXPECT_EQ(line, "before\n1\t\\N\t\"\\t\n");
   std::string out;
   for (const char* other :
        {"{}", R"({"id":"1"})", R"({"id":"1","isi":"","na\"ma":""})", "",
         R"({"id":"1","na\"ma":"","isi":""} )", R"({"id":"1","na\"ma":"","isi":"\)"}) {
-    EXPECT_FALSE(AppendPayload(other, keys, &out)) << other;
+    EXPECT_FALSE(AppendCopyLine(other, keys, &out)) << other;
     EXPECT_EQ(out, "");
   }
-  EXPECT_TRUE(AppendPayload("{}", {}, &out));
+  EXPECT_TRUE(AppendCopyLine("{}", {}, &out));
   EXPECT_EQ(out, "\n");
 }
 
 }  // namespace
-}  // namespace kembar::postgres
+}  // namespace kembar::capture
