@@ -35,19 +35,21 @@ Status RowWriter::Add(const TableName& name, std::string_view payload) {
     return {};
   }
   Table& table = found->second;
-  const size_t before = table.data.size();
-  if (capture::AppendCopyLine(payload, table.keys, &table.data)) {
-    buffered_ += table.data.size() - before;
-  } else {
-    RETURN_IF_ERROR(AddDecoded(name, payload, &table));
+  size_t before = table.data.size();
+  if (!capture::AppendCopyLine(payload, table.keys, &table.data)) {
+    ASSIGN_OR_RETURN(const std::string fitting, Fit(name, payload, &table));
+    before = table.data.size();
+    CHECK(capture::AppendCopyLine(fitting, table.keys, &table.data));
   }
+  buffered_ += table.data.size() - before;
   ++table.rows;
   if (table.data.size() >= kTableBytes) return StartCopy(name, &table);
   return buffered_ >= kAllBytes ? Flush() : Status::Ok();
 }
 
-// The slow way, for the first row with these columns, and for rows with a column that is left out.
-Status RowWriter::AddDecoded(const TableName& name, std::string_view payload, Table* table) {
+// Returns the payload without the columns that the table lacks, and prepares `table` for the
+// others.
+Result<std::string> RowWriter::Fit(const TableName& name, std::string_view payload, Table* table) {
   ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
   std::vector<std::string> columns;
   std::vector<capture::ValueView> values;
@@ -68,12 +70,7 @@ Status RowWriter::AddDecoded(const TableName& name, std::string_view payload, Ta
       table->keys.back() += ':';
     }
   }
-  const size_t before = table->data.size();
-  const bool fits =
-      capture::AppendCopyLine(capture::EncodeRow(columns, values), table->keys, &table->data);
-  CHECK(fits);
-  buffered_ += table->data.size() - before;
-  return {};
+  return capture::EncodeRow(columns, values);
 }
 
 Status RowWriter::Flush() {

@@ -54,7 +54,7 @@ class RowWriter {
     uint64_t rows = 0;                 // their number
   };
 
-  Status AddDecoded(const TableName& name, std::string_view payload, Table* table);
+  Result<std::string> Fit(const TableName& name, std::string_view payload, Table* table);
   Status StartCopy(const TableName& name, Table* table);
   Status Wait() { return writing_.valid() ? writing_.get() : Status::Ok(); }
   Status Write(const TableName& name, const std::string& copy, std::string_view rows);
