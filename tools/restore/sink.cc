@@ -412,7 +412,8 @@ class Sink::Session {
     }
     const Result<bool> changed = applier_->Apply(record, name);
     if (!changed.ok()) return Judge(changed.status(), record);
-    if (*changed) change_ = {.index = record.index, .sql_to_come = true, .why = record.Which()};
+    if (!*changed) return {};
+    change_ = Change{.index = record.index, .sql_to_come = true, .why = record.Which()};
     return {};
   }
 
