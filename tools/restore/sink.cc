@@ -380,10 +380,11 @@ class Sink::Session {
     const auto longest =
         client::Deadline::After(facts_.newest_index >= next_ ? kWatchLongest : kWatch);
     const auto enough = client::Deadline::After(kWatch);
-    RETURN_IF_ERROR(log_->Watch(next_, longest, [&](const Version& record) -> Result<bool> {
+    const auto take = [&](const Version& record) -> Result<bool> {
       RETURN_IF_ERROR(Take(record));
       return !resume_ && !change_ && !stop_.stop_requested() && !enough.expired();
-    }));
+    };
+    RETURN_IF_ERROR(log_->Watch(next_, longest, take));
     if (resume_ || change_) RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
     if (std::exchange(resume_, false)) return Resume(newest);
