@@ -113,14 +113,14 @@ class NotifyTest(ClusterTest):
     def test_each_kind_of_alarm_is_told_once_and_ends(self):
         """Also those that no test can cause: here, another program stands in the place of kembarctl."""
         with open(os.path.join(SOURCE, "replicator", "health", "conditions.cc"), encoding="utf-8") as file:
-            kinds = re.findall(r'^ +(Critical|Warning|Unknown)\(\s*k\w+, "([\w-]+)"', file.read(), re.MULTILINE)
+            kinds = re.findall(r'Row\(\s*k\w+,\s+"([\w-]+)",\s+k(Critical|Warning|Unknown)', file.read())
         self.assertGreater(len(kinds), 30)
         status = self.path("status.json")
         os.chmod(self.path("kembarctl", f"#!/bin/sh\ncat '{status}'\n"), 0o755)
         os.environ["PATH"] = f"{self.folder}:{os.environ['PATH']}"
         mail, webhook = self.serve(MailServer), self.serve(Webhook)
         config = self.config(self.make_cluster("tebo"), mail.server_address[1], webhook)
-        for severity, kind in kinds:
+        for kind, severity in kinds:
             alarm = {"id": kind, "severity": severity.lower(), "text": f"this is {kind}", "advice": "do it"}
             self.state = {}
             for minutes, alarms in (((0,), []), ((1, 2, 15, 16, 17), [alarm]), ((18, 27, 28), [])):

@@ -166,7 +166,8 @@ class Restore(PgTest):
         for change in ("DELETE FROM {}", "ALTER TABLE {} DROP lama", "INSERT INTO {} VALUES (3)"):
             self.source.sql(DATABASE, ";".join(change.format(table) for table in tables))
             self.wait_captured(self.agent)
-        wait_for("the new rows", lambda: list(self.agent.tail.update().latest.values()).count(b'{"id":"3"}') == 2)
+        wait_for("the new rows", lambda: sum(
+            record.get("payload") == '{"id":"3"}' for record in self.cluster.records()) >= 2)
         self.wait_schema()
         self.source.sql("postgres", "CREATE DATABASE pulih")
         self.source.sql("pulih", "CREATE TABLE berkunci (id int PRIMARY KEY); CREATE TABLE lepas (id int)")

@@ -19,7 +19,7 @@ std::string Line(std::vector<ValueView> values) {
 }
 
 // "NULL" stands for nullopt; "!" for a refusal.
-std::vector<std::string> Parse(std::string_view line) {
+std::vector<std::string> ParseLine(std::string_view line) {
   std::vector<std::string> storage;
   const auto values = ParseCopyLine(line, &storage);
   if (!values.ok()) {
@@ -42,21 +42,21 @@ TEST(CopyText, WritesAsPostgreSqlDoes) {
 }
 
 TEST(CopyText, TellsNullFromTheTextThatLooksLikeIt) {
-  EXPECT_THAT(Parse("\\N\t\\\\N\t\tN"), ElementsAre("NULL", "\\N", "", "N"));
+  EXPECT_THAT(ParseLine("\\N\t\\\\N\t\tN"), ElementsAre("NULL", "\\N", "", "N"));
 }
 
 TEST(CopyText, ReadsWhatPostgreSqlEscapes) {
-  EXPECT_THAT(Parse("\\b\\f\\n\\r\\t\\v\\\\"), ElementsAre("\b\f\n\r\t\v\\"));
-  EXPECT_THAT(Parse("a\\\tb\tc"), ElementsAre("a\tb", "c"));  // a tab that belongs to the data
-  EXPECT_THAT(Parse(""), ElementsAre(""));
-  EXPECT_THAT(Parse("\t"), ElementsAre("", ""));
+  EXPECT_THAT(ParseLine("\\b\\f\\n\\r\\t\\v\\\\"), ElementsAre("\b\f\n\r\t\v\\"));
+  EXPECT_THAT(ParseLine("a\\\tb\tc"), ElementsAre("a\tb", "c"));  // a tab that belongs to the data
+  EXPECT_THAT(ParseLine(""), ElementsAre(""));
+  EXPECT_THAT(ParseLine("\t"), ElementsAre("", ""));
 }
 
 TEST(CopyText, RefusesWhatIsNoRow) {
-  EXPECT_THAT(Parse("a\\"), ElementsAre("!"));
-  EXPECT_THAT(Parse("a\\\\\\"), ElementsAre("!"));
-  EXPECT_THAT(Parse("\\Nb\n"), ElementsAre("!"));
-  EXPECT_THAT(Parse("a\rb"), ElementsAre("!"));
+  EXPECT_THAT(ParseLine("a\\"), ElementsAre("!"));
+  EXPECT_THAT(ParseLine("a\\\\\\"), ElementsAre("!"));
+  EXPECT_THAT(ParseLine("\\Nb\n"), ElementsAre("!"));
+  EXPECT_THAT(ParseLine("a\rb"), ElementsAre("!"));
 }
 
 TEST(CopyText, RoundTripsEveryByte) {
