@@ -197,6 +197,8 @@ void SourceMetrics::Health(const Report& report, std::initializer_list<const cha
   }
 }
 
+std::string WholeSeconds(double seconds) { return fmt::format("{:.0f}", std::floor(seconds)); }
+
 void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int64_t now_us,
                     std::vector<Alarm>* alarms) {
   constexpr int64_t kGraceS = 3'600;

@@ -95,9 +95,7 @@ struct SourceMetrics {
 // when the last one began (0: there was none yet).
 void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int64_t now_us,
                     std::vector<Alarm>* alarms);
-// Whole seconds without a fraction, such as "17".
-inline std::string WholeSeconds(double seconds) {
-  return std::to_string(static_cast<int64_t>(seconds));
-}
+// Whole seconds without a fraction, such as "17". The age of what never happened is "inf".
+std::string WholeSeconds(double seconds);
 
 }  // namespace kembar::agent

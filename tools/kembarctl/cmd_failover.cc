@@ -256,6 +256,7 @@ class FailoverRun {
       calls.push_back(std::async(std::launch::async, ask, node));
     }
     std::vector<Result<NodeFact>> answers;
+    answers.reserve(calls.size());
     for (auto& call : calls) answers.push_back(call.get());
     return failover::Fenced{std::move(answers)};
   }

@@ -152,13 +152,15 @@ Result<Answer> RunStatus(Context* context) {
   return ShowStatus(context);
 }
 
-struct CheckOptions : Limits {
+struct CheckOptions {
+  Limits limits;
   bool all = false;
 };
 
 // Always prints one line, because monitoring systems need that. --output is ignored.
-Result<Answer> RunCheck(Context* context, const CheckOptions& limits) {
-  if (limits.all) {
+Result<Answer> RunCheck(Context* context, const CheckOptions& options) {
+  const Limits& limits = options.limits;
+  if (options.all) {
     if (Result<Answer> all = CheckHub(context); all.ok()) return all;
   }
   const Result<LogView> view = ViewOfLog(context, limits);
@@ -335,11 +337,13 @@ void AddStatusCommands(CommandLine* line) {
             "Monitoring plugin: one line, exit code 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN",
             RunCheck, check)
       .Option("--all", &check->all, "All logs of the nodes that --node names")
-      .Option("--warn-lag", &check->warn_lag_s, "WARNING when a mirror is so many seconds behind")
-      .Option("--crit-lag", &check->crit_lag_s, "CRITICAL when a mirror is so many seconds behind")
-      .Option("--warn-source", &check->warn_source_s,
+      .Option("--warn-lag", &check->limits.warn_lag_s,
+              "WARNING when a mirror is so many seconds behind")
+      .Option("--crit-lag", &check->limits.crit_lag_s,
+              "CRITICAL when a mirror is so many seconds behind")
+      .Option("--warn-source", &check->limits.warn_source_s,
               "WARNING when a capture was silent for so many seconds (default: as the nodes say)")
-      .Option("--crit-source", &check->crit_source_s, "The same for CRITICAL");
+      .Option("--crit-source", &check->limits.crit_source_s, "The same for CRITICAL");
   line->Add("verify", "Re-read and check every record and document on every node", RunVerify)
       .Footer(
           "Exit code 1 when anything is missing or damaged, or a node cannot be checked. Damaged\n"
