@@ -42,6 +42,21 @@ class WideTest(PgTest):
         self.assert_same(server, DATABASE, server, "siaga", "the standby")
         say("rows of 17 MB came back from a restore and a standby")
 
+    def test_a_schema_that_becomes_wide(self):
+        server = self.start_server()
+        server.create_database(DATABASE)
+        server.sql(DATABASE, "CREATE TABLE dok (id int PRIMARY KEY)")
+        cluster = self.start_cluster("tebo", "jambi")
+        agent = self.start_agent(cluster, server, mapping="")
+        self.wait_captured(agent)
+        server.sql(DATABASE, f"""SELECT format('CREATE FUNCTION lebar() RETURNS text LANGUAGE sql AS %L',
+            'SELECT ' || quote_literal({WIDE})) \\gexec""")
+        wait_for("the schema in parts", lambda: agent.tail.update().latest["schema/pre-data"].startswith(b"payload-part/"), 60)
+        self.wait_captured(agent)
+        agent.stop()
+        self.restore(cluster, "jambi", server, "pulih")
+        self.assertEqual(server.sql("pulih", "SELECT length(lebar())"), "17000000")
+
 
 if __name__ == "__main__":
     main()

@@ -7,6 +7,7 @@
 #include "node/service/clock.h"
 #include "replicator/schema/limits.h"
 #include "tools/agent/postgres/session.h"
+#include "tools/capture/row.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -171,6 +172,15 @@ Status Session::TakeSchema() {
   if (drafts.empty()) return {};
   // Mark changed tables as pending before their SQL reaches the log.
   RETURN_IF_ERROR(CheckSchema());
+  // The parts of a very large schema come first, so that both its halves appear in one batch.
+  const auto add_part = [this](const std::string& item, std::string part) {
+    batches_.Add(PutDraft(item, std::move(part)));
+    return EmitAside();
+  };
+  for (v1::Draft& draft : drafts) {
+    RETURN_IF_ERROR(capture::WriteParts(draft.payload(), add_part));
+    draft.set_payload(capture::StoredPayload(draft.payload()));
+  }
   for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
   return EmitAside();
 }
