@@ -35,7 +35,7 @@ add_test(NAME sim_seeds COMMAND kembar-sim --seeds 600 --base 1)
 add_test(NAME sim_scenarios COMMAND kembar-sim --scenarios ${SIM_SCENARIOS})
 set(seeds_told_twice 40)
 if(KEMBAR_SANITIZE)
-  set(seeds_told_twice 4)  # each takes a hundred times as long
+  set(seeds_told_twice 8)  # each takes thirty times as long
 endif()
 add_test(NAME sim_determinism COMMAND kembar-sim --determinism ${seeds_told_twice})
 add_test(NAME sim_documents COMMAND kembar-sim --documents 200)
