@@ -171,7 +171,8 @@ Status BlobStore::CountAll() {
   RETURN_IF_ERROR(sizes.status());
   PrefixScan aside(*db_, Family::kAside, "");
   for (aside.SeekToFirst(); aside.Valid(); aside.Next()) ++stats_.aside;
-  if (aside.status().code() == Code::kCorrupt) return {};  // the node works without these chunks
+  // Chunks that were set aside are only evidence. So the node starts even if it cannot read them.
+  if (aside.status().code() == Code::kCorrupt) return {};
   return aside.status();
 }
 

@@ -31,8 +31,8 @@ struct OptionRule {
   bool amount = false;         // a text that is a number, typed as kembarctl prints it
   double min = 0, max = 1e20;  // the range of a number; it is checked if `min` is set
   std::vector<std::string> choices = {};
-  const char* needs = nullptr;     // an option that was added before this one
-  const char* excludes = nullptr;  // likewise
+  const char* needs = nullptr;     // the user must also give this option; add that one first
+  const char* excludes = nullptr;  // the user must not also give this option; add that one first
   const char* variable = "";       // the environment variable that gives the default
 };
 inline const OptionRule kRequired = {.required = true};

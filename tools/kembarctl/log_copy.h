@@ -69,8 +69,8 @@ class LogCopy {
   Status TakeRecord(std::string_view frame);
 
   std::string end_path_;
-  uint64_t end_records_ = 0;                  // as LOG.end says
-  std::string end_root_;                      // likewise
+  uint64_t end_records_ = 0;                  // the number of records that LOG.end states
+  std::string end_root_;                      // the Merkle root that LOG.end states
   Digest root_at_end_ = merkle::EmptyRoot();  // of the first `end_records_` records
   File records_;
   File chunks_;

@@ -44,7 +44,7 @@ constexpr size_t kSequencesPerQuery = 100;
 
 struct ListedTable {
   TableInfo info;
-  std::string parent;            // the OID of the table of which this is a partition
+  std::string parent;            // if the table is a partition: the OID of its parent table
   bool own_types = false;        // some column's type is not the system's
   bool points_to_names = false;  // regclass, regprocedure and the like
   bool has_primary_key = false;

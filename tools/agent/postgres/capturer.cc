@@ -283,8 +283,8 @@ Result<std::string> Capturer::TakeOldItem(const Relation& relation, postgres::Ol
   return KeylessRowItem(relation.message.name, digest, n);
 }
 
-// The server does not send a large value again if it is unchanged. The value then comes from the
-// old row, of which the server sends all, or the key, or nothing. Otherwise it comes from the log.
+// The server leaves a large value out of the new row if it is unchanged. The capturer takes that
+// value from the old row, if the server has sent it there. Otherwise it reads it from the log.
 Status Capturer::Update(const Relation& relation, const postgres::ChangeMessage& update) {
   const postgres::Tuple& old =
       update.old_row == postgres::OldRow::kNone ? update.row : update.before;
