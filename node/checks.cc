@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// checks.cc — see node.h.
+// What a node tests before it starts. `kembard --check` runs the same tests.
 #include "node/node.h"
 
 #include <grpcpp/grpcpp.h>

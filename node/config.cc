@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// config.cc — see config.h.
 #include "node/config.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// node.cc — see node.h.
 #include "node/node.h"
 
 #include <grpcpp/ext/proto_server_reflection_plugin.h>

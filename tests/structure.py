@@ -150,7 +150,9 @@ def check_text(path, lines):
     head = [l for l in lines[:9] if l.strip() and not l.startswith("#!")] + ["", ""]
     if not head[0].endswith(LICENCE):
         error(path, 1, f"begins without the line {LICENCE}")
-    if not head[1].startswith(("//", "#", '"""')):
+    # A file that implements a header needs no comment of its own: the header says what it is for.
+    own_header = f'#include "{os.path.splitext(path)[0]}.h"'
+    if head[1] != own_header and (head[1].startswith("#include") or not head[1].startswith(("//", "#", '"""'))):
         error(path, 1, "begins without a comment that says what it is")
     for number, line in enumerate(lines, 1):
         if path.endswith((".h", ".cc")):

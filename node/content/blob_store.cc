@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// blob_store.cc — see blob_store.h.
 #include "node/content/blob_store.h"
 
 #include <rocksdb/metadata.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// ledgers.cc — see ledgers.h.
 #include "node/content/ledgers.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// runner.cc — see runner.h.
 #include "node/content/runner.h"
 
 #include <spdlog/spdlog.h>

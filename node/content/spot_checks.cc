@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// spot_checks.cc — see spot_checks.h.
 #include "node/content/spot_checks.h"
 
 #include <spdlog/spdlog.h>

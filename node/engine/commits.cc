@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// commits.cc — see commits.h.
 #include "node/engine/commits.h"
 
 #include <utility>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// engine.cc — see engine.h.
 #include "node/engine/engine.h"
 
 #include <spdlog/spdlog.h>

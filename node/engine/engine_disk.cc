@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// engine_disk.cc — see engine_disk.h.
 #include "node/engine/engine_disk.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// html.cc — see html.h.
 #include "node/http/html.h"
 
 #include <utility>

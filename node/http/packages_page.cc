@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// packages_page.cc — see pages.h.
+// The pages that show packages.
 #include "node/http/pages.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// pages.cc — see pages.h.
 #include "node/http/pages.h"
 
 #include <charconv>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// runbook_page.cc — see pages.h.
+// The page that shows the runbook.
 #include "node/http/pages.h"
 
 #include <algorithm>

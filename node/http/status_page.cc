@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// status_page.cc — see pages.h.
+// The status page of a node.
 #include "node/http/pages.h"
 
 #include <algorithm>

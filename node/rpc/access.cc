@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// access.cc — see access.h.
 #include "node/rpc/access.h"
 
 #include <grpc/grpc_security_constants.h>

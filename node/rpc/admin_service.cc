@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// admin_service.cc — see services.h.
+// The service Admin (admin.proto): status, failover, quarantine and the other calls of an operator.
 #include <spdlog/spdlog.h>
 
 #include <algorithm>

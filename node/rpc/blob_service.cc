@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// blob_service.cc — see services.h.
+// The service Blob (blob.proto): clients store and fetch the chunks of documents.
 #include <string_view>
 
 #include "kembar/v1/blob.grpc.pb.h"

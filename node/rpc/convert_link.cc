@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// convert_link.cc — see convert_link.h.
 #include "node/rpc/convert_link.h"
 
 #include <algorithm>

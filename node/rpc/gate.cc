@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// gate.cc — see gate.h.
 #include "node/rpc/gate.h"
 
 #include <grpcpp/grpcpp.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// health_service.cc — see services.h.
+// gRPC's standard health service.
 #include <poll.h>
 
 #include <utility>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// link_stream.cc — see link_stream.h.
 #include "node/rpc/link_stream.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// links.cc — see links.h.
 #include "node/rpc/links.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_service.cc — see services.h.
+// The service Log (log.proto): clients append and read records.
 #include <algorithm>
 #include <deque>
 #include <optional>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// server.cc — see server.h.
 #include "node/rpc/server.h"
 
 #include <algorithm>

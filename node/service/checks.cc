@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// checks.cc — see checks.h.
 #include "node/service/checks.h"
 
 #include <grp.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// compression.cc — see compression.h.
 #include "node/service/compression.h"
 
 #include <zstd.h>

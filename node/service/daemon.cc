@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// daemon.cc — see daemon.h.
 #include "node/service/daemon.h"
 
 #include <grpc/support/log.h>

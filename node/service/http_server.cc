@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// http_server.cc — see http_server.h.
 #include "node/service/http_server.h"
 
 #include <poll.h>

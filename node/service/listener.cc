@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// listener.cc — see listener.h.
 #include "node/service/listener.h"
 
 #include <netdb.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// metrics_page.cc — see metrics_page.h.
 #include "node/service/metrics_page.h"
 
 #include <prometheus/text_serializer.h>

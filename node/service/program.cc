@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// program.cc — see program.h.
 #include "node/service/program.h"
 
 #include <spawn.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// random.cc — see random.h.
 #include "node/service/random.h"
 
 #include <openssl/rand.h>

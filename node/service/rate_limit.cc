@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// rate_limit.cc — see rate_limit.h.
 #include "node/service/rate_limit.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// refusals.cc — see refusals.h.
 #include "node/service/refusals.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// workers.cc — see workers.h.
 #include "node/service/workers.h"
 
 #include <pthread.h>

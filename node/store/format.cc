@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// format.cc — see format.h.
 #include "node/store/format.h"
 
 #include <utility>

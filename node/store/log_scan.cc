@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_scan.cc — see log_scan.h.
 #include "node/store/log_scan.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// rocks_database.cc — see rocks_database.h.
 #include "node/store/rocks_database.h"
 
 #include <rocksdb/convenience.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// rocks_store.cc — see rocks_store.h.
 #include "node/store/rocks_store.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// wal.cc — see wal.h.
 #include "node/store/wal.h"
 
 #include <rocksdb/file_system.h>

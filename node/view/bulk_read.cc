@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// bulk_read.cc — see bulk_read.h.
 #include "node/view/bulk_read.h"
 
 #include <atomic>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// follower.cc — see follower.h.
 #include "node/view/follower.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// hooks.cc — see hooks.h.
 #include "node/view/hooks.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// inventory.cc — see inventory.h.
 #include "node/view/inventory.h"
 
 #include <algorithm>

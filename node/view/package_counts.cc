@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// package_counts.cc — see package_counts.h.
 #include "node/view/package_counts.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// sources.cc — see sources.h.
 #include "node/view/sources.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// verify.cc — see verify.h.
 #include "node/view/verify.h"
 
 #include <functional>

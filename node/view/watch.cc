@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// watch.cc — see watch.h.
 #include "node/view/watch.h"
 
 #include <spdlog/spdlog.h>

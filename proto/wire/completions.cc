@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// completions.cc — see completions.h.
 #include "proto/wire/completions.h"
 
 namespace kembar {

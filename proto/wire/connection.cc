@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// connection.cc — see connection.h.
 #include "proto/wire/connection.h"
 
 #include <absl/synchronization/mutex.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// convert.cc — see convert.h.
 #include "proto/wire/convert.h"
 
 #include <optional>

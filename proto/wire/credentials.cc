@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// credentials.cc — see credentials.h.
 #include "proto/wire/credentials.h"
 
 #include <grpc/support/log.h>

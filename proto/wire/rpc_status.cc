@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// rpc_status.cc — see rpc_status.h.
 #include "proto/wire/rpc_status.h"
 
 #include <grpcpp/grpcpp.h>

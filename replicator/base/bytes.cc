@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// bytes.cc — see bytes.h.
 #include "replicator/base/bytes.h"
 
 #include "replicator/base/check.h"

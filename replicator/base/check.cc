@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// check.cc — see check.h.
 #include "replicator/base/check.h"
 
 #include <cstdio>

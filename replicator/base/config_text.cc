@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// config_text.cc — see config_text.h.
 #include "replicator/base/config_text.h"
 
 #include <algorithm>

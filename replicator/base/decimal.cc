@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// decimal.cc — see decimal.h.
 #include "replicator/base/decimal.h"
 
 #include <openssl/bn.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// digest.cc — see digest.h.
 #include "replicator/base/digest.h"
 
 #include <openssl/evp.h>

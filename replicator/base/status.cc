@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// status.cc — see status.h.
 #include "replicator/base/status.h"
 
 #include <array>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// time.cc — see time.h.
 #include "replicator/base/time.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// utf8.cc — see utf8.h.
 #include "replicator/base/utf8.h"
 
 #include <algorithm>

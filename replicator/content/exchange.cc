@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// exchange.cc — see exchange.h.
 #include "replicator/content/exchange.h"
 
 #include <algorithm>

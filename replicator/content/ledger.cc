@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// ledger.cc — see ledger.h.
 #include "replicator/content/ledger.h"
 
 #include <algorithm>

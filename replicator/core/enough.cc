@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// enough.cc — see enough.h.
 #include "replicator/core/enough.h"
 
 #include <algorithm>

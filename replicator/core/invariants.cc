@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// invariants.cc — see invariants.h.
 #include "replicator/core/invariants.h"
 
 #include "replicator/base/check.h"

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// progress.cc — see progress.h.
 #include "replicator/core/progress.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// pump.cc — see pump.h.
 #include "replicator/core/pump.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// write_queue.cc — see write_queue.h.
 #include "replicator/core/write_queue.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// plan.cc — see plan.h.
 #include "replicator/failover/plan.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// proposer.cc — see proposer.h.
 #include "replicator/failover/proposer.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// alarms.cc — see alarms.h.
 #include "replicator/health/alarms.h"
 
 #include <algorithm>

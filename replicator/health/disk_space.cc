@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_space.cc — see disk_space.h.
 #include "replicator/health/disk_space.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill.cc — see drill.h.
 #include "replicator/health/drill.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// control.cc — see control.h.
 #include "replicator/log/control.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// epoch_history.cc — see epoch_history.h.
 #include "replicator/log/epoch_history.h"
 
 #include <algorithm>

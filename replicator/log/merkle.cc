@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// merkle.cc — see merkle.h.
 #include "replicator/log/merkle.h"
 
 #include <bit>

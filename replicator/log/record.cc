@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// record.cc — see record.h.
 #include "replicator/log/record.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// identity.cc — see identity.h.
 #include "replicator/schema/identity.h"
 
 #include <array>

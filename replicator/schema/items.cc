@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// items.cc — see items.h.
 #include "replicator/schema/items.h"
 
 #include <utility>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// json_text.cc — see json_text.h.
 #include "replicator/schema/json_text.h"
 
 #include "replicator/base/bytes.h"

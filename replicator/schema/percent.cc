@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// percent.cc — see percent.h.
 #include "replicator/schema/percent.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// config.cc — see config.h.
 #include "tools/agent/config.h"
 
 #include <fnmatch.h>

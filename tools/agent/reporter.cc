@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// reporter.cc — see reporter.h.
 #include "tools/agent/reporter.h"
 
 #include <spdlog/spdlog.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// mapping.cc — see mapping.h.
 #include "tools/capture/mapping.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// path_pattern.cc — see path_pattern.h.
 #include "tools/capture/path_pattern.h"
 
 #include <algorithm>

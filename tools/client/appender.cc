@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// appender.cc — see appender.h.
 #include "tools/client/appender.h"
 
 #include <grpcpp/grpcpp.h>

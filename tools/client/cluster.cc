@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// cluster.cc — see cluster.h.
 #include "tools/client/cluster.h"
 
 #include <grpcpp/grpcpp.h>

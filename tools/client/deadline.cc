@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// deadline.cc — see deadline.h.
 #include "tools/client/deadline.h"
 
 #include <grpcpp/grpcpp.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// follower.cc — see follower.h.
 #include "tools/client/follower.h"
 
 #include <grpcpp/grpcpp.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// reader.cc — see reader.h.
 #include "tools/client/reader.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// directory_sink.cc — see directory_sink.h.
 #include "tools/documents/directory_sink.h"
 
 #include <absl/strings/str_join.h>

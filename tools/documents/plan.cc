@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// plan.cc — see plan.h.
 #include "tools/documents/plan.h"
 
 #include <algorithm>

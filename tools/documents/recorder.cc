@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// recorder.cc — see recorder.h.
 #include "tools/documents/recorder.h"
 
 #include <algorithm>

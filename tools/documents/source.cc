@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// source.cc — see source.h.
 #include "tools/documents/source.h"
 
 #include <fcntl.h>

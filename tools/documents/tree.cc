@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// tree.cc — see tree.h.
 #include "tools/documents/tree.h"
 
 #include <dirent.h>

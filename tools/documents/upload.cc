@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// upload.cc — see upload.h.
 #include "tools/documents/upload.h"
 
 #include <grpcpp/grpcpp.h>

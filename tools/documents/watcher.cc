@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// watcher.cc — see watcher.h.
 #include "tools/documents/watcher.h"
 
 #include <poll.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// import.cc — see import.h.
 #include "tools/import/import.h"
 
 #include <cerrno>

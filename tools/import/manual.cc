@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// manual.cc — see manual.h.
 #include "tools/import/manual.h"
 
 #include <strings.h>

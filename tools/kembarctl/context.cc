@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// context.cc — see context.h.
 #include "tools/kembarctl/context.h"
 
 #include <absl/strings/ascii.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// cut.cc — see cut.h.
 #include "tools/kembarctl/cut.h"
 
 #include <fmt/core.h>

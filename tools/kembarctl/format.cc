@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// format.cc — see format.h.
 #include "tools/kembarctl/format.h"
 
 #include <fmt/core.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// import_plan.cc — see import_plan.h.
 #include "tools/kembarctl/import_plan.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// join.cc — see join.h.
 #include "tools/kembarctl/join.h"
 
 #include <grpcpp/grpcpp.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// layout.cc — see layout.h.
 #include "tools/kembarctl/layout.h"
 
 #include <absl/strings/escaping.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_copy.cc — see log_copy.h.
 #include "tools/kembarctl/log_copy.h"
 
 #include <fcntl.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// status_view.cc — see status_view.h.
 #include "tools/kembarctl/status_view.h"
 
 #include <algorithm>

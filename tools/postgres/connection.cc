@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// connection.cc — see connection.h.
 #include "tools/postgres/connection.h"
 
 #include <libpq-fe.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// pgoutput.cc — see pgoutput.h.
 #include "tools/postgres/pgoutput.h"
 
 #include <limits>

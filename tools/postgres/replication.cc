@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// replication.cc — see replication.h.
 // https://www.postgresql.org/docs/15/protocol-replication.html
 #include "tools/postgres/replication.h"
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// scratch.cc — see scratch.h.
 #include "tools/postgres/scratch.h"
 
 #include <sys/socket.h>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// statements.cc — see statements.h.
 #include "tools/postgres/statements.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// audit.cc — see audit.h.
 #include "tools/restore/audit.h"
 
 #include <unistd.h>

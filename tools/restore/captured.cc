@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// captured.cc — see captured.h.
 #include "tools/restore/captured.h"
 
 #include <utility>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// compare.cc — see compare.h.
 #include "tools/restore/compare.h"
 
 #include <algorithm>

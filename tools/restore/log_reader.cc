@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_reader.cc — see log_reader.h.
 #include "tools/restore/log_reader.h"
 
 #include <algorithm>

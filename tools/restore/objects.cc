@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// objects.cc — see objects.h.
 #include "tools/restore/objects.h"
 
 #include "proto/wire/credentials.h"

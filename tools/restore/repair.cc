@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// repair.cc — see repair.h.
 #include "tools/restore/repair.h"
 
 #include <algorithm>

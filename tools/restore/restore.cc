@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// restore.cc — see restore.h.
 #include "tools/restore/restore.h"
 
 #include "tools/restore/sequences.h"

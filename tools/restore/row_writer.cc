@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// row_writer.cc — see row_writer.h.
 #include "tools/restore/row_writer.h"
 
 #include <utility>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// sequences.cc — see sequences.h.
 #include "tools/restore/sequences.h"
 
 #include <set>

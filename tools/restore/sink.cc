@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// sink.cc — see sink.h.
 #include "tools/restore/sink.h"
 
 #include <algorithm>

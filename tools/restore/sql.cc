@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// sql.cc — see sql.h.
 #include "tools/restore/sql.h"
 
 #include <set>

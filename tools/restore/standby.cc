@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// standby.cc — see standby.h.
 #include "tools/restore/standby.h"
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// thresholds.cc — see thresholds.h.
 #include "tools/restore/thresholds.h"
 
 #include <absl/strings/ascii.h>

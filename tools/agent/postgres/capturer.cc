@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// capturer.cc — see capturer.h.
 #include "tools/agent/postgres/capturer.h"
 
 #include <algorithm>

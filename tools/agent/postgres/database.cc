@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// database.cc — see database.h.
 #include "tools/agent/postgres/database.h"
 
 #include <spdlog/spdlog.h>

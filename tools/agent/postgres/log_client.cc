@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_client.cc — see log_client.h.
 #include "tools/agent/postgres/log_client.h"
 
 #include <map>

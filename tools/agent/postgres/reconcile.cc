@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// reconcile.cc — see reconcile.h.
 #include "tools/agent/postgres/reconcile.h"
 
 #include <algorithm>
