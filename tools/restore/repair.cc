@@ -62,6 +62,20 @@ struct ForeignKey {
   std::vector<std::string> child_columns, parent_columns;
 };
 
+// Returns prefixes of items that cover the rows of `table` with these values in `columns`. The node
+// searches all packages for each prefix, so for many rows it is faster to read the whole table.
+std::vector<std::string> PrefixesOf(const capture::TableShape& table,
+                                    const std::vector<std::string>& columns,
+                                    const std::set<RowKey>& rows) {
+  constexpr size_t kPrefixesMax = 16;
+  if (columns != table.key || rows.size() > kPrefixesMax) return {RowPrefix(table.name)};
+  std::vector<std::string> items;
+  for (const RowKey& key : rows) {
+    items.push_back(RowItem(table.name, std::vector<std::string_view>(key.begin(), key.end())));
+  }
+  return items;
+}
+
 // Lists each column of each foreign key.
 constexpr char kForeignKeys[] =
     "SELECT f.oid, cn.nspname, c.relname, pn.nspname, p.relname, ca.attname, pa.attname"
@@ -253,18 +267,19 @@ class Repairer {
     };
     const std::vector<RowKey> keys(wanted.begin(), wanted.end());
     RETURN_IF_ERROR(ForKeys(key.parent, key.parent_columns, keys, take_existing));
-    // Read the whole table: we do not know the package, and the columns need not be the row's key.
+    const auto take_logged = [&](const Version& version) -> Status {
+      ASSIGN_OR_RETURN(const capture::Row parent, capture::DecodeRow(version.payload));
+      if (!take(parent)) return {};
+      ASSIGN_OR_RETURN(plan_.emplace_back(), Decode(version));
+      return {};
+    };
+    ItemQuery query{.as_of = AtIndex(report_.boundary.index), .in_log_order = true};
     for (const auto& [name, table] : captured_.tables) {
       if (wanted.empty() || !is_parent(table)) continue;
-      const ItemQuery query{.item_prefix = RowPrefix(name),
-                            .as_of = AtIndex(report_.boundary.index),
-                            .in_log_order = true};
-      RETURN_IF_ERROR(log_->List(query, [&](const Version& version) -> Status {
-        ASSIGN_OR_RETURN(const capture::Row parent, capture::DecodeRow(version.payload));
-        if (!take(parent)) return {};
-        ASSIGN_OR_RETURN(plan_.emplace_back(), Decode(version));
-        return {};
-      }));
+      for (const std::string& prefix : PrefixesOf(table, key.parent_columns, wanted)) {
+        query.item_prefix = prefix;
+        RETURN_IF_ERROR(log_->List(query, take_logged));
+      }
     }
     return {};
   }
