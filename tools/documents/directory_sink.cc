@@ -346,22 +346,24 @@ class DirectorySink::Session {
     }
   }
 
-  // Reads the available records, and those that arrive within a second.
+  // Reads the records that the node has. If it has no new ones, watches the log for a second.
   Status Follow() {
     const int64_t asked_us = WallUs();
     ASSIGN_OR_RETURN(const uint64_t newest, found_.newest());
     const bool behind = newest < seen_;  // the node is catching up, so it knows nothing new
     const client::Deadline end = client::Deadline::After(kWatch);
-    v1::ReadRequest request;
-    request.set_log(found_.log);
+    auto request = client::RequestFor<v1::ReadRequest>(found_.log);
     request.set_from(seen_ + 1);
-    Status status = client::WatchRecords(
-        found_.node.get(), request, newest > seen_ ? client::Deadline::After(kWatchLongest) : end,
-        [&](const v1::Record& record) {
-          Take(record);
-          const bool enough = end.expired() || stop_.stop_requested();
-          return !list_again_ && !(enough && record.batch_end());
-        });
+    const auto take = [&](const v1::Record& record) {
+      Take(record);
+      const bool enough = end.expired() || stop_.stop_requested();
+      return !list_again_ && !(enough && record.batch_end());
+    };
+    client::NodeStubs* const node = found_.node.get();
+    Status status =
+        newest > seen_
+            ? client::ReadRecords(node, request, client::Deadline::After(kWatchLongest), take)
+            : client::WatchRecords(node, request, end, take);
     if (!status.ok() && status.code() != Code::kTimeout) return status;
     if (seen_ >= newest && !behind) asked_us_ = asked_us;
     return {};

@@ -374,14 +374,16 @@ class Sink::Session {
     return begun.code() == Code::kPrecondition ? Incurable(begun) : begun;
   }
 
-  // Applies the available records, and those that arrive within a second.
+  // Applies records up to the newest known boundary. If there is none to reach, watches the log for
+  // a second.
   Status Follow() {
     const auto longest =
         client::Deadline::After(facts_.newest_index >= next_ ? kWatchLongest : kWatch);
     const auto enough = client::Deadline::After(kWatch);
     const auto take = [&](const Version& record) -> Result<bool> {
       RETURN_IF_ERROR(Take(record));
-      return !resume_ && !change_ && !stop_.stop_requested() && !enough.expired();
+      const bool reached = record.index == facts_.newest_index;
+      return !reached && !resume_ && !change_ && !stop_.stop_requested() && !enough.expired();
     };
     RETURN_IF_ERROR(log_->Watch(next_, longest, take));
     if (resume_ || change_) RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));

@@ -4,10 +4,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
+#include "tests/unit/documents/fake_node.h"
 #include "tools/documents/directory_sink.h"
 
 namespace kembar::documents {
@@ -126,6 +129,45 @@ TEST_F(ClaimTest, IsTakenOverWhenTheDirectoryIsLevel) {
   EXPECT_EQ(Take(8).status().code(), Code::kNotFound) << "it was taken already";
   ASSERT_TRUE(Claim::Make(Open(), "o").ok());
   EXPECT_EQ(Take(9, true)->index, 0U);
+}
+
+// Its log ends at record 2. As at a real node, a watch stays open after the last record.
+class NodeWithTwoRecords : public testing::FakeNode {
+ public:
+  grpc::Status Read(grpc::ServerContext*, const v1::ReadRequest* request,
+                    grpc::ServerWriter<v1::ReadResponse>* writer) override {
+    v1::ReadResponse response;
+    v1::Record* const record = response.add_records();
+    record->set_index(2);
+    record->set_batch_end(true);
+    if (request->from() <= 2) writer->Write(response);
+    return grpc::Status::OK;
+  }
+  grpc::Status Watch(grpc::ServerContext* context, const v1::ReadRequest* request,
+                     grpc::ServerWriter<v1::ReadResponse>* writer) override {
+    grpc::Status status = Read(context, request, writer);
+    client::Backoff backoff;
+    while (!context->IsCancelled()) backoff.Wait(client::Deadline::Never());
+    return status;
+  }
+};
+
+TEST_F(ClaimTest, ARecordThatCameBetweenTwoWatchesIsAppliedAtOnce) {
+  NodeWithTwoRecords node;
+  client::ChannelPool channels;
+  std::atomic<int> asked = 0;
+  const auto newest = [&asked]() -> Result<uint64_t> { return uint64_t{++asked == 1 ? 1U : 2U}; };
+  DirectorySink sink({.dir = dir_.string()}, [&]() -> Result<FoundCapture> {
+    return FoundCapture{channels.Get(node.address()), "tebo", "documents/uji", newest};
+  });
+  sink.on_note = [](bool, const std::string&) {};
+  const std::jthread running(
+      [&sink](const std::stop_token& stop) { sink.Run(stop).IgnoreError(); });
+  const auto deadline = client::Deadline::After(client::Millis(20'000));  // a long watch takes 30 s
+  client::Backoff backoff;
+  while (sink.status().applied_index < 2 && backoff.Wait(deadline)) {
+  }
+  EXPECT_EQ(sink.status().applied_index, 2U) << sink.status().error;
 }
 
 }  // namespace
