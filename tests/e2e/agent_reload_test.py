@@ -5,7 +5,7 @@ their counters show: they begin at 0 again. A wrong file changes nothing."""
 import os
 
 from cluster import main, wait_for
-from documents_case import MAPPING, DocumentsCase, read
+from documents_case import MAPPING, DocumentsAgent, DocumentsCase, read
 
 NO_CANARY = "canary_every_s = 0"
 
@@ -37,6 +37,7 @@ class AgentReloadTest(DocumentsCase):
 
         self.assertIn("read again", reload(postgres=sink))  # nothing has changed
         self.assertIn("stays as it was", reload("naem = 1"))
+        self.assertIn("stays as it was", agent.write_config(cluster, self.path("salah"), NO_CANARY).reload())
         self.assertEqual(counters(), (1, 1))
 
         mapping = MAPPING + "# only this file has changed\n"
@@ -50,6 +51,18 @@ class AgentReloadTest(DocumentsCase):
         self.assertIn("read again", reload(mapping=mapping))  # a section is gone
         capture("c.pdf", (2, None))
         self.assertEqual(agent.terminate(), 0)
+
+    def test_a_sink_that_was_alone_does_not_end_a_new_capture(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        agent = DocumentsAgent("uji", self.path("agent"))
+        self.agents.append(agent)
+        self.write("a.pdf", b"isi")
+        sink = f'[documents_sink]\ndir = "{self.uploads}"\n'  # a mistake: this directory is not empty
+        agent.write_sections(cluster, sink).start()
+        self.assertIn("read again", agent.write_config(cluster, self.uploads, NO_CANARY, postgres=sink).reload())
+        wait_for("the sink to stop", lambda: agent.labelled("kembar_agent_documents_sink_state", state="stopped"), 60)
+        self.write("b.pdf", b"isi")
+        wait_for("the capture to go on", lambda: (agent.documents("recorded_total") or 0) >= 2, 60)
 
 
 if __name__ == "__main__":

@@ -94,6 +94,29 @@ class BadInput(PgTest):
         server.sql(DATABASE, "INSERT INTO t VALUES (0, 'lagi')")
         self.wait_captured(agent)
         say("another server's database under the same name: refused, nothing ended in the log")
+        self.check_wrong_reloads(agent, server, other)
+
+    def check_wrong_reloads(self, agent, server, other):
+        with open(agent.config_path, encoding="utf-8") as config:
+            right = config.read()
+
+        def reload(old="", new=""):
+            self.assertIn(old, right)
+            with open(agent.config_path, "w", encoding="utf-8") as config:
+                config.write(right.replace(old, new))
+            return agent.reload()
+
+        self.assertIn("stays as it was", reload(server.dsn(DATABASE), server.dsn("salah")))
+        self.assertIn("stays as it was", reload('[postgres]\nname = "epns"', '[postgres]\nname = "salah"'))
+        self.assertEqual(agent.labelled("kembar_agent_state", state="streaming"), 1)
+        self.assertIn("read again", reload(server.dsn(DATABASE), other.dsn(DATABASE)))
+        wait_for("a critical alarm", lambda: (
+            lambda status, text: status == 503 and "holds another database" in text)(*agent.get("/healthz")))
+        server.sql(DATABASE, "INSERT INTO t VALUES (-1, 'sementara')")
+        self.assertIn("read again", reload())
+        self.wait_captured(agent)
+        self.assertEqual(agent.metric("kembar_agent_slots_lost_total"), 0)
+        say("a mistake in a reloaded file: refused, or a critical alarm; the agent runs on, and nothing is lost")
 
     def test_second_database_in_one_log(self):
         cluster, server, agent = self.captured_once()

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// checks.cc — see component.h: what an agent tests before it starts.
+// checks.cc — see component.h: what an agent tests before it starts, and before a reload.
 #include <unistd.h>
 
 #include "node/service/clock.h"
@@ -81,9 +81,8 @@ Status CheckKeptWal(postgres::Connection* connection) {
 
 void CheckPostgres(const PostgresConfig& config, std::vector<Check>* checks) {
   Database database(config);
-  const Status connected = database.Connect();
-  checks->push_back({"database", connected.ok() ? database.Check() : connected});
-  if (!connected.ok()) return;
+  checks->push_back({"database", database.Connect()});
+  if (database.connection() == nullptr) return;
   checks->push_back({"tables", CheckTableRights(config, database.connection())});
   checks->push_back({"room for WAL", CheckKeptWal(database.connection())});
 }
@@ -149,6 +148,21 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
         {"standby directory", CheckStandbyDirectory(config.documents_sink->options.dir)});
   }
   return checks;
+}
+
+Status CheckReload(const AgentConfig& running, const AgentConfig& next) {
+  const bool database = running.postgres && next.postgres;
+  const bool files = running.documents && next.documents;
+  if (!database && !files) return {};
+  const bool renamed = database && next.postgres->name != running.postgres->name;
+  if (renamed || next.nodes != running.nodes || next.log != running.log) {
+    RETURN_IF_ERROR(CheckLog(next));
+  }
+  if (database && next.postgres->dsn != running.postgres->dsn) {
+    RETURN_IF_ERROR(Database(*next.postgres).Connect());
+  }
+  if (!files || next.documents->options.dir == running.documents->options.dir) return {};
+  return documents::Tree::Open(next.documents->options.dir).status();
 }
 
 }  // namespace kembar::agent

@@ -117,15 +117,12 @@ auto LogNotesOf(const std::string& who) {
 
 // What both standbys have in common. `config` is a StandbyConfig.
 template <class Sink, class Config>
-Component MakeStandby(const std::string& name, const AgentConfig& agent, const Config& config,
+Component MakeStandby(const std::string& name, const Config& config,
                       const std::shared_ptr<Sink>& sink) {
   sink->on_note = LogNotesOf(name);
-  const auto run = [sink, name, alone = agent.sections() == 1](const std::stop_token& stop) {
+  const auto run = [sink, name](const std::stop_token& stop) {
     if (std::is_same_v<Sink, documents::DirectorySink>) LowerPriority();
-    Status ended = sink->Run(stop).Prepend(name);
-    if (alone || ended.ok()) return ended;
-    spdlog::error("{}", ended.ToString());
-    return Status::Ok();
+    return sink->Run(stop).Prepend(name);
   };
   return {run, [=](MetricsPage* page) { return ReportOf(sink->status(), config, WallUs(), page); }};
 }
@@ -325,7 +322,7 @@ Component MakeSink(const AgentConfig& agent) {
     ASSIGN_OR_RETURN(const FoundLog found, finder->Find());
     return std::make_unique<restore::LogReader>(found.node, found.status.log(), stop);
   };
-  return MakeStandby("sink", agent, config,
+  return MakeStandby("sink", config,
                      std::make_shared<restore::Sink>(config.dsn, config.source, open));
 }
 
@@ -338,7 +335,7 @@ Component MakeDocumentsSink(const AgentConfig& agent) {
     return documents::FoundCapture{log.node, log.status.log(), name,
                                    [finder] { return finder->Newest(); }};
   };
-  return MakeStandby("documents sink", agent, config,
+  return MakeStandby("documents sink", config,
                      std::make_shared<documents::DirectorySink>(config.options, find));
 }
 

@@ -32,8 +32,8 @@ struct Report {
 };
 
 struct Component {
-  // Works until `stop`. An error ends the whole agent. Problems that may disappear are retried, and
-  // appear in the report meanwhile.
+  // Works until `stop`, or until an error that no retry can solve. Problems that may disappear are
+  // retried, and appear in the report meanwhile.
   std::function<Status(const std::stop_token& stop)> run;
   // Returns the current state, and adds the metrics to `page`. Any thread may call it.
   std::function<Report(MetricsPage* page)> report;
@@ -41,16 +41,20 @@ struct Component {
   std::function<void()> ask_audit = [] {};
 };
 
+// What applies to the capture of a database only from the program's start until it first streams.
+struct FirstStart {
+  bool may_refuse = false;           // a wrong setup ends the agent
+  bool accept_new_database = false;  // the log may hold another database under this name
+};
+
 // Each function creates a component from its section of the configuration, which must exist.
 //
 // [postgres] captures a database. When a session fails, the next one starts after a growing pause.
-// The agent ends only if it finds an error that no retry can solve before it has ever streamed: a
-// wrong configuration, or another database under the same name (unless `accept_new_database`).
-Component MakePostgres(const AgentConfig& config, bool accept_new_database);
+// A wrong setup raises a critical alarm, unless `first` lets it end the component.
+Component MakePostgres(const AgentConfig& config, FirstStart first);
 // [documents] captures a directory.
 Component MakeDocuments(const AgentConfig& config);
-// [sink] keeps a warm standby database, [documents_sink] a directory. If a sink cannot continue, an
-// agent that does nothing else ends. Any other agent continues and raises an alarm.
+// [sink] keeps a warm standby database, [documents_sink] a directory.
 Component MakeSink(const AgentConfig& config);
 Component MakeDocumentsSink(const AgentConfig& config);
 
@@ -65,6 +69,9 @@ Report ReportOf(const documents::DirectorySinkStatus& status, const StandbyConfi
 // What `kembar-agent --check` tests: certificate, nodes, log, clocks, database, uploads directory,
 // and the standbys. UseTls must not have been called before.
 std::vector<Check> CheckAgent(const AgentConfig& config);
+// Tests the log, the database and the directory that `next` gives to a running capture, if they
+// differ from those of `running`. After an error, the reload must be refused.
+Status CheckReload(const AgentConfig& running, const AgentConfig& next);
 
 // The answer of /healthz: 503 when an alarm is critical.
 HttpAnswer HealthOf(const std::vector<Report>& reports);

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // main.cc — kembar-agent: a daemon that captures a database and files, and fills standbys.
+#include <spdlog/spdlog.h>
+
+#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
@@ -35,7 +38,7 @@ class AgentDaemon : public Daemon {
     if (!config_.http.empty()) {
       ASSIGN_OR_RETURN(socket, ListeningSocket::Open(config_.http));
     }
-    Apply({}, options.contains(kAcceptNewDatabase));
+    Apply({}, {.may_refuse = true, .accept_new_database = options.contains(kAcceptNewDatabase)});
     // HTTP starts last, so that every answer includes all components.
     const auto health = [this](const HttpQuery&) { return HealthOf(Reports()); };
     const auto metrics = [this, name = config_.name](const HttpQuery&) { return Metrics(name); };
@@ -48,10 +51,11 @@ class AgentDaemon : public Daemon {
 
   Result<std::vector<std::string>> Reload(const std::string& file) override {
     ASSIGN_OR_RETURN(AgentConfig next, LoadConfig(file));
+    RETURN_IF_ERROR(CheckReload(config_, next));
     std::vector<std::string> fixed = KeepFixed(Tables(), AgentTables(&next),
                                                {"agent.nodes", "agent.log", "agent.log_level",
                                                 "postgres", "documents", "sink", "documents_sink"});
-    Apply(std::exchange(config_, std::move(next)), false);
+    Apply(std::exchange(config_, std::move(next)), {});
     return fixed;
   }
 
@@ -75,7 +79,8 @@ class AgentDaemon : public Daemon {
   enum class Section : uint8_t { kDocuments, kPostgres, kDocumentsSink, kSink };
 
   // Starts, stops or restarts the components for which config_ differs from `before`.
-  void Apply(const AgentConfig& before, bool accept_new_database) {
+  void Apply(const AgentConfig& before, FirstStart first) {
+    has_one_section_ = config_.sections() == 1;
     const bool other_log = config_.nodes != before.nodes || config_.log != before.log;
     const auto apply = [&](Section section, const auto& was, const auto& now, const auto& make) {
       if (!other_log && was == now) return;
@@ -83,7 +88,7 @@ class AgentDaemon : public Daemon {
       if (now) Run(section, make(config_));
     };
     apply(Section::kPostgres, before.postgres, config_.postgres,
-          [&](const AgentConfig& config) { return MakePostgres(config, accept_new_database); });
+          [&](const AgentConfig& config) { return MakePostgres(config, first); });
     apply(Section::kDocuments, before.documents, config_.documents, MakeDocuments);
     apply(Section::kSink, before.sink, config_.sink, MakeSink);
     apply(Section::kDocumentsSink, before.documents_sink, config_.documents_sink,
@@ -100,14 +105,19 @@ class AgentDaemon : public Daemon {
   }
 
   void Run(Section section, const Component& component) {
-    threads_[section] = std::jthread([this, run = component.run](const std::stop_token& stop) {
-      if (const Status ended = run(stop); !ended.ok()) EndBecauseOf(ended);
+    threads_[section] = std::jthread([=, this](const std::stop_token& stop) {
+      if (const Status ended = component.run(stop); !ended.ok()) OnFailure(section, ended);
     });
     const MutexLock lock(&mutex_);
     components_[section] = component;
   }
 
-  void EndBecauseOf(const Status& why) {
+  // A sink that has failed must not stop the other components. Its report has an alarm.
+  void OnFailure(Section section, const Status& why) {
+    if (section != Section::kPostgres && !has_one_section_) {
+      spdlog::error("{}", why.ToString());
+      return;
+    }
     const MutexLock lock(&mutex_);
     if (failure_.ok()) failure_ = why;
     EndDaemon();
@@ -140,6 +150,7 @@ class AgentDaemon : public Daemon {
   }
 
   AgentConfig config_;
+  std::atomic<bool> has_one_section_ = false;
   std::unique_ptr<HttpServer> http_;
   mutable Mutex mutex_;
   std::map<Section, Component> components_ GUARDED_BY(mutex_);

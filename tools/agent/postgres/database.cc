@@ -82,10 +82,8 @@ postgres::ConnectOptions Database::Options(const std::string& role) const {
 
 Status Database::Connect() {
   ASSIGN_OR_RETURN(connection_, postgres::Connection::Open(Options("agent")));
-  return connection_->Execute("SET synchronous_commit = 'local'; SET lock_timeout = '5s'");
-}
-
-Status Database::Check() {
+  RETURN_IF_ERROR(
+      connection_->Execute("SET synchronous_commit = 'local'; SET lock_timeout = '5s'"));
   const std::string& where = connection_->where();
   ASSIGN_OR_RETURN(
       const Rows rows,

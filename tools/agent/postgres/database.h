@@ -56,12 +56,12 @@ class Database {
  public:
   explicit Database(const PostgresConfig& config) : config_(config) {}
 
+  // Connects, and checks wal_level and the role's privileges. kInvalid: the error says what to set.
   Status Connect();
+  // Null if the server could not be reached.
   postgres::Connection* connection() { return connection_.get(); }
   // The options for a further connection. `role` is added to its application_name.
   postgres::ConnectOptions Options(const std::string& role) const;
-  // Checks wal_level and the role's privileges. kInvalid: the error says what to set.
-  Status Check();
 
   // Creates the publication. `ours`: the agent has used it before, so it corrects wrong options.
   // Otherwise, wrong options give kInvalid, because the publication may belong to somebody else.

@@ -23,9 +23,7 @@ namespace kembar::agent {
 // What the sessions of one capture share. Other threads use only the last four members.
 struct SessionContext {
   const AgentConfig config;
-  bool accept_new_database = false;
-  bool has_streamed = false;
-  bool refuses = false;       // the last session found that the agent must end
+  FirstStart first;
   bool discontinued = false;  // the server does not match the end of the log
   SourceStats stats;
 
@@ -76,7 +74,7 @@ class Session : private CaptureHost {
   };
 
   // session_start.cc
-  Status RefuseIfInvalid(Status check);
+  Status NoteWrongSetup(Status check);
   Status CheckIdentity(const postgres::SystemIdentity& server, const std::string& recorded);
   Status CheckHistory(Lsn flushed);
   Status CheckKeys();

@@ -38,7 +38,7 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
   for (client::Millis pause = kRetryFirst;; pause = std::min(pause * 2, kRetryLongest)) {
     Status status = Session(context, stop).Run();
     if (status.ok() || stop.stop_requested()) return {};
-    if (context->refuses) return status;
+    if (stats.wrong_setup && context->first.may_refuse) return status;
     context->discontinued = status.code() == Code::kDiverged;
     if (stats.state != "starting") pause = kRetryFirst;
     spdlog::error("source={} {}; trying again in {} ms", context->config.postgres->Source(),
@@ -54,11 +54,9 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
 
 }  // namespace
 
-Component MakePostgres(const AgentConfig& config, bool accept_new_database) {
+Component MakePostgres(const AgentConfig& config, FirstStart first) {
   const std::shared_ptr<SessionContext> context(
-      new SessionContext{.config = config,
-                         .accept_new_database = accept_new_database,
-                         .stats = {.started_us = WallUs()}});
+      new SessionContext{.config = config, .first = first, .stats = {.started_us = WallUs()}});
   context->Publish();
   const auto report = [context](MetricsPage* page) {
     const MutexLock lock(&context->mutex);
@@ -76,18 +74,17 @@ Status Session::Run() {
   stats_.state = "starting";
   stats_.waits_for.clear();
   context_->Publish();
-  RETURN_IF_ERROR(RefuseIfInvalid(database_.Connect()));
-  RETURN_IF_ERROR(RefuseIfInvalid(database_.Check()));
+  RETURN_IF_ERROR(NoteWrongSetup(database_.Connect()));
   ASSIGN_OR_RETURN(stream_, postgres::ReplicationStream::Open(database_.Options("")));
   ASSIGN_OR_RETURN(const postgres::SystemIdentity identity, stream_->IdentifySystem());
   RETURN_IF_ERROR(log_.Connect());
 
   // These checks can refuse the start, before anything is written to the server or the log.
-  RETURN_IF_ERROR(RefuseIfInvalid(log_.CheckOnlyDatabase()));
+  RETURN_IF_ERROR(NoteWrongSetup(log_.CheckOnlyDatabase()));
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
-  if (recorded) RETURN_IF_ERROR(RefuseIfInvalid(CheckIdentity(identity, *recorded)));
+  if (recorded) RETURN_IF_ERROR(NoteWrongSetup(CheckIdentity(identity, *recorded)));
   RETURN_IF_ERROR(CheckHistory(identity.flushed));
-  RETURN_IF_ERROR(RefuseIfInvalid(CheckKeys()));
+  RETURN_IF_ERROR(NoteWrongSetup(CheckKeys()));
 
   std::vector<v1::Draft> drafts;
   if (recorded != EncodeIdentity(identity)) {
@@ -100,10 +97,10 @@ Status Session::Run() {
   return Loop();
 }
 
-// Before the first stream, a check that finds a wrong setup ends the agent. kInvalid from other
-// steps is retried: the server also gives it when a table or a slot has just vanished.
-Status Session::RefuseIfInvalid(Status check) {
-  context_->refuses = check.code() == Code::kInvalid && !context_->has_streamed;
+// kInvalid from a check means that the setup is wrong. kInvalid from other steps does not: the
+// server also gives it when a table or a slot has just vanished.
+Status Session::NoteWrongSetup(Status check) {
+  stats_.wrong_setup = check.code() == Code::kInvalid;
   return check;
 }
 
@@ -114,14 +111,14 @@ Status Session::CheckIdentity(const postgres::SystemIdentity& server, const std:
   };
   const postgres::SystemIdentity known = DecodeIdentity(recorded);
   const bool same = text(known) == text(server);
-  if (!same && !context_->accept_new_database) {
+  if (!same && !context_->first.accept_new_database) {
     return {Code::kInvalid,
             "the log holds another database under the name " + source_ + ": " + text(known) +
                 "; this is " + text(server),
             "give this one another postgres.name, or start once with --accept-new-database: the "
             "log then becomes equal to this one, and its history stays"};
   }
-  if (server.timeline < known.timeline && !context_->accept_new_database) {
+  if (server.timeline < known.timeline && !context_->first.accept_new_database) {
     return {Code::kPrecondition,
             "this server is on timeline " + std::to_string(server.timeline) +
                 ", and the log is on " + std::to_string(known.timeline) +
@@ -163,7 +160,7 @@ Status Session::CheckHistory(Lsn flushed) {
 
 // Later, a table without a key only raises an alarm, because the other tables must be captured.
 Status Session::CheckKeys() {
-  if (postgres_.set_replica_identity || context_->has_streamed) return {};
+  if (postgres_.set_replica_identity || !context_->first.may_refuse) return {};
   ASSIGN_OR_RETURN(const Inventory tables, ReadInventory(database_.connection(), postgres_));
   if (tables.without_identity.empty()) return {};
   return {Code::kInvalid,
@@ -212,7 +209,7 @@ Status Session::PrepareServer(const Marker& logged) {
     if (status.code() == Code::kUnavailable) return status;
     SetCanary(status);
   }
-  RETURN_IF_ERROR(RefuseIfInvalid(database_.PreparePublication(/*ours=*/logged.lsn != 0)));
+  RETURN_IF_ERROR(NoteWrongSetup(database_.PreparePublication(/*ours=*/logged.lsn != 0)));
   ASSIGN_OR_RETURN(inventory_, database_.PrepareTables());
   if (!inventory_.unlogged.empty()) {
     spdlog::warn("source={} unlogged tables are not captured: {}", source_,
@@ -226,7 +223,7 @@ Status Session::PrepareSlot(const Marker& logged) {
   // During a reconciliation, or before the first one, the log shows no consistent moment.
   const bool consistent = logged.lsn != 0 && (logged.last || logged.xid != 0);
   const Result<std::optional<SlotState>> found = database_.ReadSlot();
-  RETURN_IF_ERROR(RefuseIfInvalid(found.status()));
+  RETURN_IF_ERROR(NoteWrongSetup(found.status()));
   std::optional<SlotState> slot = *found;
   std::string lost = context_->discontinued ? "the server does not match the end of the log" : "";
   if (slot && !slot->why_lost.empty()) {
@@ -268,8 +265,7 @@ Status Session::CreateSlot() {
 Status Session::StartStream(const LogStanding& standing) {
   writer_.emplace(log_, standing, &context_->wakeup);
   RETURN_IF_ERROR(stream_->Start(postgres_.slot, postgres_.publication));
-  context_->has_streamed = true;
-  context_->accept_new_database = false;  // yet another database must be refused again
+  context_->first = {};
   spdlog::info("source={} streaming from {} log={} position={} packages={}{}", source_,
                capture::FormatLsn(batches_.ended.lsn), log_.log(), standing.position,
                state_.packages.size(), complete_ ? "" : ", after a copy of everything");

@@ -34,7 +34,9 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     add(fills ? Condition::kWalFillsDisk : Condition::kWalKept,
         {std::to_string(s.slot.retained_bytes >> 20)});
   }
-  if (!s.trouble.empty()) add(Condition::kCaptureFails, {s.trouble});
+  if (!s.trouble.empty()) {
+    add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble});
+  }
   if (s.slots_lost > 0) add(Condition::kHistoryGap);
   std::vector<std::string> tables;
   for (const auto& [name, table] : s.not_captured) {

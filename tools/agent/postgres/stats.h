@@ -25,6 +25,7 @@ struct SourceStats {
   std::string state = "starting";  // "starting", "copying", "streaming", "waiting"
   // Why the last attempt ended. Only progress clears it; a new session alone does not.
   std::string trouble;
+  bool wrong_setup = false;  // an operator must correct the cause of `trouble`
 
   // Times are microseconds since 1970 UTC; 0: never.
   int64_t started_us = 0;
