@@ -209,14 +209,14 @@ Digest StoredDigest(std::string_view payload) {
   return Sha256({StoredPayload(std::string(payload))});
 }
 
-Status WriteParts(std::string_view payload, const PutPart& put) {
+std::vector<std::pair<std::string, std::string_view>> PartsOf(std::string_view payload) {
   if (payload.size() <= kPayloadBytesMax) return {};
   const std::string prefix = PartsPrefix(payload);
-  for (size_t part = 0; part * kPartBytes < payload.size(); ++part) {
-    RETURN_IF_ERROR(put(prefix + std::to_string(part),
-                        std::string(payload.substr(part * kPartBytes, kPartBytes))));
+  std::vector<std::pair<std::string, std::string_view>> parts;
+  for (size_t at = 0; at < payload.size(); at += kPartBytes) {
+    parts.emplace_back(prefix + std::to_string(at / kPartBytes), payload.substr(at, kPartBytes));
   }
-  return {};
+  return parts;
 }
 
 bool IsReference(std::string_view stored) { return stored.starts_with(kPayloadPartPrefix); }

@@ -65,10 +65,9 @@ std::string StoredPayload(std::string payload);
 // The SHA-256 of StoredPayload. The log's index has it, so rows can be compared by it.
 Digest StoredDigest(std::string_view payload);
 
-// Calls `put` for each part, in order. The parts must be in the log before the reference. A payload
-// that fits into a record has no parts.
-using PutPart = std::function<Status(const std::string& item, std::string part)>;
-Status WriteParts(std::string_view payload, const PutPart& put);
+// Returns the item and the bytes of each part; the bytes point into `payload`. The parts must be in
+// the log before the reference. A payload that fits into a record has no parts.
+std::vector<std::pair<std::string, std::string_view>> PartsOf(std::string_view payload);
 
 bool IsReference(std::string_view stored);
 // The payload that consists of these parts. kCorrupt when they are not the right ones.

@@ -263,6 +263,17 @@ TEST_F(CapturerTest, ARowThatIsTooLargeForARecordComesInParts) {
   check();
 }
 
+TEST_F(CapturerTest, PartsBetweenTransactionsRepeatTheLastMarker) {
+  Transaction(1'000, {pg::Insert(kPaket, {"1", "a", "5"})});
+  Transaction(2'000, {});
+  const std::string wide(kPayloadBytesMax + 1, 'x');
+  ASSERT_TRUE(batches_->AddChange(PutDraft(kPreDataItem, wide)).ok());
+  ASSERT_TRUE(batches_->Flush().ok());
+  EXPECT_GT(host_.batches.size(), 2u);
+  for (const Batch& batch : host_.batches) EXPECT_EQ(batch.marker, host_.batches[0].marker);
+  EXPECT_TRUE(*host_.CurrentPayload(kNoPackage, kPreDataItem) == wide);
+}
+
 TEST_F(CapturerTest, AChangeThatMakesNoSenseCostsItsTableAReconciliation) {
   Transaction(1'000, {pg::Insert(kPaket, {"1", "too few"}),
                       pg::Insert(kPaket, {{}, "its key is NULL", "1"}),

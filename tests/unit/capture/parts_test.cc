@@ -15,12 +15,10 @@ class PartsTest : public ::testing::Test {
  protected:
   // What a log would hold for this payload.
   std::string Store(const std::string& payload) {
-    const Status written = WriteParts(payload, [this](const std::string& item, std::string part) {
+    for (const auto& [item, part] : PartsOf(payload)) {
       EXPECT_LE(part.size(), kPartBytes);
-      parts_[item] = std::move(part);
-      return Status::Ok();
-    });
-    EXPECT_TRUE(written.ok());
+      parts_[item] = part;
+    }
     EXPECT_EQ(StoredDigest(payload), Sha256({StoredPayload(payload)}));
     return StoredPayload(payload);
   }

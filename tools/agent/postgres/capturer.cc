@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "replicator/schema/limits.h"
 #include "tools/capture/row.h"
 #include "tools/client/follower.h"
 #include "tools/restore/sql.h"
@@ -81,33 +80,43 @@ v1::Draft MarkerDraft(const std::string& source, const Marker& marker) {
 }
 
 void BatchWriter::Add(v1::Draft draft) {
+  // A payload in parts counts with its whole size. So it fills the batch, and the next change finds
+  // the whole payload in the log.
   open.bytes += draft.payload().size() + draft.item().size();
+  draft.set_payload(capture::StoredPayload(std::move(*draft.mutable_payload())));
   open.drafts.push_back(std::move(draft));
 }
 
 Status BatchWriter::AddParts(std::string_view payload) {
-  if (payload.size() <= kPayloadBytesMax) return {};
-  const auto add = [this](const std::string& item, std::string part) {
+  for (const auto& [item, bytes] : capture::PartsOf(payload)) {
     RETURN_IF_ERROR(MakeRoom());
-    Add(PutDraft(item, std::move(part)));
-    return Status::Ok();
-  };
-  RETURN_IF_ERROR(capture::WriteParts(payload, add));
-  // The batch counts as full, so that the next change finds the whole payload in the log.
-  open.bytes = std::max<size_t>(open.bytes, config_.transaction_bytes_max);
+    Add(PutDraft(item, std::string(bytes)));
+  }
   return {};
 }
 
 Status BatchWriter::AddChange(v1::Draft draft) {
   RETURN_IF_ERROR(MakeRoom());
   RETURN_IF_ERROR(AddParts(draft.payload()));
-  draft.set_payload(capture::StoredPayload(std::move(*draft.mutable_payload())));
   Add(std::move(draft));
   ++open.marker.changes;
   return {};
 }
 
+Status BatchWriter::MakeRoom() {
+  // One place stays free for the marker.
+  const bool full = open.drafts.size() + 1 >= config_.transaction_records_max ||
+                    open.bytes >= config_.transaction_bytes_max;
+  return full ? Flush() : Status::Ok();
+}
+
+Status BatchWriter::Flush() {
+  if (open.drafts.empty()) return {};
+  return in_transaction ? End(false) : EndAside();
+}
+
 Status BatchWriter::End(bool last) {
+  in_transaction = !last;
   open.marker.last = last;
   ended = open.marker;
   ++open.marker.part;
@@ -128,7 +137,7 @@ Status Capturer::Handle(const postgres::PgMessage& message) {
     return {};
   }
   if (std::holds_alternative<postgres::OtherMessage>(message)) return {};
-  if (!in_transaction_) return {Code::kCorrupt, "a change is outside of a transaction"};
+  if (!batches_->in_transaction) return {Code::kCorrupt, "a change is outside of a transaction"};
   if (const auto* commit = std::get_if<postgres::CommitMessage>(&message)) return OnCommit(*commit);
   // If a batch ends in the middle of this change, its marker does not count the change. So a
   // session that resumes there makes the whole change again.
@@ -148,8 +157,8 @@ Status Capturer::VerifyResent() const {
 }
 
 Status Capturer::OnBegin(const postgres::BeginMessage& begin) {
-  if (in_transaction_) return {Code::kCorrupt, "a transaction begins inside another"};
-  in_transaction_ = true;
+  if (batches_->in_transaction) return {Code::kCorrupt, "a transaction begins inside another"};
+  batches_->in_transaction = true;
   changes_ = skip_changes_ = 0;
   // A transaction's end LSN is known only at its commit, so compare where its commit record begins.
   // That gives the same order. The marker of a part also holds this begin LSN.
@@ -165,7 +174,7 @@ Status Capturer::OnBegin(const postgres::BeginMessage& begin) {
 }
 
 Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
-  in_transaction_ = false;
+  batches_->in_transaction = false;
   handled_ = current_.lsn = commit.end_lsn;
   const Marker& logged = batches_->ended;
   if (logged.last && logged.xid == current_.xid && logged.lsn == current_.lsn) {
@@ -382,7 +391,7 @@ Status Capturer::MoveDescendants(const std::string& from) {
 Status Capturer::Truncate(const TableName& table) {
   const std::string prefix = RowPrefix(table);
   const auto of_table = [&](const v1::Draft& draft) { return draft.item().starts_with(prefix); };
-  if (std::ranges::any_of(batches_->open.drafts, of_table)) RETURN_IF_ERROR(batches_->End(false));
+  if (std::ranges::any_of(batches_->open.drafts, of_table)) RETURN_IF_ERROR(batches_->Flush());
   state_->keyless.erase(table);
   return host_->List({.item_prefix = prefix}, [this](const restore::Version& version) {
     RETURN_IF_ERROR(batches_->MakeRoom());
@@ -396,7 +405,7 @@ void Capturer::WriteRow(const std::string& item, std::string payload,
   state_->packages.Set(item, place.package);
   state_->wide.Put(item, payload);
   if (touches_ != nullptr) touches_->Row(item, current_.lsn);
-  batches_->Add(PutDraft(item, capture::StoredPayload(std::move(payload)), place));
+  batches_->Add(PutDraft(item, std::move(payload), place));
   ++counts_->rows;
 }
 

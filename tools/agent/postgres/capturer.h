@@ -66,19 +66,19 @@ class BatchWriter {
 
   Batch open;    // is being built; its marker describes the current transaction
   Marker ended;  // the marker of the last batch
+  // The caller sets this when a transaction begins. While it is false, records belong to none.
+  bool in_transaction = false;
 
-  // Adds a draft, even if the batch is full.
+  // Adds a draft, even if the batch is full. Call AddParts first if the payload may be too large.
   void Add(v1::Draft draft);
-  // One place stays free for the marker.
-  bool Full() const {
-    return open.drafts.size() + 1 >= config_.transaction_records_max ||
-           open.bytes >= config_.transaction_bytes_max;
-  }
-  Status MakeRoom() { return Full() ? End(false) : Status::Ok(); }
   // Adds the parts of a payload that is too large for one record. They may take several batches.
   Status AddParts(std::string_view payload);
-  // Makes room, adds a draft of any size, and counts it in the marker. Reconciliations use this.
+  // Makes room, adds a draft of any size, and counts it in the marker.
   Status AddChange(v1::Draft draft);
+  // Emits the batch if it is full.
+  Status MakeRoom();
+  // Emits the batch if it has records. A transaction stays open.
+  Status Flush();
   // Emits the batch as a part of its transaction. The `last` part may hold only the marker.
   Status End(bool last);
   // Emits records that belong to no transaction. The batch repeats the last marker.
@@ -118,7 +118,6 @@ class Capturer {
 
   // The caller handles keepalives itself.
   Status Handle(const postgres::PgMessage& message);
-  bool in_transaction() const { return in_transaction_; }
   // All transactions up to this LSN were handled, also those without captured changes.
   Lsn handled() const { return handled_; }
 
@@ -166,7 +165,6 @@ class Capturer {
 
   // The current transaction. Until its commit, its marker's LSN is where the commit record begins.
   Marker& current_ = batches_->open.marker;
-  bool in_transaction_ = false;
   bool skipping_ = false;
   uint64_t changes_ = 0;       // that the server has sent
   uint64_t skip_changes_ = 0;  // that the log has already

@@ -22,7 +22,7 @@ Status Session::Loop() {
   while (!stop_.stop_requested()) {
     RETURN_IF_ERROR(writer_->progress().status);
     RETURN_IF_ERROR(Feedback(false));
-    if (!capturer_.in_transaction()) RETURN_IF_ERROR(Boundary());
+    if (!batches_.in_transaction) RETURN_IF_ERROR(Boundary());
     RETURN_IF_ERROR(Next());
   }
   // Wait for the batches in flight. The server later sends again what was not confirmed.
@@ -106,7 +106,7 @@ Status Session::Next() {
 
 Status Session::OnMessage(postgres::PgMessage message) {
   if (const auto* keepalive = std::get_if<postgres::KeepaliveMessage>(&message)) {
-    if (!capturer_.in_transaction()) covered_ = std::max(covered_, keepalive->end);
+    if (!batches_.in_transaction) covered_ = std::max(covered_, keepalive->end);
     reply_wanted_ = reply_wanted_ || keepalive->reply_wanted;
     return Status::Ok();
   }

@@ -94,8 +94,6 @@ class Session : private CaptureHost {
   Status Tick();
   Status WaitIdle();
   bool Idle() const { return writer_->progress().waiting == 0; }  // everything is acknowledged
-  // Emits the agent's own records, if `batches_` has any. The boundary does not move.
-  Status EmitAside() { return batches_.open.drafts.empty() ? Status::Ok() : batches_.EndAside(); }
 
   // CaptureHost
   Status Emit(Batch batch) override;

@@ -7,7 +7,6 @@
 #include "node/service/clock.h"
 #include "replicator/schema/limits.h"
 #include "tools/agent/postgres/session.h"
-#include "tools/capture/row.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -130,7 +129,7 @@ Status Session::Sequences() {
   refused_sequences_ = std::move(listed->refused);
   std::erase_if(refused_sequences_,
                 [this](const auto& entry) { return !Captures(postgres_, entry.second); });
-  return EmitAside();
+  return batches_.Flush();
 }
 
 // Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
@@ -143,7 +142,7 @@ Status Session::CheckSchema() {
   if (const size_t tables = batches_.open.drafts.size(); tables > 0) {
     spdlog::info("source={} the schema changed: {} tables are reconciled", source_, tables);
   }
-  return EmitAside();
+  return batches_.Flush();
 }
 
 // Lists the tables in which the log differs from `inventory_`, with their recorded shape if any.
@@ -173,16 +172,10 @@ Status Session::TakeSchema() {
   // Mark changed tables as pending before their SQL reaches the log.
   RETURN_IF_ERROR(CheckSchema());
   // The parts of a very large schema come first, so that both its halves appear in one batch.
-  const auto add_part = [this](const std::string& item, std::string part) {
-    batches_.Add(PutDraft(item, std::move(part)));
-    return EmitAside();
-  };
-  for (v1::Draft& draft : drafts) {
-    RETURN_IF_ERROR(capture::WriteParts(draft.payload(), add_part));
-    draft.set_payload(capture::StoredPayload(draft.payload()));
-  }
+  for (const v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddParts(draft.payload()));
+  RETURN_IF_ERROR(batches_.Flush());
   for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
-  return EmitAside();
+  return batches_.Flush();
 }
 
 // Returns records for the parts of a dump that the log does not have yet.
@@ -213,11 +206,8 @@ Status Session::LargeObjects() {
                        "SELECT oid FROM pg_catalog.pg_largeobject_metadata ORDER BY oid"));
   refused_objects_.clear();
   for (const auto& row : objects) RETURN_IF_ERROR(OneLargeObject(Text(row[0]), &known));
-  for (const auto& [item, digest] : known) {
-    batches_.Add(DeleteDraft(item));
-    if (batches_.Full()) RETURN_IF_ERROR(EmitAside());
-  }
-  return EmitAside();
+  for (const auto& [item, digest] : known) RETURN_IF_ERROR(batches_.AddChange(DeleteDraft(item)));
+  return batches_.Flush();
 }
 
 // Removes the object's parts from `known`. Parts that remain in the end were deleted.
@@ -242,8 +232,8 @@ Status Session::OneLargeObject(const std::string& oid, std::map<std::string, Dig
     if (bytes->empty() && part > 0) return {};
     const std::string item = LargeObjectItem(number, part);
     const auto before = known->extract(item);
-    if (!before || before.mapped() != Sha256({*bytes})) batches_.Add(PutDraft(item, *bytes));
-    if (batches_.Full()) RETURN_IF_ERROR(EmitAside());
+    const bool changed = !before || before.mapped() != Sha256({*bytes});
+    if (changed) RETURN_IF_ERROR(batches_.AddChange(PutDraft(item, *bytes)));
     if (bytes->size() < kPartBytes) return {};
   }
 }

@@ -188,6 +188,7 @@ Status Session::CopyTick() {
 Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables) {
   const auto begun = Clock::now();
   const Lsn snapshot_lsn = snapshot_->slot->consistent_point;
+  batches_.in_transaction = true;
   // The log may be past the snapshot; its boundary never goes back.
   batches_.open.marker = {.lsn = std::max(snapshot_lsn, batches_.ended.lsn),
                           .committed_us = WallUs()};
