@@ -51,13 +51,15 @@ inline constexpr std::string_view kCapturedSettings =
     " SEARCH_PATH TIMEZONE DATESTYLE INTERVALSTYLE BYTEA_OUTPUT EXTRA_FLOAT_DIGITS"
     " DEFAULT_TEXT_SEARCH_CONFIG LC_MONETARY LC_NUMERIC LC_TIME ";
 
-// Runs pg_dump, which must be at least as new as the server, and returns the SQL of `section`:
-// "pre-data" or "post-data". Leaves out publications, subscriptions, tablespaces and psql commands.
-// "pre-data" begins with the roles that it needs and with kCapturedSettings, in which the database
-// is called "current". The same database always gives the same text. `without` lists tables to
-// leave out, each as "schema"."table" with the quotes.
-Result<std::string> DumpSchema(const std::string& dsn, const std::string& section,
-                               const std::string& snapshot,
-                               const std::vector<std::string>& without);
+struct SchemaTexts {
+  // The SQL that comes before the rows. It begins with the roles that it needs and with
+  // kCapturedSettings, in which the database is called "current".
+  std::string pre_data;
+  std::string post_data;  // the SQL that comes after the rows
+};
+// Runs pg_dump, which must be at least as new as the server. An empty `snapshot` means a new one.
+// Leaves out publications, subscriptions, tablespaces, psql commands, and the tables that this role
+// may not read. The same database always gives the same texts.
+Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot);
 
 }  // namespace kembar::postgres

@@ -13,10 +13,8 @@ namespace {
 // Adds the DSN to the arguments of pg_dump. The password goes into the environment, because
 // everybody can read a command line.
 Status AddDsn(const std::string& dsn, Program* program) {
-  char* error = nullptr;
   const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> options(
-      PQconninfoParse(dsn.c_str(), &error), PQconninfoFree);
-  PQfreemem(error);  // it may quote the password
+      PQconninfoParse(dsn.c_str(), /*errmsg=*/nullptr), PQconninfoFree);
   if (options == nullptr) return Status(Code::kInvalid, "the DSN is not well-formed");
   std::string safe = "--dbname=connect_timeout=10";  // later options override this
   for (const PQconninfoOption* o = options.get(); o->keyword != nullptr; ++o) {
@@ -75,8 +73,7 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
 // Dumps what pg_dump leaves out, in the format of pg_dump: the roles that own objects or have
 // rights in the database, with their groups and members but without passwords; and the settings
 // that applications need.
-Result<std::string> DumpRolesAndSettings(const std::string& dsn) {
-  ASSIGN_OR_RETURN(const auto connection, Connection::Open({.dsn = dsn}));
+Result<std::string> DumpRolesAndSettings(Connection* connection) {
   ASSIGN_OR_RETURN(
       const Rows rows,
       connection->Query(
@@ -110,17 +107,8 @@ Result<std::string> DumpRolesAndSettings(const std::string& dsn) {
   return text;
 }
 
-}  // namespace
-
-Result<std::string> DumpSchema(const std::string& dsn, const std::string& section,
-                               const std::string& snapshot,
-                               const std::vector<std::string>& without) {
-  Program dump{.words = {"pg_dump", "--schema-only", "--section=" + section, "--no-publications",
-                         "--no-subscriptions", "--no-tablespaces", "--encoding=UTF8",
-                         "--no-password", "--lock-wait-timeout=1000", "--snapshot=" + snapshot},
-               .environment = {"LC_ALL=C"}};  // we match its English messages
-  RETURN_IF_ERROR(AddDsn(dsn, &dump));
-  for (const std::string& table : without) dump.words.push_back("--exclude-table=" + table);
+Result<std::string> DumpSection(Program dump, const std::string& section) {
+  dump.words.push_back("--section=" + section);
   const Result<ProgramEnd> end = RunProgram(dump);
   if (end.status().code() == Code::kNotFound) {
     return end.status().WithHint(
@@ -128,9 +116,39 @@ Result<std::string> DumpSchema(const std::string& dsn, const std::string& sectio
   }
   RETURN_IF_ERROR(end.status());
   if (!end->failure.empty()) return DumpFailure(section, *end);
-  if (section != "pre-data") return Tidy(end->output);
-  ASSIGN_OR_RETURN(const std::string before, DumpRolesAndSettings(dsn));
-  return before + Tidy(end->output);
+  return Tidy(end->output);
+}
+
+}  // namespace
+
+// Both sections come from one snapshot. Otherwise one could have a constraint on a table that the
+// other lacks, and a restore would fail.
+Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
+  ASSIGN_OR_RETURN(const auto connection, Connection::Open({dsn, "kembar-agent schema"}));
+  if (snapshot.empty()) {
+    RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+    ASSIGN_OR_RETURN(const Value exported, connection->QueryValue("SELECT pg_export_snapshot()"));
+    snapshot = Text(exported);
+  }
+  Program dump{.words = {"pg_dump", "--schema-only", "--no-publications", "--no-subscriptions",
+                         "--no-tablespaces", "--encoding=UTF8", "--no-password",
+                         "--lock-wait-timeout=1000", "--snapshot=" + snapshot},
+               .environment = {"LC_ALL=C"}};  // we match its English messages
+  RETURN_IF_ERROR(AddDsn(dsn, &dump));
+  // pg_dump gives up at the first table that it may not lock.
+  ASSIGN_OR_RETURN(
+      const Rows closed,
+      connection->Query(
+          "SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+          " WHERE relkind IN ('r', 'p') AND nspname !~ '^pg_' AND NOT"
+          " (has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT'))"));
+  for (const auto& row : closed) {
+    dump.words.push_back("--exclude-table=" + QuoteTable({Text(row[0]), Text(row[1])}));
+  }
+  ASSIGN_OR_RETURN(const std::string roles, DumpRolesAndSettings(connection.get()));
+  ASSIGN_OR_RETURN(const std::string pre_data, DumpSection(dump, "pre-data"));
+  ASSIGN_OR_RETURN(const std::string post_data, DumpSection(dump, "post-data"));
+  return SchemaTexts{roles + pre_data, post_data};
 }
 
 }  // namespace kembar::postgres

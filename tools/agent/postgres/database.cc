@@ -38,34 +38,6 @@ std::string WhyRefused(const postgres::TableInfo& table) {
   return identified ? "" : kNoIdentity;
 }
 
-// Dumps both parts from one snapshot. Otherwise one part could have a constraint on a table that
-// the other part lacks, and a restore would fail.
-Result<SchemaTexts> DumpTexts(const std::string& dsn, std::string snapshot) {
-  ASSIGN_OR_RETURN(
-      const std::unique_ptr<postgres::Connection> own,
-      postgres::Connection::Open({.dsn = dsn, .application_name = "kembar-agent schema"}));
-  if (snapshot.empty()) {
-    RETURN_IF_ERROR(own->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
-    ASSIGN_OR_RETURN(const Rows rows, own->Query("SELECT pg_catalog.pg_export_snapshot()"));
-    snapshot = Text(rows.at(0).at(0));
-  }
-  // pg_dump gives up at the first table that it may not lock.
-  ASSIGN_OR_RETURN(const Rows closed,
-                   own->Query("SELECT n.nspname, c.relname FROM pg_catalog.pg_class c "
-                              "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
-                              "WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^pg_' AND NOT ("
-                              "pg_catalog.has_schema_privilege(n.oid, 'USAGE') AND "
-                              "pg_catalog.has_table_privilege(c.oid, 'SELECT'))"));
-  std::vector<std::string> without;
-  for (const std::vector<Value>& row : closed) {
-    without.push_back(QuoteTable({Text(row[0]), Text(row[1])}));
-  }
-  SchemaTexts texts;
-  ASSIGN_OR_RETURN(texts.pre_data, postgres::DumpSchema(dsn, "pre-data", snapshot, without));
-  ASSIGN_OR_RETURN(texts.post_data, postgres::DumpSchema(dsn, "post-data", snapshot, without));
-  return texts;
-}
-
 }  // namespace
 
 std::string NamesText(const std::vector<TableName>& tables) {
@@ -310,7 +282,7 @@ Result<std::string> Database::OpenTransactions() {
 }
 
 SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot) {
-  return std::async(std::launch::async, DumpTexts, dsn, snapshot);
+  return std::async(std::launch::async, postgres::DumpSchema, dsn, snapshot);
 }
 
 }  // namespace kembar::agent

@@ -97,15 +97,10 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
 // "a.b, a.c and 3 more": for messages.
 std::string NamesText(const std::vector<TableName>& tables);
 
-struct SchemaTexts {
-  std::string pre_data;
-  std::string post_data;
-};
-
 // The SQL of the schema. pg_dump runs on its own thread, because it may wait for a lock, and the
 // stream must continue meanwhile: the commit that holds the lock may be waiting for the stream. The
 // destructor of the last copy of a SchemaDump waits for the thread.
-using SchemaDump = std::shared_future<Result<SchemaTexts>>;
+using SchemaDump = std::shared_future<Result<postgres::SchemaTexts>>;
 // If `snapshot` is empty, a new snapshot is taken.
 SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot);
 inline bool IsDone(const SchemaDump& dump) {

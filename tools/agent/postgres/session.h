@@ -126,7 +126,7 @@ class Session : private CaptureHost {
   Status CheckSchema();
   std::vector<TableShape> Changed() const;
   Status TakeSchema();
-  std::vector<v1::Draft> NewSchema(const Result<SchemaTexts>& dump);
+  std::vector<v1::Draft> NewSchema(const Result<postgres::SchemaTexts>& dump);
   Status LargeObjects();
   Status OneLargeObject(const std::string& oid, std::map<std::string, Digest>* known);
 

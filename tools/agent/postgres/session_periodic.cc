@@ -179,7 +179,7 @@ Status Session::TakeSchema() {
 }
 
 // Returns records for the parts of a dump that the log does not have yet.
-std::vector<v1::Draft> Session::NewSchema(const Result<SchemaTexts>& dump) {
+std::vector<v1::Draft> Session::NewSchema(const Result<postgres::SchemaTexts>& dump) {
   std::vector<v1::Draft> drafts;
   if (!dump.ok()) return drafts;
   const auto take = [&drafts](const char* item, const std::string& now, std::string* before) {
