@@ -18,7 +18,7 @@ void Follower::Start() {
 
 void Follower::Stop() {
   thread_.Stop();
-  remover_.Stop();
+  if (removing_.valid()) removing_.wait();
 }
 
 Status Follower::status(const std::string& log) const {
@@ -35,7 +35,7 @@ void Follower::Run() {
     if (status(log).ToString() == why.ToString()) return;
     spdlog::error("follow_failed log={} error=\"{}\"", log, why.ToString());
   };
-  if (const Status removed = FinishRemovals(); !removed.ok()) fail("-", removed);
+  if (const Status removed = BeginRemovals(); !removed.ok()) fail("-", removed);
   for (const std::string& log : engine_->LogsSince(&seen_)) due_.try_emplace(log, false);
   if (MonoMs() >= compare_at_ms_) {
     compare_at_ms_ = MonoMs() + options_.compare_ms;
@@ -56,30 +56,29 @@ void Follower::Run() {
 }
 
 // This thread gives no more records of removed logs to the folds: the engine does not list these
-// logs, and they cannot be created again yet.
-Status Follower::FinishRemovals() {
+// logs, and they cannot be created again yet. Returns the error of the last attempt.
+Status Follower::BeginRemovals() {
+  // This must come before the list is read. A list that is older than the end of the last attempt
+  // could name a log that has been created again since.
+  if (removing_.valid() &&
+      removing_.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
+    removal_ = removing_.get();
+  }
   ASSIGN_OR_RETURN(const std::vector<std::string> removed, engine_->store()->Removed());
   if (removed.empty()) return {};
   for (const std::string& log : removed) due_.erase(log);
-  const MutexLock lock(&mutex_);
-  if (removing_) return removal_;
-  removing_ = true;
-  remover_.Run([this, removed] {
-    Status status;
-    for (const std::string& log : removed) {
-      if (status.ok()) status = FinishRemoval(log);
-    }
-    const MutexLock done(&mutex_);
-    removal_ = std::move(status);
-    removing_ = false;
-  });
+  if (!removing_.valid()) {
+    removing_ = std::async(std::launch::async, &Follower::FinishRemovals, this, removed);
+  }
   return removal_;
 }
 
-Status Follower::FinishRemoval(const std::string& log) {
-  for (Fold* fold : folds_) RETURN_IF_ERROR(fold->Forget(log));
-  RETURN_IF_ERROR(engine_->store()->FinishRemoval(log));
-  spdlog::info("log_removed log={}", log);
+Status Follower::FinishRemovals(const std::vector<std::string>& logs) {
+  for (const std::string& log : logs) {
+    for (Fold* fold : folds_) RETURN_IF_ERROR(fold->Forget(log));
+    RETURN_IF_ERROR(engine_->store()->FinishRemoval(log));
+    spdlog::info("log_removed log={}", log);
+  }
   return {};
 }
 

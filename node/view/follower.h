@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <future>
 #include <map>
 #include <string>
 #include <utility>
@@ -46,8 +47,8 @@ class Follower {
 
  private:
   void Run();
-  Status FinishRemovals();
-  Status FinishRemoval(const std::string& log);
+  Status BeginRemovals();
+  Status FinishRemovals(const std::vector<std::string>& logs);
   Result<bool> Turn(const std::string& log, bool compare);
   Result<uint64_t> PlaceOf(Fold* fold, const std::string& log, uint64_t commit, bool compare);
   Result<std::vector<SharedBatch>> Read(const std::string& log, uint64_t from,
@@ -60,12 +61,11 @@ class Follower {
   std::map<std::string, bool> due_;  // logs for the next turn; true: their roots are compared, too
   uint64_t seen_ = 0;                // of Engine::LogsSince
   int64_t compare_at_ms_ = 0;        // monotonic
+  std::future<Status> removing_;  // FinishRemovals runs on its own thread, because it may take long
+  Status removal_;                // its last result
 
   mutable Mutex mutex_;
   std::map<std::string, Status> failed_ GUARDED_BY(mutex_);  // by log
-  bool removing_ GUARDED_BY(mutex_) = false;
-  Status removal_ GUARDED_BY(mutex_);     // why the last one failed
-  Workers remover_{"kembar-remover", 1};  // it may take long to free the space of a log
   EventLoop thread_{"kembar-follower"};
 };
 

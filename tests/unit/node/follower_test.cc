@@ -5,6 +5,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <poll.h>
 
 #include <string>
 #include <vector>
@@ -165,6 +166,48 @@ TEST_F(FollowerTest, ARemovedLogIsForgottenBeforeItMayBeginAgain) {
   EXPECT_TRUE(WaitUntil([&] { return node_.store.Removed()->empty(); }));
   EXPECT_EQ(fold.text(), "forgot tebo");
   EXPECT_TRUE(node_.Order("tebo", create).status.ok());
+}
+
+// A removal ends just after the follower has read the list of removed logs.
+struct StoreWithLateList final : MemoryStore {
+  StoreWithLateList() : MemoryStore("uuid-tebo") {}
+
+  Status FinishRemoval(const std::string& log) override {
+    ++removals;
+    WaitUntil([this] { return lists > 0; });
+    return MemoryStore::FinishRemoval(log);
+  }
+  Result<std::vector<std::string>> Removed() const override {
+    Result<std::vector<std::string>> list = MemoryStore::Removed();
+    if (removals > 0 && ++lists == 1) {
+      WaitUntil([this] { return MemoryStore::Removed()->empty(); });
+      ::poll(nullptr, 0, 20);  // the thread that has removed the log ends meanwhile
+    }
+    return list;
+  }
+
+  std::atomic<int> removals = 0;
+  mutable std::atomic<int> lists = 0;  // read since the first removal began
+};
+
+// A second removal would destroy a log that has been created again under that name.
+TEST(Follower, RemovesALogOnlyOnce) {
+  StoreWithLateList store;
+  TestNode node("tebo", nullptr);
+  const EngineOptions options{.node = "tebo",
+                              .address = "tebo:1",
+                              .accept_log = [](const auto&, const auto&) { return false; }};
+  node.engine = std::make_unique<Engine>(options, &store, [](auto...) {});
+  ASSERT_TRUE(node.engine->Start().ok());
+  CreateLog create{.state = MakeControl({"tebo"}, Mode::kMaxPerformance)};
+  create.state.config.sync_mirrors = 0;
+  ASSERT_TRUE(node.Order("tebo", create).status.ok());
+  ASSERT_TRUE(node.Remove("tebo").ok());
+  Follower follower(node.engine.get(), {}, {.turn_ms = 1});
+  follower.Start();
+  EXPECT_TRUE(WaitUntil([&store] { return store.lists >= 10; }));
+  follower.Stop();
+  EXPECT_EQ(store.removals.load(), 1);
 }
 
 }  // namespace
