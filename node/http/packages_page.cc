@@ -138,7 +138,7 @@ Status WritePackage(const PackageReader& packages, HtmlPage* page) {
   const Severity severity = SeverityOfState(package.state);
   const std::string title = package.title.empty() ? name : package.title;
   page->Begin(severity, title, page->Say("as of {}", {page->Now()}));
-  page->Link("", {{"log", log}}, log);
+  page->Link("./", {{"log", log}}, log);
   const std::string changed = MomentText(package.last_time_us, 0, page->language);
   page->Verdict(severity, SiteName(page->Say(NameOf(package.state))), StateSentence(package, *page),
                 {page->Say("{} rows of the database are stored.", {page->Number(package.items)}) +

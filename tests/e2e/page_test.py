@@ -116,6 +116,8 @@ class PageTest(ClusterTest):
         self.check_old_page()
         self.look("safe-english", jambi, "/?lang=en", "ok", "Safe", "is stored in Tebo and in Jambi")
         self.look("package", tebo, self.package_page(cluster, package), None, "Lengkap")
+        back = self.browser.ask("document.querySelector('main a').href")
+        self.assertEqual(back, f"{tebo.http}/?log={cluster.log}&lang=id")
 
         self.lose_document(cluster, package)
         wait_for("the package to be incomplete", lambda: "1 paket tidak lengkap" in tebo.get("/")[1])
