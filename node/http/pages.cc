@@ -55,12 +55,12 @@ bool TakesRecords(const ReplicaStatus& status) {
 // A mirror that hears its primary and is at most `?max_lag=` seconds behind.
 HttpAnswer MirrorPage(const NodeSnapshot& snapshot, const HttpQuery& query) {
   const std::string text = Parameter(query, "max_lag");
-  int64_t max_lag_s = text.empty() ? INT32_MAX : -1;  // a value that is not a number gives 503
+  int32_t max_lag_s = text.empty() ? INT32_MAX : -1;  // stays -1 if the text is not a number
   std::from_chars(text.data(), text.data() + text.size(), max_lag_s);
   return AskLog(snapshot, query, [max_lag_s](const ReplicaStatus& status) {
     const int64_t lag_ms = MirrorLagMs(status);
     return status.role == Role::kMirror && status.state != LogState::kNoPrimary && lag_ms >= 0 &&
-           lag_ms <= max_lag_s * 1'000;
+           lag_ms <= int64_t{max_lag_s} * 1'000;
   });
 }
 

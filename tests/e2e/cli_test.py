@@ -187,6 +187,7 @@ class Shapes(ClusterTest):
         self.assertEqual(codes("/primary?log=tebo"), [200, 503])
         self.assertEqual(codes("/primary?log=absent"), [503, 503])
         self.assertEqual(codes("/mirror?log=tebo&max_lag=10"), [503, 200])
+        self.assertEqual(codes(f"/mirror?log=tebo&max_lag={2**62}"), [503, 503])
         self.assertEqual(json.loads(cluster["jambi"].get("/mirror")[1])["role"], "mirror")
         for node in cluster:
             self.assertEqual(node.get("/healthz")[0], 200)
