@@ -160,7 +160,7 @@ class AdminService final : public v1::Admin::Service {
     return grpc::Status::OK;
   }
 
-  grpc::Status CreateLog(ServerContext* call, const v1::CreateLogRequest* request,
+  grpc::Status CreateLog(ServerContext* call, const v1::ConfigRequest* request,
                          v1::OrderResponse* response) override {
     const std::string& log = request->log();
     const auto create = [&]() -> kembar::Status {
@@ -239,7 +239,7 @@ class AdminService final : public v1::Admin::Service {
     });
   }
 
-  grpc::Status ChangeConfig(ServerContext* call, const v1::ChangeConfigRequest* request,
+  grpc::Status ChangeConfig(ServerContext* call, const v1::ConfigRequest* request,
                             v1::OrderResponse* response) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       kembar::ChangeConfig order{.actor = gate_.Actor(*call, request->actor()),

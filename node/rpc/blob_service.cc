@@ -9,14 +9,12 @@
 namespace kembar {
 namespace {
 
-template <class Digests>
-Result<std::vector<Digest>> ReadDigests(const Digests& in) {
-  if (in.size() > kDigestsMax) {
+Result<std::vector<Digest>> ReadDigests(const v1::ChunksRequest& in) {
+  if (in.digests_size() > kDigestsMax) {
     return Status(Code::kInvalid, "digests: more than " + std::to_string(kDigestsMax));
   }
   std::vector<Digest> digests;
-  digests.reserve(static_cast<size_t>(in.size()));
-  for (const std::string& digest : in) {
+  for (const std::string& digest : in.digests()) {
     if (digest.size() != sizeof(Digest)) {
       return Status(Code::kInvalid, "digests: one is not 32 bytes long");
     }
@@ -26,16 +24,16 @@ Result<std::vector<Digest>> ReadDigests(const Digests& in) {
 }
 
 struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
-  using EnsureCall = WaitingCall<BlobService, v1::EnsureRequest, v1::EnsureResponse>;
+  using EnsureCall = WaitingCall<BlobService, v1::ChunksRequest, v1::EnsureResponse>;
 
   explicit BlobService(ServiceParts parts_in) : parts(std::move(parts_in)) {
     parts.server->Serve<EnsureCall>(this, &BlobService::RequestEnsure, &BlobService::OnEnsure);
   }
 
-  grpc::Status Missing(grpc::ServerContext* call, const v1::MissingRequest* request,
+  grpc::Status Missing(grpc::ServerContext* call, const v1::ChunksRequest* request,
                        v1::MissingResponse* response) override {
     return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
-      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(*request));
       RETURN_IF_ERROR(parts.blobs->Renew(log, digests));
       ASSIGN_OR_RETURN(const std::vector<Digest> missing, parts.blobs->Missing(log, digests));
       for (const Digest& digest : missing) response->add_digests(std::string(AsBytes(digest)));
@@ -56,11 +54,11 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     });
   }
 
-  grpc::Status Get(grpc::ServerContext* call, const v1::GetRequest* request,
+  grpc::Status Get(grpc::ServerContext* call, const v1::ChunksRequest* request,
                    grpc::ServerWriter<v1::GetResponse>* writer) override {
     return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const auto slot, parts.gate->EnterStream(*call));
-      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(*request));
       for (const Digest& digest : digests) {
         v1::GetResponse response;
         ASSIGN_OR_RETURN(*response.mutable_chunk(), parts.blobs->Get(log, digest));
@@ -73,7 +71,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
   Status OnEnsure(const std::shared_ptr<EnsureCall>& call) {
     ASSIGN_OR_RETURN(const std::string log,
                      parts.gate->Log(call->context, Right::kAppend, call->request.log()));
-    ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(call->request.digests()));
+    ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(call->request));
     const uint64_t id = parts.runner->Ensure(log, digests, [call](const Result<uint32_t>& sites) {
       if (sites.ok()) call->response.set_sites(*sites);
       call->End(sites.status());

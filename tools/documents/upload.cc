@@ -42,7 +42,7 @@ void Uploader::Clear() {
 
 Status Uploader::Flush() {
   if (window_.empty()) return {};
-  auto asked = client::RequestFor<v1::MissingRequest>(follower_->log());
+  auto asked = client::RequestFor<v1::ChunksRequest>(follower_->log());
   for (const auto& [digest, bytes] : window_) asked.add_digests(digest);
   v1::MissingResponse answer;
   const auto ask = [&](client::NodeStubs& node, grpc::ClientContext* context) {
@@ -86,7 +86,7 @@ Status Uploader::Put() {
 Status Uploader::Ensure() {
   RETURN_IF_ERROR(Flush());
   for (auto next = given_.begin(); next != given_.end();) {
-    auto request = client::RequestFor<v1::EnsureRequest>(follower_->log());
+    auto request = client::RequestFor<v1::ChunksRequest>(follower_->log());
     for (size_t i = 0; i < kDigestsMax && next != given_.end(); ++i) request.add_digests(*next++);
     v1::EnsureResponse response;
     const Status status = Call([&](client::NodeStubs& node, grpc::ClientContext* context) {

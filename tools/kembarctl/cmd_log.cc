@@ -82,7 +82,7 @@ Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
     // The primary records the mirror's data directory after the mirror has caught up.
     Note("note: mirror " + member.name + " cannot be asked yet: " + status.message());
   }
-  auto request = client::RequestFor<v1::CreateLogRequest>(options.log);
+  auto request = client::RequestFor<v1::ConfigRequest>(options.log);
   request.set_actor(Context::Actor());
   request.set_reason(context->ReasonOr("created"));
   ToProto(config, request.mutable_config());
@@ -110,7 +110,7 @@ Result<Config> PresentConfig(Context* context) {
 // `what` is recorded as the reason if the operator gives none.
 Result<Answer> Change(Context* context, const Config& config, const std::string& what) {
   ASSIGN_OR_RETURN(const auto primary, context->Primary());
-  auto request = client::RequestFor<v1::ChangeConfigRequest>(context->log());
+  auto request = client::RequestFor<v1::ConfigRequest>(context->log());
   ToProto(config, request.mutable_config());
   request.set_actor(Context::Actor());
   request.set_reason(context->ReasonOr(what));

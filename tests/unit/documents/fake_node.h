@@ -180,7 +180,7 @@ class FakeNode : public v1::Admin::Service,
     return grpc::Status::OK;
   }
 
-  grpc::Status Missing(grpc::ServerContext*, const v1::MissingRequest* request,
+  grpc::Status Missing(grpc::ServerContext*, const v1::ChunksRequest* request,
                        v1::MissingResponse* response) override {
     const std::lock_guard lock(mutex_);
     for (const std::string& digest : request->digests()) {
@@ -196,7 +196,7 @@ class FakeNode : public v1::Admin::Service,
     }
     return grpc::Status::OK;
   }
-  grpc::Status Ensure(grpc::ServerContext* context, const v1::EnsureRequest* request,
+  grpc::Status Ensure(grpc::ServerContext* context, const v1::ChunksRequest* request,
                       v1::EnsureResponse* response) override {
     const std::lock_guard lock(mutex_);
     for (const std::string& digest : request->digests()) {
@@ -207,7 +207,7 @@ class FakeNode : public v1::Admin::Service,
     response->set_sites(2);
     return grpc::Status::OK;
   }
-  grpc::Status Get(grpc::ServerContext* context, const v1::GetRequest* request,
+  grpc::Status Get(grpc::ServerContext* context, const v1::ChunksRequest* request,
                    grpc::ServerWriter<v1::GetResponse>* writer) override {
     std::unique_lock lock(mutex_);
     for (const std::string& digest : request->digests()) {

@@ -60,7 +60,7 @@ namespace {
 // Does something while a chunk is on its way.
 class BusyNode : public FakeNode {
  public:
-  grpc::Status Get(grpc::ServerContext* context, const v1::GetRequest* request,
+  grpc::Status Get(grpc::ServerContext* context, const v1::ChunksRequest* request,
                    grpc::ServerWriter<v1::GetResponse>* writer) override {
     if (meanwhile) meanwhile();
     return FakeNode::Get(context, request, writer);

@@ -91,7 +91,7 @@ class NodeBlobTest : public ::testing::Test {
     tebo_.Start();
     jambi_.Start();
     Context context;
-    v1::CreateLogRequest request;
+    v1::ConfigRequest request;
     request.set_log("tebo");
     for (int i = 0; i < 2; ++i) {
       v1::Member* member = request.mutable_config()->add_members();
@@ -129,7 +129,7 @@ class NodeBlobTest : public ::testing::Test {
   }
   static size_t Missing(Site& site, const std::vector<Digest>& digests) {
     Context context;
-    v1::MissingRequest request;
+    v1::ChunksRequest request;
     for (const Digest& digest : digests) request.add_digests(std::string(AsBytes(digest)));
     v1::MissingResponse response;
     EXPECT_TRUE(site.blob->Missing(&context, request, &response).ok());
@@ -138,7 +138,7 @@ class NodeBlobTest : public ::testing::Test {
   static grpc::Status Ensure(Site& site, const std::vector<Digest>& digests, uint32_t* sites,
                              int ms = 100'000, Code* code = nullptr) {
     Context context(ms);
-    v1::EnsureRequest request;
+    v1::ChunksRequest request;
     request.set_log("tebo");
     for (const Digest& digest : digests) request.add_digests(std::string(AsBytes(digest)));
     v1::EnsureResponse response;
@@ -244,7 +244,7 @@ TEST_F(NodeBlobTest, EnsureBringsChunksToTheMirror) {
 TEST_F(NodeBlobTest, GetAnswersInOrderAndSaysWhatIsNotThere) {
   const auto digests = Put(tebo_, {"a", "b"});
   Context context;
-  v1::GetRequest request;
+  v1::ChunksRequest request;
   request.add_digests(std::string(AsBytes(digests[1])));
   request.add_digests(std::string(AsBytes(digests[0])));
   request.add_digests(std::string(AsBytes(Sha256({"c"}))));
@@ -282,7 +282,7 @@ TEST_F(NodeBlobTest, FormsAreChecked) {
   EXPECT_EQ(tebo_.blob->Put(&context, empty, &response).error_code(),
             grpc::StatusCode::INVALID_ARGUMENT);
   Context second;
-  v1::MissingRequest request;
+  v1::ChunksRequest request;
   request.add_digests("short");
   v1::MissingResponse missing;
   EXPECT_EQ(tebo_.blob->Missing(&second, request, &missing).error_code(),

@@ -435,7 +435,7 @@ TEST_F(ServiceTest, ManyClientsAtOnce) {
 // ---- Admin -------------------------------------------------------------------------------------
 
 TEST_F(ServiceTest, AdminCreatesFailsOverAndShowsQuarantine) {
-  v1::CreateLogRequest create;
+  v1::ConfigRequest create;
   create.set_log("tebo");
   create.set_actor("operator@tebo");
   ToProto(MakeControl({"tebo", "jambi"}).config, create.mutable_config());
@@ -539,7 +539,7 @@ TEST_F(ServiceTest, AdminStatusVerifyPauseConfigNote) {
     ASSERT_TRUE(tebo_.admin->AppendNote(&context, note, &noted).ok());
     EXPECT_EQ(noted.index(), 3u);
   }
-  v1::ChangeConfigRequest change;
+  v1::ConfigRequest change;
   *change.mutable_config() = status.logs(0).control().config();
   change.mutable_config()->set_mode(v1::MODE_MAX_PERFORMANCE);
   v1::OrderResponse changed;
