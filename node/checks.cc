@@ -24,7 +24,6 @@ namespace kembar {
 namespace {
 
 constexpr auto kAnswerWait = std::chrono::seconds(3);
-constexpr uint64_t kReservesFree = 2;  // with less, contents of documents are refused
 
 // Asks the node at `address` for its name and its time.
 Result<v1::StatusResponse> Ask(const std::string& address) {
@@ -102,11 +101,11 @@ Status CheckData(const NodeConfig& config) {
   if (!free.ok()) {
     return {Code::kIo, "cannot read the free space of the disk with " + folder.string()};
   }
-  if (*free >= kReservesFree * config.disk_reserve_bytes) return {};
+  const uint64_t needed = kBlobReserves * config.disk_reserve_bytes;
+  if (*free >= needed) return {};
   return {Code::kPrecondition,
           "only " + std::to_string(*free >> 20) + " MiB are free on the disk with " +
-              folder.string() + ", and " +
-              std::to_string(kReservesFree * config.disk_reserve_bytes >> 20) + " are needed",
+              folder.string() + ", and " + std::to_string(needed >> 20) + " are needed",
           "make room there, enlarge the disk, or lower node.disk_reserve"};
 }
 

@@ -22,6 +22,10 @@
 
 namespace kembar {
 
+// Contents of documents are refused when less than this many times the disk's reserve is free, so
+// that records still have room.
+inline constexpr uint64_t kBlobReserves = 2;
+
 struct NodeConfig {
   std::string name;
   std::string listen = "127.0.0.1:7401";

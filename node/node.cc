@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
-#include <functional>
 #include <utility>
 
 #include "node/http/pages.h"
@@ -31,13 +30,10 @@ namespace kembar {
 namespace {
 
 using std::chrono::milliseconds;
-using std::chrono::steady_clock;
 
 constexpr milliseconds kWatchInterval{1'000};
 // The plots of delays have a point for each quarter of an hour, and a hub has many logs to ask.
 constexpr uint64_t kDelaysEveryWatches = 5;
-// Documents leave this many times the reserve free, so that records still have room.
-constexpr uint64_t kBlobReserves = 2;
 
 // How many bytes of documents a second the links may send at this time of day; 0: no limit.
 uint64_t BlobRate(const std::vector<LinkLimit>& limits) {
@@ -48,9 +44,7 @@ uint64_t BlobRate(const std::vector<LinkLimit>& limits) {
 // The parts of a running node.
 struct Parts {
   Parts(NodeConfig config_in, std::function<void()> on_failure_in)
-      : config(std::move(config_in)),
-        on_failure(std::move(on_failure_in)),
-        current(std::make_shared<const NodeConfig>(config)) {}
+      : config(std::move(config_in)), on_failure(std::move(on_failure_in)) {}
   ~Parts() { Stop().IgnoreError(); }
 
   Status Start();
@@ -73,21 +67,20 @@ struct Parts {
   }
   void Watch();
   void CheckDisk();
-  bool CheckStore();
   LogFacts FactsOf(const std::string& log, ReplicaStatus status, std::string* unreadable) const;
   // All facts from which the alarms of these logs, and of the node itself, follow.
-  NodeFacts Facts(std::map<std::string, ReplicaStatus> logs) const;
+  NodeFacts Facts(Engine::Statuses logs) const;
   NodeSnapshot Snapshot() const;
   Result<std::map<std::string, uint64_t>> LogBytes() const;
 
   const NodeConfig config;  // as it was at the start; Current() gives what may have changed since
   const std::function<void()> on_failure;
   std::string address;  // where others reach this node
-  std::string http_at;  // the address of `http`
-  steady_clock::time_point ready_at = steady_clock::now();
+  const int64_t started_ms = MonoMs();
 
   mutable Mutex mutex;
-  std::shared_ptr<const NodeConfig> current GUARDED_BY(mutex);
+  std::shared_ptr<const NodeConfig> current GUARDED_BY(mutex) =
+      std::make_shared<NodeConfig>(config);
   bool stopping GUARDED_BY(mutex) = false;
   std::string broken GUARDED_BY(mutex);  // why the node must stop
 
@@ -123,7 +116,6 @@ Status Parts::Start() {
   RETURN_IF_ERROR(OpenStore());
   RETURN_IF_ERROR(StartEngine());
   RETURN_IF_ERROR(StartServer());
-  ready_at = steady_clock::now();
   watch.After(kWatchInterval, [this] { Watch(); });
   return {};
 }
@@ -145,7 +137,6 @@ Status Parts::OpenPorts() {
   listener = std::make_unique<Listener>(std::move(socket), limits);
   if (config.http.empty()) return {};
   ASSIGN_OR_RETURN(http_socket, ListeningSocket::Open(config.http));
-  http_at = http_socket->address();
   return {};
 }
 
@@ -167,8 +158,7 @@ Status Parts::OpenStore() {
   spdlog::info("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
 
   // The chunks are inside the data directory, so that a copy of that directory is complete.
-  BlobStoreOptions of_blobs;
-  of_blobs.dir = config.data + "/blobs";
+  BlobStoreOptions of_blobs{.dir = config.data + "/blobs"};
   of_blobs.warn = [](std::string_view line) { spdlog::warn("blobs text=\"{}\"", line); };
   ASSIGN_OR_RETURN(blobs, BlobStore::Open(of_blobs));
   disk = std::make_unique<DiskWatch>(config.data);
@@ -222,8 +212,7 @@ Status Parts::StartEngine() {
   LedgersOptions ledgers_options{.send = send};
   ledgers_options.early_logs_max = std::max(ledgers_options.early_logs_max, config.logs_per_peer);
   ledgers = std::make_unique<Ledgers>(std::move(ledgers_options), engine.get(), blobs.get());
-  BlobRunnerOptions runner_options;
-  runner_options.node = config.name;
+  BlobRunnerOptions runner_options{.node = config.name};
   runner_options.rate = [this] { return BlobRate(Current()->link_limits); };
   runner_options.send = [this](const std::string& peer, blob::Message message) {
     links->Send(peer, {}, std::move(message));
@@ -281,12 +270,11 @@ Status Parts::StartServer() {
       TakeConnections(server.builder(), access, config.network_buffer_bytes);
   RETURN_IF_ERROR(server.Start());
   listener->Start(std::move(take));
-  if (http_socket) {
-    const bool local = IsLoopback(ParseHostPort(config.http)->host);
-    http = std::make_unique<HttpServer>(
-        *std::move(http_socket),
-        NodePages([this] { return Snapshot(); }, {local ? engine.get() : nullptr, ledgers.get()}));
-  }
+  if (!http_socket) return {};
+  const bool local = IsLoopback(ParseHostPort(config.http)->host);
+  http = std::make_unique<HttpServer>(
+      *std::move(http_socket),
+      NodePages([this] { return Snapshot(); }, {local ? engine.get() : nullptr, ledgers.get()}));
   return {};
 }
 
@@ -305,8 +293,10 @@ void Parts::CheckDisk() {
   engine->SetRefused(space.full ? kDiskNearlyFull : "", std::move(refused));
 }
 
-// False when the store is closed.
-bool Parts::CheckStore() {
+// Runs once a second, until the store is closed.
+void Parts::Watch() {
+  CheckDisk();
+  if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), *sources, delays.get());
   std::string error = engine->stats().store_error;
   if (!error.empty()) {
     error = "the store is closed after a failed write: " + error;
@@ -317,19 +307,15 @@ bool Parts::CheckStore() {
     error = chunks.ToString();
     spdlog::critical("blobs_closed error=\"{}\"", error);
   }
-  if (error.empty()) return true;
+  if (error.empty()) {
+    watch.After(kWatchInterval, [this] { Watch(); });
+    return;
+  }
   {
     const MutexLock lock(&mutex);
     broken = error;
   }
   on_failure();
-  return false;
-}
-
-void Parts::Watch() {
-  CheckDisk();
-  if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), *sources, delays.get());
-  if (CheckStore()) watch.After(kWatchInterval, [this] { Watch(); });
 }
 
 void Parts::Reload(const NodeConfig& next) {
@@ -390,21 +376,18 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   return facts;
 }
 
-NodeFacts Parts::Facts(std::map<std::string, ReplicaStatus> logs) const {
+NodeFacts Parts::Facts(Engine::Statuses logs) const {
   NodeFacts facts;
   facts.node = config.name;
   facts.node_uuid = store->node_uuid();
   facts.wall_us = WallUs();
   spot_checks->AddTroubles(&logs);
-  for (auto& [log, status] : logs) {
-    facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
-  }
-  for (const auto& [log, counts] : package_counter->Counts()) {
-    if (facts.logs.contains(log)) facts.logs[log].packages = counts;
-  }
+  const std::map<std::string, PackageCounts> counts = package_counter->Counts();
   const DiskUse space = disk->Space();
-  for (const auto& [log, use] : space.logs) {
-    if (facts.logs.contains(log)) facts.logs[log].space = use;
+  for (auto& [log, status] : logs) {
+    LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
+    if (counts.contains(log)) known.packages = counts.at(log);
+    if (space.logs.contains(log)) known.space = space.logs.at(log);
   }
   const std::shared_ptr<const NodeConfig> at = Current();
   facts.source_silence_ms = at->source_silence_s * 1000;
@@ -434,11 +417,10 @@ NodeFacts Parts::Facts(std::map<std::string, ReplicaStatus> logs) const {
 
 NodeSnapshot Parts::Snapshot() const {
   auto logs = engine->ReadStatus({});
-  NodeSnapshot snapshot{Facts(logs.ok() ? *logs : std::map<std::string, ReplicaStatus>())};
+  NodeSnapshot snapshot{Facts(logs.ok() ? *logs : Engine::Statuses())};
   if (!logs.ok()) snapshot.unreadable = logs.status().ToString();
   snapshot.version = KEMBAR_VERSION;
-  snapshot.uptime_ms =
-      std::chrono::duration_cast<milliseconds>(steady_clock::now() - ready_at).count();
+  snapshot.uptime_ms = MonoMs() - started_ms;
   for (const PeerConfig& peer : Current()->peers) {
     // Exactly the peers with a link have an entry about their clock.
     snapshot.peers[peer.name] = snapshot.clocks_apart_ms.contains(peer.name);
@@ -480,7 +462,7 @@ class Node final : public Daemon {
     RETURN_IF_ERROR(parts->Start());
     parts_ = std::move(parts);
     return "node=" + config_.name + " grpc=" + parts_->listener->address() +
-           " http=" + (parts_->http ? parts_->http_at : "-");
+           " http=" + (parts_->http ? parts_->http->address() : "-");
   }
 
   Result<std::vector<std::string>> Reload(const std::string& file) override {

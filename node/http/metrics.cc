@@ -41,7 +41,7 @@ struct MetricGroup {
 void AddNode(const MetricGroup& m, const NodeSnapshot& s) {
   m.page->Gauge("kembar_build_info", "Program version and identity of the node; always 1.", 1,
                 {{"version", s.version}, {"node", s.node}, {"node_uuid", s.node_uuid}});
-  m.Gauge("uptime_seconds", "Time since the node became ready.", Seconds(s.uptime_ms));
+  m.Gauge("uptime_seconds", "Time since the node started.", Seconds(s.uptime_ms));
   m.Gauge("logs", "Logs that this node holds.", s.logs.size());
   m.Gauge("store_closed", "Whether a failed write closed the store.", !s.store_error.empty());
   m.Gauge("store_bytes", "Size of all files of the store.", s.store_bytes);

@@ -12,7 +12,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 
@@ -37,7 +36,7 @@ struct ServiceParts {
   std::string address;  // where tools and clients reach it
   std::function<PeerViews()> peers;
   // What the node knows about itself and about these logs.
-  std::function<NodeFacts(std::map<std::string, ReplicaStatus> logs)> facts;
+  std::function<NodeFacts(Engine::Statuses logs)> facts;
   std::function<Status()> check_files;  // checks the store's files, for Verify
   std::function<bool()> serving;        // false: the node is stopping, or its store is closed
 
