@@ -186,8 +186,18 @@ class AdminService final : public v1::Admin::Service {
       }
       const FenceRequest order{.epoch = request->epoch(), .candidate = request->candidate()};
       ASSIGN_OR_RETURN(const Reply reply, Order(*call, log, order));
-      if (reply.fence) ToProto(*reply.fence, response);
       FillDocuments(log, response->mutable_documents());
+      if (!reply.fence) return reply.status;
+      const auto& held = reply.fence->held;
+      response->set_promised_epoch(reply.fence->promised_epoch);
+      response->set_promised_to(reply.fence->promised_to);
+      response->set_commit_index(reply.fence->commit_index);
+      response->set_directory(held.directory);
+      response->set_seen_epoch(held.seen_epoch);
+      response->set_durable_index(held.durable_index);
+      response->set_alarm(held.alarm);
+      ToProto(held.history, response->mutable_history());
+      ToProto(held.control, response->mutable_control());
       return reply.status;
     });
   }
@@ -301,7 +311,15 @@ class AdminService final : public v1::Admin::Service {
                               v1::ListQuarantineResponse* response) override {
     return gate_.Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const auto list, engine_->store()->Quarantines(log));
-      for (const QuarantineInfo& info : list) ToProto(info, response->add_entries());
+      for (const QuarantineInfo& info : list) {
+        v1::QuarantineEntry* entry = response->add_entries();
+        entry->set_id(info.id);
+        entry->set_origin(info.origin);
+        entry->set_time_us(info.time_us);
+        entry->set_first_index(info.first_index);
+        entry->set_last_index(info.last_index);
+        entry->set_acknowledged_to(info.acknowledged_to);
+      }
       return kembar::Status();
     });
   }
@@ -368,9 +386,8 @@ class AdminService final : public v1::Admin::Service {
   }
 
   // Of the log that a call names, or of all on which its caller has this right.
-  Result<std::map<std::string, ReplicaStatus>> StatusOf(const ServerContext& call,
-                                                        const std::string& asked, Right right,
-                                                        const PeerViews& peers) const {
+  Result<Engine::Statuses> StatusOf(const ServerContext& call, const std::string& asked,
+                                    Right right, const PeerViews& peers) const {
     if (!asked.empty()) RETURN_IF_ERROR(gate_.Check(call, {.right = right, .log = asked}));
     const std::string institution = ForeignInstitution(call);
     auto logs = engine_->ReadStatus(asked);

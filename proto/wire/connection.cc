@@ -9,7 +9,6 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include <string>
 #include <vector>
 
 #include "proto/wire/bounded_parse.h"
@@ -43,8 +42,7 @@ constexpr char kServerName[] = "node.kembar";
 // The settings of both ends. `set` is called with the name and the value of each.
 template <class Set>
 void SetCommon(const Set& set) {
-  // With Debian's abseil, every lock in gRPC checks for deadlocks, which takes 5 % of a node's
-  // time.
+  // With Debian's abseil, each lock in gRPC checks for deadlocks. That costs 5 % of a node's time.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   set(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);
   set(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kPatienceMs);

@@ -1,32 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "proto/wire/convert.h"
 
-#include <optional>
-
 #include "kembar/v1/log.pb.h"
 #include "replicator/base/utf8.h"
 #include "replicator/core/replica.h"
 
 namespace kembar {
 namespace {
-
-Status DraftFromProto(v1::Draft* draft, Draft* out) {
-  const v1::Draft& in = *draft;
-  const int kind = in.kind();
-  if (kind != v1::RECORD_KIND_PUT && kind != v1::RECORD_KIND_DELETE &&
-      kind != v1::RECORD_KIND_NOTE) {
-    return {Code::kInvalid, "kind: must be PUT, DELETE or NOTE, not " + std::to_string(kind)};
-  }
-  out->kind = static_cast<RecordKind>(kind);  // both have the same numbers
-  out->package = in.package().empty() ? kNoPackage : in.package();
-  out->item = in.item();
-  out->title = in.title();
-  out->value = in.value();
-  out->unit = in.unit();
-  out->payload = std::move(*draft->mutable_payload());
-  out->documents = {in.documents().begin(), in.documents().end()};
-  return {};
-}
 
 static_assert(ToProtoEnum<v1::Mode>(Mode::kMaxPerformance) == v1::MODE_MAX_PERFORMANCE);
 static_assert(ToProtoEnum<v1::LogState>(LogState::kNoPrimary) == v1::LOG_STATE_NO_PRIMARY);
@@ -51,18 +31,28 @@ Status FromProto(v1::AppendRequest* request, AppendRequest* out) {
     return {Code::kInvalid,
             "more: only a message of AppendStream may have it, with at most 1,023 requests"};
   }
-  *out = AppendRequest();
-  out->source = in.source();
-  out->position = in.position();
+  *out = {.source = in.source(), .position = in.position()};
   if (in.has_after_position()) out->after_position = in.after_position();
   if (in.has_after_position() && in.after_position() >= in.position()) {
     return {Code::kInvalid, "after_position: must be below position"};
   }
   out->drafts.reserve(static_cast<size_t>(in.drafts_size()));
   for (v1::Draft& draft : *request->mutable_drafts()) {
-    const size_t at = out->drafts.size();
-    const Status status = DraftFromProto(&draft, &out->drafts.emplace_back());
-    if (!status.ok()) return status.Prepend("drafts[" + std::to_string(at) + "]");
+    const int kind = draft.kind();
+    if (kind != v1::RECORD_KIND_PUT && kind != v1::RECORD_KIND_DELETE &&
+        kind != v1::RECORD_KIND_NOTE) {
+      return {Code::kInvalid, "drafts[" + std::to_string(out->drafts.size()) +
+                                  "]: kind: must be PUT, DELETE or NOTE, not " +
+                                  std::to_string(kind)};
+    }
+    out->drafts.push_back({.kind = static_cast<RecordKind>(kind),  // both have the same numbers
+                           .package = draft.package().empty() ? kNoPackage : draft.package(),
+                           .item = draft.item(),
+                           .title = draft.title(),
+                           .value = draft.value(),
+                           .unit = draft.unit(),
+                           .payload = std::move(*draft.mutable_payload()),
+                           .documents = {draft.documents().begin(), draft.documents().end()}});
   }
   return {};
 }
@@ -181,18 +171,6 @@ void ToProto(const std::string& log, const ReplicaStatus& in, v1::LogStatus* out
   }
 }
 
-void ToProto(const FenceAnswer& in, v1::FenceResponse* out) {
-  out->set_promised_epoch(in.promised_epoch);
-  out->set_promised_to(in.promised_to);
-  out->set_commit_index(in.commit_index);
-  out->set_directory(in.held.directory);
-  out->set_seen_epoch(in.held.seen_epoch);
-  out->set_durable_index(in.held.durable_index);
-  ToProto(in.held.history, out->mutable_history());
-  ToProto(in.held.control, out->mutable_control());
-  out->set_alarm(in.held.alarm);
-}
-
 void ToProto(const EpochHistory& in, HistoryField* out) {
   for (const EpochEntry& entry : in.entries()) {
     v1::EpochEntry* to = out->Add();
@@ -205,7 +183,6 @@ void ToProto(const EpochHistory& in, HistoryField* out) {
 
 Status FromProto(const HistoryField& in, EpochHistory* out) {
   std::vector<EpochEntry> entries;
-  entries.reserve(static_cast<size_t>(in.size()));
   for (const v1::EpochEntry& entry : in) {
     entries.push_back({entry.epoch(), entry.first_index(), entry.lossy(), entry.word()});
   }
@@ -214,15 +191,6 @@ Status FromProto(const HistoryField& in, EpochHistory* out) {
   }
   *out = EpochHistory(std::move(entries));
   return {};
-}
-
-void ToProto(const QuarantineInfo& in, v1::QuarantineEntry* out) {
-  out->set_id(in.id);
-  out->set_origin(in.origin);
-  out->set_time_us(in.time_us);
-  out->set_first_index(in.first_index);
-  out->set_last_index(in.last_index);
-  out->set_acknowledged_to(in.acknowledged_to);
 }
 
 void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out) {

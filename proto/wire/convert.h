@@ -7,6 +7,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "kembar/v1/admin.pb.h"
@@ -21,8 +22,6 @@ class AppendRequest;
 namespace kembar {
 
 struct AppendRequest;
-struct FenceAnswer;
-struct QuarantineInfo;
 struct ReplicaStatus;
 
 // An enum of kembar.v1 has the values of ours in the same order, after 0 for "not set".
@@ -51,11 +50,9 @@ void ToProto(const Config& in, v1::Config* out);
 Status FromProto(const v1::ControlState& in, ControlState* out);  // checked by ValidateControl
 void ToProto(const ControlState& in, v1::ControlState* out);
 void ToProto(const std::string& log, const ReplicaStatus& in, v1::LogStatus* out);
-void ToProto(const FenceAnswer& in, v1::FenceResponse* out);
 using HistoryField = google::protobuf::RepeatedPtrField<v1::EpochEntry>;
 void ToProto(const EpochHistory& in, HistoryField* out);
 Status FromProto(const HistoryField& in, EpochHistory* out);
-void ToProto(const QuarantineInfo& in, v1::QuarantineEntry* out);
 // `node` is the node that raises the alarm.
 void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out);
 // Returns nothing if this version does not know the condition; then only its text can be shown.

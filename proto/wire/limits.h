@@ -5,7 +5,6 @@
 
 #include <cstddef>
 
-#include "replicator/log/record.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {

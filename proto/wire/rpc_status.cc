@@ -3,6 +3,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
 #include <iterator>
 #include <optional>
 #include <string_view>
@@ -36,7 +37,8 @@ std::string EscapeMetadata(std::string_view text) {
 }
 
 // gRPC has fewer codes. If several of ours share one, it is translated back to the first of them.
-constexpr std::pair<Code, grpc::StatusCode> kCodes[] = {
+using CodePair = std::pair<Code, grpc::StatusCode>;
+constexpr CodePair kCodes[] = {
     {Code::kOk, grpc::StatusCode::OK},
     {Code::kInvalid, grpc::StatusCode::INVALID_ARGUMENT},
     {Code::kNotFound, grpc::StatusCode::NOT_FOUND},
@@ -57,13 +59,6 @@ constexpr std::pair<Code, grpc::StatusCode> kCodes[] = {
     {Code::kIo, grpc::StatusCode::INTERNAL},
 };
 static_assert(std::size(kCodes) == static_cast<size_t>(Code::kInternal) + 1, "each code once");
-
-grpc::StatusCode ToGrpcCode(Code code) {
-  for (const auto& [ours, grpcs] : kCodes) {
-    if (ours == code) return grpcs;
-  }
-  return grpc::StatusCode::INTERNAL;
-}
 
 // The one of our codes for `wire` that has this name, and otherwise the first.
 Code FromGrpcCode(grpc::StatusCode wire, std::string_view name) {
@@ -116,7 +111,8 @@ grpc::Status ToGrpc(const Status& status, grpc::ServerContextBase* context) {
   if (!status.hint().empty()) {
     context->AddTrailingMetadata(kHintKey, EscapeMetadata(status.hint()));
   }
-  return {ToGrpcCode(status.code()), status.message()};
+  const auto* const codes = std::ranges::find(kCodes, status.code(), &CodePair::first);
+  return {codes->second, status.message()};
 }
 
 void AddPrimary(const PrimaryHint& primary, grpc::ServerContextBase* context) {
