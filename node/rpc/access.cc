@@ -155,8 +155,8 @@ Verdict AccessRules::Judge(const Identity& caller, const Wish& wish, const std::
 }
 
 void Access::LookAgain() {
-  if (MonoNs() / 1'000 < look_at_us_ && known_.size() < kVerdictsMax) return;
-  look_at_us_ = MonoNs() / 1'000 + kLookEveryUs;
+  if (MonoUs() < look_at_us_ && known_.size() < kVerdictsMax) return;
+  look_at_us_ = MonoUs() + kLookEveryUs;
   known_.clear();
   if (file_.empty()) return;
   std::error_code error;

@@ -25,8 +25,6 @@ constexpr int64_t kSettledMs = 2'000;
 // The texts of a hello are stored, logged and shown, so their size is limited.
 constexpr size_t kHelloBytesMax = 4'096;
 constexpr size_t kUuidBytesMax = 64;
-// A directory that claims to be made later than this from now was made with a wrong clock.
-constexpr int64_t kClockErrorUs = int64_t{86'400} * 1'000'000;
 
 }  // namespace
 
@@ -242,7 +240,7 @@ Status Links::CheckDirectory(const v1::LinkHello& hello) const {
   }
   const PeerIdentity& known = peers_.at(name).identity;
   if (known.uuid == uuid) return {};
-  const int64_t latest_us = WallUs() + kClockErrorUs;
+  const int64_t latest_us = WallUs() + kDayUs;  // a later time comes from a wrong clock
   if (hello.created_us() > latest_us) {
     return {Code::kPrecondition, "the directory of " + name + " says that it was made on " +
                                      FormatTime(hello.created_us()) + " (set the clock of " + name +

@@ -19,14 +19,6 @@ namespace {
 constexpr std::chrono::seconds kLookEvery{1};
 constexpr int64_t kTryAgainNs = 60 * kSecondNs;
 
-// timeout(1) ends a program and all its children when the time is up, or when it gets a signal.
-std::vector<std::string> CommandOf(const HookConfig& hook, const std::vector<std::string>& change) {
-  std::vector<std::string> words = {"timeout", "--kill-after=1", std::to_string(hook.timeout_s),
-                                    hook.program};
-  words.insert(words.end(), change.begin(), change.end());
-  return words;
-}
-
 Status JudgeExit(int code, int64_t timeout_s) {
   constexpr int kTimedOut = 124, kNotStarted = 126, kNotFound = 127;
   if (code == 0) return {};
@@ -70,8 +62,12 @@ std::vector<std::string> FirstChange(const HookState& told, const HookState& now
 
 Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
                const std::stop_token& stop) {
+  // timeout(1) ends a program and all its children when the time is up, or when it gets a signal.
+  std::vector<std::string> words = {"timeout", "--kill-after=1", std::to_string(hook.timeout_s),
+                                    hook.program};
+  words.insert(words.end(), change.begin(), change.end());
   // What the program writes goes into our log.
-  ASSIGN_OR_RETURN(const pid_t child, StartProgram({CommandOf(hook, change)}));
+  ASSIGN_OR_RETURN(const pid_t child, StartProgram({words}));
   siginfo_t ended{};
   {
     const std::stop_callback end(stop, [child] { kill(child, SIGTERM); });

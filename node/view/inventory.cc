@@ -171,12 +171,10 @@ PackageState Judge(const InventoryScope& scope, uint64_t last_index,
     if (MissingHere(scope, record)) return PackageState::kIncomplete;
     checked = checked && record <= scope.documents.checked_to;
   }
-  size_t holding = 0;
-  for (const SiteHolds& site : scope.others.sites) {
-    if (HoldsWhole(site, last_index, needed)) ++holding;
-  }
-  return checked && holding >= scope.others.needed ? PackageState::kComplete
-                                                   : PackageState::kAtRisk;
+  const auto holds = [&](const SiteHolds& site) { return HoldsWhole(site, last_index, needed); };
+  const auto holding = std::ranges::count_if(scope.others.sites, holds);
+  const bool enough = std::cmp_greater_equal(holding, scope.others.needed);
+  return checked && enough ? PackageState::kComplete : PackageState::kAtRisk;
 }
 
 Status ForEachPackage(const ItemIndex& index, const InventoryScope& scope,
