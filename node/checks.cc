@@ -47,8 +47,8 @@ Status CheckCertificate(const NodeConfig& config) {
           "kembar-certificates node " + OwnIdentity()->institution + " " + config.name};
 }
 
-// While a log is empty here, its members are not known. So where peers have different logs, only
-// the rights keep each of them from bringing a log under the name of another one's.
+// While a log is empty here, its members are not known. So on a node with several peers, only the
+// access rights prevent one peer from offering a log under the name of another peer's log.
 Status CheckAccess(const NodeConfig& config) {
   AccessRules rules;
   if (!config.access.empty()) {
@@ -75,14 +75,13 @@ Status CheckAccess(const NodeConfig& config) {
   return {};
 }
 
-// A port that this node itself uses already is fine.
+// The port must be free, or be used by a running kembard that is this node.
 Status CheckPort(const NodeConfig& config) {
   const Status free = ListeningSocket::Open(config.listen).status();
   if (free.ok()) return {};
   const Result<v1::StatusResponse> user = Ask(config.address);
   if (user.ok() && user->node() == config.name) return {};
-  const Result<HostPort> at = ParseHostPort(config.listen);
-  const std::string port = at.ok() ? std::to_string(at->port) : "";
+  const std::string port = config.listen.substr(config.listen.rfind(':') + 1);
   return {Code::kPrecondition, free.message(), "sudo ss -ltnp 'sport = :" + port + "'"};
 }
 
@@ -148,7 +147,7 @@ Status CheckExposure(const NodeConfig& config) {
 
 std::vector<Check> CheckNode(const NodeConfig& config) {
   std::vector<Check> checks = {{"certificate", CheckCertificate(config)}};
-  if (!checks.front().result.ok()) return checks;  // nobody could be asked
+  if (!checks.front().result.ok()) return checks;  // the other checks need the certificate
   if (OwnIdentity() != nullptr) checks.push_back({"access", CheckAccess(config)});
   checks.push_back({"port", CheckPort(config)});
   checks.push_back({"data directory", CheckData(config)});

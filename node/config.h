@@ -30,17 +30,17 @@ struct NodeConfig {
   std::string name;
   std::string listen = "127.0.0.1:7401";
   std::string address;  // never empty after parsing
-  std::string http;     // empty: off
+  std::string http;     // where the status page listens; empty: HTTP is off
   std::string data;     // absolute, or relative to the working directory of the process
   uint64_t disk_reserve_bytes = uint64_t{512} << 20;
   std::string log_level = "info";
 
   TlsFiles tls;
-  std::string access;  // file with the rights of callers; empty: those of their kind
+  std::string access;  // the file with the callers' rights; empty: the default rights apply
 
   std::vector<PeerConfig> peers;
   std::vector<LinkLimit> link_limits;  // they do not overlap
-  std::vector<LogShare> shares;        // of the disk
+  std::vector<LogShare> shares;        // quotas and reserves of logs on the disk
   std::vector<HookConfig> hooks;
 
   int64_t heartbeat_ms = 200;
@@ -68,8 +68,8 @@ Result<NodeConfig> LoadConfig(const std::string& file);
 // Every key of every section. The tables point into `config`, which must outlive them.
 std::vector<ConfigTable> NodeTables(NodeConfig* config);
 
-// For a node that reads its configuration again: gives each key in `next` that cannot change now
-// the value that it has in `running`. Returns those that the file changes, such as "node.listen".
+// Some keys cannot change while the node runs. Resets each of them in `next` to its value in
+// `running`, and returns the names of those that differed, such as "node.listen".
 std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next);
 
 // Whether a log that a peer offers may be mirrored here.

@@ -32,7 +32,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kWatchInterval{1'000};
-// The plots of delays have a point for each quarter of an hour, and a hub has many logs to ask.
+// Delays are noted only at every fifth watch, because that reads the status of all logs.
 constexpr uint64_t kDelaysEveryWatches = 5;
 
 // How many bytes of documents a second the links may send at this time of day; 0: no limit.
@@ -68,7 +68,7 @@ struct Parts {
   void Watch();
   void CheckDisk();
   LogFacts FactsOf(const std::string& log, ReplicaStatus status, std::string* unreadable) const;
-  // All facts from which the alarms of these logs, and of the node itself, follow.
+  // Collects the facts that decide the alarms of these logs and of the node itself.
   NodeFacts Facts(Engine::Statuses logs) const;
   NodeSnapshot Snapshot() const;
   Result<std::map<std::string, uint64_t>> LogBytes() const;
@@ -278,7 +278,7 @@ Status Parts::StartServer() {
   return {};
 }
 
-// If one log has no room, only that log is refused.
+// Tells the engine and the store of chunks which logs have no room for new data.
 void Parts::CheckDisk() {
   const std::shared_ptr<const NodeConfig> at = Current();
   const bool changed = disk->Look({.reserve_bytes = at->disk_reserve_bytes, .shares = at->shares},
@@ -356,7 +356,7 @@ Result<std::map<std::string, uint64_t>> Parts::LogBytes() const {
   return bytes;
 }
 
-// Sets `unreadable` if something is not known.
+// If some facts cannot be read, `unreadable` receives the reason.
 LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
                         std::string* unreadable) const {
   LogFacts facts{std::move(status)};
@@ -422,7 +422,7 @@ NodeSnapshot Parts::Snapshot() const {
   snapshot.version = KEMBAR_VERSION;
   snapshot.uptime_ms = MonoMs() - started_ms;
   for (const PeerConfig& peer : Current()->peers) {
-    // Exactly the peers with a link have an entry about their clock.
+    // A peer has an entry about its clock only while it is linked.
     snapshot.peers[peer.name] = snapshot.clocks_apart_ms.contains(peer.name);
   }
   snapshot.stats = engine->stats();

@@ -26,13 +26,14 @@ namespace kembar {
 // Checks that the certificate belongs to this node. Without one, the node must listen on loopback.
 Status CheckExposure(const NodeConfig& config);
 
-// What a node tests before it starts, for `kembard --check`: certificates, port, data directory,
+// Runs the tests of `kembard --check`: certificates, port, data directory,
 // and each peer with its clock. Another kembard may be running with this configuration. UseTls must
 // not have been called before.
 std::vector<Check> CheckNode(const NodeConfig& config);
 
-// The node of kembard. Load replaces `config`. If Start fails, nothing is left running. Stop
-// refuses new work, finishes running writes, ends calls after a short wait, and closes the store.
+// Creates the node of kembard. Load replaces `config`. If Start fails, nothing is left running.
+// Stop refuses new work, finishes running writes, ends calls after a short wait, and closes the
+// store.
 std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure);
 
 inline constexpr char kRebuildOption[] = "--rebuild";

@@ -3,8 +3,7 @@
 //
 // A page needs no script and no other file. Everything that is added as text is escaped. A state is
 // always shown by a word and by a shape; colours only repeat it.
-//
-// Pure.
+// Thread-safety: a page belongs to one thread. Nothing here does input or output.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +16,7 @@
 
 namespace kembar {
 
-// Safe as HTML text and inside a quoted attribute.
+// The result is safe as HTML text and inside a quoted attribute.
 std::string EscapeHtml(std::string_view text);
 
 // The first value of a parameter; empty: there is none.
@@ -35,7 +34,7 @@ class HtmlPage {
 
   // Begins a page that shows a state: its title with the worst severity, and a line below it.
   void Begin(Severity worst, const std::string& title, const std::string& below);
-  // Only what stands before the body. Such a page does not turn grey with age.
+  // Begins a page that shows no state. Such a page does not turn grey with age.
   void Head(const std::string& title);
   // Ends the page with a line of facts and a link to the other language.
   HttpAnswer End(const std::string& facts = {});
@@ -44,7 +43,7 @@ class HtmlPage {
   void Html(std::string_view html, std::vector<std::string> texts = {});
   void Heading(std::string_view english) { Html("<h2>{}</h2>\n", {Say(english)}); }
   void Paragraph(const std::string& text) { Html("<p>{}</p>\n", {text}); }
-  // The most prominent part of the page: a word, a sentence, and what to do.
+  // Adds the most prominent part of the page: a word, a sentence, and what to do.
   void Verdict(Severity severity, const std::string& word, const std::string& sentence,
                const std::vector<std::string>& more);
   void State(Severity severity, const std::string& text);
@@ -62,7 +61,7 @@ class HtmlPage {
   // The date is left out if it is today.
   std::string Moment(int64_t time_us) const { return MomentText(time_us, now_us_, language); }
   std::string Now() const { return MomentText(now_us_, 0, language); }
-  // Negative: never, or not known.
+  // A negative duration is shown as "never".
   std::string Duration(int64_t ms) const {
     return ms < 0 ? Say("never") : DurationText(ms, language);
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// metrics.cc — see pages.h. docs/configuration.md lists the metrics to alert on.
+// The page /metrics of a node. docs/configuration.md lists the metrics to alert on.
 #include "node/http/pages.h"
 
 #include <limits>
@@ -127,7 +127,7 @@ void AddReplica(const MetricGroup& m, const ReplicaStatus& s) {
 void AddPeer(const MetricGroup& m, const ReplicaStatus& s, const PeerStatus& peer) {
   m.Gauge("peer_member", "Primary: whether the peer counts as a mirror.", peer.member);
   m.Gauge("peer_connected", "Primary: whether the peer is connected.", peer.connected);
-  m.Gauge("peer_durable_index", "Primary: last record proven at the peer.", peer.durable_index);
+  m.Gauge("peer_durable_index", "Primary: last record durable at the peer.", peer.durable_index);
   m.Gauge("peer_lag_records", "Primary: records that the peer does not hold.",
           RecordsBetween(peer.durable_index, s.last_index));
   m.Gauge("peer_lag_bytes", "Primary: about how many bytes the peer lacks.", peer.lag_bytes);
@@ -161,7 +161,7 @@ void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
   m.Gauge("drill_seconds", "How long the last restore drill took.", drill.seconds);
 }
 
-// Logs without an alarm have their two counts too, so that a rule on them can be tested.
+// A log without alarms exports its two counts as 0, so that an alert rule always finds them.
 void AddAlarms(const MetricGroup& m, const NodeSnapshot& snapshot) {
   const std::vector<Alarm> alarms = NodeAlarms(snapshot);
   m.Gauge("healthy", "Whether /healthz answers 200.", !IsUnhealthy(alarms));

@@ -29,7 +29,7 @@ std::string_view NameOf(PackageState state) {
   return state == PackageState::kIncomplete ? "incomplete" : "at-risk";
 }
 
-// Everything that is committed here.
+// Returns the scope of all records that are committed here.
 Result<InventoryScope> ScopeOf(const PackageReader& packages, const std::string& log) {
   ASSIGN_OR_RETURN(auto statuses, packages.engine->ReadStatus(log));
   const ReplicaStatus& status = statuses[log];
@@ -55,7 +55,7 @@ void SearchForm(const std::string& log, HtmlPage* page) {
   page->Html("</nav>\n");
 }
 
-// The packages that the reader has asked for. Those that are not complete come first.
+// Lists the packages that match the search. Those that are not complete come first.
 Status PackageTable(const PackageReader& packages, const std::string& log, HtmlPage* page) {
   ASSIGN_OR_RETURN(const InventoryScope scope, ScopeOf(packages, log));
   const std::string wanted = page->Asked("q"), state = page->Asked("state");

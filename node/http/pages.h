@@ -26,11 +26,11 @@
 
 namespace kembar {
 
-// The facts from which alarms follow, and what else the pages show.
+// Everything that the pages show about a node at one moment.
 struct NodeSnapshot : NodeFacts {
   std::string version;
   int64_t uptime_ms = 0;
-  std::map<std::string, bool> peers;  // those that are configured or linked; true: linked
+  std::map<std::string, bool> peers;  // the configured peers; true: the peer is linked
   Engine::Stats stats;
   ProcessUse process;
   uint64_t store_bytes = 0;
@@ -38,23 +38,25 @@ struct NodeSnapshot : NodeFacts {
   uint64_t blob_disk_bytes = 0;
   blob::ExchangeCounters exchange;
   std::map<std::string, LedgerStats> ledgers;
-  const DelayHistory* delays = nullptr;  // null: there is none
+  const DelayHistory* delays = nullptr;  // null: the page shows no delays
 };
 
-// How far a mirror is behind: 0 if it holds everything, otherwise the time since it last did. -1:
-// it never did, or that is not known. The first is for this node, the second for a primary's peer.
+// These return how many milliseconds a mirror is behind: 0 if it holds everything, otherwise the
+// time since it last did. -1: it never did, or that is not known. The first is for this node, the
+// second for a primary's peer.
 int64_t MirrorLagMs(const ReplicaStatus& mirror);
 int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror);
 
 // Records the current delays of all logs, for the plots of the status page.
 void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history);
 
+// Where the pages read packages. Both objects must outlive the pages.
 struct PackageReader {
   Engine* engine = nullptr;  // null: packages are not shown
   const Ledgers* ledgers = nullptr;
 };
 
-// Several threads call `snapshot` at the same time.
+// Returns the pages of a node by path. The HTTP server's thread calls `snapshot` for each request.
 HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const PackageReader& packages);
 
 // The page of one log, for officials as well as for operators: is the data safe, since when, and
@@ -75,7 +77,7 @@ HttpAnswer RenderRunbook(const HttpQuery& query);
 // Adds a link to the section that says what to do about this alarm, if there is one.
 void LinkToRunbook(const Alarm& alarm, HtmlPage* page);
 
-// Prometheus text.
+// Returns the page /metrics, in the text format of Prometheus.
 std::string RenderMetrics(const NodeSnapshot& snapshot);
 
 }  // namespace kembar

@@ -56,7 +56,7 @@ Site BestMirror(const std::vector<Site>& sites) {
 
 constexpr int64_t kPlotTopMs = 86'400'000;  // longer delays are clipped
 
-// In percent, from the top. The scale is logarithmic, so that both seconds and days are visible.
+// Returns where a bar ends, in percent from the top. The scale is logarithmic.
 int64_t HeightOf(int64_t ms) {
   const double part = std::log1p(static_cast<double>(ms) / 1'000) / std::log1p(kPlotTopMs / 1'000);
   return 100 - std::lround(100 * std::clamp(part, 0.02, 1.0));
@@ -93,7 +93,7 @@ class StatusPage : HtmlPage {
     return End(NodeLine());
   }
 
-  // The worst log first.
+  // Lists all logs, the worst one first.
   HttpAnswer OfAllLogs() {
     std::vector<std::pair<Severity, std::string>> logs;
     std::map<Severity, uint64_t> count;
@@ -177,7 +177,7 @@ class StatusPage : HtmlPage {
     Html("</ul>\n");
   }
 
-  // The primary, then how old the newest data at the other site is, then the mirrors.
+  // Shows the primary, then the age of the newest data at the other site, then the mirrors.
   void SitesSection(const std::vector<Site>& sites) {
     const int64_t behind_ms = BestMirror(sites).behind_ms;
     const bool fine = behind_ms >= 0 && std::ranges::none_of(sites, &Site::silent);
@@ -247,7 +247,7 @@ class StatusPage : HtmlPage {
          {ago(span.slots), ago(0)});
   }
 
-  // When each capture was last heard. This shows a backup that has silently stopped.
+  // Shows when each capture was last heard. This reveals a backup that has silently stopped.
   void SourcesSection(const std::vector<SourceSeen>& sources) {
     Heading("Sources");
     BeginTable({"Source", "Last heard", "#Limit"});

@@ -49,7 +49,7 @@ const Methods kMethods[] = {
       "Repair", "RemoveLog", "Verify"}},
 };
 
-// What a caller may do of whom the file says nothing.
+// Applies the default rights, for a caller that the file does not name.
 Verdict JudgeKind(const Identity& caller, Right right, const std::string& institution) {
   const bool own = caller.institution == institution;
   if (right == Right::kStatus) return {.allowed = true, .if_shared = !own};
@@ -117,10 +117,10 @@ Result<AccessRules> AccessRules::Parse(std::string_view text, const std::string&
     std::string until;
     RETURN_IF_ERROR(section.Read(
         {{"who", &entry.who, kWho, "the caller", "spiffe://tebo.go.id/person/siti"},
-         {"may", &entry.may, kMay, "what he may do"},
+         {"may", &entry.may, kMay, "what the caller may do"},
          {"logs", &entry.logs, {.text = "a list of log ids"}, "on which logs"},
          {"until", &until, kAnyText, "the day on which that ends; empty: it does not end"},
-         {"letter", &entry.letter, kAnyText, "the letter that gives him these rights"}}));
+         {"letter", &entry.letter, kAnyText, "the letter that grants these rights"}}));
     if (!until.empty()) {
       const Result<int64_t> time = ParseTime(until);
       if (!time.ok()) return section.Error("until", time.status().message());

@@ -2,17 +2,17 @@
 // access.h — who may do what, on which log. Before the handler of a call runs, its method needs a
 // right on some log. Gate (gate.h) then asks for the right on the log that the call names.
 //
-// Without a file a node replicates every log. An agent of the node's own institution appends and
-// reads, and a person of it does everything else too. Whoever belongs to another institution reads
-// the status of the logs that a node of his institution shares. Whom the file names has only the
-// rights that it gives him. The first entry that names both the caller and the log decides:
+// By default, a node may replicate every log. An agent of this node's institution may append and
+// read, and a person of it may also administer. Callers of another institution may read the status
+// of the logs that one of their nodes shares. A caller that the file names has only the rights that
+// the file grants. The first entry that names both the caller and the log decides:
 //
 //   [[caller]]
 //   who = "spiffe://tebo.go.id/agent/spse"        # a '*' at the end stands for anything
 //   may = ["status", "read", "append:postgres/*"] # an empty list: nothing
 //   logs = ["tebo"]                               # without this line: every log
-//   until = "2027-03-01"                          # afterwards: nothing
-//   letter = "094/ST/2026"                        # why he may; it stands in the node's log
+//   until = "2027-03-01"                          # the rights end on this day
+//   letter = "094/ST/2026"                        # the authorising letter; it is logged
 //
 // Thread-safety: Access is used from any thread.
 #pragma once
@@ -38,19 +38,19 @@ std::string_view RightName(Right right);
 // The right that a method needs, such as "/kembar.v1.Log/Append". kNotFound: nobody may call it.
 Result<Right> RightFor(std::string_view method);
 
-// What somebody wants to do. An empty log or source stands for any one.
+// What a caller wants to do. An empty log or source means "at least one".
 struct Wish {
   Right right = Right::kStatus;
   std::string log = {};
   std::string source = {};  // of an append
 
-  std::string ToString() const;  // "append to log tebo as postgres/epns"
+  std::string ToString() const;  // "append log tebo as postgres/epns"
 };
 
 struct Verdict {
   bool allowed = false;
   std::string letter = {};
-  bool if_shared = false;  // it holds only if a node of his institution belongs to the log
+  bool if_shared = false;  // allowed only if a node of the caller's institution is in the log
 };
 
 // The entries of the file.
@@ -59,7 +59,7 @@ class AccessRules {
   static Result<AccessRules> Parse(std::string_view text, const std::string& file);
   static Result<AccessRules> Load(const std::string& file);
 
-  // `institution` is the node's own.
+  // `institution` is that of this node. `now_us` is the wall clock.
   Verdict Judge(const Identity& caller, const Wish& wish, const std::string& institution,
                 int64_t now_us) const;
 
@@ -74,15 +74,15 @@ class AccessRules {
   std::vector<Entry> entries_;
 };
 
-// Reads `file` again when it changes (empty: there is none). A file that has become wrong changes
-// nothing, and is an alarm, because somebody may believe that he has locked a person out.
+// Applies the rules of `file` (empty: the defaults), and reads it again when it changes. If it has
+// an error, the old rules stay and the node raises an alarm, because a right may be meant to end.
 class Access final : public grpc::AuthMetadataProcessor {
  public:
   Access(std::string institution, std::string file)
       : institution_(std::move(institution)), file_(std::move(file)) {}
 
   Verdict Judge(const Identity& caller, const Wish& wish);
-  // Why the rights are not those of the file; OK: they are. Ask this before the first use.
+  // Returns why the file cannot be used, or OK. Call this before the first use.
   Status trouble();
 
   bool IsBlocking() const override { return false; }
@@ -99,7 +99,7 @@ class Access final : public grpc::AuthMetadataProcessor {
   Status trouble_ GUARDED_BY(mutex_);
   std::filesystem::file_time_type written_ GUARDED_BY(mutex_);
   int64_t look_at_us_ GUARDED_BY(mutex_) = 0;  // when to look at the file again
-  // Verdicts since then. A hub has hundreds of entries, and each message of a link asks.
+  // Recent verdicts are cached: a hub has hundreds of entries, and each link message needs one.
   std::map<std::string, Verdict> known_ GUARDED_BY(mutex_);
 };
 

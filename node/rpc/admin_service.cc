@@ -27,9 +27,9 @@ using grpc::ServerContext;
 constexpr size_t kQuarantineReadBytes = size_t{256} << 10;
 constexpr std::chrono::seconds kOrderWait{30};  // for an order whose caller sets no deadline
 constexpr int64_t kPauseMsMax = 600'000;
-constexpr size_t kPackagesNamedMax = 20;  // with missing documents
+constexpr size_t kPackagesNamedMax = 20;  // a status names so many packages with missing documents
 
-// What the node knows about a log beside the status of its replica.
+// Adds what the node knows about a log in addition to the status of its replica.
 void AddFacts(const LogFacts& in, v1::LogStatus* out) {
   out->set_quarantines(in.quarantines);
   out->set_stored_bytes(in.space.bytes);
@@ -64,8 +64,8 @@ uint64_t LastLoss(const ReplicaStatus& status) {
   return losses.empty() ? 0 : losses.back().epoch;
 }
 
-// The caller says whether a failover may lose records, because only he has heard all nodes. This
-// case the node sees by itself: the last primary may have acknowledged alone, and is left out.
+// The caller says whether a failover may lose records, because only it has heard all nodes. But the
+// node detects one case itself: the last primary may have acknowledged alone, and is left out.
 bool MustBeLossy(const ReplicaStatus& status, const ControlState& next) {
   return status.control.config.mode != Mode::kMaxProtection &&
          !next.config.HasMember(status.control.primary);
@@ -88,18 +88,17 @@ std::set<std::string> NodesOf(const std::string& institution, const PeerViews& p
 void HideOtherPeers(const ServerContext& call, PeerViews* peers, NodeFacts* facts) {
   const std::string institution = ForeignInstitution(call);
   if (institution.empty()) return;
-  const std::set<std::string> his = NodesOf(institution, *peers);
+  const std::set<std::string> theirs = NodesOf(institution, *peers);
   const auto hidden = [&](const auto& peer) {
     const auto has = [&peer](const auto& log) { return Belongs(peer.first, log.second); };
-    return !his.contains(peer.first) && std::ranges::none_of(facts->logs, has);
+    return !theirs.contains(peer.first) && std::ranges::none_of(facts->logs, has);
   };
   std::erase_if(*peers, hidden);
   std::erase_if(facts->refused_links, hidden);
   std::erase_if(facts->clocks_apart_ms, hidden);
 }
 
-// What an institution keeps for another one is given up or destroyed by its own people only,
-// whatever rights others have here.
+// Only people of this node's institution may remove data from it, whatever rights others have.
 Status CheckOwnPerson(const ServerContext& call) {
   if (ForeignInstitution(call).empty()) return {};
   return {Code::kDenied,
@@ -124,7 +123,7 @@ Result<Reply> AwaitReply(const ServerContext& call,
   return reply;
 }
 
-// The methods of the service hide Status and the names of some orders. So these need `kembar::`.
+// The names of the methods hide the type Status and some orders, so these need `kembar::` here.
 class AdminService final : public v1::Admin::Service {
  public:
   explicit AdminService(ServiceParts parts) : parts_(std::move(parts)) {}
@@ -210,7 +209,7 @@ class AdminService final : public v1::Admin::Service {
       order.state.actor = gate_.Actor(*call, order.state.actor);
       order.state.approved_by.clear();
       ASSIGN_OR_RETURN(const auto before, engine_->ReadStatus(log));
-      // An order that is repeated begins nothing.
+      // A repeated order begins no epoch, so it needs no approval.
       if (gate_.knows_callers() && order.epoch > before.at(log).history.LastEpoch()) {
         if (MustBeLossy(before.at(log), order.state)) order.state.lossy = true;
         if (order.state.lossy && !request->emergency()) {
@@ -355,13 +354,13 @@ class AdminService final : public v1::Admin::Service {
   // A person has agreed that somebody else destroys data of a log. This holds for an hour.
   enum class Act : uint8_t { kLoss, kRemoval };
   struct Approval {
-    std::shared_ptr<const grpc::AuthContext> connection;  // says whether he still has the right
+    std::shared_ptr<const grpc::AuthContext> connection;  // to check that the right still holds
     uint64_t last_loss = 0;  // see LastLoss. The next accepted loss uses the approval up.
     EventLoop::Clock::time_point until = EventLoop::Clock::now() + std::chrono::hours(1);
   };
   using Approvals = std::map<std::pair<Act, std::string>, Approval>;  // by act and person
 
-  // Who agrees that the caller destroys data. Without certificates nobody is known or needed.
+  // Returns the person who has agreed that the caller destroys data. Without TLS none is needed.
   Result<std::string> SecondPerson(const ServerContext& call, const std::string& log, Act act) {
     if (!gate_.knows_callers()) return std::string();
     ASSIGN_OR_RETURN(const auto now, engine_->ReadStatus(log));
@@ -385,7 +384,7 @@ class AdminService final : public v1::Admin::Service {
                                     "until he has used kembarctl acknowledge"));
   }
 
-  // Of the log that a call names, or of all on which its caller has this right.
+  // Returns the status of the log `asked`, or of all logs on which the caller has this right.
   Result<Engine::Statuses> StatusOf(const ServerContext& call, const std::string& asked,
                                     Right right, const PeerViews& peers) const {
     if (!asked.empty()) RETURN_IF_ERROR(gate_.Check(call, {.right = right, .log = asked}));
@@ -395,11 +394,11 @@ class AdminService final : public v1::Admin::Service {
     const kembar::Status unknown(Code::kNotFound, "this node shows you no log " + asked);
     if (logs.status().code() == Code::kNotFound && !institution.empty()) return unknown;
     RETURN_IF_ERROR(logs.status());
-    const std::set<std::string> his = NodesOf(institution, peers);
+    const std::set<std::string> theirs = NodesOf(institution, peers);
     std::erase_if(*logs, [&](const auto& log) {
       const Verdict verdict = gate_.Judge(*call.auth_context(), {.right = right, .log = log.first});
       const auto shares = [&log](const std::string& node) { return Belongs(node, log.second); };
-      return !verdict.allowed || (verdict.if_shared && std::ranges::none_of(his, shares));
+      return !verdict.allowed || (verdict.if_shared && std::ranges::none_of(theirs, shares));
     });
     if (!asked.empty() && logs->empty()) return unknown;
     return logs;

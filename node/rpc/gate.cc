@@ -16,7 +16,7 @@ namespace {
 
 constexpr size_t kForeignShares = 8;
 
-// By his certificate; without one, by his address.
+// Names a caller by the certificate, or by the address if there is no certificate.
 std::string CallerOf(const grpc::ServerContextBase& call) {
   const Result<Identity> caller = CertifiedPeer(*call.auth_context());
   if (caller.ok()) return caller->ToString();
@@ -37,7 +37,7 @@ class ThreadLimit final : public grpc::Server::GlobalCallbacks {
     thread_local std::shared_ptr<void> slot;
     return slot;
   }
-  // So other institutions get half of the 2,048 threads at most.
+  // With this limit, all other institutions together get at most half of the 2,048 threads.
   StreamLimit limit_{128};
 };
 
@@ -61,8 +61,8 @@ Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& 
   const size_t foreign = caller.empty() ? 0 : 1;
   if (caller.empty()) caller = CallerOf(call);
   const MutexLock lock(&mutex_);
-  const auto his = of_.find(caller);
-  const bool too_many = his != of_.end() && his->second >= each_caller_;
+  const auto counted = of_.find(caller);
+  const bool too_many = counted != of_.end() && counted->second >= each_caller_;
   if (too_many || foreign_ + foreign > kForeignShares * each_caller_) {
     const std::string why =
         (too_many ? caller + " has" : "other institutions have") + " too many unread answers";

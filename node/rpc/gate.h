@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// gate.h — the logs of a node, as far as each caller may use them. Every handler asks here first:
-// which log is the call about, and may its caller do that there?
+// gate.h — checks the rights of callers on logs. Every handler asks here first which log its call
+// is about, and whether the caller may use that log.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace kembar {
 
-// The institution of a caller who belongs to another one than this node; otherwise empty.
+// Returns the caller's institution if it is not that of this node, and otherwise an empty text.
 std::string ForeignInstitution(const grpc::ServerContextBase& call);
 
 // Counts the answers that a caller has not read to their end. Each holds memory, and some hold a
@@ -36,9 +36,9 @@ class StreamLimit {
   size_t foreign_ GUARDED_BY(mutex_) = 0;
 };
 
-// Every call that is served on a thread of gRPC's holds it as long as its caller likes: he need
-// only not read the answer. So from now on a caller's calls are cancelled when he holds too many.
-// Call this before the program starts its first server.
+// A synchronous call holds a thread of gRPC until its caller has read the answer. This function
+// makes the process cancel the new calls of a caller who already holds too many threads. Call this
+// before the program starts its first server.
 void LimitThreadsOfCallers();
 
 class Gate {
@@ -46,19 +46,20 @@ class Gate {
   // Without `access` everybody may do everything.
   Gate(Engine* engine, Access* access) : engine_(engine), access_(access) {}
 
-  // The log that a call asks for; if it names none, the only one that its caller may use so.
-  // kDenied: he has not this right there. kNotFound, kInvalid: there is none, or several.
+  // Returns the log `asked`. If that is empty, returns the only log on which the caller has
+  // `right`. kDenied: the caller lacks the right. kNotFound: there is no such log. kInvalid:
+  // several fit.
   Result<std::string> Log(const grpc::ServerContextBase& call, Right right,
                           const std::string& asked) const;
-  // The same for an append. Whether a log exists that the call names, the engine says.
+  // Like Log, for an append. It does not check that the log `asked` exists; the engine does that.
   Result<std::string> LogToAppend(const grpc::ServerContextBase& call, const std::string& asked,
                                   const std::string& source) const;
-  // For calls about a log that does not exist yet, and about several logs.
+  // These check only the right, so the log need not exist. Check also logs a refusal.
   Status Check(const grpc::ServerContextBase& call, const Wish& wish) const;
   Verdict Judge(const grpc::AuthContext& connection, const Wish& wish) const;
   // Whether callers are known by their certificates.
   bool knows_callers() const { return access_ != nullptr; }
-  // Who gives an order: the certificate says it, and without one the caller himself.
+  // Returns who gives an order: the identity in the certificate, or without TLS the name `said`.
   std::string Actor(const grpc::ServerContextBase& call, const std::string& said) const;
 
   // Runs `handler` with the log that the call asks for, and returns the answer for its Status.
@@ -68,7 +69,7 @@ class Gate {
     const Result<std::string> log = Log(*call, right, asked);
     return Answer(asked, log.ok() ? handler(*log) : log.status(), call);
   }
-  // A streamed answer holds a thread until the client has read it. Its handler keeps the result.
+  // A streamed answer holds a thread until the client has read it. Keep the result that long.
   Result<std::shared_ptr<void>> EnterStream(const grpc::ServerContextBase& call) {
     return streams_.Enter(call);
   }

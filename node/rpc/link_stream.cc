@@ -93,7 +93,7 @@ void LinkStream::Close(const Status& why) {
 void LinkStream::FinishWhenIdle() {
   if (writing_ || (dialled() && reading_) || std::exchange(finishing_, true)) return;
   void* const tag = Then([this](bool) {
-    // The reason of the peer counts, unless this node has cancelled the call.
+    // The peer's reason replaces ours, unless this node has cancelled the call.
     if (!received_.ok() && received_.error_code() != grpc::StatusCode::CANCELLED) {
       Code code = FromGrpc(received_, dial_context_).code();
       if (received_.error_code() == grpc::StatusCode::UNAUTHENTICATED) code = Code::kDenied;

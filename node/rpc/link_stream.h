@@ -2,7 +2,7 @@
 // link_stream.h — one stream between two nodes, whichever of them dialled. It sends and receives
 // messages, and sends pings.
 //
-// What a peer says about a log that it may not replicate is not heard.
+// A message about a log that the peer may not replicate is dropped.
 //
 // SendQueue decides the order of sending, and what is dropped when the peer is too slow
 // (replicator/core/send_queue.h). The node's rate limit delays only records for mirrors that catch
@@ -88,7 +88,7 @@ class LinkStream final : public Call {
 
   Queue queue_{{}};
   bool writing_ = false;         // a message is being encoded or written
-  bool told_full_ = false;       // logged since the queue last held no entries
+  bool told_full_ = false;       // a full queue was logged, and has not been empty since
   bool waits_for_rate_ = false;  // a timer calls WriteMore
 
   bool closed_ = false;

@@ -107,8 +107,8 @@ Status Links::OnHello(const Stream& stream, const v1::LinkHello& hello) {
 }
 
 void Links::OnMessage(const std::string& from, const std::string& log, LinkPayload payload) {
-  // A Holding is about the sender alone. It counts only once the sender is a member, and it is not
-  // repeated then.
+  // A Holding is about the sender alone. It is accepted from a stranger too, because the sender
+  // does not repeat it after it has become a member.
   const bool stranger = !std::holds_alternative<Holding>(payload) && engine_->IsStranger(from, log);
   if (stranger) ReportRefusal(Refused::kMessage, from, "it is not a node of log " + log);
   // The replica tells a stranger why it does not listen.
@@ -147,7 +147,7 @@ bool Links::MayReplicate(const Identity& peer, const std::string& log) const {
 // ---- Hellos ------------------------------------------------------------------------------------
 
 // Makes the stream the link to its peer, or says why it cannot be that. A kPrecondition raises an
-// alarm about the peer, so CheckName comes first: nobody else may cause it.
+// alarm about the peer. CheckName comes first, so that only the real peer can cause that alarm.
 Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   if (hello.ByteSizeLong() > kHelloBytesMax || !IsPlainName(hello.node_uuid(), kUuidBytesMax)) {
     return {Code::kInvalid, "hello: it is too long, or its identity is malformed"};

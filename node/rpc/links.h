@@ -13,8 +13,9 @@
 // A peer is recognised by the identity of its data directory. If a younger directory comes under a
 // known name (a replaced disk), it replaces the older one. An older directory that comes back is
 // refused. An identity that another node has, or this one, is refused too. So is a second program
-// with the directory of a peer whose link is alive: one of them runs a copy. The institution whose
-// authority first vouched for a peer keeps that name, unless the configuration says another one.
+// with the directory of a peer whose link is alive: one of them runs a copy. A peer's name stays
+// bound to the institution that signed its first certificate, unless the configuration names
+// another one.
 //
 // Start in this order: engine (its SendFn calls Send here), Configure, server. Stop the links
 // before the server shuts down, and destroy them after it.
@@ -50,7 +51,7 @@ struct LinkOptions {
   // before the link is used; if that fails, the link is refused.
   std::map<std::string, PeerIdentity> known;
   std::function<Status(const std::string& name, const PeerIdentity& identity)> remember;
-  // For those who handle documents. These functions must not block.
+  // These tell the parts that handle documents about links and messages. They must not block.
   std::function<void(const std::string& peer, bool up)> on_link;
   std::function<void(const std::string& peer, const std::string& log, LinkPayload)> on_documents;
 
@@ -62,7 +63,7 @@ struct LinkOptions {
 
 // What this node knows about a peer.
 struct PeerView {
-  std::string institution;  // whose authority must vouch for it; empty: none has yet
+  std::string institution;  // that must have signed its certificate; empty: not known yet
   std::string refused;      // why its link is refused, here or there; empty: it is not
   bool linked = false;
   std::string address;          // where clients reach it; empty without a link
@@ -91,7 +92,7 @@ class Links final : public v1::Replication::AsyncService {
   using Stream = std::shared_ptr<LinkStream>;
   struct Peer {
     PeerConfig config;
-    bool listed = false;    // in the configuration; what is known of others is kept
+    bool listed = false;    // false: the configuration does not name it now
     PeerIdentity identity;  // uuid empty: not known
     std::shared_ptr<grpc::Channel> channel;
     Stream link, dialling;

@@ -273,7 +273,7 @@ class ReadCall final : public Call {
                                    Kept([this] { Later([this] { Continue(/*woken=*/true); }); }));
   }
 
-  // This runs before each answer, because the caller may lose his right while he follows the log.
+  // This runs before each answer, because the caller may lose the right while it follows the log.
   Status Admit() {
     ASSIGN_OR_RETURN(log_, service_->parts.gate->Log(context, Right::kRead, request_.log()));
     if (entered_) return {};

@@ -23,7 +23,7 @@
 
 namespace kembar {
 
-// What the services know of their node. All that is pointed to outlives them.
+// The parts of the node that the services use. These must outlive the services.
 struct ServiceParts {
   RpcServer* server = nullptr;
   Engine* engine = nullptr;
@@ -41,8 +41,8 @@ struct ServiceParts {
   std::function<bool()> serving;        // false: the node is stopping, or its store is closed
 
   int64_t wait_ms = 30'000;  // how long an append or an Ensure waits if its client sets no deadline
-  size_t stream_requests_max = 1024;  // that AppendStream accepts before it has answered them
-  size_t entries_per_answer = 5000;   // packages or items
+  size_t stream_requests_max = 1024;  // unanswered requests of one AppendStream
+  size_t entries_per_answer = 5000;   // packages or items in one message of Tender
 };
 
 std::unique_ptr<grpc::Service> NewLogService(const ServiceParts& parts);
@@ -58,7 +58,7 @@ std::unique_ptr<grpc::Service> NewHealthService(const ServiceParts& parts);
 inline Status CallerGone() { return {Code::kCancelled, "the caller went away"}; }
 
 // A unary call that waits without a thread. `ask` is the service's generated method that asks for
-// the next call. `handle` begins the work: it returns an error, or sees to it that End is called.
+// the next call. `handle` begins the work: it returns an error, or makes sure that End is called.
 template <class Service, class In, class Out>
 class WaitingCall final : public Call {
  public:

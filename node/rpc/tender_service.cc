@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// tender_service.cc — see services.h. node/view/inventory.h defines what a package is. Answers
+// The service Tender (tender.proto). node/view/inventory.h defines what a package is. Answers
 // contain only committed records, and "now" is fixed when a call begins.
 #include <algorithm>
 #include <future>
@@ -16,7 +16,7 @@
 namespace kembar {
 namespace {
 
-constexpr size_t kAnswerBytes = size_t{512} << 10;  // about; one entry may be larger
+constexpr size_t kAnswerBytes = size_t{512} << 10;  // approximate; one entry may be larger
 
 static_assert(ToProtoEnum<v1::PackageState>(PackageState::kAtRisk) == v1::PACKAGE_STATE_AT_RISK);
 

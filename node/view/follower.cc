@@ -82,7 +82,7 @@ Status Follower::FinishRemovals(const std::vector<std::string>& logs) {
   return {};
 }
 
-// True: there is more to read at once.
+// Gives the next records of a log to the folds. Returns true if more can be read at once.
 Result<bool> Follower::Turn(const std::string& log, bool compare) {
   const uint64_t commit = engine_->CommitIndex(log);
   std::map<uint64_t, std::vector<Fold*>> places;
@@ -129,7 +129,7 @@ Result<bool> Follower::Turn(const std::string& log, bool compare) {
   return more;
 }
 
-// The record up to which the fold has come. Rewinds the fold first if that is necessary.
+// Returns the index of the last record that the fold has applied. Rewinds it first if necessary.
 Result<uint64_t> Follower::PlaceOf(Fold* fold, const std::string& log, uint64_t commit,
                                    bool compare) {
   const Applied applied = fold->applied(log);

@@ -8,7 +8,7 @@
 // removed from this node, all folds forget it, on a thread of its own.
 //
 // Thread-safety: Start and Stop are for one thread, status for any. Folds are called on the
-// follower's thread only.
+// follower's thread, except for Forget.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,7 @@ class Follower {
   void Start();
   void Stop();  // also done when it is destroyed
 
-  // Why the folds of this log make no progress. OK: they do.
+  // Returns why the folds of this log make no progress, or OK.
   Status status(const std::string& log) const;
 
  private:

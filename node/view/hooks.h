@@ -41,6 +41,7 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
 // Reads what kembar-notify could not deliver last time, from its note beside the data directory.
 std::string ReadUndelivered(const std::string& data);
 
+// Once a second, its own thread calls `configured` and `look`, and runs the programs.
 class Hooks {
  public:
   Hooks(std::function<std::vector<HookConfig>()> configured, std::function<NodeFacts()> look)

@@ -99,12 +99,12 @@ OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told);
 // documents, so a package need not be read again when only these have changed.
 PackageState Judge(const InventoryScope& scope, uint64_t last_index, const NeededDocuments& needed);
 
-// In order of package name. `each` returns false to stop.
+// Visits the packages in the order of their names. `each` returns false to stop.
 using PackageVisitor = std::function<bool(const PackageInfo&)>;
 Status ForEachPackage(const ItemIndex& index, const InventoryScope& scope,
                       const PackageVisitor& each);
 using PackageNames = std::set<std::string, std::less<>>;
-// Only the named packages, even if all their items are deleted. Skips "-" and unknown names.
+// Visits the named packages, even if all their items are deleted. Skips "-" and unknown names.
 Status ForPackages(const ItemIndex& index, const InventoryScope& scope, const PackageNames& names,
                    const PackageVisitor& each);
 
@@ -112,8 +112,8 @@ Status ForPackages(const ItemIndex& index, const InventoryScope& scope, const Pa
 Result<PackageInfo> FindPackage(const ItemIndex& index, const InventoryScope& scope,
                                 const std::string& package);
 
-// The latest version of every item of `package`, in order, also of deleted ones. `each` returns
-// false to stop.
+// Visits the latest version of every item of `package`, in order, also of deleted ones. `each`
+// returns false to stop.
 Status ForEachItem(const ItemIndex& index, const InventoryScope& scope, const std::string& package,
                    const std::function<bool(const ItemInfo&)>& each);
 

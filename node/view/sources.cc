@@ -13,8 +13,8 @@
 namespace kembar {
 namespace {
 
-// Each capture and each of its alarms stands in every status of the node, so whoever may append
-// must not be able to make many. An office has two or three captures.
+// Every status of the node lists all captures and their alarms, so their number is limited. An
+// office has two or three captures.
 constexpr size_t kCapturesMax = 64;
 constexpr size_t kTroubleBytesMax = size_t{64} << 10;
 constexpr size_t kTroubleAlarmsMax = 32;
@@ -103,7 +103,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
   return AddAcknowledged(log, state, facts);
 }
 
-// What somebody says about a loss before it has happened does not count.
+// An acknowledgement of a loss counts only if it was appended after that loss.
 Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const {
   for (const auto& [key, index] : state.acknowledged) facts->acknowledged.insert(key);
   for (const EpochEntry& loss : facts->history.LatestLosses()) {

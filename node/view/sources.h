@@ -33,7 +33,7 @@ class Sources final : public Fold {
   Sources(const Store* store, std::string node, std::string institution)
       : store_(store), node_(std::move(node)), institution_(std::move(institution)) {}
 
-  // Ordered by name.
+  // Returns the captures of a log, ordered by name.
   std::vector<SourceSeen> Of(const std::string& log) const;
   // Adds the sources, the drills and the acknowledgements to `facts`, which has the log's status.
   Status Describe(const std::string& log, LogFacts* facts) const;
@@ -47,8 +47,8 @@ class Sources final : public Fold {
  private:
   struct Source {
     SourceSeen seen;
-    bool progressed = false;  // at least once
-    int64_t read_ms = 0;      // when this node read that, by its steady clock
+    bool progressed = false;  // it has reported progress at least once
+    int64_t read_ms = 0;      // when this node read the record, by its steady clock
   };
   struct Log {
     Applied applied;
@@ -56,7 +56,7 @@ class Sources final : public Fold {
     DrillsSeen drills;
     // By Alarm::key: the newest record in which one of our people has acknowledged it at this node.
     std::map<std::string, uint64_t> acknowledged;
-    // By Alarm::key and then by person: the newest record in which he has acknowledged it anywhere.
+    // By Alarm::key and then by person: the newest record that acknowledges it, at any node.
     std::map<std::string, std::map<std::string, uint64_t>> people;
   };
 

@@ -2,8 +2,7 @@
 // verify.h — reads one log of a store again and recomputes everything that is derived from it: the
 // form and place of each record, every Merkle node and the root, the copies of control records, and
 // every entry of the index. It also reads the records in quarantine, and every chunk of all
-// versions of documents. What was found damaged in a chunk before, since the node's start, is
-// reported too.
+// versions of documents. It also reports chunks that were found damaged since the node started.
 //
 // It blocks its thread. The log may grow meanwhile: only the records that were there at the
 // beginning are checked. It is not an error if a divergent tail is truncated meanwhile. If only the
@@ -22,7 +21,7 @@ namespace kembar {
 
 struct VerifyProgress {
   uint64_t records = 0;             // checked so far
-  uint64_t chunks = 0;              // of documents that were checked so far; each counts once
+  uint64_t chunks = 0;              // different chunks that were checked so far
   std::vector<std::string> errors;  // new since the last report; each names the log and the place
   bool done = false;
 };

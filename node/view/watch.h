@@ -27,8 +27,8 @@ class DiskWatch {
  public:
   explicit DiskWatch(const std::string& dir);
 
-  // Look returns true if the node or some log has begun or ceased to be refused. The sizes of the
-  // logs are measured every few seconds, and when much was written.
+  // Look returns true if the set of refused logs has changed, or the disk is newly full or free.
+  // The sizes of the logs are measured every few seconds, and when much was written.
   using MeasureFn = std::function<Result<std::map<std::string, uint64_t>>()>;
   bool Look(const DiskLimits& limits, const Result<uint64_t>& free, const MeasureFn& measure_logs);
   DiskUse Space() const;
@@ -46,7 +46,7 @@ class DiskWatch {
 
 // In milliseconds; -1: not known.
 struct Delays {
-  int64_t other_site_ms = -1;  // the age of the newest data that is proven there
+  int64_t other_site_ms = -1;  // the age of the newest data that the other site is known to hold
   int64_t source_ms = -1;      // the longest time since any source was last heard
 };
 

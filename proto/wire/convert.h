@@ -36,8 +36,8 @@ constexpr Ours FromProtoEnum(Wire value) {
 
 // ---- Records -----------------------------------------------------------------------------------
 
-// Converts everything except log and ticket, and moves the payloads out of `request`. Whoever
-// appends the drafts checks their limits.
+// Converts everything except log and ticket, and moves the payloads out of `request`. The caller
+// must check the limits of the drafts.
 Status FromProto(v1::AppendRequest* request, AppendRequest* out);
 void ToProto(const Record& in, v1::Record* out);
 // Decodes a frame, and adds its exact bytes if `with_frame`. kCorrupt: it is not a record.

@@ -50,8 +50,8 @@ Result<std::string> ReadFile(const std::string& path) {
 
 std::string_view View(grpc::string_ref text) { return {text.data(), text.size()}; }
 
-// Knows who stands behind a certificate. Each call and each message of a link asks, so an answer is
-// kept until the certificate ends or the authorities change.
+// Finds the identity that a certificate proves. Each call and each message of a link needs it, so
+// the result is cached until the certificate expires or the authorities change.
 class Trust {
  public:
   void SetAuthorities(const std::string& authorities) {

@@ -39,12 +39,12 @@ struct TlsFiles {
 // `files` names no certificate.
 Status UseTls(const TlsFiles& files);
 
-// Who this program is; null without TLS.
+// Returns the identity of this program, or null without TLS.
 const Identity* OwnIdentity();
 // Seconds until this program's certificate expires; 0: it has expired. INT64_MAX without TLS.
 int64_t OwnSecondsValid();
-// Who is at the other end of a connection. kInvalid: there is no TLS, or the certificate has ended
-// or has lost our trust since the connection was made. Only a new connection shows a renewed one.
+// Returns the identity at the other end. kInvalid: there is no TLS, or the certificate has expired
+// or is no longer trusted. Only a new connection shows a renewed one.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);
 
 // `access` checks each TLS call before its handler runs; null: every call is allowed.

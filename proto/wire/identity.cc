@@ -89,8 +89,8 @@ bool IsSignedBy(X509* leaf, const std::string& institution, std::string_view aut
   });
 }
 
-// The serial number is written as `openssl x509 -serial` prints it. A fingerprint would not do:
-// whoever has a certificate can change the bytes of its signature, and it stays valid.
+// The serial number is written as `openssl x509 -serial` prints it. A fingerprint is not enough:
+// the owner of a certificate can change the bytes of its signature, and it stays valid.
 bool IsRevoked(X509* leaf, const std::string& uri, std::string_view authorities) {
   const std::unique_ptr<BIGNUM, Free<BN_free>> serial(
       ASN1_INTEGER_to_BN(X509_get0_serialNumber(leaf), nullptr));

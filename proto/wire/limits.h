@@ -12,7 +12,7 @@ namespace kembar {
 // The largest gRPC message that a node or a tool sends or accepts.
 inline constexpr size_t kMessageBytesMax = size_t{64} << 20;
 
-// The threads of all calls that hold one. More such calls are refused.
+// How many calls may hold a thread at the same time. More such calls are refused.
 inline constexpr int kCallThreadsMax = 2'048;
 
 // The requests in one message of AppendStream.

@@ -60,7 +60,7 @@ constexpr CodePair kCodes[] = {
 };
 static_assert(std::size(kCodes) == static_cast<size_t>(Code::kInternal) + 1, "each code once");
 
-// The one of our codes for `wire` that has this name, and otherwise the first.
+// Several of our codes may map to `wire`. Returns the one with this name, or else the first.
 Code FromGrpcCode(grpc::StatusCode wire, std::string_view name) {
   // The certificate of this connection is no longer valid. A new connection may show a renewed one.
   if (wire == grpc::StatusCode::UNAUTHENTICATED) return Code::kUnavailable;
