@@ -26,14 +26,12 @@ namespace kembar {
 // Checks that the certificate belongs to this node. Without one, the node must listen on loopback.
 Status CheckExposure(const NodeConfig& config);
 
-// Runs the tests of `kembard --check`: certificates, port, data directory,
-// and each peer with its clock. Another kembard may be running with this configuration. UseTls must
-// not have been called before.
+// Runs the tests of `kembard --check`: certificates, port, data directory, and each peer with its
+// clock. Another kembard may be running with this configuration. Do not call UseTls before this.
 std::vector<Check> CheckNode(const NodeConfig& config);
 
 // Creates the node of kembard. Load replaces `config`. If Start fails, nothing is left running.
-// Stop refuses new work, finishes running writes, ends calls after a short wait, and closes the
-// store.
+// Stop refuses new work, finishes running writes, ends calls after a wait, and closes the store.
 std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure);
 
 inline constexpr char kRebuildOption[] = "--rebuild";

@@ -75,7 +75,7 @@ class AccessRules {
 };
 
 // Applies the rules of `file` (empty: the defaults), and reads it again when it changes. If it has
-// an error, the old rules stay and the node raises an alarm, because a right may be meant to end.
+// an error, the old rules stay and the node raises an alarm, because a revocation may be lost.
 class Access final : public grpc::AuthMetadataProcessor {
  public:
   Access(std::string institution, std::string file)
