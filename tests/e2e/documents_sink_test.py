@@ -5,6 +5,7 @@ random moments. At the end it must equal the source in content, mode and time; t
 import os
 import shutil
 
+import metric_names
 from cluster import Agent, main, say, wait_for
 from documents_case import DocumentsCase, read, snapshot
 
@@ -41,6 +42,7 @@ class DocumentsSinkTest(DocumentsCase):
         self.sink.start()
         wait_for("the sink to be level", lambda: self.metric("lag_seconds") == 0)
         self.assertEqual(self.metric("written_total"), 0, "copied again what was there already")
+        self.assertEqual(metric_names.not_exported(metric_names.DOCUMENTS_SINK, self.sink.get("/metrics")[1]), [])
         say(f"killed {KILLS} times: {len(snapshot(self.warm))} files are equal")
         self.takes_over(cluster)
 

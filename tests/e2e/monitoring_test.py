@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """What deploy/monitoring has for Prometheus and Grafana fits what nodes and agents really export: each
-metric and each label that a rule or a panel names is there, and promtool accepts all of it.
+metric and each label that a rule or a panel names is there, and promtool accepts all of it. The metrics
+that docs/ names for a node and for a source of documents are there too.
 """
 import json
 import os
 import re
 import subprocess
 
+import metric_names
 from cluster import SOURCE, main, run, say, wait_for
 from documents_case import DocumentsCase
 
@@ -68,12 +70,16 @@ class MonitoringTest(DocumentsCase):
         self.write("paket/1/a.pdf", self.content(100))
         self.identical(cluster)
         wait_for("the canary", lambda: cluster.ctl_json("source", "list"))
+        wait_for("the packages to be counted", lambda: cluster["tebo"].metric("kembar_log_packages"))
+        of_mirror = cluster["jambi"].get("/metrics")[1]
         cluster["jambi"].kill9()
         wait_for("an alarm", lambda: cluster["tebo"].labelled("kembar_alarm", severity="critical"))
         pages = [daemon.get("/metrics")[1] for daemon in (cluster["tebo"], agent)]
         for page in pages:
             linted = promtool("check", "metrics", text=page)
             self.assertEqual(linted.returncode, 0, linted.stderr)
+        for prefix in (metric_names.NODE, metric_names.DOCUMENTS):
+            self.assertEqual(metric_names.not_exported(prefix, of_mirror, *pages), [])
         metrics = self.exported(pages)
         expressions = rule_expressions() + panel_expressions()
         for expression, text in expressions:

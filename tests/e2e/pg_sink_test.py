@@ -6,6 +6,7 @@ standby must be exactly at a transaction of the log. At the end it must equal th
 import collections
 import os
 
+import metric_names
 import pg_checksum
 from pg_server import SqlError
 from cluster import LOG, Agent, Awaited, main, say, wait_for
@@ -65,6 +66,7 @@ class SinkTest(PgTest):
     def test_standby(self):
         self.seed, self.rng = self.seeded()
         self.prepare()
+        self.exports_the_documented_metrics()
         self.refuses_what_is_not_empty()
         self.follows_through_faults()
         self.follows_changes_of_the_schema()
@@ -118,6 +120,13 @@ class SinkTest(PgTest):
         self.sink = self.make_sink("siaga", self.standby.create_database(STANDBY)).start()
         self.agents.append(self.sink)  # their logs are printed after a failure
         self.wait_state("following")
+
+    def exports_the_documented_metrics(self):
+        # One metric appears only after such a change.
+        self.source.sql(DATABASE, "UPDATE rekanan SET rkn_tawaran = rkn_tawaran WHERE rkn_id = 1")
+        wait_for("a row that belongs to no package", lambda: self.agent.metric("kembar_agent_unmapped_rows_total"))
+        for prefix, agent in ((metric_names.POSTGRES, self.agent), (metric_names.SINK, self.sink)):
+            self.assertEqual(metric_names.not_exported(prefix, agent.get("/metrics")[1]), [])
 
     def make_sink(self, name, dsn):
         return SinkAgent(name, os.path.join(self.folder, f"sink-{name}")).fill(self.cluster, dsn)

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks that the metrics which docs/ and deploy/monitoring name are really exported.
+
+The programs compose the names from prefixes, so a search in the source does not find them. Each part that exports
+metrics has its own prefix, and is checked by a test in which it runs anyway.
+"""
+import glob
+import os
+import re
+
+from cluster import SOURCE
+
+NODE = "kembar_"
+POSTGRES = "kembar_agent_"
+DOCUMENTS = "kembar_agent_documents_"
+SINK = "kembar_agent_sink_"
+DOCUMENTS_SINK = "kembar_agent_documents_sink_"
+NOT_METRICS = {"kembar_epns_prod"}  # a replication slot
+
+
+def prefix_of(name):
+    return max((prefix for prefix in (NODE, POSTGRES, DOCUMENTS, SINK, DOCUMENTS_SINK) if name.startswith(prefix)),
+               key=len)
+
+
+def short_names(text):
+    """Completes the names that docs/agent.md writes without their prefix. They stand in the first column of a table,
+    or in a paragraph that says what the names begin with."""
+    names, prefix = set(), POSTGRES
+    for block in text.split("## Metrics and alarms")[1].split("\n\n"):
+        if block.startswith("| metric |"):
+            block = " ".join(row.split("|")[1] for row in block.splitlines())
+        elif "begin with `kembar_" not in block:
+            continue
+        for name in re.findall(r"`(?:…_)?(\w+)(?:\{\w+\})?`", block):
+            if name.startswith(NODE):
+                prefix = prefix_of(name)
+            else:
+                names.add(prefix + name)
+    return names
+
+
+def documented(prefix):
+    """The names of one part's metrics that people are told about."""
+    names = set()
+    for pattern in ("README.md", "docs/*.md", "deploy/monitoring/*"):
+        for path in glob.glob(os.path.join(SOURCE, pattern)):
+            with open(path, encoding="utf-8") as file:
+                text = file.read()
+            names.update(re.findall(r"\bkembar_\w*[a-z]\b", text))
+            if path.endswith("docs/agent.md"):
+                names.update(short_names(text))
+    return {name for name in names - NOT_METRICS if prefix_of(name) == prefix}
+
+
+def not_exported(prefix, *pages):
+    """The documented metrics of one part that none of these pages of /metrics has."""
+    names = documented(prefix)
+    assert names, f"no metric that begins with {prefix} is documented"
+    return sorted(names - set(re.findall(r"^(?:# TYPE )?(kembar_\w+)", "\n".join(pages), re.MULTILINE)))
