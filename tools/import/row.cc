@@ -4,7 +4,6 @@
 #include "tools/import/row.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <vector>
@@ -345,7 +344,7 @@ std::string ExactDecimal(std::string_view text) {
   if (const size_t e = text.find_first_of("eE"); e != std::string_view::npos) {
     std::string_view power = text.substr(e + 1);
     if (power.starts_with('+')) power.remove_prefix(1);
-    if (!ReadNumber(power, &exponent) || std::abs(exponent) > kDigitsMax) return {};
+    if (!ReadNumber(power, &exponent) || exponent < -kDigitsMax || exponent > kDigitsMax) return {};
     text = text.substr(0, e);
   }
   if (!IsDecimal(text)) return {};

@@ -141,6 +141,7 @@ TEST(ImportRup, AmountsAreExactText) {
   EXPECT_EQ(value("\"Rp 4.500.000\""), "");
   EXPECT_EQ(value("null"), "");
   EXPECT_EQ(value("1e200"), "");
+  EXPECT_EQ(value("1e-2147483648"), "") << "the smallest int has no absolute value";
 }
 
 TEST(ImportRup, TitlesAreTidiedAndPayloadsAreNot) {
