@@ -5,9 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 
@@ -16,23 +14,22 @@
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
+#include "tools/documents/tree.h"
 
 namespace kembar::ctl {
 namespace {
 
+using documents::SystemError;
+
 constexpr size_t kSizeBytes = 4;
 constexpr char kDamagedHint[] = "export the log into an empty directory";
-
-Status CopyFileError(const std::string& doing, const std::string& path) {
-  return {Code::kIo, doing + " " + path + ": " + std::strerror(errno)};
-}
 
 // False: the file ends before `size` bytes were read.
 Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, std::string* out) {
   out->resize(size);
   for (size_t done = 0; done < size;) {
     const ssize_t got = pread(fd, out->data() + done, size - done, static_cast<off_t>(at + done));
-    if (got < 0) return CopyFileError("read", path);
+    if (got < 0) return SystemError("read " + path);
     if (got == 0) return false;
     done += static_cast<size_t>(got);
   }
@@ -42,7 +39,7 @@ Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, s
 Status WriteAt(int fd, const std::string& path, uint64_t at, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t put = pwrite(fd, bytes.data(), bytes.size(), static_cast<off_t>(at));
-    if (put < 0) return CopyFileError("write", path);
+    if (put < 0) return SystemError("write " + path);
     at += static_cast<uint64_t>(put);
     bytes.remove_prefix(static_cast<size_t>(put));
   }
@@ -54,13 +51,13 @@ Status WriteAt(int fd, const std::string& path, uint64_t at, std::string_view by
 Status LogCopy::OpenFile(const std::string& path, bool write, File* file, const Part& each) {
   const int flags = (write ? O_RDWR | O_CREAT : O_RDONLY) | O_CLOEXEC;
   *file = {.path = path, .fd = Fd(open(path.c_str(), flags, 0600))};
-  if (!file->fd.ok()) return CopyFileError("open", path);
+  if (!file->fd.ok()) return SystemError("open " + path);
   // Drop the page cache, so that we read from the disk and not what an export has just written.
   posix_fadvise(file->fd.get(), 0, 0, POSIX_FADV_DONTNEED);
   RETURN_IF_ERROR(ReadParts(file, each));
   // An interrupted export may leave an incomplete part at the end.
   if (write && ftruncate(file->fd.get(), static_cast<off_t>(file->bytes)) != 0) {
-    return CopyFileError("cut", path);
+    return SystemError("cut " + path);
   }
   return {};
 }
@@ -148,7 +145,7 @@ Status LogCopy::AddChunk(std::string_view chunk) {
 
 Status LogCopy::Sync() {
   for (const File* file : {&records_, &chunks_}) {
-    if (fsync(file->fd.get()) != 0) return CopyFileError("sync", file->path);
+    if (fsync(file->fd.get()) != 0) return SystemError("sync " + file->path);
   }
   return WriteSynced(end_path_, std::to_string(records()) + " " + ToHex(root()) + "\n");
 }
@@ -180,13 +177,14 @@ Result<std::string> LogCopy::ReadChunk(const Digest& digest) const {
 Status WriteSynced(const std::string& path, const std::string& text) {
   const std::string unfinished = path + ".new";
   const Fd file(open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666));
-  if (!file.ok()) return CopyFileError("open", unfinished);
+  if (!file.ok()) return SystemError("open " + unfinished);
   RETURN_IF_ERROR(WriteAt(file.get(), unfinished, 0, text));
-  if (fsync(file.get()) != 0) return CopyFileError("sync", unfinished);
-  if (std::rename(unfinished.c_str(), path.c_str()) != 0) return CopyFileError("replace", path);
-  const std::string dir = std::filesystem::path(path).parent_path();
+  if (fsync(file.get()) != 0) return SystemError("sync " + unfinished);
+  if (std::rename(unfinished.c_str(), path.c_str()) != 0) return SystemError("replace " + path);
+  // With the dot, the directory may be a symbolic link, or the current directory.
+  const std::string dir = std::filesystem::path(path).parent_path() / ".";
   const Fd folder(open(dir.c_str(), kDirectoryFlags));
-  return folder.ok() && fsync(folder.get()) == 0 ? Status() : CopyFileError("sync", dir);
+  return folder.ok() && fsync(folder.get()) == 0 ? Status() : SystemError("sync " + dir);
 }
 
 }  // namespace kembar::ctl

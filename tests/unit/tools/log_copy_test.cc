@@ -105,6 +105,14 @@ TEST_F(LogCopyTest, ACopyThatWasCutIsNotWhole) {
   }
 }
 
+TEST_F(LogCopyTest, TheDirectoryMayBeASymbolicLink) {
+  fs::create_directories(dir_ + "/disk");
+  fs::create_directory_symlink("disk", dir_ + "/link");
+  Result<LogCopy> copy = LogCopy::Open(dir_ + "/link", "tebo", /*write=*/true);
+  ASSERT_TRUE(copy.ok()) << copy.status().ToString();
+  EXPECT_EQ(copy->Sync().ToString(), "ok");
+}
+
 TEST_F(LogCopyTest, ADamagedRecordIsNamedWithItsFile) {
   ASSERT_TRUE(Open().AddRecord(Frame(1, "row", "isi")).ok());
   std::ofstream(Path("records"), std::ios::app) << std::string("\0\0\0\1x", 5);
