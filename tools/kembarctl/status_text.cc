@@ -109,9 +109,8 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
     text = AlarmText(alarm, ReaderLanguage());
   }
   // An alarm that all sites raise needs no site names.
-  const bool everywhere = row.nodes.size() == view.nodes.size();
-  return row.nodes.empty() || everywhere ? text
-                                         : InSites(row.nodes, ReaderLanguage()) + ": " + text;
+  const bool everywhere = row.nodes.empty() || row.nodes.size() == view.nodes.size();
+  return Printable(everywhere ? text : InSites(row.nodes, ReaderLanguage()) + ": " + text);
 }
 
 Story Tell(const LogView& view) {

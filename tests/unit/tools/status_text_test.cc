@@ -101,6 +101,13 @@ TEST_F(StatusTextTest, TwoPrimarySites) {
   EXPECT_THAT(text, HasSubstr("  It goes on in Jambi:  kembarctl failover --to jambi\n"));
 }
 
+TEST_F(StatusTextTest, AnAlarmCannotCommandTheTerminal) {
+  std::vector<client::NodeView> nodes = Well();
+  ToProto({Condition::kLogStopped, {"a\x1b[2J\nSafe"}, "lpse"}, "tebo",
+          nodes[1].status.add_alarms());
+  EXPECT_THAT(Text(nodes), HasSubstr("a\ufffd[2J Safe"));
+}
+
 TEST_F(StatusTextTest, TwoSitesContradictEachOther) {
   std::vector<client::NodeView> nodes = Well();
   ToProto({Condition::kStalled, {}, "lpse"}, "jambi", nodes[0].status.add_alarms());
