@@ -23,16 +23,19 @@ struct CopyOptions {
   bool incomplete = false;
 };
 
+// Begins with the last record that the copy has already. The node has a different one if a failover
+// or a repair has replaced committed records since the last export.
 Status CopyRecords(client::NodeStubs* node, const std::string& log, LogCopy* copy) {
   auto request = client::RequestFor<v1::ReadRequest>(log);
-  request.set_from(copy->records() + 1);
+  request.set_from(copy->records());
   request.set_with_frames(true);
   Status added;
-  RETURN_IF_ERROR(
-      client::ReadRecords(node, request, client::Deadline::Never(), [&](const v1::Record& record) {
-        added = copy->AddRecord(record.frame());
-        return added.ok();
-      }));
+  const auto add = [&](const v1::Record& record) {
+    const bool is_new = record.index() > copy->records();
+    added = is_new ? copy->AddRecord(record.frame()) : copy->CheckLast(record.frame());
+    return added.ok();
+  };
+  RETURN_IF_ERROR(client::ReadRecords(node, request, client::Deadline::Never(), add));
   return added;
 }
 

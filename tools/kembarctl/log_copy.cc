@@ -119,7 +119,8 @@ Status LogCopy::TakeRecord(std::string_view frame) {
     if (document.ok()) named_.insert(document->chunks.begin(), document->chunks.end());
   }
   std::vector<merkle::Node> completed;
-  tree_.Append(merkle::HashLeaf(frame), &completed);
+  last_leaf_ = merkle::HashLeaf(frame);
+  tree_.Append(last_leaf_, &completed);
   // An export that was interrupted may have left more records after the end.
   if (records() == end_records_) root_at_end_ = root();
   return {};
@@ -130,6 +131,11 @@ std::vector<Digest> LogCopy::Missing() const {
   std::copy_if(named_.begin(), named_.end(), std::back_inserter(missing),
                [this](const Digest& digest) { return !held_.contains(digest); });
   return missing;
+}
+
+Status LogCopy::CheckLast(std::string_view frame) const {
+  if (merkle::HashLeaf(frame) == last_leaf_) return {};
+  return {Code::kDiverged, records_.path + " holds another history of the log", kDamagedHint};
 }
 
 Status LogCopy::AddRecord(std::string_view frame) {

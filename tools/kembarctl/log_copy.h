@@ -41,7 +41,9 @@ class LogCopy {
   // Chunks that documents in the records refer to, and that are not here.
   std::vector<Digest> Missing() const;
 
-  // The next record; its index must be records() + 1.
+  // Checks a node's record with the index records(). kDiverged: the copy ends with another record.
+  Status CheckLast(std::string_view frame) const;
+  // Adds the next record. Its index must be records() + 1.
   Status AddRecord(std::string_view frame);
   Status AddChunk(std::string_view chunk);
   // Writes LOG.end. Returns when everything is on the disk.
@@ -75,6 +77,7 @@ class LogCopy {
   File records_;
   File chunks_;
   merkle::Frontier tree_;
+  Digest last_leaf_{};  // the hash of the last record
   std::set<Digest> named_;
   std::map<Digest, std::pair<uint64_t, size_t>> held_;  // where each chunk begins, and its size
 };

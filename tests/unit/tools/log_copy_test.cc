@@ -105,6 +105,12 @@ TEST_F(LogCopyTest, ACopyThatWasCutIsNotWhole) {
   }
 }
 
+TEST_F(LogCopyTest, AnotherHistoryIsNoticed) {
+  ASSERT_TRUE(Open().AddRecord(Frame(1, "row", "isi")).ok());
+  EXPECT_TRUE(Open().CheckLast(Frame(1, "row", "isi")).ok());
+  EXPECT_EQ(Open().CheckLast(Frame(1, "row", "lain")).code(), Code::kDiverged);
+}
+
 TEST_F(LogCopyTest, TheDirectoryMayBeASymbolicLink) {
   fs::create_directories(dir_ + "/disk");
   fs::create_directory_symlink("disk", dir_ + "/link");
