@@ -239,7 +239,7 @@ int Main(int argc, char** argv) {
   for (AddCommands* add :
        {AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommands, AddExportCommands,
         AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
-        AddDrillCommands, AddFailoverCommands, AddQuarantineCommands, AddRepairCommands}) {
+        AddDrillCommands, AddFailoverCommands, AddQuarantineCommands}) {
     add(&line);
   }
   line.Add("completion", "Completion for a shell");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_failover.cc — `failover` and `switchover`: carries out what the Proposer
-// (replicator/failover) asks for: calls to the nodes, the question to the operator, and the result
-// on the terminal.
+// cmd_failover.cc — the commands that decide whose records count. `failover` and `switchover` carry
+// out what the Proposer (replicator/failover) asks for: they call the nodes, ask the operator, and
+// print the result. `repair` gives the primary's log to a node whose records contradict it.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -23,7 +23,7 @@ constexpr size_t kPackagesNamedMax = 20;
 constexpr uint64_t kRecordsLookedAt = 200;
 
 struct FailoverOptions {
-  std::string to;
+  std::string to;  // the node that the command is about
   std::vector<std::string> without;
   bool accept_loss = false, emergency = false;
   bool switchover = false;
@@ -67,6 +67,27 @@ std::string Described(client::NodeStubs* node, const std::string& log, const std
   if (!package.title().empty()) line += "  " + package.title();
   if (!package.value().empty()) line += "  " + FormatRupiah(package.value());
   return line;
+}
+
+// Lists the packages of the records from..to at this node, the latest first. After an error, the
+// last line says why packages may be missing, because the operator decides by what he sees.
+std::vector<std::string> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
+                                    uint64_t to) {
+  auto request = client::RequestFor<v1::ReadRequest>(log);
+  request.set_from(from);
+  request.set_to(to);
+  const client::Deadline deadline = client::Deadline::After(client::Millis(3'000));
+  std::vector<std::string> names;
+  const Status read = client::ReadRecords(node, request, deadline, [&](const v1::Record& record) {
+    if (record.package() == kNoPackage) return true;
+    std::erase(names, record.package());
+    names.insert(names.begin(), record.package());
+    return true;
+  });
+  if (names.size() > kPackagesNamedMax) names.resize(kPackagesNamedMax);
+  for (std::string& name : names) name = Described(node, log, name);
+  if (!read.ok()) names.push_back("not all are known: " + read.ToString());
+  return names;
 }
 
 // Approves that a colleague destroys data of the log at `node`. With `ask`, it only checks whether
@@ -303,33 +324,99 @@ Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
   return FailoverRun(context, std::move(request)).Run();
 }
 
-}  // namespace
+// ---- repair -------------------------------------------------------------------------------------
 
-// An error becomes a line of the list, because the operator decides by what he sees.
-std::vector<std::string> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
-                                    uint64_t to) {
-  auto request = client::RequestFor<v1::ReadRequest>(log);
-  request.set_from(from);
-  request.set_to(to);
-  const client::Deadline deadline = client::Deadline::After(client::Millis(3'000));
-  std::vector<std::string> names;
-  const Status read = client::ReadRecords(node, request, deadline, [&](const v1::Record& record) {
-    if (record.package() == kNoPackage) return true;
-    std::erase(names, record.package());
-    names.insert(names.begin(), record.package());
-    return true;
-  });
-  if (names.size() > kPackagesNamedMax) names.resize(kPackagesNamedMax);
-  for (std::string& name : names) name = Described(node, log, name);
-  if (!read.ok()) names.push_back("not all are known: " + read.ToString());
-  return names;
+// How long we wait until the note about the repair is committed. The repair itself is done before.
+constexpr client::Millis kNoteWait{10'000};
+
+// The node checks all this, too. Check it here, so that errors come before the question.
+Status CheckRepair(const client::NodeView& node, const client::NodeView* primary,
+                   const std::string& log) {
+  const std::string name = "node " + node.name;
+  if (node.Log(log) == nullptr) return {Code::kNotFound, name + " does not hold log " + log};
+  if (primary == &node) {
+    return {Code::kPrecondition, name + " is the primary of log " + log,
+            "repair gives other nodes the primary's log; if another node's log is right: "
+            "kembarctl failover --to NAME --accept-loss"};
+  }
+  if (node.Log(log)->hard().alarm().empty()) {
+    return {Code::kPrecondition,
+            name + " has no alarm in log " + log + ": there is nothing to repair",
+            "for a damaged disk, restart the node with kembard --config FILE --rebuild"};
+  }
+  if (primary != nullptr) return {};
+  return {Code::kUnavailable, "log " + log + " has no reachable primary",
+          "bring it back or fail over first: kembarctl failover --to NAME"};
 }
+
+void PrintAccount(client::Cluster* cluster, const std::string& log, const client::NodeView& node,
+                  const client::NodeView& primary) {
+  const v1::LogStatus& own = *node.Log(log);
+  const v1::LogStatus& theirs = *primary.Log(log);
+  const uint64_t from = own.hard().alarm_index();
+  Note(fmt::format("repair of log {} on {}\n  alarm: {}\n  {} holds records 1 to {}, committed {}",
+                   log, node.name, own.hard().alarm(), node.name, own.durable_index(),
+                   own.commit_index()));
+  Note(fmt::format(
+      "  primary {}, epoch {}, holds records 1 to {}, committed {}; its log is taken as correct",
+      primary.name, EpochText(theirs.epoch()), theirs.durable_index(), theirs.commit_index()));
+  Note(from == 0 ? "  the first differing record is not known: ALL records of " + node.name +
+                       " go to quarantine"
+                 : fmt::format("  records of {} from {} on go to quarantine", node.name, from));
+  if (own.commit_index() >= std::max<uint64_t>(from, 1)) {
+    Note("  among them are records that were COMMITTED, perhaps acknowledged to a client");
+  }
+  for (const client::NodeView* side : {&node, &primary}) {
+    const uint64_t to = side->Log(log)->commit_index();
+    if (from == 0 || from > to) continue;
+    Note(fmt::format("  records {} to {} of {} concern:", from, to, side->name));
+    for (const auto& package : PackagesOf(cluster->Stubs(side->address).get(), log, from, to)) {
+      Note("    " + package);
+    }
+  }
+}
+
+Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
+  const std::string& name = options.to;
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->Site(name));
+  client::Cluster* const cluster = context->cluster();
+  const std::string& log = context->log();
+  const client::NodeView* const primary = cluster->Primary(log);
+  RETURN_IF_ERROR(CheckRepair(*node, primary, log));
+  PrintAccount(cluster, log, *node, *primary);
+  RETURN_IF_ERROR(context->Confirm("type the name of the node to repair:", name));
+  auto request = client::RequestFor<v1::RepairRequest>(log);
+  request.set_actor(Context::Actor());
+  request.set_reason(context->selected.reason);
+  ASSIGN_OR_RETURN(const v1::OrderResponse done,
+                   Call(cluster->Stubs(node->address)->admin.get(), &v1::Admin::Stub::Repair,
+                        request, context->timeout(), "repair " + name));
+  auto note = client::RequestFor<v1::AppendNoteRequest>(log);
+  note.set_text(
+      fmt::format("repair of node {} by {}: {}\nalarm: {}\nquarantined there: {} records from {}",
+                  node->name, Context::Actor(), context->ReasonOr("no reason given"),
+                  node->Log(log)->hard().alarm(), done.quarantined(), done.index()));
+  const auto noted = Call(cluster->Stubs(primary->address)->admin.get(),
+                          &v1::Admin::Stub::AppendNote, note, kNoteWait, "the log");
+  if (!noted.ok()) {
+    const std::string why =
+        noted.status().code() == Code::kDenied ? "refused" : "not committed yet";
+    Note("note: the repair is done, but its note in the log is " + why + ": " +
+         noted.status().ToString());
+  }
+  return Answer{{{"node", name},
+                 {"log", log},
+                 {"quarantined", done.quarantined()},
+                 {"from_index", done.index()}},
+                Line("{node} follows the primary of log {log} again: {quarantined} records from "
+                     "{from_index} on are in quarantine there")};
+}
+
+}  // namespace
 
 void AddFailoverCommands(CommandLine* line) {
   const auto o = std::make_shared<FailoverOptions>();
-  const auto switchover = [o](Context* context) {
-    return RunFailover(context, {.to = o->to, .switchover = true});
-  };
+  const auto planned = std::make_shared<FailoverOptions>(FailoverOptions{.switchover = true});
   line->Add("failover", "Make another node primary when the primary's site is lost", RunFailover, o)
       .Option("--to", &o->to, "The node that becomes primary", kRequired)
       .Option("--without", &o->without, "A lost node, left out from now on; may be repeated",
@@ -347,9 +434,22 @@ void AddFailoverCommands(CommandLine* line) {
             RunApprove, o)
       .Option("node", &o->to, "The node that becomes primary", kRequired)
       .Option("--remove", &o->remove, "Allow him to remove the log there instead");
-  line->Add("switchover", "Make another node primary, planned; nothing can be lost", switchover)
-      .Option("--to", &o->to, "The node that becomes primary", kRequired)
+  line->Add("switchover", "Make another node primary, planned; nothing can be lost", RunFailover,
+            planned)
+      .Option("--to", &planned->to, "The node that becomes primary", kRequired)
       .Shared({"--reason"});
+  line->Add("repair",
+            "Give a node with contradicting records the primary's log; its own go to quarantine",
+            RunRepair, o)
+      .Option("--node", &o->to, "The node with the alarm, by name", kRequired)
+      .Shared({"--reason"})
+      .Footer(
+          "For a node that has stopped a log because its records contradict those of the primary.\n"
+          "The primary's log is taken as correct: what differs on the node goes to quarantine "
+          "there,\n"
+          "can be read and resubmitted, and the node catches up. If the node's log is correct "
+          "instead:\n"
+          "kembarctl failover --to NODE --accept-loss. For a damaged disk: kembard --rebuild.");
 }
 
 }  // namespace kembar::ctl

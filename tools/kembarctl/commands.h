@@ -74,7 +74,7 @@ class CommandLine {
 using AddCommands = void(CommandLine* line);
 AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommands,
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
-    AddDrillCommands, AddFailoverCommands, AddQuarantineCommands, AddRepairCommands;
+    AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 
@@ -91,11 +91,6 @@ void MergeFiles(const Json& files, Json* all);
 // Reads the attachments of all rows and adds their descriptions to the payloads. A row whose
 // attachments cannot be read is rejected. The file's hash then covers the attachments.
 void DescribeAttachments(import::ImportFile* file);
-
-// Lists the packages of the records from..to at this node, the latest first. Each line has name,
-// title and value. After an error, the last line says why packages may be missing.
-std::vector<std::string> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
-                                    uint64_t to);
 
 // Which packages `package list` and `package find` show. Empty: all.
 struct PackageFilter {
