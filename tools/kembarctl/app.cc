@@ -45,55 +45,57 @@ std::string ReadAsPrinted(std::string& text) {
   return {};
 }
 
-// The deepest command that was recognised, and all words before it.
-const CLI::App* Chosen(const CLI::App& app, std::string* path) {
-  const CLI::App* command = &app;
-  for (*path = "kembarctl"; !command->get_subcommands().empty();) {
-    command = command->get_subcommands().front();
-    *path += " " + command->get_name();
-  }
+// Returns the deepest command that was recognised.
+const CLI::App* Chosen(const CLI::App* command) {
+  while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
   return command;
 }
 
-// Explains why no command accepts this word, and suggests the word that was probably meant.
-Status Unknown(const CLI::App& app, const std::string& word) {
-  std::string path;
-  const CLI::App* command = Chosen(app, &path);
+// Returns all words of a command, such as "kembarctl drill run".
+std::string PathOf(const CLI::App* command) {
+  const CLI::App* const group = command->get_parent();
+  return (group == nullptr ? "" : PathOf(group) + " ") + command->get_name();
+}
+
+// Explains why the command line was refused. An unknown word is named first, because it may be the
+// reason why another one is missing. The hint suggests the word that was probably meant.
+Status Explain(const CLI::App& app, const CLI::ParseError& error) {
+  const CLI::App* const command = Chosen(&app);
+  const std::string help = "see " + PathOf(command) + " --help";
+  if (app.remaining(true).empty()) return {Code::kInvalid, error.what(), help};
+  const std::string word = app.remaining(true).front();
   std::vector<std::string> known;
   if (word.starts_with('-')) {
     for (const CLI::App* of : {command, &app}) {
       for (const CLI::Option* option : of->get_options()) known.push_back(option->get_name());
     }
+    return {Code::kInvalid, "there is no option " + word,
+            DidYouMean(word, {known.begin(), known.end()})};
   }
+  std::string meant = word;
   for (const CLI::App* sub : command->get_subcommands({})) {
+    known.push_back(sub->get_name());
     // Commands are English, but people may type the Indonesian word that they have read.
-    const bool indonesian = Translate(sub->get_name(), Language::kIndonesian) == word;
-    if (indonesian) {
-      return {Code::kInvalid, "there is no command " + word,
-              "did you mean " + sub->get_name() + "?"};
-    }
-    if (!word.starts_with('-')) known.push_back(sub->get_name());
+    if (Translate(known.back(), Language::kIndonesian) == word) meant = known.back();
   }
-  if (known.empty()) {
-    return {Code::kInvalid, word + " is one word too many", "see " + path + " --help"};
-  }
-  return {Code::kInvalid,
-          (word.starts_with('-') ? "there is no option " : "there is no command ") + word,
-          DidYouMean(word, {known.begin(), known.end()})};
+  if (known.empty()) return {Code::kInvalid, word + " is one word too many", help};
+  return {Code::kInvalid, "there is no command " + word,
+          DidYouMean(meant, {known.begin(), known.end()})};
 }
 
-// `check` is read by monitoring systems, for which 2 would mean CRITICAL: it answers UNKNOWN.
-int FailUsage(const CLI::App& app, const Status& status) {
+// Prints an error and returns the exit code, which is usually `code`. For a monitoring system, 1
+// and 2 would mean WARNING and CRITICAL. So `check` reports its own errors as UNKNOWN.
+int Fail(const CLI::App& app, const Status& status, int code) {
   if (app.got_subcommand("check")) {
     Print(PluginLine(Severity::kUnknown, status.ToString(), "") + "\n");
     return static_cast<int>(Severity::kUnknown);
   }
   PrintError(status);
-  return kExitUsage;
+  return code;
 }
 
 // Prints an answer in the format that --output chooses, and then its error. Returns the exit code.
-int Show(const Context& context, const Result<Answer>& answer) {
+int Show(const CLI::App& app, const Context& context, const Result<Answer>& answer) {
   if (answer.ok() && !answer->json.is_null()) {
     const bool as_json = context.globals.output == "json";
     const std::string text = as_json ? Dump(answer->json) + "\n" : answer->layout(answer->json);
@@ -101,8 +103,7 @@ int Show(const Context& context, const Result<Answer>& answer) {
   }
   const Status trouble = answer.ok() ? answer->trouble : answer.status();
   if (trouble.ok()) return answer->code;
-  PrintError(trouble);
-  return context.wrong_usage ? kExitUsage : kExitFailed;
+  return Fail(app, trouble, context.wrong_usage ? kExitUsage : kExitFailed);
 }
 
 // ---- completion bash ---------------------------------------------------------------------------
@@ -248,23 +249,19 @@ int Main(int argc, char** argv) {
              Print(kHead + Cases(app, app, "kembarctl") + kTail);
              return Answer{};
            });
-  std::string path;
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& e) {
     return app.exit(e);
   } catch (const CLI::ParseError& e) {
-    // Name the unknown argument first: it may be the reason why another one is missing.
-    const std::vector<std::string> unknown = app.remaining(true);
-    if (!unknown.empty()) return FailUsage(app, Unknown(app, unknown.front()));
-    Chosen(app, &path);
-    return FailUsage(app, {Code::kInvalid, e.what(), "see " + path + " --help"});
+    return Fail(app, Explain(app, e), kExitUsage);
   }
-  const CommandLine::Run& run = line.RunOf(Chosen(app, &path));
-  Status status = UseSavedSites(kSavedSites, &context.globals, path == "kembarctl drill run");
+  const CLI::App* const command = Chosen(&app);
+  const bool drill = PathOf(command) == "kembarctl drill run";
+  Status status = UseSavedSites(kSavedSites, &context.globals, drill);
   if (status.ok()) status = UseTls(context.globals.tls);
-  if (!status.ok()) return FailUsage(app, status);
-  const int code = Show(context, run(&context));
+  if (!status.ok()) return Fail(app, status, kExitUsage);
+  const int code = Show(app, context, line.RunOf(command)(&context));
   if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
   PrintError(Status(Code::kIo, "standard output could not be written"));
   return code == kExitOk ? kExitFailed : code;

@@ -157,17 +157,12 @@ struct CheckOptions {
   bool all = false;
 };
 
-// Always prints one line, because monitoring systems need that. --output is ignored.
+// Prints one line for a monitoring system, whatever --output says.
 Result<Answer> RunCheck(Context* context, const CheckOptions& options) {
-  const Limits& limits = options.limits;
-  if (options.all) {
-    if (Result<Answer> all = CheckHub(context); all.ok()) return all;
-  }
-  const Result<LogView> view = ViewOfLog(context, limits);
-  Print((view.ok() ? CheckLine(*view, limits)
-                   : PluginLine(Severity::kUnknown, view.status().ToString(), "")) +
-        "\n");
-  return Answer{.code = static_cast<int>(view.ok() ? WorstOf(*view) : Severity::kUnknown)};
+  if (options.all) return CheckHub(context);
+  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context, options.limits));
+  Print(CheckLine(view, options.limits) + "\n");
+  return Answer{.code = static_cast<int>(WorstOf(view))};
 }
 
 Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::NodeView& view) {
@@ -228,9 +223,9 @@ void WaitUntilEnded(Context* context, const std::string& node, const std::set<st
   while (true) {
     const client::NodeView view = context->cluster()->Ask(node);
     if (std::none_of(view.status.alarms().begin(), view.status.alarms().end(), is_one)) return;
-    if (!backoff.Wait(give_up))
-      return Note("note: " + node + " still raises an acknowledged alarm");
+    if (!backoff.Wait(give_up)) break;
   }
+  Note("note: " + node + " still raises an acknowledged alarm");
 }
 
 Result<Answer> RunAcknowledge(Context* context, const std::string& typed) {
