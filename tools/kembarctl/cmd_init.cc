@@ -10,10 +10,8 @@
 #include <pwd.h>
 #include <unistd.h>
 
-#include <array>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <iostream>
 
 #include "node/service/config_file.h"
@@ -23,6 +21,7 @@
 #include "replicator/health/alarms.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/join.h"
+#include "tools/kembarctl/log_copy.h"
 
 namespace kembar::ctl {
 namespace {
@@ -43,7 +42,7 @@ Status MustRun(const std::vector<std::string>& arguments) {
   ASSIGN_OR_RETURN(const ProgramEnd ended, RunProgram({arguments}));
   if (ended.failure.empty()) return {};
   std::string text = ended.failure + "\n" + ended.output + ended.errors;
-  while (!text.empty() && text.back() == '\n') text.pop_back();
+  absl::StripTrailingAsciiWhitespace(&text);
   return {Code::kIo, arguments.front() + ": " + text.substr(text.rfind('\n') + 1)};
 }
 
@@ -129,14 +128,6 @@ Status GiveToService(const std::string& file) {
   return {Code::kIo, "cannot give " + file + " to user kembar"};
 }
 
-Status WriteFile(const std::string& file, const std::string& text) {
-  std::ofstream out(file, std::ios::trunc);
-  out << text;
-  out.close();
-  if (!out) return {Code::kIo, "cannot write " + file, "run the command with sudo"};
-  return {};
-}
-
 std::string PersonName() {
   const char* const name = std::getenv("SUDO_USER");
   return name == nullptr ? "admin" : name;
@@ -187,20 +178,20 @@ Status WriteAccess(const InitOptions& site, const std::string& institution) {
         "\n# Its node brings and copies this log, and no other.\n" +
         entry("node", R"("replicate")");
   }
-  return WriteFile("access.toml", text);
+  return WriteSynced("access.toml", text);
 }
 
 Status WriteNode(const InitOptions& site, const v1::Site& other, const std::string& institution) {
-  return WriteFile("kembard.toml",
-                   "# Written by kembarctl init. Every key: docs/configuration.md\n"
-                   "[node]\nname = " +
-                       Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
-                       "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
-                       "\ndisk_reserve = \"2GiB\"\n\n[[peer]]\nname = " + Quoted(other.name()) +
-                       "\naddress = " + Quoted(other.address()) + "\ninstitution = " +
-                       Quoted(institution) + "\n\n[mirror]\naccept_logs = [" + Quoted(site.log) +
-                       "]\n\n[tls]\ncertificate = " + Quoted("node-" + site.site + ".pem") +
-                       "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
+  return WriteSynced("kembard.toml",
+                     "# Written by kembarctl init. Every key: docs/configuration.md\n"
+                     "[node]\nname = " +
+                         Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
+                         "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
+                         "\ndisk_reserve = \"2GiB\"\n\n[[peer]]\nname = " + Quoted(other.name()) +
+                         "\naddress = " + Quoted(other.address()) + "\ninstitution = " +
+                         Quoted(institution) + "\n\n[mirror]\naccept_logs = [" + Quoted(site.log) +
+                         "]\n\n[tls]\ncertificate = " + Quoted("node-" + site.site + ".pem") +
+                         "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
 }
 
 Status WriteAgent(const InitOptions& site, const v1::Site& other) {
@@ -223,15 +214,15 @@ Status WriteAgent(const InitOptions& site, const v1::Site& other) {
     text += "\n[documents]\nname = " + Quoted(fs::path(site.documents).filename().string()) +
             "\ndir = " + Quoted(site.documents) + "\n";
   }
-  return WriteFile("agent.toml", text);
+  return WriteSynced("agent.toml", text);
 }
 
 Status WriteConfiguration(const InitOptions& site, const v1::Site& self, const v1::Site& other) {
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
-  RETURN_IF_ERROR(WriteFile("authorities.pem", self.authority() + other.authority()));
+  RETURN_IF_ERROR(WriteSynced("authorities.pem", self.authority() + other.authority()));
   RETURN_IF_ERROR(WriteAgent(site, other));
   RETURN_IF_ERROR(WriteAccess(site, institution));
-  RETURN_IF_ERROR(WriteFile(
+  RETURN_IF_ERROR(WriteSynced(
       "kembarctl.toml",
       "# Written by kembarctl init: what kembarctl uses when no option says otherwise.\n[sites]\n"
       "node = " +
@@ -307,8 +298,8 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
 // Lets the daemons that are configured in `dir` (kembard.toml, agent.toml) test themselves. Returns
 // what each check found: see ChecksJson, with "program" added. kNotFound: none is configured.
 Result<Json> CheckDaemons(const std::string& dir) {
-  constexpr std::array<std::pair<const char*, const char*>, 2> kDaemons = {
-      {{"kembard", "kembard.toml"}, {"kembar-agent", "agent.toml"}}};
+  constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "kembard.toml"},
+                                                              {"kembar-agent", "agent.toml"}};
   Json checks = Json::array();
   for (const auto& [program, config] : kDaemons) {
     const std::string file = dir + "/" + config;
@@ -321,10 +312,7 @@ Result<Json> CheckDaemons(const std::string& dir) {
       return Status(Code::kInternal,
                     std::string(program) + " --check: " + ended.output + ended.errors);
     }
-    for (Json check : found) {
-      check["program"] = program;
-      checks.push_back(std::move(check));
-    }
+    for (const Json& check : found) checks.emplace_back(check)["program"] = program;
   }
   if (!checks.empty()) return checks;
   return Status(Code::kNotFound,

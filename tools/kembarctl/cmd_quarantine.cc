@@ -40,9 +40,7 @@ Status ReadNode(Context* context, client::NodeStubs* stubs, const std::string& n
 Result<std::vector<SetAside>> ReadAsides(Context* context, const QuarantineOptions& options) {
   RETURN_IF_ERROR(context->Open());
   client::Cluster* const cluster = context->cluster();
-  if (!options.node.empty() && cluster->Find(options.node) == nullptr) {
-    return Status(Code::kNotFound, "no node is called " + options.node, "see kembarctl status");
-  }
+  if (!options.node.empty()) RETURN_IF_ERROR(context->Site(options.node).status());
   const std::string only = cluster->NameOf(options.node);
   std::vector<SetAside> asides;
   for (const client::NodeView& view : cluster->nodes()) {

@@ -14,11 +14,13 @@ namespace kembar::ctl {
 
 Result<client::Cluster*> Context::Connect() {
   if (cluster_) return cluster_.get();
-  if (SplitList(globals.node).empty()) {
+  std::vector<std::string> addresses =
+      absl::StrSplit(globals.node, absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty());
+  if (addresses.empty()) {
     return WrongUsage("no site is given",
                       "--node HOST:PORT, or once: export KEMBAR_NODE=HOST:PORT");
   }
-  auto cluster = std::make_unique<client::Cluster>(SplitList(globals.node));
+  auto cluster = std::make_unique<client::Cluster>(std::move(addresses));
   cluster->LookOnlyFor(globals.log);
   RETURN_IF_ERROR(cluster->Refresh());
   cluster_ = std::move(cluster);
@@ -154,12 +156,6 @@ void PrintError(const Status& status) {
   }
   std::fflush(stdout);
   std::fprintf(stderr, "%s\n", text.c_str());
-}
-
-std::vector<std::string> SplitList(const std::string& text) {
-  std::vector<std::string> parts = absl::StrSplit(text, ',', absl::SkipWhitespace());
-  for (std::string& part : parts) absl::StripAsciiWhitespace(&part);
-  return parts;
 }
 
 }  // namespace kembar::ctl

@@ -119,8 +119,6 @@ void PrintError(const Status& status);
 
 // The name of this machine; empty: it is not known.
 std::string HostName();
-// Splits "a,b , c" at the commas. Removes blanks and empty parts.
-std::vector<std::string> SplitList(const std::string& text);
 
 // Reads the command line, runs the command and prints its error. Returns the exit code.
 int Main(int argc, char** argv);

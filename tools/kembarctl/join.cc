@@ -5,7 +5,6 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <strings.h>
 
 #include <array>
 #include <atomic>
@@ -77,7 +76,7 @@ class Service final : public v1::Join::Service {
                   ", and in " + self_.name() + " it is " + FormatTime(WallUs()) +
                   ": sudo timedatectl set-ntp true"};
     }
-    if (strcasecmp(other.name().c_str(), self_.name().c_str()) == 0) {
+    if (client::IsSame(other.name(), self_.name())) {
       return {grpc::StatusCode::FAILED_PRECONDITION,
               "both sites are called " + self_.name() + ": choose another name here with --site"};
     }

@@ -11,7 +11,6 @@
 namespace kembar::ctl {
 namespace {
 
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 struct Ran {
@@ -174,7 +173,11 @@ TEST(Parse, AsOf) {
   unsetenv("TZ");
 }
 
-TEST(Parse, Lists) { EXPECT_THAT(SplitList(" a:1, b:2,,"), ElementsAre("a:1", "b:2")); }
+TEST(CommandLine, BlanksAndEmptyPartsOfTheAddressesAreIgnored) {
+  EXPECT_THAT(RunTool({"--node", " 127.0.0.1:1 ,,", "status"}).err,
+              HasSubstr("error: 127.0.0.1:1: nothing listens there"));
+  EXPECT_THAT(RunTool({"--node", " , ", "status"}).err, HasSubstr("no site is given"));
+}
 
 TEST(JsonText, PayloadsKeepEveryByte) {
   Json json;
