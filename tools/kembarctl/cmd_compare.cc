@@ -52,6 +52,27 @@ Json TableJson(const restore::TableFinding& table) {
           {"columns_extra", table.columns_extra}};
 }
 
+// Sums up the values of the missing packages, by whether the thresholds of `date` demand a tender.
+Json SplitMissing(const restore::CompareReport& report, const restore::Thresholds& thresholds,
+                  const std::string& date) {
+  const Json nothing = {{"count", 0}, {"value", "0"}};
+  Json missing = {{"total", "0"},
+                  {"tender_needed", nothing},
+                  {"direct_procurement_possible", nothing},
+                  {"unknown", nothing}};
+  for (const PackageFinding& package : report.missing) {
+    static constexpr const char* kShares[] = {"unknown", "tender_needed",
+                                              "direct_procurement_possible"};  // as Procurement
+    const std::string share =
+        kShares[static_cast<size_t>(thresholds.Judge(package.value, package.category, date))];
+    for (Json* sum : {&missing["total"], &missing[share]["value"]}) {
+      if (IsDecimal(package.value)) *sum = AddDecimals(sum->get<std::string>(), package.value);
+    }
+    missing[share]["count"] = missing[share]["count"].get<uint64_t>() + 1;
+  }
+  return missing;
+}
+
 // Groups the rows of a table that differ in the same way: "jadwal 3 rows: dtj_tglakhir".
 std::string WhatOf(const Json& package) {
   if (package["rows"].is_number()) return Line("{rows} rows")(package);
@@ -97,7 +118,7 @@ Result<Answer> RunComparePostgres(Context* context, const CompareOptions& option
   ASSIGN_OR_RETURN(
       const restore::CompareReport report,
       restore::Compare(log.get(), comparing, ShowProgress("compare")).Prepend("compare"));
-  return Answer{CompareJson(report, SplitMissing(report, thresholds, date)), CompareText,
+  return Answer{CompareJson(report, thresholds, date), CompareText,
                 report.Identical() ? kExitOk : kExitFailed};
 }
 
@@ -186,32 +207,13 @@ Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& optio
 
 }  // namespace
 
-Json SplitMissing(const restore::CompareReport& report, const restore::Thresholds& thresholds,
-                  const std::string& date) {
-  const Json nothing = {{"count", 0}, {"value", "0"}};
-  Json missing = {{"total", "0"},
-                  {"tender_needed", nothing},
-                  {"direct_procurement_possible", nothing},
-                  {"unknown", nothing}};
-  for (const PackageFinding& package : report.missing) {
-    static constexpr const char* kShares[] = {"unknown", "tender_needed",
-                                              "direct_procurement_possible"};  // as Procurement
-    const std::string share =
-        kShares[static_cast<size_t>(thresholds.Judge(package.value, package.category, date))];
-    for (Json* sum : {&missing["total"], &missing[share]["value"]}) {
-      if (IsDecimal(package.value)) *sum = AddDecimals(sum->get<std::string>(), package.value);
-    }
-    missing[share]["count"] = missing[share]["count"].get<uint64_t>() + 1;
-  }
-  return missing;
-}
-
 Layout NotInLog() {
   return If("tables_not_in_log",
             Line("not compared, because the log does not have them: {tables_not_in_log}"));
 }
 
-Json CompareJson(const restore::CompareReport& report, Json missing_value) {
+Json CompareJson(const restore::CompareReport& report, const restore::Thresholds& thresholds,
+                 const std::string& date) {
   const auto rows = [&report](uint64_t restore::TableFinding::*count) {
     uint64_t sum = 0;
     for (const restore::TableFinding& table : report.tables) sum += table.*count;
@@ -238,7 +240,7 @@ Json CompareJson(const restore::CompareReport& report, Json missing_value) {
                          {"differing", rows(&restore::TableFinding::differing)},
                          {"missing", rows(&restore::TableFinding::missing)},
                          {"extra", rows(&restore::TableFinding::extra)}}},
-                       {"missing_value", std::move(missing_value)}});
+                       {"missing_value", SplitMissing(report, thresholds, date)}});
 }
 
 std::string CompareText(const Json& json) {

@@ -25,6 +25,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr char kDrillConfig[] = "/etc/kembar/drill.toml";
 constexpr size_t kTroublesMax = 20;
 // The drill restores as this plain role, so it leaves out what a real restore would leave out.
 constexpr char kOwner[] = "kembar_drill";

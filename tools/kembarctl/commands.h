@@ -125,19 +125,15 @@ struct DrillConfig {
   int64_t age_seconds_max = 0;  // of the restored moment
   std::vector<DrillCheck> checks;
 };
-inline constexpr char kDrillConfig[] = "/etc/kembar/drill.toml";
-// If `file` is empty, reads kDrillConfig if it exists.
+// If `file` is empty, reads /etc/kembar/drill.toml if it exists.
 Result<DrillConfig> ReadDrillConfig(const std::string& file);
 
 // ---- compare: as JSON, and as text for the Pokja (the tender committee) ------------------------
 
-// Splits the value of the missing packages by the thresholds of `date`: "total", and "count" and
-// "value" of "tender_needed", "direct_procurement_possible" and "unknown", as exact decimals.
-Json SplitMissing(const restore::CompareReport& report, const restore::Thresholds& thresholds,
-                  const std::string& date);
-
-// `missing_value` is what SplitMissing returned.
-Json CompareJson(const restore::CompareReport& report, Json missing_value);
+// Returns the answer of `compare postgres`. The thresholds of `date` decide which of the missing
+// packages need a tender.
+Json CompareJson(const restore::CompareReport& report, const restore::Thresholds& thresholds,
+                 const std::string& date);
 // The line that names the "tables_not_in_log".
 Layout NotInLog();
 // Turns the result of CompareJson into text: the packages with their titles and values, and which
