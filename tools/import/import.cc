@@ -24,17 +24,14 @@ constexpr std::string_view kBlanks = " \t\r\n";
 // and costs only itself. If a quote or a bracket is missing, nobody can say for certain where the
 // next row begins. Then the file is refused as a whole. The time is linear.
 
-// The position of a part in the file.
-struct Slice {
-  size_t begin = 0;
-  size_t end = 0;
-};
+// Parts of the file. They point into its bytes.
+using Slices = std::vector<std::string_view>;
 
 size_t SkipBlanks(std::string_view bytes, size_t pos) {
   return std::min(bytes.find_first_not_of(kBlanks, pos), bytes.size());
 }
 
-// The position of the quote that ends the string which begins at `pos`.
+// Returns the position of the quote that ends the string which begins at `pos`.
 size_t StringEnd(std::string_view bytes, size_t pos) {
   for (++pos; pos < bytes.size() && bytes[pos] != '"'; ++pos) {
     if (bytes[pos] == '\\') ++pos;
@@ -57,9 +54,9 @@ size_t PartEnd(std::string_view bytes, size_t pos) {
 
 // The parts of the array or object that opens at *pos, without the blanks around them. Moves *pos
 // behind its end.
-Result<std::vector<Slice>> Parts(std::string_view bytes, size_t* pos) {
+Result<Slices> Parts(std::string_view bytes, size_t* pos) {
   const size_t open = *pos;
-  std::vector<Slice> parts;
+  Slices parts;
   size_t begin = SkipBlanks(bytes, open + 1);
   const bool is_empty = begin < bytes.size() && (bytes[begin] == ']' || bytes[begin] == '}');
   while (true) {
@@ -72,56 +69,51 @@ Result<std::vector<Slice>> Parts(std::string_view bytes, size_t* pos) {
                     "fetch or copy the file again; if it is whole, a quote or bracket is missing");
     }
     const size_t end = bytes.find_last_not_of(kBlanks, stop - 1) + 1;
-    if (!is_empty) parts.push_back({begin, std::max(begin, end)});
+    if (!is_empty) parts.push_back(bytes.substr(begin, std::max(begin, end) - begin));
     *pos = stop + 1;
     if (bytes[stop] != ',') return parts;
     begin = SkipBlanks(bytes, *pos);
   }
 }
 
-// The elements of the array that is the member `key` of an object. Sets `found` if there is one.
-Result<std::vector<Slice>> Elements(std::string_view bytes, const Slice& object,
-                                    std::string_view key, bool* found) {
-  size_t pos = object.begin;
-  if (pos == object.end || bytes[pos] != '{') return std::vector<Slice>();
-  ASSIGN_OR_RETURN(const std::vector<Slice> members, Parts(bytes, &pos));
-  for (const Slice& member : members) {
-    if (bytes[member.begin] != '"') continue;
-    const size_t quote = StringEnd(bytes, member.begin);
-    if (bytes.substr(member.begin + 1, quote - member.begin - 1) != key) continue;
-    size_t value = SkipBlanks(bytes, quote + 1);
-    if (bytes[value] == ':') value = SkipBlanks(bytes, value + 1);
-    if (bytes[value] != '[') continue;
-    *found = true;
-    return Parts(bytes, &value);
+// Adds the elements of the array that is the member `key` of `object`. False: there is no such
+// array.
+Result<bool> AddElements(std::string_view object, const std::string& key, Slices* out) {
+  if (!object.starts_with('{')) return false;
+  size_t pos = 0;
+  ASSIGN_OR_RETURN(const Slices members, Parts(object, &pos));
+  for (const std::string_view member : members) {
+    if (!member.starts_with('"' + key + '"')) continue;
+    pos = member.find_first_not_of(": \t\r\n", key.size() + 2);
+    if (pos == member.npos || member[pos] != '[') continue;
+    ASSIGN_OR_RETURN(const Slices elements, Parts(member, &pos));
+    out->insert(out->end(), elements.begin(), elements.end());
+    return true;
   }
-  return std::vector<Slice>();
+  return false;
 }
 
 // Adds the releases of a package. Adds the value itself if it is not a package.
-Status AddReleases(std::string_view bytes, const Slice& value, std::vector<Slice>* rows) {
-  bool is_package = false;
-  ASSIGN_OR_RETURN(const auto releases, Elements(bytes, value, "releases", &is_package));
-  rows->insert(rows->end(), releases.begin(), releases.end());
-  if (is_package) return Status::Ok();
-  ASSIGN_OR_RETURN(const auto records, Elements(bytes, value, "records", &is_package));
-  for (const Slice& record : records) {
-    bool has_releases = false;
-    ASSIGN_OR_RETURN(const auto embedded, Elements(bytes, record, "releases", &has_releases));
-    rows->insert(rows->end(), embedded.begin(), embedded.end());
-    if (bytes[record.begin] != '{') rows->push_back(record);  // it will be rejected
+Status AddReleases(std::string_view value, Slices* rows) {
+  ASSIGN_OR_RETURN(const bool has_releases, AddElements(value, "releases", rows));
+  if (has_releases) return Status::Ok();
+  Slices records;
+  ASSIGN_OR_RETURN(const bool has_records, AddElements(value, "records", &records));
+  if (!has_records) rows->push_back(value);
+  for (const std::string_view record : records) {
+    RETURN_IF_ERROR(AddElements(record, "releases", rows).status());
+    if (!record.starts_with('{')) rows->push_back(record);  // it will be rejected
   }
-  if (!is_package) rows->push_back(value);
   return Status::Ok();
 }
 
 // The elements of the JSON array that `bytes` consist of. With `ocds`: the releases in one or more
 // release packages, record packages or releases, which may also stand in an array.
-Result<std::vector<Slice>> FindRows(std::string_view bytes, bool ocds) {
+Result<Slices> FindRows(std::string_view bytes, bool ocds) {
   const size_t first = SkipBlanks(bytes, 0);
   if (first == bytes.size()) return Status(Code::kInvalid, "is empty");
   size_t pos = first;
-  std::vector<Slice> values;
+  Slices values;
   if (bytes[first] == '[') {
     ASSIGN_OR_RETURN(values, Parts(bytes, &pos));
   }
@@ -129,7 +121,7 @@ Result<std::vector<Slice>> FindRows(std::string_view bytes, bool ocds) {
   while (ocds && bytes[first] == '{' && pos < bytes.size() && bytes[pos] == '{') {
     const size_t begin = pos;
     RETURN_IF_ERROR(Parts(bytes, &pos).status());
-    values.push_back({begin, pos});
+    values.push_back(bytes.substr(begin, pos - begin));
     pos = SkipBlanks(bytes, pos);
   }
   pos = SkipBlanks(bytes, pos);
@@ -141,8 +133,8 @@ Result<std::vector<Slice>> FindRows(std::string_view bytes, bool ocds) {
                   "rup, ocds and isb are different formats; see kembarctl import --help");
   }
   if (!ocds) return values;
-  std::vector<Slice> rows;
-  for (const Slice& value : values) RETURN_IF_ERROR(AddReleases(bytes, value, &rows));
+  Slices rows;
+  for (const std::string_view value : values) RETURN_IF_ERROR(AddReleases(value, &rows));
   return rows;
 }
 
@@ -211,17 +203,15 @@ Result<ImportFile> ParseImport(Format format, const std::string& name, std::stri
     RETURN_IF_ERROR(ReadManual(bytes, &file).Prepend(name));
     return file;
   }
-  ASSIGN_OR_RETURN(const std::vector<Slice> rows,
-                   FindRows(bytes, format == Format::kOcds).Prepend(name));
-  for (const Slice& row : rows) {
-    Draft draft{.payload = std::string(bytes.substr(row.begin, row.end - row.begin)),
-                .row = ++file.rows};
-    Status status = MapRow(format, row.begin, &draft);
+  ASSIGN_OR_RETURN(const Slices rows, FindRows(bytes, format == Format::kOcds).Prepend(name));
+  for (const std::string_view row : rows) {
+    Draft draft{.payload = std::string(row), .row = ++file.rows};
+    Status status = MapRow(format, static_cast<size_t>(row.data() - bytes.data()), &draft);
     if (status.ok()) status = CheckLimits(draft);
     if (status.ok()) {
       file.drafts.push_back(std::move(draft));
     } else {
-      file.rejected.push_back({name, draft.row, status.message()});
+      file.rejected.push_back({draft.row, status.message()});
     }
   }
   return file;

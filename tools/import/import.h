@@ -48,7 +48,6 @@ struct Draft {
 };
 
 struct Reject {
-  std::string file;
   uint64_t row = 0;
   std::string reason;  // one line; names the byte or the key
 };

@@ -270,7 +270,7 @@ Status ReadManual(std::string_view bytes, ImportFile* file) {
                                          " has this package and contract already, with other "
                                          "contents");
     }
-    file->rejected.push_back({file->path, row.number, draft.status().message()});
+    file->rejected.push_back({row.number, draft.status().message()});
   }
   return Status::Ok();
 }

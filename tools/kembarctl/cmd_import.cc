@@ -30,7 +30,7 @@ Result<Document> ReadAttachment(const std::string& folder, const import::Draft& 
   }
   const std::string path = "manual/" + row.package + "/" +
                            row.item.substr(std::string_view(kManualPrefix).size()) + "/" +
-                           file->substr(file->rfind('/') + 1);
+                           documents::FileName(*file);
   if (!IsPlainPath(path)) {
     return Status(Code::kInvalid,
                   name + " gives no valid path together with this package and contract");
@@ -133,17 +133,14 @@ Result<KnownVersions> AskKnown(Context* context, bool manual,
   return known;
 }
 
-bool IsOfManual(const std::string& item) {
-  return item.starts_with(kManualPrefix) || item.starts_with(kEnteredPrefix);
-}
-
 // Whether the log holds other items of a package than those of manual imports, such as captured
 // rows. Then the title, value and unit from those items are kept.
 bool IsKnownOtherwise(const KnownVersions& known, const std::string& package) {
   for (auto at = known.lower_bound({package, ""}); at != known.end(); ++at) {
     const auto& [name, item] = at->first;
     if (name != package) break;
-    if (!IsOfManual(item) && !IsDocument(item)) return true;
+    const bool manual = item.starts_with(kManualPrefix) || item.starts_with(kEnteredPrefix);
+    if (!manual && !IsDocument(item)) return true;
   }
   return false;
 }
@@ -199,7 +196,7 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) {
     if (options.manual()) DescribeAttachments(&file);
     totals.rows += file.drafts.size();
     for (const import::Reject& reject : file.rejected) {
-      rejected.push_back({{"file", reject.file}, {"row", reject.row}, {"reason", reject.reason}});
+      rejected.push_back({{"file", path}, {"row", reject.row}, {"reason", reject.reason}});
     }
   }
   ASSIGN_OR_RETURN(KnownVersions known, AskKnown(context, options.manual(), files));
@@ -331,8 +328,7 @@ void DescribeAttachments(import::ImportFile* file) {
   for (import::Draft& row : file->drafts) {
     Result<std::string> payload = Describe(*file, row, nullptr, nullptr);
     if (!payload.ok()) {
-      file->rejected.push_back(
-          {file->path, row.row, "column \"attachments\": " + payload.status().message()});
+      file->rejected.push_back({row.row, "column \"attachments\": " + payload.status().message()});
       continue;
     }
     row.payload = *std::move(payload);

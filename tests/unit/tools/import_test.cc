@@ -39,7 +39,7 @@ void ExpectCostsOneRow(const std::string& broken) {
   ImportFile file = Parse(
       Format::kRup, "[" + RupRow("1") + "," + broken + "," + RupRow("3") + "," + RupRow("4") + "]");
   ASSERT_EQ(file.rejected.size(), 1U);
-  EXPECT_EQ(file.rejected[0].file, "file.json");
+  EXPECT_EQ(file.path, "file.json");
   EXPECT_EQ(file.rejected[0].row, 2U);
   EXPECT_FALSE(file.rejected[0].reason.empty());
   ASSERT_EQ(file.drafts.size(), 3U);
