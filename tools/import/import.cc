@@ -19,10 +19,10 @@ constexpr std::string_view kBlanks = " \t\r\n";
 
 // ---- The rows of a JSON file -------------------------------------------------------------------
 //
-// They are found without parsing them, because a record holds the exact bytes of its row. Only
-// quotes, brackets and commas count. So a row that the JSON parser refuses still has its bounds,
-// and costs only itself. If a quote or a bracket is missing, nobody can say for certain where the
-// next row begins. Then the file is refused as a whole. The time is linear.
+// Rows are found without parsing them, because a record holds the exact bytes of its row. Only
+// quotes, brackets and commas count. So a row that the JSON parser refuses does not affect other
+// rows. If a quote or a bracket is missing, it is not certain where the next row begins. Then the
+// whole file is refused. The time is linear in the size of the file.
 
 // Parts of the file. They point into its bytes.
 using Slices = std::vector<std::string_view>;
@@ -107,8 +107,8 @@ Status AddReleases(std::string_view value, Slices* rows) {
   return Status::Ok();
 }
 
-// The elements of the JSON array that `bytes` consist of. With `ocds`: the releases in one or more
-// release packages, record packages or releases, which may also stand in an array.
+// Returns the elements of the JSON array in `bytes`. With `ocds`, returns the releases instead; see
+// import.h for the forms that an OCDS file may have.
 Result<Slices> FindRows(std::string_view bytes, bool ocds) {
   const size_t first = SkipBlanks(bytes, 0);
   if (first == bytes.size()) return Status(Code::kInvalid, "is empty");

@@ -7,8 +7,8 @@
 //   kOcds  OCDS 1.1: a release package, a record package with embedded releases, or a release;
 //          also an array of these, or one in each line (JSON Lines). Package = ocid, item
 //          "release/<id>".
-//   kIsb   LKPP's ISB exports of an SPSE: JSON arrays, one file a dataset; a row is recognised by
-//          its fields. Package "tender/<kd_tender>" or "nontender/<kd_nontender>", item
+//   kIsb   LKPP's ISB exports of an SPSE: one JSON array per dataset. The fields of a row show its
+//          dataset. Package "tender/<kd_tender>" or "nontender/<kd_nontender>", item
 //          "<dataset>/<natural key>"; rows of all files join into the same packages (row.cc).
 //   kManual  CSV of procurement that was done by hand (manual.h).
 //
@@ -44,7 +44,7 @@ struct Draft {
   std::string value;    // the package's value in rupiah, such as "999995334.78"; or empty
   std::string unit;     // the work unit that buys; or empty
   std::vector<std::string> attachments;  // files beside the imported one that belong to the row
-  uint64_t row = 0;                      // in its file; broken rows count
+  uint64_t row = 0;                      // its number in the file; rejected rows count, too
 };
 
 struct Reject {

@@ -105,7 +105,7 @@ Result<Header> ReadHeader(const CsvRow& row) {
   return columns;
 }
 
-Status Odd(std::string_view column, const std::string& what) {
+Status BadColumn(std::string_view column, const std::string& what) {
   return {Code::kInvalid, "column \"" + std::string(column) + "\": " + what};
 }
 
@@ -126,10 +126,10 @@ Result<Fields> ReadFields(const CsvRow& row, const Header& header, char separato
     // Cells of spreadsheets may hold line breaks.
     if (name == "title") text = Tidy(text, kNameBytesMax);
     const size_t bytes_max = name == "package" || name == "unit" ? kNameBytesMax : kColumnBytesMax;
-    if (needed && text.empty()) return Odd(name, "is empty");
-    if (HasControlCharacter(text)) return Odd(name, "has a control character");
+    if (needed && text.empty()) return BadColumn(name, "is empty");
+    if (HasControlCharacter(text)) return BadColumn(name, "has a control character");
     if (text.size() > bytes_max) {
-      return Odd(name, "is longer than " + std::to_string(bytes_max) + " bytes");
+      return BadColumn(name, "is longer than " + std::to_string(bytes_max) + " bytes");
     }
     fields[name] = std::move(text);
   }
@@ -141,12 +141,13 @@ Result<Draft> ToDraft(const CsvRow& row, const Header& header, char separator) {
   // The amount and the date get their standard forms.
   const std::string amount = std::exchange(fields["value"], ReadAmount(fields["value"]));
   if (IsZero(fields["value"])) {
-    return Odd("value", "\"" + Tidy(amount, 60) +
-                            "\" is not an amount in rupiah such as 150000000 or 150000000.50");
+    return BadColumn("value",
+                     "\"" + Tidy(amount, 60) +
+                         "\" is not an amount in rupiah such as 150000000 or 150000000.50");
   }
   const std::string day = std::exchange(fields["contract_date"], ReadDate(fields["contract_date"]));
   if (fields["contract_date"].empty()) {
-    return Odd(
+    return BadColumn(
         "contract_date",
         "\"" + Tidy(day, 60) + "\" is not a date such as 2026-11-24, 24-11-2026 or 24/11/2026");
   }
@@ -266,9 +267,9 @@ Status ReadManual(std::string_view bytes, ImportFile* file) {
         file->drafts.push_back(*std::move(draft));
         continue;
       }
-      draft = Odd("contract_number", "row " + std::to_string(file->drafts[at->second].row) +
-                                         " has this package and contract already, with other "
-                                         "contents");
+      draft = BadColumn("contract_number", "row " + std::to_string(file->drafts[at->second].row) +
+                                               " has this package and contract already, with other "
+                                               "contents");
     }
     file->rejected.push_back({row.number, draft.status().message()});
   }

@@ -37,9 +37,9 @@ std::vector<CsvRow> ReadCsv(std::string_view bytes, char separator = ',');
 // by commas or by semicolons. kInvalid: the file is not such a CSV file.
 Status ReadManual(std::string_view bytes, ImportFile* file);
 
-// "150000000", "150000000.5", "150.000.000", "150.000.000,50", "150.000.000,-", each also with "Rp"
-// before it, upper or lower case. Returns an empty text for anything else, also for "150.000",
-// which means different amounts in Indonesia and elsewhere.
+// Reads "150000000", "150000000.5", "150.000.000", "150.000.000,50" or "150.000.000,-", with or
+// without "Rp", as a decimal. Returns an empty text for anything else, also for "150.000", which
+// means different amounts in Indonesia and elsewhere.
 std::string ReadAmount(std::string_view text);
 // Reads "2026-11-24", "24-11-2026" or "24/11/2026" as an ISO date. Empty: no such date.
 std::string ReadDate(std::string_view text);

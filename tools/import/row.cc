@@ -212,9 +212,9 @@ Status MapOcds(const Row& row, Draft* draft) {
 // ---- ISB ---------------------------------------------------------------------------------------
 //
 // An export file does not name its dataset, and its file name varies. So the columns decide which
-// dataset it is. The keys below are unique in one regency's year of 15,000 rows:
-// * An addendum repeats its SPPBJ, contract or SPMK with versi_addendum 1: another item.
-// * BAP/BAST comes once for each day of export (_event_date) with the same facts: versions. Two
+// dataset it is. The keys below are unique in 15,000 real rows from one year of one regency.
+// * An addendum repeats its SPPBJ, contract or SPMK with versi_addendum 1. It is another item.
+// * A BAP/BAST is repeated for each day of export (_event_date); these rows are versions. Two
 //   payments may share both numbers, but not the day of the BAP.
 
 constexpr size_t kItemBytesMax = 200;

@@ -20,11 +20,11 @@ Status MapRow(Format format, size_t offset, Draft* draft);
 // the text to `bytes_max` between two characters and adds an ellipsis. `utf8` must be valid.
 std::string Tidy(std::string_view utf8, size_t bytes_max);
 
-// Some text from `pos` on, in quotes, for a message.
+// Returns a few characters from `pos` on, in quotes, for a message.
 std::string Excerpt(std::string_view bytes, size_t pos);
 
-// "-?digits[.digits]" without leading zeros, equal to the JSON number `text` ("1.5e3" is "1500");
-// empty if it is not a number, or would have more than 60 digits.
+// Rewrites a JSON number without exponent and leading zeros: "1.5e3" becomes "1500". Returns an
+// empty text if it is not a number, or would have more than 60 digits.
 std::string ExactDecimal(std::string_view text);
 // Whether the amount is zero. An empty text counts as zero.
 bool IsZero(std::string_view decimal);

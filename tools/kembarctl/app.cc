@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// app.cc — the command line of kembarctl as a whole: global options, exit codes, one-line errors.
+// app.cc — reads the command line, runs the chosen command, and prints its answer or its error.
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -126,8 +126,7 @@ _kembarctl() {
   local -A words=(
 )bash";
 
-// Finds the longest command at the beginning of the line. It decides which words may follow, or
-// which names.
+// This part finds the longest command on the line, and offers the words or names that may follow.
 constexpr char kTail[] = R"bash(  )
   COMPREPLY=()
   for ((i = 1; i < COMP_CWORD; i++)); do

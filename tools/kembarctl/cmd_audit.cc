@@ -51,7 +51,7 @@ struct AuditFindings {
     for (std::string& trouble : restore::TroublesOf(audit)) troubles.push_back(std::move(trouble));
   }
 
-  // A source without an audit is one that nobody has checked.
+  // Reports a source that was never audited.
   void AddNever(const std::string& source) {
     json["sources"].push_back(
         {{"source", source}, {"index", nullptr}, {"time", nullptr}, {"age_seconds", nullptr}});
@@ -90,8 +90,8 @@ Answer ToAnswer(AuditFindings findings) {
   return answer;
 }
 
-// The sources that have documents in the log. There should be an audit for each of them. Looks at
-// the documents, because a log has no list of its sources and the canary may be off.
+// Returns the sources that have documents in the log. Each of them needs an audit. It reads the
+// documents, because a log has no list of its sources and the canary may be off.
 Result<std::set<std::string>> CapturedDirectories(Context* context) {
   ASSIGN_OR_RETURN(const auto node, context->Reader());
   ASSIGN_OR_RETURN(const auto list, documents::ListDocuments(node.get(), context->log(), {}, {}));
@@ -107,7 +107,7 @@ Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
   const std::string& only = context->selected.source;
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   ASSIGN_OR_RETURN(const auto audits, restore::ReadAudits(log.get(), only));
-  // The captures that feed the log, by its records and by the nodes' status, need an audit.
+  // Each capture needs an audit, whether the records or the nodes' status name it.
   ASSIGN_OR_RETURN(std::set<std::string> unaudited, restore::CapturedDatabases(log.get()));
   ASSIGN_OR_RETURN(std::set<std::string> directories, CapturedDirectories(context));
   unaudited.merge(directories);
@@ -162,8 +162,8 @@ void Judge(const documents::FileFinding& finding, documents::AuditReport* report
   report->troubles.push_back({finding.package, finding.path, std::move(what)});
 }
 
-// Reads every file of the directory. The result is as an agent would record it; its index is that
-// of the newest record of a document.
+// Compares every file of the directory with the log. The result has the form that an agent records.
+// Its index is that of the newest record of a document.
 Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindings* findings) {
   std::vector<capture::PathPattern> patterns;
   for (const std::string& text : options.exclude) {

@@ -34,18 +34,18 @@ constexpr uint64_t kServerBytes = uint64_t{256} << 20;
 struct DrillOptions {
   std::string config;
   std::string directory;  // where it restores to; it needs room for twice the log
-  std::string programs;   // of the PostgreSQL server; empty: of the newest that is installed
+  std::string programs;   // the directory with initdb and pg_ctl; empty: the newest installed
   bool due = false;       // run only the drills that are due; the timer sets this
 };
 
-// Errors after which it is not known whether the log can be restored.
-bool SaysNothing(const Status& status) {
+// Whether the error leaves it unknown if the log can be restored.
+bool IsInconclusive(const Status& status) {
   const Code code = status.code();
   return code == Code::kUnavailable || code == Code::kTimeout || code == Code::kFull ||
          code == Code::kIo || code == Code::kCancelled;
 }
 
-// As psql -At prints it.
+// Formats the rows as psql -At prints them.
 std::string TextOf(const postgres::Rows& rows) {
   return absl::StrJoin(rows, "\n", [](std::string* text, const auto& row) {
     for (const postgres::Value& value : row) {
@@ -60,7 +60,7 @@ class Driller {
  public:
   Driller(Context* context, const DrillOptions& options) : context_(context), options_(options) {}
 
-  // Errors are part of the result.
+  // Never fails: an error becomes a part of the result.
   Drill Run() {
     const int64_t start_ns = MonoNs();
     Status status = Prepare();
@@ -70,7 +70,8 @@ class Driller {
     drill_.seconds = SecondsSince(start_ns);
     if (prepared) CheckLimits();
     if (status.ok()) return drill_;
-    const bool failed = drill_.result == DrillResult::kFailed || (prepared && !SaysNothing(status));
+    const bool failed =
+        drill_.result == DrillResult::kFailed || (prepared && !IsInconclusive(status));
     drill_.result = failed ? DrillResult::kFailed : DrillResult::kImpossible;
     drill_.troubles.insert(drill_.troubles.begin(), status.ToString());
     return drill_;
@@ -189,7 +190,7 @@ class Driller {
       AddTrouble("table " + table.Display() + " was not captured completely at that moment");
     }
     RETURN_IF_ERROR(CompareRows({.dsn = dsn, .as_of = as_of, .source = source}));
-    return Ask(dsn);
+    return RunChecks(dsn);
   }
 
   Status CompareRows(const restore::CompareOptions& what) {
@@ -208,7 +209,7 @@ class Driller {
     return {};
   }
 
-  Status Ask(const std::string& dsn) {
+  Status RunChecks(const std::string& dsn) {
     ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
     RETURN_IF_ERROR(restore::FindNames(connection.get()));
     for (const DrillCheck& check : config_.checks) {
@@ -231,11 +232,11 @@ class Driller {
     ASSIGN_OR_RETURN(const auto report, documents::RestoreDocuments(
                                             &fetcher, found.documents, directory, {.sync = false},
                                             ShowProgress("restore documents")));
-    std::set<std::string> told;
+    std::set<std::string> reported;
     for (const auto* troubles : {&report.missing, &report.refused, &found.unreadable}) {
       for (const documents::Trouble& trouble : *troubles) {
         AddTrouble("document " + JsonPath(trouble.path) + ": " + trouble.why);
-        told.insert(trouble.path);
+        reported.insert(trouble.path);
       }
     }
     ASSIGN_OR_RETURN(const auto findings,
@@ -244,7 +245,7 @@ class Driller {
     for (const documents::FileFinding& file : findings) {
       if (file.state == documents::FileState::kIdentical) {
         ++drill_.files;
-      } else if (!told.contains(file.path)) {
+      } else if (!reported.contains(file.path)) {
         AddTrouble("document " + JsonPath(file.path) + " is not as in the log: " + file.what);
       }
     }
@@ -258,8 +259,8 @@ class Driller {
   std::unique_ptr<restore::LogReader> log_;
   std::optional<restore::Boundary> database_;
   std::unique_ptr<postgres::Scratch> scratch_;
-  int64_t moment_us_ = 0;  // up to which everything was restored
-  uint64_t troubles_ = 0;  // also those that are not named
+  int64_t moment_us_ = 0;  // everything was restored up to this time
+  uint64_t troubles_ = 0;  // counts all troubles, also those beyond kTroublesMax
 };
 
 Layout ShowDrills() {
@@ -372,7 +373,7 @@ Result<int64_t> FirstMoment(client::Cluster* cluster, const client::NodeView& no
   return first_us == 0 ? status.begun_us() : first_us;
 }
 
-// The site with the newest data if the primary were lost. An empty row: no other site answers.
+// Returns the mirror with the newest data, or an empty row if that is not known of any mirror.
 NodeRow BestOther(const LogView& view) {
   NodeRow best;
   for (const NodeRow& row : view.nodes) {
@@ -381,7 +382,7 @@ NodeRow BestOther(const LogView& view) {
   return best;
 }
 
-// The days of room that are left at the node with the least room.
+// Returns in how many days the first node runs out of room; null: it is not known.
 Json RoomOf(const std::vector<client::NodeView>& nodes, const std::string& log) {
   std::optional<int64_t> least;
   for (const client::NodeView& node : nodes) {

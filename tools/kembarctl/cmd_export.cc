@@ -153,7 +153,7 @@ Status UploadDocument(const LogCopy& copy, std::string_view payload,
 }
 
 // Appends what the log lacks, and counts the records. Each record keeps its source and position, so
-// that an import that was interrupted goes on.
+// that an interrupted import can continue.
 Status AppendCopy(Context* context, const CopyPlan& plan, LogCopy* copy, uint64_t* read,
                   uint64_t* appended) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
@@ -164,7 +164,7 @@ Status AppendCopy(Context* context, const CopyPlan& plan, LogCopy* copy, uint64_
   const auto take = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView view, ViewRecord(frame));
     const bool is_put = view.kind == RecordKind::kPut;
-    if (!is_put && view.kind != RecordKind::kDelete) return {};  // concerned only the old log
+    if (!is_put && view.kind != RecordKind::kDelete) return {};  // it concerned the old log
     ++*read;
     if (plan.Lacks(view)) {
       v1::Record record;

@@ -27,10 +27,10 @@ struct FailoverOptions {
   std::vector<std::string> without;
   bool accept_loss = false, emergency = false;
   bool switchover = false;
-  bool remove = false;  // of `approve`
+  bool remove = false;  // only for `approve`
 };
 
-// An answer that this program cannot read proves nothing.
+// Copies a node's answer into `fact`. An answer that cannot be read counts as an alarm.
 void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
   fact->promised_epoch = answer.promised_epoch();
   fact->promised_to = answer.promised_to();
@@ -219,7 +219,7 @@ class FailoverRun {
              " holds, which are most likely to lack records:");
   }
 
-  // What a source accepted after its last capture was never in the log.
+  // Says up to when each source was captured. What it accepted later was never in the log.
   void AddSources(std::vector<std::string>* account) {
     const client::NodeView* view = cluster_->Find(request_.to);
     const v1::LogStatus* status = view == nullptr ? nullptr : view->Log(log_);
@@ -296,7 +296,7 @@ class FailoverRun {
   const std::string log_;
   const failover::Request request_;
   failover::Proposer proposer_;
-  std::vector<NodeFact> facts_;  // as last asked
+  std::vector<NodeFact> facts_;  // the answers to the last AskStatus
   int64_t confirmed_ns_ = 0;
 };
 

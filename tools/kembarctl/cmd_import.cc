@@ -84,8 +84,8 @@ struct ImportOptions {
 };
 
 struct Totals {
-  uint64_t rows = 0;    // that were not rejected
-  uint64_t passed = 0;  // those of the files before this one
+  uint64_t rows = 0;    // all rows that were not rejected
+  uint64_t passed = 0;  // the rows of the files that are finished
   uint64_t appended = 0;
   uint64_t documents = 0;
 };
@@ -133,8 +133,8 @@ Result<KnownVersions> AskKnown(Context* context, bool manual,
   return known;
 }
 
-// Whether the log holds other items of a package than those of manual imports, such as captured
-// rows. Then the title, value and unit from those items are kept.
+// Whether the package has items that no manual import wrote, such as captured rows. If so, a manual
+// import must not change the title, value and unit of the package.
 bool IsKnownOtherwise(const KnownVersions& known, const std::string& package) {
   for (auto at = known.lower_bound({package, ""}); at != known.end(); ++at) {
     const auto& [name, item] = at->first;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_init.cc — `init`: sets up this server as the first site, or joins it to one. It asks what
-// only people can decide, and writes the certificates and the configuration. `doctor`: what is
+// only people can decide, and writes the certificates and the configuration. `doctor` says what is
 // wrong with Kembar on this server, and what to type.
 #include <absl/strings/ascii.h>
 #include <ifaddrs.h>
@@ -31,14 +31,14 @@ namespace fs = std::filesystem;
 constexpr uint16_t kPort = 7401;
 constexpr char kMapping[] = "spse-mapping.toml";
 constexpr char kExamples[] = "/usr/share/doc/kembar-agent/examples/";
-// As long as those of the machines, so that all are renewed on one day.
+// A person's certificate is valid as long as those of machines, so all are renewed on the same day.
 constexpr char kPersonDays[] = "365";
-constexpr int64_t kStartMs = 120'000;  // until both nodes answer
+constexpr int64_t kStartMs = 120'000;  // how long to wait until both nodes answer
 
 // ---- Other programs of this machine ------------------------------------------------------------
 
 // Runs a program to its end. If it fails, the last line that it wrote is the error.
-Status MustRun(const std::vector<std::string>& arguments) {
+Status RunToEnd(const std::vector<std::string>& arguments) {
   ASSIGN_OR_RETURN(const ProgramEnd ended, RunProgram({arguments}));
   if (ended.failure.empty()) return {};
   std::string text = ended.failure + "\n" + ended.output + ended.errors;
@@ -63,7 +63,7 @@ struct InitOptions {
   std::string dir = "/etc/kembar";
 };
 
-// Asks for what no option has said. Enter alone takes the proposal.
+// Asks for a value unless its option was given. An empty answer accepts the proposal.
 Status AskFor(const Context& context, const std::string& question, const char* option,
               const std::string& proposal, std::string* value) {
   if (!value->empty()) return {};
@@ -133,29 +133,29 @@ std::string PersonName() {
   return name == nullptr ? "admin" : name;
 }
 
-// The authority of this institution, and certificates for the node, the agents and this person.
+// Creates the institution's authority, and certificates for the node, the agents and this person.
 Status MakeCertificates(const InitOptions& site) {
   const std::string make = "kembar-certificates";
-  // An attempt that was given up may have left one for another name.
+  // An earlier attempt may have left an authority for another institution.
   const Result<std::string> before = ReadConfigFile("authority.pem");
   const Result<std::string> institution = before.ok() ? InstitutionOf(*before) : before.status();
   std::error_code error;
   if (institution.ok() && *institution != site.institution) fs::remove("authority.key", error);
   if (!fs::exists("authority.key")) {
-    RETURN_IF_ERROR(MustRun({make, "authority", site.institution}));
+    RETURN_IF_ERROR(RunToEnd({make, "authority", site.institution}));
   }
-  RETURN_IF_ERROR(MustRun({make, "node", site.institution, site.site}));
+  RETURN_IF_ERROR(RunToEnd({make, "node", site.institution, site.site}));
   RETURN_IF_ERROR(GiveToService("node-" + site.site + ".pem"));
-  RETURN_IF_ERROR(MustRun({make, "person", site.institution, PersonName(), kPersonDays}));
-  RETURN_IF_ERROR(MustRun({make, "agent", site.institution, "drill"}));
+  RETURN_IF_ERROR(RunToEnd({make, "person", site.institution, PersonName(), kPersonDays}));
+  RETURN_IF_ERROR(RunToEnd({make, "agent", site.institution, "drill"}));
   RETURN_IF_ERROR(GiveToService("agent-drill.pem"));
   if (site.database.empty() && site.documents.empty()) return {};
-  RETURN_IF_ERROR(MustRun({make, "agent", site.institution, "spse"}));
+  RETURN_IF_ERROR(RunToEnd({make, "agent", site.institution, "spse"}));
   return GiveToService("agent-spse.pem");
 }
 
-// The rights that the runbook needs. The other institution gets them on the log that both sites
-// hold, and on no other.
+// Gives the other institution the rights that the runbook needs, but only on the log that both
+// sites hold.
 Status WriteAccess(const InitOptions& site, const std::string& institution) {
   const auto entry = [&](const std::string& kind, const std::string& may) {
     return "[[caller]]\nwho = " + Quoted("spiffe://" + institution + "/" + kind + "/*") +
@@ -233,16 +233,16 @@ Status WriteConfiguration(const InitOptions& site, const v1::Site& self, const v
   return WriteNode(site, other, institution);  // last: with this file the server counts as set up
 }
 
-// The log begins when both nodes run.
+// Creates the log. Tries again until the node has started.
 Status CreateLog(const InitOptions& site, const v1::Site& other) {
   const client::Deadline deadline = client::Deadline::After(client::Millis(kStartMs));
   client::Backoff backoff(client::Millis(500), client::Millis(2'000));
   const std::string primary = site.site + "=" + site.address;
   const std::string mirror = other.name() + "=" + other.address();
   while (true) {
-    Status made = MustRun({Beside("kembarctl"), "--node", site.address, "--tls-cert",
-                           "person-" + PersonName() + ".pem", "--tls-ca", "authorities.pem", "log",
-                           "create", site.log, "--primary", primary, "--mirror", mirror});
+    Status made = RunToEnd({Beside("kembarctl"), "--node", site.address, "--tls-cert",
+                            "person-" + PersonName() + ".pem", "--tls-ca", "authorities.pem", "log",
+                            "create", site.log, "--primary", primary, "--mirror", mirror});
     if (made.ok()) return made;
     if (backoff.Wait(deadline)) continue;
     return made.WithHint("when both nodes run: kembarctl log create " + site.log + " --primary " +
@@ -250,7 +250,7 @@ Status CreateLog(const InitOptions& site, const v1::Site& other) {
   }
 }
 
-Result<v1::Site> Meet(InitOptions* site, const v1::Site& self) {
+Result<v1::Site> MeetOtherSite(InitOptions* site, const v1::Site& self) {
   if (!site->join.empty()) {
     ASSIGN_OR_RETURN(const v1::JoinResponse joined, JoinSite(site->join, site->code, self));
     site->log = joined.log();
@@ -278,10 +278,10 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   self.set_address(site.address);
   ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile("authority.pem"));
   self.set_authority(authority);
-  ASSIGN_OR_RETURN(const v1::Site other, Meet(&site, self));
+  ASSIGN_OR_RETURN(const v1::Site other, MeetOtherSite(&site, self));
   RETURN_IF_ERROR(WriteConfiguration(site, self, other));
   if (fs::exists("/run/systemd/system")) {
-    RETURN_IF_ERROR(MustRun({"systemctl", "restart", "kembard"}));
+    RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", "kembard"}));
   } else {
     Note("start kembard now");
   }
@@ -320,7 +320,7 @@ Result<Json> CheckDaemons(const std::string& dir) {
                 "sudo kembarctl init");
 }
 
-// The certificate of the person who asks: no daemon watches it.
+// Checks the operator's own certificate, because no daemon watches it.
 Json CheckOwnCertificate(const Context& context) {
   Json check = {{"program", "kembarctl"}, {"what", "certificate"}, {"ok", true}};
   const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());

@@ -13,7 +13,7 @@ namespace {
 
 // ---- log create, config set, member add|remove: nodes and protection ---------------------------
 
-constexpr client::Millis kMirrorWait{2'000};  // for a mirror's identity, when a log is created
+constexpr client::Millis kMirrorWait{2'000};  // how long `log create` waits for each mirror
 
 struct ConfigOptions {
   std::string log, primary;

@@ -65,7 +65,7 @@ Result<Request> Prepare(Context* context, const std::string& typed) {
 }
 
 // Whether `text` contains `part`, in upper or lower case.
-bool Says(const std::string& text, const std::string& part) {
+bool HasText(const std::string& text, const std::string& part) {
   return absl::AsciiStrToLower(text).find(absl::AsciiStrToLower(part)) != std::string::npos;
 }
 
@@ -107,10 +107,11 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
     const std::string item = kRowPrefix + std::string(table) + "/" + text;
     RETURN_IF_ERROR(list(item, [&](const auto& row) { return row.item() == item; }));
   }
-  RETURN_IF_ERROR(list(kManualPrefix, [&](const auto& row) { return Says(row.payload(), text); }));
+  RETURN_IF_ERROR(
+      list(kManualPrefix, [&](const auto& row) { return HasText(row.payload(), text); }));
   std::set<std::string> vendors;
   RETURN_IF_ERROR(list(kVendors, [&](const auto& row) {
-    if (Says(row.payload(), text)) vendors.insert(row.item().substr(std::size(kVendors) - 1));
+    if (HasText(row.payload(), text)) vendors.insert(row.item().substr(std::size(kVendors) - 1));
     return false;
   }));
   const auto bids = [&](const v1::ItemVersion& item) {
@@ -286,9 +287,9 @@ bool Matches(const PackageFilter& filter, const v1::Package& package) {
   const std::string state = PackageStateText(package.state());
   if (!filter.states.empty() && std::ranges::count(filter.states, state) == 0) return false;
   if (!filter.packages.empty() && !filter.packages.contains(package.package())) return false;
-  if (!Says(package.unit(), filter.unit)) return false;
-  if (!Says(package.package(), filter.text) && !Says(package.title(), filter.text) &&
-      !Says(package.unit(), filter.text)) {
+  if (!HasText(package.unit(), filter.unit)) return false;
+  if (!HasText(package.package(), filter.text) && !HasText(package.title(), filter.text) &&
+      !HasText(package.unit(), filter.text)) {
     return false;
   }
   if (filter.min_value.empty()) return true;

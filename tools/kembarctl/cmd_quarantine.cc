@@ -86,7 +86,7 @@ Result<NewestItems> Judge(Context* context, const std::vector<SetAside>& asides,
   return items;
 }
 
-// The standing of any record. If it equals its item's newest record, it has the same standing.
+// A record that equals its item's newest record has the same standing. Any other is superseded.
 Standing StandingOfRecord(const v1::Record& record, const NewestItems& items) {
   const Newest& newest = items.at({record.package(), record.item()});
   const bool equal =
@@ -96,7 +96,7 @@ Standing StandingOfRecord(const v1::Record& record, const NewestItems& items) {
 
 Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context, options));
-  // Without a primary, the node that holds most of the log knows best.
+  // If there is no primary, compare with the node that has the longest log.
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->Reader());
   ASSIGN_OR_RETURN(const NewestItems items, Judge(context, asides, node.get()));
   Json list = Json::array();
@@ -219,12 +219,12 @@ std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides) {
 }
 
 Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index) {
-  if (latest == nullptr || latest->index() < newest.parted_at) {
+  if (latest == nullptr || latest->index() < newest.diverged_at) {
     const std::string& source = newest.record->source();
     const bool capture =
         source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
-    const bool went_on = capture && source_index >= newest.parted_at;
-    return went_on ? Standing::kSuperseded : Standing::kAbsent;
+    const bool continued = capture && source_index >= newest.diverged_at;
+    return continued ? Standing::kSuperseded : Standing::kAbsent;
   }
   const bool same = latest->kind() == newest.record->kind() &&
                     latest->payload_sha256() == AsBytes(Sha256({newest.record->payload()}));

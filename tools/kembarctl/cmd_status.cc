@@ -25,7 +25,7 @@ constexpr size_t kLogsNamed = 10;
 // One log at one node, with its worst alarm there.
 struct HubLog {
   const client::NodeView* node = nullptr;
-  // Without a name if the alarm concerns the whole node.
+  // The status is empty if the alarm concerns the whole node.
   const v1::LogStatus* status = &v1::LogStatus::default_instance();
   const v1::Alarm* alarm = nullptr;  // null: there is none
 
@@ -35,7 +35,7 @@ struct HubLog {
   std::string name() const { return status->log().empty() ? node->name : status->log(); }
 };
 
-// All logs, whichever one is chosen, the worst first. Points into the cluster's nodes.
+// Returns all logs, the worst first, and ignores --log. The result points into the cluster's nodes.
 Result<std::vector<HubLog>> AllLogs(Context* context) {
   context->globals.log.clear();
   ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
@@ -206,8 +206,8 @@ Result<Answer> RunVerify(Context* context) {
   return Answer{{{"log", context->log()}, {"nodes", nodes}}, Stack({table, errors}), code};
 }
 
-// Appends an operator's statement. Its payload has only his name and his reason.
-Result<v1::AppendResponse> State(Context* context, const std::string& item) {
+// Appends an operator's statement. Its payload has only the name and the reason.
+Result<v1::AppendResponse> AppendStatement(Context* context, const std::string& item) {
   return context->Put(kNoPackage, item,
                       Dump({{"by", Context::Actor()}, {"reason", context->selected.reason}}));
 }
@@ -230,7 +230,7 @@ void WaitUntilEnded(Context* context, const std::string& node, const std::set<st
 
 Result<Answer> RunAcknowledge(Context* context, const std::string& typed) {
   ASSIGN_OR_RETURN(const client::NodeView* view, context->Site(typed));
-  const std::string node = view->name;  // the node looks for its name as it writes it
+  const std::string node = view->name;  // the item must spell the name as the node does
   const Identity* const self = OwnIdentity();
   if (self != nullptr &&
       (self->kind != Identity::Kind::kPerson || self->institution != view->institution)) {
@@ -243,7 +243,7 @@ Result<Answer> RunAcknowledge(Context* context, const std::string& typed) {
   const v1::StatusResponse status = view->status;  // Appending may refresh the views.
   for (const v1::Alarm& alarm : status.alarms()) {
     if (alarm.key().empty() || alarm.log() != context->log()) continue;
-    RETURN_IF_ERROR(State(context, AcknowledgedItem(node, alarm.key())).status());
+    RETURN_IF_ERROR(AppendStatement(context, AcknowledgedItem(node, alarm.key())).status());
     alarms.push_back({{"id", alarm.id()}, {"text", alarm.text()}});
     keys.insert(alarm.key());
   }
@@ -272,7 +272,8 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
                     "see kembarctl source list");
     }
   }
-  ASSIGN_OR_RETURN(const v1::AppendResponse answer, State(context, kRetiredPrefix + source));
+  ASSIGN_OR_RETURN(const v1::AppendResponse answer,
+                   AppendStatement(context, kRetiredPrefix + source));
   return Answer{
       {{"source", source}, {"index", answer.index()}},
       Line("{source} is retired since record {index}; a new record from it makes it active again")};
@@ -280,7 +281,7 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
 
 // ---- report ------------------------------------------------------------------------------------
 
-// The status, and who chose the current primary, when, and why.
+// Returns the status, and adds who chose the current primary, when, and why.
 Result<Answer> DescribeLog(Context* context) {
   ASSIGN_OR_RETURN(Answer status, ShowStatus(context));
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());

@@ -27,8 +27,8 @@ namespace kembar::ctl {
 // What the command line demands of an option.
 struct OptionRule {
   bool required = false;
-  bool one_value = false;      // a list that takes one value each time the option is given
-  bool amount = false;         // a text that is a number, typed as kembarctl prints it
+  bool one_value = false;      // the list takes one value each time the option is given
+  bool amount = false;         // the text must be a number, as kembarctl prints it
   double min = 0, max = 1e20;  // the range of a number; it is checked if `min` is set
   std::vector<std::string> choices = {};
   const char* needs = nullptr;     // the user must also give this option; add that one first
@@ -37,7 +37,7 @@ struct OptionRule {
 };
 inline const OptionRule kRequired = {.required = true};
 
-// Option, Shared and Footer describe the command that was added last.
+// Defines the commands. Option, Shared and Footer apply to the command that was added last.
 class CommandLine {
  public:
   using Run = std::function<Result<Answer>(Context*)>;
@@ -78,10 +78,10 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 
-// The answer of `package show`.
+// Returns the answer of `package show`. `report` prints it, too.
 Result<Answer> ShowPackage(Context* context, const std::string& package);
 
-// Reads "tebo=10.0.0.1:7301".
+// Reads "tebo=10.0.0.1:7301". kInvalid: the text has another form.
 Result<Member> ParseMember(std::string_view text);
 
 // Adds the "files" object of one audit to `all`: sums the counts and appends the troubles. "equal"
@@ -92,7 +92,7 @@ void MergeFiles(const Json& files, Json* all);
 // attachments cannot be read is rejected. The file's hash then covers the attachments.
 void DescribeAttachments(import::ImportFile* file);
 
-// Which packages `package list` and `package find` show. Empty: all.
+// Chooses the packages that `package list` and `package find` show. An empty field matches all.
 struct PackageFilter {
   std::vector<std::string> states;  // as in PackageStateText
   std::string min_value;            // an exact decimal
@@ -116,13 +116,13 @@ Status UseSavedSites(const std::string& path, Globals* globals, bool drill = fal
 struct DrillCheck {
   std::string sql;
   std::string expect;  // as psql -At prints it
-  std::string log;     // empty: every log
+  std::string log;     // the log that the check applies to; empty: every log
 };
 struct DrillConfig {
   int64_t every_days = 30;
   // The site's own limits; 0: no limit. A drill that exceeds one has failed.
-  int64_t seconds_max = 0;      // until everything is restored and checked
-  int64_t age_seconds_max = 0;  // of the restored moment
+  int64_t seconds_max = 0;      // how long the restore and its checks may take
+  int64_t age_seconds_max = 0;  // how old the restored moment may be
   std::vector<DrillCheck> checks;
 };
 // If `file` is empty, reads /etc/kembar/drill.toml if it exists.
@@ -134,7 +134,7 @@ Result<DrillConfig> ReadDrillConfig(const std::string& file);
 // packages need a tender.
 Json CompareJson(const restore::CompareReport& report, const restore::Thresholds& thresholds,
                  const std::string& date);
-// The line that names the "tables_not_in_log".
+// Prints the line that names the "tables_not_in_log", if there are any.
 Layout NotInLog();
 // Turns the result of CompareJson into text: the packages with their titles and values, and which
 // of them must be tendered again.
@@ -173,11 +173,10 @@ using ItemKey = std::pair<std::string, std::string>;  // package and item
 enum class Standing : uint8_t { kAbsent, kPresent, kSuperseded };
 struct Newest {
   const v1::Record* record = nullptr;
-  uint64_t parted_at = 0;  // the first index at which the histories differ
+  uint64_t diverged_at = 0;  // the first index at which the histories differ
   Standing standing = Standing::kAbsent;
 };
-// The newest record of each item in quarantine, without its standing. `asides` must outlive the
-// result.
+// Finds the newest record of each item, but not yet its standing. `asides` must outlive the result.
 std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
 
 // Judges an item's newest record in quarantine. `latest` is the item's latest version in the log

@@ -40,7 +40,7 @@ struct Globals {
   TlsFiles tls;
 };
 
-// The options that several commands share; see commands.h.
+// The options that several commands share; see CommandLine::Shared.
 struct Selection {
   std::string at;                     // the node to read from; empty: the primary
   std::string as_of;                  // an index, a time, or "cut"; empty: now
@@ -61,16 +61,16 @@ class Context {
   Result<client::Cluster*> Connect();
   // Connects, and finds the log that --log names, or the only one. The functions below do it, too.
   Status Open();
-  // Valid after Open.
+  // These two are valid after Open has succeeded.
   client::Cluster* cluster() const { return cluster_.get(); }
   const std::string& log() const { return log_; }
   // Returns the site with this name. Fails if it does not answer.
   Result<const client::NodeView*> Site(const std::string& name);
-  // The primary, or the node with the highest commit index.
+  // Returns the primary, or else the node with the highest commit index.
   Result<const client::NodeView*> BestNode();
-  // The node to read from: the one that --at names, or BestNode.
+  // Returns the node to read from: the one that --at names, or else BestNode.
   Result<std::shared_ptr<client::NodeStubs>> Reader();
-  // Finds the primary, for appends. Valid as long as the context.
+  // Returns the object that finds the primary for appends. The context owns it.
   Result<client::PrimaryFollower*> Follower();
   Result<std::shared_ptr<client::NodeStubs>> Primary();
   // Appends one record and waits until it is acknowledged. If `position` is 0, chooses a new one.
@@ -85,17 +85,17 @@ class Context {
 
   client::Millis timeout() const;
   client::Deadline deadline() const { return client::Deadline::After(timeout()); }  // from now on
-  // The text of --reason, or else `usual`.
+  // Returns the text of --reason, or else `usual`.
   std::string ReasonOr(const std::string& usual) const {
     return selected.reason.empty() ? usual : selected.reason;
   }
   // Asks the operator to type `word`, in upper or lower case. Asks nothing with --yes. kCancelled:
-  // he typed something else.
+  // the operator typed something else.
   Status Confirm(std::string_view question, const std::string& word,
                  const std::string& refusal = "not confirmed; nothing was changed") const;
-  // An error of the command line itself: the exit code is 2.
+  // Returns an error about the command line itself, and sets the exit code to 2.
   Status WrongUsage(const std::string& message, const std::string& hint);
-  // Who the operator is, to be recorded in the log: as his certificate says, otherwise "user@host".
+  // Returns the operator's name for the log: the one in the certificate, or else "user@host".
   static std::string Actor();
   static std::string OwnSource() { return kPersonSource + Actor(); }
 
@@ -108,7 +108,7 @@ class Context {
 
 // Writes data to standard output; the write is checked when the program ends.
 void Print(std::string_view text);
-// The time since a moment of MonoNs(), in whole milliseconds.
+// Returns the seconds since `start_ns`, a result of MonoNs(), rounded down to milliseconds.
 double SecondsSince(int64_t start_ns);
 
 // Prints lines for people on standard error, translated if texts.cc has the text. Control
@@ -117,7 +117,7 @@ void Note(std::string_view english);
 // Prints "error: …" and "hint: …" like Note. In a pipe, both are on one line.
 void PrintError(const Status& status);
 
-// The name of this machine; empty: it is not known.
+// Returns the name of this machine; empty: it is not known.
 std::string HostName();
 
 // Reads the command line, runs the command and prints its error. Returns the exit code.

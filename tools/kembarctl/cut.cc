@@ -13,8 +13,8 @@
 namespace kembar::ctl {
 namespace {
 
-// Adds a boundary with what is missing there: documents that lack a chunk at this node, and those
-// that a row refers to but that are not there.
+// Adds the boundary to `cuts`, and counts the documents that are missing at that moment. A document
+// is missing if this node lacks one of its chunks, or if a row refers to it and it does not exist.
 Status Examine(restore::LogReader* log, const restore::Boundary& boundary, std::vector<Cut>* cuts) {
   Cut& cut = cuts->emplace_back(Cut{.boundary = boundary});
   ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(boundary.index)));
@@ -132,7 +132,7 @@ Result<v1::AsOf> AsOf(Context* context) {
   }
   Note("as of the cut at record " + std::to_string(whole->boundary.index) + ", " +
        FormatMoment(whole->boundary.time_us));
-  context->selected.as_of = std::to_string(whole->boundary.index);  // a command may ask again
+  context->selected.as_of = std::to_string(whole->boundary.index);  // so a second call agrees
   return restore::AtIndex(whole->boundary.index);
 }
 

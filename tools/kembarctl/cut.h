@@ -35,7 +35,7 @@ Result<std::vector<Cut>> FindCuts(Context* context);
 // Reads an index, or a time as ParseTime reads it or FormatMoment prints it. A date means the end
 // of that day, and an empty text means now. A time without a date is on the day of `now_us`.
 Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us);
-// Interprets --as-of: an index, a time, "cut", or nothing.
+// Reads --as-of: an index, a time, "cut", or nothing. kNotFound: no cut is whole.
 Result<v1::AsOf> AsOf(Context* context);
 
 // Completes "10074391000" to "paket/10074391000". kNotFound: no match. kInvalid: several.
@@ -45,7 +45,7 @@ Status CompletePackages(Context* context);
 
 struct DocumentsOfMoment {
   std::shared_ptr<client::NodeStubs> node;           // the node that was asked
-  std::vector<documents::PlacedDocument> documents;  // the living, then the referenced
+  std::vector<documents::PlacedDocument> documents;  // those that exist, then `referenced`
   documents::Referenced referenced;
   std::vector<documents::Trouble> unreadable;
 };

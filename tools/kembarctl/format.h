@@ -21,14 +21,14 @@
 
 namespace kembar {
 
-// Bahasa Indonesia if KEMBAR_LANG or the locale (LC_ALL, LC_MESSAGES, LANG) is "id…"; else English.
+// Returns Indonesian if KEMBAR_LANG, LC_ALL, LC_MESSAGES or LANG begins with "id"; else English.
 Language ReaderLanguage();
 // Translates the text and fills in the values: Say("{} of {}", {"1", "2"}).
 std::string Say(std::string_view english, const std::vector<std::string>& values = {});
-// The line that says what to do or to type next. It comes last.
+// Returns the last line of an answer, which says what to do or to type next.
 inline std::string NextText(const std::string& what) { return Say("Next: {}", {what}) + "\n"; }
 
-// "1234567890" → "Rp 1,234,567,890"; "" → "-". Sen are shown if there are any, never rounded. Text
+// "1234567890" → "Rp 1,234,567,890"; "" → "-". Fractions (sen) are shown, and never rounded. Text
 // that is not a decimal is returned as by Printable.
 std::string FormatRupiah(std::string_view decimal);
 // 6436 → "6,436".
@@ -37,7 +37,7 @@ std::string FormatCount(uint64_t count);
 std::string PlainNumber(std::string_view text);
 // 14.34 → "14.3", in every language.
 std::string FormatTenths(double value);
-// As FormatTime, but "13:56:04 WIB" for a time of today.
+// Returns "17 Dec 2026 13:56:04 WIB", or only "13:56:04 WIB" for a time of today.
 std::string FormatMoment(int64_t time_us);
 
 // The number of terminal columns that `text` needs: 2 for East Asian wide characters and emoji, 0
@@ -62,13 +62,13 @@ std::string Coloured(const std::string& text);
 using Cells = std::vector<std::string>;
 std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size_t>& numbers = {});
 
-// The progress of a long task in one line, with the time left. `total` is 0 if it is not known.
+// Describes the progress of a task and the time left in one line. `total` is 0 if it is unknown.
 std::string ProgressText(const std::string& label, uint64_t done, uint64_t total,
                          int64_t elapsed_ms);
 
 // Returns a function that draws the progress on `out`, at most ten times a second, after
-// `delay_ms`. The line is erased when the last copy of the function is destroyed. Null: nothing is
-// drawn.
+// `delay_ms`. The line is erased when the last copy of the function is destroyed. If `out` is null,
+// nothing is drawn.
 using ProgressFn = std::function<void(uint64_t done, uint64_t total)>;
 ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms);
 // The same on standard error after 2 s, but only if standard output is a terminal.

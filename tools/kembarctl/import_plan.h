@@ -25,20 +25,20 @@ namespace kembar::ctl {
 // (package, item) -> the hashes of its versions, oldest first. A deletion has the hash zero.
 using KnownVersions = std::map<std::pair<std::string, std::string>, std::vector<Digest>>;
 
-// The rows of `file` to append, as indices into its drafts, in file order. Skips rows up to
+// Returns the rows of `file` to append, as indices into its drafts, in file order. Skips rows up to
 // `done_position`: an earlier run with the same file has dealt with them. Adds the planned rows to
 // `known`, for the next file.
 std::vector<size_t> PlanImport(const import::ImportFile& file, uint64_t done_position,
                                KnownVersions* known);
 
-// How many versions of an item the plan needs: the rows of the file's most frequent item.
+// Returns how many versions of each item the plan needs: as many as one item has rows in the file.
 uint32_t VersionsNeeded(const import::ImportFile& file);
 
 // The longest common prefix of all package names. It limits what we must ask the node for.
 std::string CommonPackagePrefix(const std::vector<import::ImportFile>& files);
 
-// The source under which an import appends the records that `source` wrote. A person may append in
-// his own name only, so the import renames the sources of people.
+// The source under which an import appends the records that `source` wrote. People may append only
+// in their own name, so the import renames the sources of people.
 std::string SourceOfImported(const std::string& source);
 
 // Finds the records of an exported copy (log_copy.h) that a log lacks. Give it frames
@@ -63,7 +63,7 @@ class CopyPlan {
   std::map<std::pair<std::string, std::string>, Newest> items_;
 };
 
-// "import/<format>/<first 32 hex digits of the file's SHA-256>": the same file is the same source.
+// Returns "import/FORMAT/HASH", so that the same file is always imported as the same source.
 std::string ImportSource(const std::string& format, const import::ImportFile& file);
 
 }  // namespace kembar::ctl

@@ -38,7 +38,7 @@ namespace kembar::ctl {
 // Keys keep the order in which they were set.
 using Json = nlohmann::ordered_json;
 
-// One line, without the line break.
+// Returns the JSON text on one line, without a line break. Invalid UTF-8 becomes U+FFFD.
 std::string Dump(const Json& json);
 
 template <class T>
@@ -54,7 +54,7 @@ Json ListOf(const Range& range, const Make& make) {
   return list;
 }
 
-// `value`, or null if it is not `known`.
+// Returns `value`, or null if it is not `known`.
 inline Json OrNull(bool known, Json value) { return known ? std::move(value) : Json(); }
 inline Json TimeOrNull(int64_t time_us) { return OrNull(time_us != 0, JsonTime(time_us)); }
 
@@ -64,11 +64,11 @@ Json RecordJson(const v1::Record& record);
 
 using Layout = std::function<std::string(const Json&)>;
 
-// A line of text. "{PATH}" is replaced by that part of the value.
+// Prints a line of text, in which "{PATH}" is replaced by that part of the value.
 Layout Line(std::string text);
 
-// A table with one row for each element of the list at `path`. Prints nothing if the list is empty.
-// `columns` has the header and the part of each: "SITE {name} | SIZE {bytes:bytes}".
+// Prints a table with a row for each element of the list at `path`, or nothing if it is empty.
+// `columns` gives the header and the path of each column: "SITE {name} | SIZE {bytes:bytes}".
 Layout Rows(std::string path, std::string columns);
 inline Layout Rows(std::string columns) { return Rows("", std::move(columns)); }
 // Applies `layout` to each element of the list at `path`.
@@ -77,7 +77,7 @@ Layout Each(std::string path, Layout layout);
 Layout If(std::string path, Layout layout);
 // Prints all `layouts`, one below the other.
 Layout Stack(std::vector<Layout> layouts);
-// Text that is finished already.
+// Prints `text` as it is. The caller has translated it and made it printable.
 Layout Fixed(std::string text);
 
 // The result of a command. It is printed as JSON or by its layout. A null value is not printed.

@@ -38,7 +38,7 @@ class LogCopy {
   uint64_t records() const { return tree_.size(); }
   Digest root() const { return tree_.Root(); }
   uint64_t bytes() const { return records_.bytes + chunks_.bytes; }
-  // Chunks that documents in the records refer to, and that are not here.
+  // Returns the chunks that documents in the records refer to, but that the copy lacks.
   std::vector<Digest> Missing() const;
 
   // Checks a node's record with the index records(). kDiverged: the copy ends with another record.
@@ -48,20 +48,20 @@ class LogCopy {
   Status AddChunk(std::string_view chunk);
   // Writes LOG.end. Returns when everything is on the disk.
   Status Sync();
-  // kCorrupt: the copy lacks records that the last finished export had, or has others. It
-  // judges the files as Open has found them.
+  // kCorrupt: the copy lacks records that the last finished export had, or has others. The result
+  // describes the files as Open has found them.
   Status CheckEnd() const;
 
-  // Every frame, in order.
+  // Calls `each` with every record, in order. Its first error ends the reading.
   Status ForEachRecord(const std::function<Status(std::string_view frame)>& each);
-  // kNotFound: it is missing.
+  // kNotFound: the copy lacks the chunk. kCorrupt: the chunk has changed since Open.
   Result<std::string> ReadChunk(const Digest& digest) const;
 
  private:
   struct File {
     std::string path;
     Fd fd;
-    uint64_t bytes = 0;  // of whole parts
+    uint64_t bytes = 0;  // the size of the file without an incomplete part at its end
   };
   using Part = std::function<Status(std::string_view part, uint64_t offset)>;
 
@@ -82,7 +82,7 @@ class LogCopy {
   std::map<Digest, std::pair<uint64_t, size_t>> held_;  // where each chunk begins, and its size
 };
 
-// Replaces a file. Returns when it is on the disk.
+// Replaces a file atomically. Returns when it is on the disk.
 Status WriteSynced(const std::string& path, const std::string& text);
 
 }  // namespace kembar::ctl

@@ -18,12 +18,12 @@ namespace {
 
 constexpr size_t kAlarmsShown = 6;
 
-// What happened, and what to do. The alarms in `told` follow from it and are not shown again.
-struct Story {
+// Says what happened and what to do. It explains the alarms in `covered`, so they are not listed.
+struct Summary {
   std::string verdict;  // without the severity
   std::vector<std::string> lines;
   std::string next;
-  std::set<Condition> told;
+  std::set<Condition> covered;
 };
 
 const NodeRow* FindRow(const LogView& view, const std::string& name) {
@@ -37,7 +37,7 @@ std::string Silence(const NodeRow& row) {
              {SiteName(row.name), FormatMoment(*row.last_contact_us)});
 }
 
-Story TellSafe(const LogView& view) {
+Summary ExplainSafe(const LogView& view) {
   std::vector<std::string> sites;
   std::optional<int64_t> to_us;
   for (const NodeRow& row : view.nodes) {
@@ -51,51 +51,52 @@ Story TellSafe(const LogView& view) {
           .lines = {Say("There is nothing to do.")}};
 }
 
-Story TellTwoPrimaries(const LogView& view, const std::string& other) {
-  Story story{
+Summary ExplainTwoPrimaries(const LogView& view, const std::string& other) {
+  Summary summary{
       .verdict =
           Say("there are two primary sites, {} and {}", {SiteName(view.primary), SiteName(other)}),
       .lines = {Say("Nothing is lost: each keeps what it accepted. But the two grow apart."),
                 Say("What one site lacks can be added again later, from quarantine.")},
       .next = Say("agree where SPSE goes on, and stop it at the other site."),
-      .told = {Condition::kSecondPrimary, Condition::kFailoverUnfinished}};
+      .covered = {Condition::kSecondPrimary, Condition::kFailoverUnfinished}};
   for (const std::string& site : {view.primary, other}) {
-    story.next +=
+    summary.next +=
         "\n  " + Say("It goes on in {}:  {}", {SiteName(site), "kembarctl failover --to " + site});
   }
-  return story;
+  return summary;
 }
 
-Story TellLostPrimary(const NodeRow& primary, const NodeRow& mirror) {
-  Story story{.verdict = Silence(primary),
-              .next = Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
-                      Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
-                      Say("The server is lost:    {}", {"kembarctl failover --to " + mirror.name +
-                                                        " --without " + primary.name}),
-              .told = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
-                       Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
+Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror) {
+  Summary summary{
+      .verdict = Silence(primary),
+      .next = Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
+              Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
+              Say("The server is lost:    {}",
+                  {"kembarctl failover --to " + mirror.name + " --without " + primary.name}),
+      .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
+                  Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);
-  if (!mirror.data_to_us) return story;
-  story.lines = {Say("Data up to {} is safe in {}.", {FormatMoment(*mirror.data_to_us), site}),
-                 Say("What SPSE accepted after that is not in {}.", {site})};
-  return story;
+  if (!mirror.data_to_us) return summary;
+  summary.lines = {Say("Data up to {} is safe in {}.", {FormatMoment(*mirror.data_to_us), site}),
+                   Say("What SPSE accepted after that is not in {}.", {site})};
+  return summary;
 }
 
-Story TellLostMirror(const LogView& view, const NodeRow& mirror) {
+Summary ExplainLostMirror(const LogView& view, const NodeRow& mirror) {
   const bool left_out = mirror.role == NodeRole::kLeftOut;
-  Story story{
+  Summary summary{
       .verdict = Silence(mirror),
       .next = Say(left_out ? "start the server in {} again. It fetches by itself what it lacks."
                            : "call {}. Only the line? Wait; it catches up by itself.",
                   {SiteName(mirror.name)}),
-      .told = {Condition::kStalled, Condition::kSolo, Condition::kNeededNodeSilent,
-               Condition::kNodeSilent, Condition::kLagUnknown, Condition::kBehind,
-               Condition::kFarBehind, Condition::kLeftOut}};
+      .covered = {Condition::kStalled, Condition::kSolo, Condition::kNeededNodeSilent,
+                  Condition::kNodeSilent, Condition::kLagUnknown, Condition::kBehind,
+                  Condition::kFarBehind, Condition::kLeftOut}};
   if (mirror.data_to_us) {
-    story.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
-                       {FormatMoment(*mirror.data_to_us), SiteName(view.primary)})};
+    summary.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
+                         {FormatMoment(*mirror.data_to_us), SiteName(view.primary)})};
   }
-  return story;
+  return summary;
 }
 
 // The alarm in the reader's language, with the sites that raise it.
@@ -113,36 +114,36 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
   return Printable(everywhere ? text : InSites(row.nodes, ReaderLanguage()) + ": " + text);
 }
 
-Story Tell(const LogView& view) {
-  if (view.alarms.empty()) return TellSafe(view);
+Summary Summarise(const LogView& view) {
+  if (view.alarms.empty()) return ExplainSafe(view);
   for (const AlarmRow& row : view.alarms) {
     if (!row.alarm || row.alarm->condition != Condition::kSecondPrimary) continue;
-    return TellTwoPrimaries(view, row.alarm->values.front());
+    return ExplainTwoPrimaries(view, row.alarm->values.front());
   }
   const NodeRow* primary = FindRow(view, view.primary);
   const NodeRow* mirror = BestMirror(view);
   if (primary != nullptr && !primary->answers() && mirror != nullptr) {
-    return TellLostPrimary(*primary, *mirror);
+    return ExplainLostPrimary(*primary, *mirror);
   }
   const bool critical = WorstOf(view) == Severity::kCritical;
   for (const NodeRow& row : view.nodes) {
     const bool left_out = row.role == NodeRole::kLeftOut;
     if (critical && view.primary_reachable && (row.counts || left_out) && !row.answers()) {
-      return TellLostMirror(view, row);
+      return ExplainLostMirror(view, row);
     }
   }
   const AlarmRow& worst = view.alarms.front();
-  Story story{.verdict = AlarmOf(worst, view)};
-  if (worst.alarm) story.next = InfoOf(worst.alarm->condition).advice.In(ReaderLanguage());
-  return story;
+  Summary summary{.verdict = AlarmOf(worst, view)};
+  if (worst.alarm) summary.next = InfoOf(worst.alarm->condition).advice.In(ReaderLanguage());
+  return summary;
 }
 
-std::string OtherAlarms(const LogView& view, const Story& story) {
+std::string OtherAlarms(const LogView& view, const Summary& summary) {
   std::string text;
   size_t shown = 0;
   for (const AlarmRow& row : view.alarms) {
-    const bool is_verdict = story.told.empty() && &row == &view.alarms.front();
-    if (is_verdict || (row.alarm && story.told.contains(row.alarm->condition))) continue;
+    const bool is_verdict = summary.covered.empty() && &row == &view.alarms.front();
+    if (is_verdict || (row.alarm && summary.covered.contains(row.alarm->condition))) continue;
     if (++shown > kAlarmsShown) continue;
     text += SeverityWord(row.severity, ReaderLanguage()) + ": " + AlarmOf(row, view) + ".\n";
   }
@@ -169,7 +170,7 @@ std::vector<Cells> Facts(const LogView& view) {
     table.push_back({Say(files ? "Documents" : "Database"), name.substr(name.find('/') + 1),
                      Say("sent {} ago", {DurationText(source.silent_ms(), ReaderLanguage())}), ""});
   }
-  // The primary counts the packages, or else the mirror with the most records.
+  // Take the counts of packages from the primary, or else from the mirror with the most records.
   const NodeRow* counter = FindRow(view, view.primary);
   if (counter == nullptr || !counter->packages) counter = BestMirror(view);
   if (counter != nullptr && counter->packages) {
@@ -187,7 +188,7 @@ std::vector<Cells> Facts(const LogView& view) {
   return table;
 }
 
-// Labels are quoted because of the hyphens; U is the convention's "unknown".
+// Returns the plugin's performance data. Labels are quoted because of hyphens. U means unknown.
 std::string Figures(const LogView& view, const Limits& limits) {
   // A limit that is not set stays empty.
   const auto limit = [](double value) { return value > 0 ? FormatTenths(value) : ""; };
@@ -223,13 +224,13 @@ std::string Figures(const LogView& view, const Limits& limits) {
 }  // namespace
 
 std::string StatusText(const LogView& view) {
-  const Story story = Tell(view);
-  std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + story.verdict + ".\n";
-  for (const std::string& line : story.lines) text += line + "\n";
-  text += OtherAlarms(view, story);
+  const Summary summary = Summarise(view);
+  std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
+  for (const std::string& line : summary.lines) text += line + "\n";
+  text += OtherAlarms(view, summary);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
           TableText(Facts(view), TerminalWidth());
-  if (!story.next.empty()) text += "\n" + NextText(story.next);
+  if (!summary.next.empty()) text += "\n" + NextText(summary.next);
   return text;
 }
 

@@ -18,52 +18,52 @@ constexpr int64_t kSilenceMs = 5'000;  // after this time without contact, nodes
 using client::NodeView;
 
 // The answer of one node about the log.
-struct Voice {
+struct NodeReport {
   const NodeView* node = nullptr;
   const v1::LogStatus* log = nullptr;
 };
 
-bool IsPrimary(const Voice& voice) { return voice.log->role() == v1::ROLE_PRIMARY; }
+bool IsPrimary(const NodeReport& report) { return report.log->role() == v1::ROLE_PRIMARY; }
 
-// Describes the log as its primary does, or else the best informed mirror. `voices` is not empty.
-void Describe(const std::vector<Voice>& voices, LogView* view) {
-  const Voice speaker = std::ranges::max(voices, {}, [](const Voice& v) {
+// Describes the log as its primary does, or else the best informed mirror. `reports` is not empty.
+void Describe(const std::vector<NodeReport>& reports, LogView* view) {
+  const NodeReport best = std::ranges::max(reports, {}, [](const NodeReport& v) {
     return std::tuple(IsPrimary(v), v.log->epoch(), v.log->state() != v1::LOG_STATE_NO_PRIMARY,
                       v.log->commit_index());
   });
-  view->primary_reachable = IsPrimary(speaker);
-  view->primary = IsPrimary(speaker) ? speaker.node->name : speaker.log->primary();
-  view->state = speaker.log->state();
-  view->epoch = speaker.log->epoch();
-  view->commit_index = speaker.log->commit_index();
-  view->last_index = speaker.log->last_index();
-  view->drills = DrillsOf(*speaker.log);
-  const Voice latest = std::ranges::max(voices, {}, [](const Voice& v) {
+  view->primary_reachable = IsPrimary(best);
+  view->primary = IsPrimary(best) ? best.node->name : best.log->primary();
+  view->state = best.log->state();
+  view->epoch = best.log->epoch();
+  view->commit_index = best.log->commit_index();
+  view->last_index = best.log->last_index();
+  view->drills = DrillsOf(*best.log);
+  const NodeReport latest = std::ranges::max(reports, {}, [](const NodeReport& v) {
     return std::tuple(v.log->control_index() != 0, v.log->epoch(), v.log->control_index());
   });
   view->config = latest.log->control().config();
-  if (IsPrimary(speaker)) return;
-  for (const auto& [node, log] : voices) {
+  if (IsPrimary(best)) return;
+  for (const auto& [node, log] : reports) {
     view->last_index = std::max({view->last_index, log->last_index(), log->primary_last_index()});
   }
 }
 
 // Sets the latest contact between this node and any other node, as reported by either side.
-void SetContact(const std::vector<Voice>& voices, NodeRow* row) {
-  const auto note = [&](const Voice& voice, int64_t ms_ago, bool connected) {
+void SetContact(const std::vector<NodeReport>& reports, NodeRow* row) {
+  const auto note = [&](const NodeReport& report, int64_t ms_ago, bool connected) {
     if (ms_ago < 0) return;
-    const int64_t time = voice.node->status.wall_us() - ms_ago * 1000;
+    const int64_t time = report.node->status.wall_us() - ms_ago * 1000;
     row->last_contact_us = std::max(row->last_contact_us.value_or(time), time);
     if (connected && ms_ago <= kSilenceMs) row->linked = true;
   };
-  for (const Voice& voice : voices) {
-    const bool own = voice.node->name == row->name;
-    for (const v1::PeerStatus& peer : voice.log->peers()) {
-      if (own || peer.name() == row->name) note(voice, peer.contact_ms_ago(), peer.connected());
+  for (const NodeReport& report : reports) {
+    const bool own = report.node->name == row->name;
+    for (const v1::PeerStatus& peer : report.log->peers()) {
+      if (own || peer.name() == row->name) note(report, peer.contact_ms_ago(), peer.connected());
     }
-    if (!IsPrimary(voice) && (own || voice.log->primary() == row->name)) {
-      note(voice, voice.log->primary_contact_ms_ago(),
-           voice.log->state() != v1::LOG_STATE_NO_PRIMARY);
+    if (!IsPrimary(report) && (own || report.log->primary() == row->name)) {
+      note(report, report.log->primary_contact_ms_ago(),
+           report.log->state() != v1::LOG_STATE_NO_PRIMARY);
     }
   }
 }
@@ -74,7 +74,7 @@ void AddTrouble(const std::string& text, NodeRow* row) {
 }
 
 // Takes what the node says about itself, and adds what the primary knows about it.
-void SetReported(const Voice* own, const v1::PeerStatus* peer, NodeRow* row) {
+void SetReported(const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row) {
   if (own != nullptr) {
     row->durable_index = own->log->durable_index();
     row->commit_index = own->log->commit_index();
@@ -91,10 +91,10 @@ void SetReported(const Voice* own, const v1::PeerStatus* peer, NodeRow* row) {
   row->commit_index = peer->commit_index();
 }
 
-void SetLag(const LogView& view, const Voice* own, const v1::PeerStatus* peer, NodeRow* row) {
+void SetLag(const LogView& view, const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row) {
   if (!row->durable_index) return;
-  // Count only records that the primary has found equal to its own. A different history is behind,
-  // too.
+  // Count only records that the primary has found equal to its own. So a node with a different
+  // history counts as behind.
   uint64_t equal = *row->durable_index;
   if (peer != nullptr && row->name != view.primary) equal = std::min(equal, peer->durable_index());
   row->lag_records = view.last_index - std::min(view.last_index, equal);
@@ -118,8 +118,8 @@ bool Contains(const google::protobuf::RepeatedPtrField<v1::Member>& members,
   return std::ranges::count(members, name, &v1::Member::name) > 0;
 }
 
-// What the node says of itself comes first, then the log's configuration.
-NodeRole RoleOf(const NodeRow& row, const Voice* own, const LogView& view) {
+// A node that calls itself primary is shown so. Otherwise the log's configuration decides.
+NodeRole RoleOf(const NodeRow& row, const NodeReport* own, const LogView& view) {
   if (own != nullptr && IsPrimary(*own)) return NodeRole::kPrimary;
   if (Contains(view.config.left_out(), row.name)) return NodeRole::kLeftOut;
   const bool known = !view.config.members().empty();
@@ -128,27 +128,27 @@ NodeRole RoleOf(const NodeRow& row, const Voice* own, const LogView& view) {
   return row.name == view.primary ? NodeRole::kPrimary : NodeRole::kMirror;
 }
 
-NodeRow MakeRow(const NodeView& node, const std::vector<Voice>& voices, const LogView& view) {
+NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, const LogView& view) {
   NodeRow row{.name = node.label(), .address = node.address, .reachable = node.reachable};
   row.misfit = !node.reachable && IsMisfit(node.error);
   row.version = node.status.version();
   row.counts = Contains(view.config.members(), row.name);
-  const Voice* own = nullptr;
+  const NodeReport* own = nullptr;
   const v1::PeerStatus* peer = nullptr;
-  for (const Voice& voice : voices) {
-    if (voice.node->name == row.name) own = &voice;
-    if (!IsPrimary(voice) || voice.node->name != view.primary) continue;
-    const auto found = std::ranges::find(voice.log->peers(), row.name, &v1::PeerStatus::name);
-    if (found != voice.log->peers().end()) peer = &*found;
+  for (const NodeReport& report : reports) {
+    if (report.node->name == row.name) own = &report;
+    if (!IsPrimary(report) || report.node->name != view.primary) continue;
+    const auto found = std::ranges::find(report.log->peers(), row.name, &v1::PeerStatus::name);
+    if (found != report.log->peers().end()) peer = &*found;
   }
   row.role = RoleOf(row, own, view);
   SetReported(own, peer, &row);
   if (!row.reachable) AddTrouble("does not answer", &row);
-  SetContact(voices, &row);
+  SetContact(reports, &row);
   SetLag(view, own, peer, &row);
   if (!row.lag_seconds) return row;
   // The lag is known as of the time of an answer.
-  const int64_t now_us = (own != nullptr ? *own : voices.front()).node->status.wall_us();
+  const int64_t now_us = (own != nullptr ? *own : reports.front()).node->status.wall_us();
   row.data_to_us = now_us - static_cast<int64_t>(*row.lag_seconds * 1e6);
   if (own == nullptr) return row;
   for (const v1::SourceStatus& source : own->log->sources()) {
@@ -164,7 +164,7 @@ void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
     for (const v1::Alarm& alarm : nodes[i].status.alarms()) {
       if (!alarm.log().empty() && alarm.log() != view->log) continue;
       const std::optional<Alarm> known = FromProto(alarm);
-      // Two nodes may have noticed it a moment apart.
+      // Compare the values too: the texts differ if two nodes noticed the alarm at different times.
       auto row = std::find_if(view->alarms.begin(), view->alarms.end(), [&](const AlarmRow& r) {
         const bool same = known && r.alarm && r.alarm->values == known->values;
         return r.id == alarm.id() && (same || r.text == alarm.text());
@@ -184,14 +184,14 @@ void Raise(Condition condition, std::vector<std::string> values, LogView* view) 
   view->alarms.push_back({std::string(info.id), info.severity, AlarmText(alarm), {}, alarm});
 }
 
-// A second primary, and a failover that has not ended.
-void JudgeEpochs(const std::vector<Voice>& voices, LogView* view) {
-  for (const Voice& voice : voices) {
-    const std::string& node = voice.node->name;
-    if (IsPrimary(voice) && node != view->primary) {
-      Raise(Condition::kSecondPrimary, {node, EpochText(voice.log->epoch())}, view);
+// Raises alarms about a second primary, and about a failover that has not ended.
+void JudgeEpochs(const std::vector<NodeReport>& reports, LogView* view) {
+  for (const NodeReport& report : reports) {
+    const std::string& node = report.node->name;
+    if (IsPrimary(report) && node != view->primary) {
+      Raise(Condition::kSecondPrimary, {node, EpochText(report.log->epoch())}, view);
     }
-    const v1::HardState& hard = voice.log->hard();
+    const v1::HardState& hard = report.log->hard();
     // A primary that restarts asks for promises, too. That is not a failover.
     if (hard.promised_epoch() > view->epoch && !SamePrimary(hard.promised_epoch(), view->epoch)) {
       Raise(Condition::kFailoverUnfinished,
@@ -260,13 +260,13 @@ void JudgeSources(const Limits& limits, LogView* view) {
 }
 
 // Takes the newest report about each capture. Ignores a replaced primary.
-void SetSources(const std::vector<Voice>& voices, LogView* view) {
+void SetSources(const std::vector<NodeReport>& reports, LogView* view) {
   std::map<std::string, v1::SourceStatus> sources;
   uint64_t newest = 0;
-  for (const Voice& voice : voices) newest = std::max(newest, voice.log->epoch());
-  for (const Voice& voice : voices) {
-    if (voice.log->epoch() != newest) continue;
-    for (const v1::SourceStatus& source : voice.log->sources()) {
+  for (const NodeReport& report : reports) newest = std::max(newest, report.log->epoch());
+  for (const NodeReport& report : reports) {
+    if (report.log->epoch() != newest) continue;
+    for (const v1::SourceStatus& source : report.log->sources()) {
       v1::SourceStatus& newest_said = sources[source.source()];
       if (newest_said.last_index() > source.last_index()) continue;
       const v1::SourceStatus before = std::exchange(newest_said, source);
@@ -316,15 +316,15 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
                     const Limits& limits) {
   LogView view{.log = log};
   const std::vector<NodeView> nodes = client::OfLog(asked, log);
-  std::vector<Voice> voices;
+  std::vector<NodeReport> reports;
   for (const NodeView& node : nodes) {
-    if (const v1::LogStatus* status = node.Log(log)) voices.push_back({&node, status});
+    if (const v1::LogStatus* status = node.Log(log)) reports.push_back({&node, status});
   }
-  if (!voices.empty()) Describe(voices, &view);
-  SetSources(voices, &view);
-  for (const NodeView& node : nodes) view.nodes.push_back(MakeRow(node, voices, view));
+  if (!reports.empty()) Describe(reports, &view);
+  SetSources(reports, &view);
+  for (const NodeView& node : nodes) view.nodes.push_back(MakeRow(node, reports, view));
   AddNodeAlarms(nodes, &view);
-  JudgeEpochs(voices, &view);
+  JudgeEpochs(reports, &view);
   if (LogStateText(view.state) == "unknown") Raise(Condition::kStateUnknown, {}, &view);
   if (ModeText(view.config.mode()) == "unknown") Raise(Condition::kModeUnknown, {}, &view);
   for (const Alarm& own : CertificateAlarms(limits.certificate_s)) {

@@ -45,10 +45,10 @@ struct NodeRow {
   std::string version;
   uint64_t quarantines = 0;
 
-  bool answers() const { return reachable || linked; }  // to anybody
+  bool answers() const { return reachable || linked; }  // to us or to another node
 };
 
-// An alarm, with all nodes that raise it. kembarctl raises those that need several nodes.
+// An alarm, with all nodes that raise it. `nodes` is empty if kembarctl itself raised it.
 struct AlarmRow {
   std::string id;  // of the condition
   Severity severity = Severity::kUnknown;
@@ -68,7 +68,7 @@ struct Limits {
   int64_t certificate_s = INT64_MAX;  // seconds until the operator's certificate expires
 };
 
-// How long a capture has made no progress.
+// Returns for how many seconds a capture has made no progress.
 inline double AgeSeconds(const v1::SourceStatus& source) {
   return static_cast<double>(source.silent_ms()) / 1000;
 }
@@ -81,7 +81,7 @@ struct LogView {
   v1::LogState state = v1::LOG_STATE_NO_PRIMARY;
   uint64_t last_index = 0;
   uint64_t commit_index = 0;
-  v1::Config config;  // the latest that a node knows; without members: none knows it
+  v1::Config config;  // the latest that a node knows; it has no members if no node knows it
   std::vector<NodeRow> nodes;
   // The captures that feed the log, sorted by name. Each has the newest report of any node, with
   // the longest silence.
@@ -110,10 +110,10 @@ Json SourcesJson(const LogView& view);
 
 // ---- As people and monitoring systems read it (status_text.cc) ---------------------------------
 
-// For people: the verdict in one sentence, then what is safe, then the sites, and last what to do
+// Returns the text for people: the verdict in one sentence, what is safe, the sites, and what to do
 // next. It says only what the nodes have answered, and it uses no terms of the protocol.
 std::string StatusText(const LogView& view);
-// "KEMBAR CRITICAL - text | figures", one line, as monitoring plugins answer.
+// Returns the line of a monitoring plugin: "KEMBAR CRITICAL - text | figures".
 std::string PluginLine(Severity severity, std::string text, const std::string& figures);
 std::string CheckLine(const LogView& view, const Limits& limits);
 
