@@ -433,7 +433,7 @@ void AddFailoverCommands(CommandLine* line) {
   line->Add("approve", "Allow a colleague to accept a loss of data, once and within an hour",
             RunApprove, o)
       .Option("node", &o->to, "The node that becomes primary", kRequired)
-      .Option("--remove", &o->remove, "Allow him to remove the log there instead");
+      .Option("--remove", &o->remove, "Allow the colleague to remove the log there instead");
   line->Add("switchover", "Make another node primary, planned; nothing can be lost", RunFailover,
             planned)
       .Option("--to", &planned->to, "The node that becomes primary", kRequired)
@@ -445,10 +445,8 @@ void AddFailoverCommands(CommandLine* line) {
       .Shared({"--reason"})
       .Footer(
           "For a node that has stopped a log because its records contradict those of the primary.\n"
-          "The primary's log is taken as correct: what differs on the node goes to quarantine "
-          "there,\n"
-          "can be read and resubmitted, and the node catches up. If the node's log is correct "
-          "instead:\n"
+          "The primary's log is taken as correct. What differs on the node goes to quarantine\n"
+          "there, and the node catches up. If the node's log is correct instead:\n"
           "kembarctl failover --to NODE --accept-loss. For a damaged disk: kembard --rebuild.");
 }
 
