@@ -77,11 +77,9 @@ Result<PathPattern> PathPattern::Parse(std::string_view text) {
   if (!IsPlainPath(text)) return refuse("has an empty part, \".\" or \"..\"");
   PathPattern pattern;
   for (const std::string_view part : Split(text)) {
-    if (part == kKey) {
-      if (pattern.has_key_) return refuse("has {key} twice");
-      pattern.has_key_ = true;
-    } else if (part != kMany && (part.find(kMany) != std::string_view::npos ||
-                                 part.find_first_of("{}") != std::string_view::npos)) {
+    if (part == kKey && pattern.has_key()) return refuse("has {key} twice");
+    const bool special = part.find(kMany) != part.npos || part.find_first_of("{}") != part.npos;
+    if (special && part != kKey && part != kMany) {
       return refuse("has ** or {key} as a piece of a part");
     }
     pattern.parts_.emplace_back(part);

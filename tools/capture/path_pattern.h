@@ -5,6 +5,7 @@
 // Thread-safety: pure functions and values.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,11 +29,10 @@ class PathPattern {
 
   // `key` (may be null) gets what {key} stood for; empty when the pattern has none.
   bool Matches(std::string_view path, std::string* key) const;
-  bool has_key() const { return has_key_; }
+  bool has_key() const { return std::ranges::count(parts_, kKey) > 0; }
 
  private:
   std::vector<std::string> parts_;
-  bool has_key_ = false;
 };
 
 }  // namespace kembar::capture

@@ -49,7 +49,6 @@ struct TupleValue {
   enum class Kind : uint8_t { kNull, kUnchanged, kText };
   Kind kind = Kind::kNull;
   std::string text;  // kText
-  bool operator==(const TupleValue&) const = default;
 };
 using Tuple = std::vector<TupleValue>;
 

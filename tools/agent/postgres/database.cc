@@ -19,6 +19,7 @@ constexpr int kVersionTruncate = 110'000;
 constexpr int kVersionWalStatus = 130'000;
 constexpr int kVersionViaRoot = 130'000;
 constexpr int kVersionRowFilter = 150'000;
+constexpr char kFindCanary[] = "SELECT pg_catalog.to_regclass('kembar.canary')";
 constexpr char kNoIdentity[] = "it has neither a primary key nor REPLICA IDENTITY FULL";
 
 Lsn LsnOf(const Value& value) {
@@ -201,8 +202,7 @@ Status Database::PublishTables(Inventory* inventory) {
 }
 
 Status Database::PrepareCanary() {
-  ASSIGN_OR_RETURN(const Value table,
-                   connection_->QueryValue("SELECT pg_catalog.to_regclass('kembar.canary')"));
+  ASSIGN_OR_RETURN(const Value table, connection_->QueryValue(kFindCanary));
   if (table) return {};
   return connection_->Execute(
       "CREATE SCHEMA IF NOT EXISTS kembar; "
@@ -219,8 +219,7 @@ Status Database::WriteCanary() {
 }
 
 Result<bool> Database::CanaryIsOlder(std::string_view at) {
-  ASSIGN_OR_RETURN(const Value table,
-                   connection_->QueryValue("SELECT pg_catalog.to_regclass('kembar.canary')"));
+  ASSIGN_OR_RETURN(const Value table, connection_->QueryValue(kFindCanary));
   // A missing table proves nothing, because somebody may have dropped it.
   if (!table) return false;
   ASSIGN_OR_RETURN(const Value newer,
