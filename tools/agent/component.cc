@@ -66,11 +66,11 @@ class LogFinder {
   const std::string at_;
   const std::string who_;
   std::string found_log_;
-  std::string node_;  // the name of the chosen one
+  std::string node_;  // the name of the chosen node
 };
 
-// Completes the report of a standby with what both kinds have: it fails, or lags too much. `lag_s`
-// is infinite while the standby is empty.
+// Builds the report of a standby, and adds the alarms that both kinds have: it fails, or it is too
+// far behind. `lag_s` is infinite while the standby is empty.
 Report StandbyReport(const std::string& name, const auto& status, double lag_s,
                      const StandbyConfig& config, const std::vector<Alarm>& own_alarms,
                      const SourceMetrics& out) {
@@ -107,15 +107,15 @@ void LowerPriority() {
   if (!lowered) spdlog::info("documents sink: it works with normal priority");
 }
 
-// Returns a function that writes a note of the component `who` into the program's log: good news as
-// information, bad news as a warning.
+// Returns a function that writes notes of the component `who` into the program's log. A note about
+// a failure is a warning.
 auto LogNotesOf(const std::string& who) {
   return [who](bool good, const std::string& text) {
     spdlog::log(good ? spdlog::level::info : spdlog::level::warn, "{}: {}", who, text);
   };
 }
 
-// What both standbys have in common. `config` is a StandbyConfig.
+// Creates the component for either kind of standby. `config` is a StandbyConfig.
 template <class Sink, class Config>
 Component MakeStandby(const std::string& name, const Config& config,
                       const std::shared_ptr<Sink>& sink) {

@@ -41,7 +41,7 @@ struct Component {
   std::function<void()> ask_audit = [] {};
 };
 
-// What applies to the capture of a database only from the program's start until it first streams.
+// These options apply only from the program's start until the database is first streamed.
 struct FirstStart {
   bool may_refuse = false;           // a wrong setup ends the agent
   bool accept_new_database = false;  // the log may hold another database under this name
@@ -66,14 +66,14 @@ Report ReportOf(const restore::SinkStatus& status, const SinkConfig& config, int
 Report ReportOf(const documents::DirectorySinkStatus& status, const StandbyConfig& config,
                 int64_t now_us, MetricsPage* page);
 
-// What `kembar-agent --check` tests: certificate, nodes, log, clocks, database, uploads directory,
-// and the standbys. UseTls must not have been called before.
+// Runs the tests of `kembar-agent --check`: certificate, nodes, log, clocks, database, uploads
+// directory, and the standbys. UseTls must not have been called before.
 std::vector<Check> CheckAgent(const AgentConfig& config);
 // Tests the log, the database and the directory that `next` gives to a running capture, if they
 // differ from those of `running`. After an error, the reload must be refused.
 Status CheckReload(const AgentConfig& running, const AgentConfig& next);
 
-// The answer of /healthz: 503 when an alarm is critical.
+// Returns the answer of /healthz. Its status is 503 when an alarm is critical.
 HttpAnswer HealthOf(const std::vector<Report>& reports);
 
 // Adds the metrics of one component to a page. All names begin with `prefix`, and all samples have
@@ -102,7 +102,7 @@ struct SourceMetrics {
 // when the last one began (0: there was none yet).
 void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int64_t now_us,
                     std::vector<Alarm>* alarms);
-// Whole seconds without a fraction, such as "17". The age of what never happened is "inf".
+// Formats seconds without a fraction, such as "17". An infinite age becomes "inf".
 std::string WholeSeconds(double seconds);
 
 }  // namespace kembar::agent

@@ -79,7 +79,7 @@ constexpr ConfigRange kPeriod = Between(0, kYearS);
 constexpr ConfigRange kLag = Between(1, kYearS);
 constexpr ConfigRange kBytesPerSecond = BytesBetween(0, kTiB);
 
-// The meaning of keys that two sections have.
+// These texts describe keys that occur in two sections.
 constexpr char kAtMeaning[] =
     "node to read from while it is reachable, preferably at the same site; empty: the primary";
 constexpr char kStandbyWarnMeaning[] = "a warning when the standby is this far behind the log";

@@ -4,7 +4,7 @@
 // The environment is not used. AgentTables describes every key with its default, its range and its
 // meaning. docs/agent.md and docs/documents.md repeat these tables.
 //
-// Pure, except LoadConfig, which reads the file and the mappings that it names.
+// All functions are pure, except LoadConfig, which reads the file and the mappings that it names.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +34,7 @@ struct PostgresConfig {
   std::string mapping_file;  // empty: none
   capture::Mapping mapping;  // the contents of mapping_file
 
-  // Periods; 0: never.
+  // These periods are in seconds; 0 means never.
   int64_t canary_every_s = 30;
   int64_t sequences_every_s = 10;
   int64_t schema_check_every_s = 60;
@@ -82,7 +82,7 @@ struct DocumentsSinkConfig : StandbyConfig {
 struct AgentConfig {
   std::string name;
   std::vector<std::string> nodes;  // HOST:PORT each
-  std::string log;                 // empty: the only one there is
+  std::string log;                 // empty: the only log of the nodes
   std::string http;                // HOST:PORT; empty: off
   std::string log_level = "info";
 
@@ -93,7 +93,7 @@ struct AgentConfig {
   std::optional<SinkConfig> sink;
   std::optional<DocumentsSinkConfig> documents_sink;
 
-  // How many of these four the file has.
+  // Returns how many of these four sections the file has.
   int sections() const {
     return int{postgres.has_value()} + int{documents.has_value()} + int{sink.has_value()} +
            int{documents_sink.has_value()};

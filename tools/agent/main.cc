@@ -154,7 +154,7 @@ class AgentDaemon : public Daemon {
   std::unique_ptr<HttpServer> http_;
   mutable Mutex mutex_;
   std::map<Section, Component> components_ GUARDED_BY(mutex_);
-  Status failure_ GUARDED_BY(mutex_);  // of the first component that had to stop
+  Status failure_ GUARDED_BY(mutex_);  // why the agent had to end
   std::map<Section, std::jthread> threads_;
   std::jthread reporter_;
 };

@@ -14,8 +14,8 @@ namespace kembar::agent {
 namespace {
 
 constexpr std::chrono::seconds kLookEvery{1};
-constexpr int64_t kLastsUs = 5'000'000;     // a shorter alarm is not recorded
-constexpr int64_t kRewriteUs = 30'000'000;  // when only a number or a text has changed
+constexpr int64_t kLastsUs = 5'000'000;     // an alarm that ends sooner is not recorded
+constexpr int64_t kRewriteUs = 30'000'000;  // the pause before a changed text is written
 constexpr int64_t kProgressEveryS = 30;     // for a capture without its own period
 
 // Runs until something fails. The next call reads the log again, because we do not know which
@@ -51,7 +51,7 @@ ReportDiary::ReportDiary(const std::string& source, const std::string& recorded)
   }
 }
 
-// Encodes the alarms that have lasted long enough; empty: there are none.
+// Encodes the alarms that have lasted long enough. The result is empty if there are none.
 std::string ReportDiary::TroubleOf(const Report& report, int64_t now_us) {
   std::map<Condition, int64_t> since_us;
   std::vector<Alarm> lasting;
@@ -89,7 +89,8 @@ void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
                  const std::function<std::vector<Report>()>& look) {
   do {
     const Status ended = ReportUntilFailure(stop, config, look);
-    if (!ended.ok()) spdlog::debug("the log does not take reports: {}", ended.ToString());
+    if (!ended.ok())
+      spdlog::debug("cannot write the agent's reports to the log: {}", ended.ToString());
   } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
 }
 

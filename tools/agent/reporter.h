@@ -23,7 +23,7 @@ namespace kembar::agent {
 // Decides what must be written about one capture. It is pure, so that tests can run it.
 class ReportDiary {
  public:
-  // `recorded`: the trouble that the log holds; empty: none.
+  // `recorded` is the payload of the item "trouble/SOURCE" in the log; empty: there is none.
   ReportDiary(const std::string& source, const std::string& recorded);
 
   // Returns the records to append, and assumes from now on that they were written.
@@ -35,7 +35,7 @@ class ReportDiary {
   std::map<Condition, int64_t> since_us_;  // when each alarm began
   std::string recorded_;
   int64_t trouble_written_us_ = 0;
-  int64_t progress_us_ = 0;  // as written
+  int64_t progress_us_ = 0;  // the last progress that was written
 };
 
 // Calls `look` every second until `stop`, and writes its reports to the log.

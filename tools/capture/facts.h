@@ -17,7 +17,7 @@
 
 namespace kembar::capture {
 
-// A place in the server's WAL, in bytes; shown as "0/16B3748".
+// A position in the server's WAL, in bytes. It is shown as "0/16B3748".
 using Lsn = uint64_t;
 std::string FormatLsn(Lsn lsn);
 Result<Lsn> ParseLsn(std::string_view text);
@@ -25,7 +25,7 @@ Result<Lsn> ParseLsn(std::string_view text);
 struct Column {
   std::string name;
   std::string type;        // format_type(): "character varying(120)"
-  bool generated = false;  // GENERATED … STORED: never in a row's payload
+  bool generated = false;  // a generated column is never in a row's payload
   bool operator==(const Column&) const = default;
 };
 
@@ -51,13 +51,14 @@ struct TableShape {
 std::string EncodeTable(const TableShape& table);
 Result<TableShape> DecodeTable(std::string_view payload);
 
+// The payload of the last record of each batch. It says which transaction the batch belongs to.
 struct Marker {
   Lsn lsn = 0;               // end of the commit record; of a reconciliation: of its snapshot
   uint32_t xid = 0;          // 0: a reconciliation
   int64_t committed_us = 0;  // the server's commit time, microseconds since 1970 UTC; 0: unknown
-  uint64_t changes = 0;      // of this transaction, in the log up to here
-  uint64_t part = 1;         // batches of this transaction up to here
-  bool last = true;
+  uint64_t changes = 0;      // how many changes of this transaction are in the log so far
+  uint64_t part = 1;         // the number of this batch in its transaction, from 1
+  bool last = true;          // this batch ends the transaction
   bool operator==(const Marker&) const = default;
 };
 std::string EncodeMarker(const Marker& marker);

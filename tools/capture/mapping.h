@@ -27,11 +27,12 @@ namespace kembar::capture {
 
 struct PackageTable {
   TableName table;
-  std::string prefix;    // "paket/": package = prefix + key as in the item name
-  std::string title;     // column, may be empty
-  std::string value;     // column, may be empty; a decimal
-  std::string category;  // column, may be empty
-  std::string unit;      // column, may be empty; see UnitTable
+  std::string prefix;  // such as "paket/"; the package's name is the prefix and the row's key
+  // These are names of columns. Each may be empty.
+  std::string title;
+  std::string value;  // it holds a decimal
+  std::string category;
+  std::string unit;  // see UnitTable
 };
 struct MemberTable {
   TableName table;
@@ -79,11 +80,10 @@ class Mapping {
   bool IsUnitTable(const TableName& root) const { return unit_ && unit_->table == root; }
   // Whether rows of other tables find their package through the rows of this one.
   bool IsParent(const TableShape& table) const;
-  // The package of a document by the first pattern that matches its path (bytes, relative); nothing
-  // when none does.
+  // Returns the package of the first pattern that matches the relative path, which is not encoded.
   std::optional<std::string> PackageOfDocument(std::string_view path) const;
-  // The items of the documents that this row refers to, each once. Values that are not a path below
-  // the uploads directory are ignored.
+  // Returns the items of the documents that this row refers to, each once. Values that are not a
+  // path below the uploads directory are ignored.
   std::vector<std::string> DocumentsOf(const TableName& root, const Row& row) const;
   // The text that was parsed.
   const std::string& text() const { return text_; }
@@ -110,9 +110,9 @@ class Mapping {
 struct Placement {
   std::string package = kNoPackage;
   std::string title = {};  // of the package's own row, at most 1,024 bytes, cut at a character
-  std::string unit = {};   // the work unit's name, likewise
-  std::string value = {};  // exact decimal as the log takes it; empty when the column holds none
-  std::vector<std::string> documents = {};  // the items of those that the row refers to
+  std::string unit = {};   // the work unit's name, with the same limit
+  std::string value = {};  // an exact decimal; empty if the column does not hold one
+  std::vector<std::string> documents = {};  // the items that the row refers to
 };
 
 class PackageIndex {
@@ -128,12 +128,12 @@ class PackageIndex {
 
   // Finds the package of a row whose name is `item`. Call Set to remember the result.
   Placement Place(const TableShape& table, const std::string& item, const Row& row);
-  // The same for values that are not a Row yet. They are copied only if the table is mapped.
+  // Does the same for values that are not a Row. They are copied only if the table is mapped.
   Placement Place(const TableShape& table, const std::string& item,
                   const std::vector<std::string>& columns, std::span<const ValueView> values);
-  // The package the item was last in; "-" when it was in none.
+  // Returns the package that Set has remembered for the item, or else "-".
   std::string Of(const std::string& item) const;
-  void Set(const std::string& item, const std::string& package);  // "-" forgets
+  void Set(const std::string& item, const std::string& package);  // "-" removes the item
   size_t size() const { return packages_.size(); }
 
  private:

@@ -21,13 +21,14 @@ std::optional<std::string> CleanPath(std::string_view text, std::string_view bas
 
 inline constexpr std::string_view kKey = "{key}";
 
-// "file_prod/paket/{key}/**": '*' is any run of bytes within a part, "{key}" a whole part, "**" any
-// run of parts (at the end at least one). Matching is bounded by the product of the two lengths.
+// A pattern such as "file_prod/paket/{key}/**". '*' matches any bytes within a part of the path,
+// and "{key}" matches a whole part. "**" matches any number of parts; at the end, at least one.
+// The time for a match is at most proportional to the product of the two lengths.
 class PathPattern {
  public:
   static Result<PathPattern> Parse(std::string_view text);
 
-  // `key` (may be null) gets what {key} stood for; empty when the pattern has none.
+  // After a match, `key` holds the part that {key} matched, or is empty. `key` may be null.
   bool Matches(std::string_view path, std::string* key) const;
   bool has_key() const { return std::ranges::count(parts_, kKey) > 0; }
 

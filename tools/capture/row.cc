@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// row.cc — see row.h. Written by hand: every captured change passes here, some several times.
+// row.cc — see row.h. The parser is written by hand, because every captured change needs it.
 #include "tools/capture/row.h"
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 namespace kembar::capture {
 namespace {
 
-// A PostgreSQL table has at most 1,600 columns; this bounds what strange bytes can cost.
+// A PostgreSQL table has at most 1,600 columns; this limits the memory for a forged row.
 constexpr size_t kColumnsMax = 4096;
 
 // The characters that COPY escapes, and the letter that follows the backslash for each.

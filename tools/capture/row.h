@@ -29,9 +29,9 @@ struct Row {
   std::vector<std::string> columns;
   std::vector<Value> values;  // one for each column
 
-  // Null when there is no such column.
+  // Returns null if there is no such column.
   const Value* Find(std::string_view column) const;
-  // nullopt when the value is NULL, or there is no such column.
+  // Returns nullopt if the value is NULL, or if there is no such column.
   ValueView Text(std::string_view column) const {
     const Value* value = Find(column);
     return value == nullptr ? ValueView() : ValueView(*value);
@@ -39,7 +39,7 @@ struct Row {
   bool operator==(const Row&) const = default;
 };
 
-// `columns` and `values` are of the same length (CHECKed).
+// `columns` and `values` must have the same length. Otherwise the program aborts.
 std::string EncodeRow(std::span<const std::string> columns, std::span<const ValueView> values);
 // Accepts any bytes. kCorrupt: `payload` is not a JSON object of texts and nulls.
 Result<Row> DecodeRow(std::string_view payload);
@@ -62,7 +62,7 @@ Result<std::vector<ValueView>> ParseCopyLine(std::string_view line,
 
 // Returns what the item's record holds: the payload itself, or a reference to its parts.
 std::string StoredPayload(std::string payload);
-// The SHA-256 of StoredPayload. The log's index has it, so rows can be compared by it.
+// Returns the SHA-256 of StoredPayload. The log's index has it, so rows can be compared by it.
 Digest StoredDigest(std::string_view payload);
 
 // Returns the item and the bytes of each part; the bytes point into `payload`. The parts must be in
@@ -70,7 +70,7 @@ Digest StoredDigest(std::string_view payload);
 std::vector<std::pair<std::string, std::string_view>> PartsOf(std::string_view payload);
 
 bool IsReference(std::string_view stored);
-// The payload that consists of these parts. kCorrupt when they are not the right ones.
+// Reads and joins the parts. kCorrupt: they do not have the SHA-256 that the reference names.
 using GetPart = std::function<Result<std::string>(const std::string& item)>;
 Result<std::string> ReadParts(std::string_view reference, const GetPart& get);
 

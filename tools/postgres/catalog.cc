@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // catalog.cc — see catalog.h. The queries run on PostgreSQL 10 and later. pg_catalog is always
-// searched first. Only unnest names it, because a user's function could fit its argument better.
+// searched first. Only unnest is qualified, because a user's function could match it better.
 #include "tools/postgres/catalog.h"
 
 #include <algorithm>
@@ -10,8 +10,8 @@
 namespace kembar::postgres {
 namespace {
 
-// The relations `c` in namespaces `n` that belong to the database's users: neither the system's nor
-// an extension's, which CREATE EXTENSION brings back.
+// Selects the users' relations `c` with their namespaces `n`. It leaves out those of the system,
+// and those of extensions, which CREATE EXTENSION creates again.
 constexpr char kFromOurRelations[] =
     " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
     " WHERE c.relpersistence <> 't' AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'"
@@ -114,7 +114,7 @@ Status ReadKeys(Connection* connection, ListedTables* tables) {
   return {};
 }
 
-// A digest of the answers to these queries, as a part of TableShape::storage.
+// Returns a digest of the answers to these queries. It becomes a part of TableShape::storage.
 Result<std::string> Fingerprint(Connection* connection, const std::vector<const char*>& queries) {
   std::string text;
   for (const char* const sql : queries) {

@@ -24,8 +24,8 @@ struct TableInfo {
   // pg_class.relreplident: d(efault), f(ull), i(ndex), n(othing). Also 'n' when the index is
   // not the primary key.
   char replica_identity = 'd';
-  bool has_rows = true;   // false: partitioned itself (its partitions hold the rows)
-  bool unlogged = false;  // can't be captured
+  bool has_rows = true;   // false: it is partitioned, so its partitions hold the rows
+  bool unlogged = false;  // such a table cannot be captured
 };
 
 // Lists tables, partitions and partitioned parents (has_rows is false), sorted by name. Leaves out
@@ -45,8 +45,8 @@ Result<Sequences> ListSequences(Connection* connection,
 // look empty in that snapshot. The answer stays valid for tables that the caller has locked.
 Result<std::set<uint32_t>> ListRewritten(Connection* connection);
 
-// Settings that ALTER DATABASE and ALTER ROLE may give: they change how an application reads and
-// writes its data. Others may hold secrets, or belong to the server.
+// These settings of ALTER DATABASE and ALTER ROLE are captured, because they change how an
+// application reads and writes its data. Others may hold secrets, or belong to the server.
 inline constexpr std::string_view kCapturedSettings =
     " SEARCH_PATH TIMEZONE DATESTYLE INTERVALSTYLE BYTEA_OUTPUT EXTRA_FLOAT_DIGITS"
     " DEFAULT_TEXT_SEARCH_CONFIG LC_MONETARY LC_NUMERIC LC_TIME ";

@@ -297,7 +297,7 @@ int Connection::server_version() const { return PQserverVersion(conn_); }
 std::string QuoteIdent(std::string_view name) { return '"' + Doubled(name, "\"") + '"'; }
 
 std::string QuoteLiteral(std::string_view text) {
-  // E'' only where it is needed: the replication commands' grammar does not know it.
+  // Use E'' only where it is needed, because replication commands do not accept it.
   return (text.find('\\') == text.npos ? "'" : "E'") + Doubled(text, "'\\") + "'";
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // connection.h — a connection to a PostgreSQL server through libpq, with our Status for errors.
 //
-// Messages name the server (host, port, database: never the password) and carry the SQLSTATE; hints
-// come from the server or say what to set. DateStyle is ISO, IntervalStyle postgres,
+// Errors name the host, the port, the database and the SQLSTATE, but never the password. Their
+// hints come from the server or say what to set. DateStyle is ISO, IntervalStyle postgres,
 // extra_float_digits 3 and bytea_output hex on every connection, so that text forms are the same
 // wherever a row is read. client_encoding is UTF8. If the server's encoding is SQL_ASCII, the
 // client uses that too, because such a database may hold any bytes.
@@ -33,7 +33,7 @@ using capture::ValueView;
 // All rows of an answer, as text.
 using Rows = std::vector<std::vector<Value>>;
 
-// A NULL counts as empty.
+// Returns the value's text. NULL gives an empty text.
 inline const std::string& Text(const Value& value) {
   static const std::string empty;
   return value ? *value : empty;
@@ -64,12 +64,12 @@ class Connection {
   // have several statements; then the rows are those of the last. kUnavailable: the connection is
   // lost. After any server error, sqlstate() has the details.
   Result<Rows> Query(const std::string& sql, const std::vector<ValueView>& parameters = {});
-  // The first value of the first row; nullopt also when there is no row.
+  // Returns the first value of the first row. nullopt: it is NULL, or there is no row.
   Result<Value> QueryValue(const std::string& sql, const std::vector<ValueView>& parameters = {});
   Status Execute(const std::string& sql, const std::vector<ValueView>& parameters = {}) {
     return Query(sql, parameters).status();
   }
-  // One statement without parameters. The server refuses a second one.
+  // Runs one statement without parameters. The server refuses a text that has two.
   Status ExecuteOne(const std::string& sql);
   // The SQLSTATE of the last failure, such as "55P03"; empty if the server gave none.
   const std::string& sqlstate() const { return sqlstate_; }
@@ -84,18 +84,17 @@ class Connection {
   // Whether BEGIN was executed, and neither COMMIT nor ROLLBACK since. The server rolls back when
   // the connection is closed.
   bool in_transaction() const;
-  // 150020 for 15.20.
+  // Returns 150020 for version 15.20.
   int server_version() const;
-  // "host=db port=5432 dbname=epns_prod": for messages.
+  // Names the database for messages: "host=db port=5432 dbname=epns_prod".
   const std::string& where() const { return where_; }
 
  protected:
-  // For ReplicationStream, which speaks to libpq itself.
+  // ReplicationStream needs these members, because it calls libpq itself.
   using ResultPtr = std::unique_ptr<pg_result, void (*)(pg_result*)>;
   Connection() = default;
   Status Connect(const ConnectOptions& options, bool replication);
-  // The Status for a failed `result` (may be null: the connection itself failed). Remembers the
-  // SQLSTATE.
+  // Returns the error of `result`, or of the connection if it is null. Remembers the SQLSTATE.
   Status Failure(const pg_result* result);
   // Reads all remaining results and ends a running COPY, so that the connection is idle again.
   // Returns the first error among the results, or else the rows of the last one.
@@ -110,10 +109,10 @@ class Connection {
 
 // Joins a message of libpq or of a PostgreSQL program into one line.
 std::string OneLine(std::string_view text);
-// Quote a name or a text for SQL.
+// These functions quote a name or a text for SQL.
 std::string QuoteIdent(std::string_view name);
 std::string QuoteLiteral(std::string_view text);
-// "schema"."table": everything is qualified, since search_path may be empty.
+// Returns "schema"."table". The schema is always needed, because search_path is empty.
 std::string QuoteTable(const TableName& table);
 // Adds "keyword='value'" to a connection string.
 void AppendOption(std::string_view keyword, std::string_view value, std::string* dsn);

@@ -37,7 +37,7 @@ Status AddDsn(const std::string& dsn, Program* program) {
 // Removes the text before the first and after the last statement, which differs from run to run.
 // Also removes statements that must not be in a log.
 std::string Tidy(std::string dump) {
-  // A line for psql, which newer versions write above the first statement.
+  // Newer versions write a command for psql before the first statement.
   if (const size_t line = dump.find("\n\\restrict "); line < dump.find(';')) {
     dump.erase(line, dump.find('\n', line + 1) - line);
   }
@@ -45,7 +45,7 @@ std::string Tidy(std::string dump) {
   for (const Statement& statement : SplitStatements(dump)) {
     const auto& words = statement.words;
     const bool has_password = words.size() > 2 && words[1] == "USER" && words[2] == "MAPPING";
-    // Behind the last statement, newer versions write another line for psql.
+    // Newer versions write another command for psql after the last statement.
     if (has_password || !statement.sql.ends_with(';')) continue;
     if (!schema.empty()) schema.append(statement.comments);
     schema.append(statement.sql);

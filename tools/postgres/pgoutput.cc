@@ -62,7 +62,7 @@ CommitMessage ReadCommit(WireReader* in) {
   return commit;
 }
 
-// Here and below we rely on this: C++ evaluates what stands in braces from left to right.
+// This function and the next ones rely on C++ evaluating a list in braces from left to right.
 RelationMessage ReadRelation(WireReader* in) {
   RelationMessage relation{.id = in->U32(),
                            .name = {in->Text(), in->Text()},
@@ -133,7 +133,7 @@ Result<PgMessage> DecodeStreamData(std::string_view bytes) {
   WireReader in(bytes);
   const uint8_t tag = in.U8();
   const Lsn lsn = in.U64();
-  // XLogData goes on with another place and a time, a keepalive with a time. We need none of them.
+  // Skip what we do not need: another LSN and a time in XLogData, or a time in a keepalive.
   in.Raw(tag == 'w' ? 16 : 8);
   if (tag == 'w' && in.ok()) return DecodePgMessage(in.rest());
   const KeepaliveMessage keepalive{lsn, in.U8() != 0};

@@ -2,10 +2,10 @@
 // pgoutput.h — messages of PostgreSQL's logical decoding plugin pgoutput, protocol version 1.
 // https://www.postgresql.org/docs/15/protocol-logicalrep-message-formats.html
 //
-// Version 1 sends a transaction as a whole, after its commit: Begin, for each change a Relation
-// (once a session, and again when it changed) and the change, Commit.
+// Version 1 sends a whole transaction after its commit: Begin, the changes, and Commit. A Relation
+// describes a table before its first change in a session, and again after the table was altered.
 //
-// Pure. The decoder accepts any bytes: it returns a message or kCorrupt.
+// The functions are pure. The decoder accepts any bytes: it returns a message or kCorrupt.
 #pragma once
 
 #include <cstdint>
@@ -36,7 +36,7 @@ struct RelationColumn {
   int32_t type_modifier = -1;
   bool operator==(const RelationColumn&) const = default;
 };
-// Generated columns are left out.
+// Describes a table. Generated columns are left out.
 struct RelationMessage {
   uint32_t id = 0;
   TableName name;
@@ -48,7 +48,7 @@ struct RelationMessage {
 struct TupleValue {
   enum class Kind : uint8_t { kNull, kUnchanged, kText };
   Kind kind = Kind::kNull;
-  std::string text;  // kText
+  std::string text;  // only for kText
 };
 using Tuple = std::vector<TupleValue>;
 
@@ -62,13 +62,12 @@ struct ChangeMessage {
   Tuple before;  // of an update or a delete
   Tuple row;     // of an insert or an update
 };
-// Comes from the server itself, not from the plugin. Everything that was committed before `end` was
-// sent.
+// The server itself sends this, not the plugin. It has sent every commit before `end`.
 struct KeepaliveMessage {
   Lsn end = 0;
   bool reply_wanted = false;
 };
-// Origins, types and what pg_logical_emit_message() says: nothing that changes a table.
+// An origin, a type, or a text of pg_logical_emit_message(). None of these changes a table.
 struct OtherMessage {};
 
 using PgMessage = std::variant<BeginMessage, CommitMessage, RelationMessage, ChangeMessage,

@@ -18,7 +18,7 @@ std::string EncodeStandbyStatus(Lsn received, Lsn flushed, int64_t now_us, bool 
   std::string out = "r";
   AppendBigEndian64(&out, received);
   AppendBigEndian64(&out, flushed);
-  AppendBigEndian64(&out, flushed);  // applied: for us the same
+  AppendBigEndian64(&out, flushed);  // we report the same LSN as "applied"
   AppendBigEndian64(&out, static_cast<uint64_t>(now_us - kPostgresEpochUs));
   out.push_back(reply_wanted ? '\1' : '\0');
   return out;
@@ -98,7 +98,7 @@ Result<std::optional<PgMessage>> ReplicationStream::Receive(int timeout_ms, int 
     return std::optional<PgMessage>(std::move(message));
   }
   if (size == -2) return Failure(nullptr);
-  // The server ended the stream: with an error, or because it shuts down.
+  // The server ended the stream, because of an error or because it shuts down.
   const ResultPtr result(PQgetResult(conn_), PQclear);
   if (result && PQresultStatus(result.get()) == PGRES_FATAL_ERROR) return Failure(result.get());
   return Status(Code::kUnavailable, where() + ": the server ended the replication stream");

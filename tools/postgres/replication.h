@@ -25,8 +25,8 @@ struct SystemIdentity {
 };
 
 struct CreatedSlot {
-  Lsn consistent_point = 0;  // transactions whose commit record begins before are in the snapshot
-  std::string snapshot;      // exported; lives until the next use of this connection
+  Lsn consistent_point = 0;  // the snapshot has all commits that begin before this LSN
+  std::string snapshot;      // its name; it is valid until this connection is used again
 };
 
 class ReplicationStream : private Connection {
@@ -42,12 +42,12 @@ class ReplicationStream : private Connection {
 
   // Starts the stream at the slot's position.
   Status Start(const std::string& slot, const std::string& publication);
-  // The next message, or nullopt after the timeout or when `wake_fd` becomes readable.
+  // Returns the next message, or nullopt after the timeout or when `wake_fd` becomes readable.
   // kUnavailable: the connection ended. A server's error carries its SQLSTATE in the message; see
   // sqlstate().
   Result<std::optional<PgMessage>> Receive(int timeout_ms, int wake_fd = -1);
-  // `flushed` and everything before is safe: the server may forget it, and commits that wait for a
-  // synchronous standby return.
+  // Tells the server that everything up to `flushed` is durable. The server may then remove that
+  // WAL, and commits that wait for a synchronous standby return.
   Status SendStatus(Lsn received, Lsn flushed, bool reply_wanted);
 
   using Connection::sqlstate;

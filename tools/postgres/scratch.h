@@ -17,7 +17,7 @@
 
 namespace kembar::postgres {
 
-// The directory with the programs of the newest installed server. kNotFound: there is none.
+// Returns the program directory of the newest installed server. kNotFound: there is none.
 Result<std::string> FindServerPrograms();
 
 class Scratch {

@@ -53,7 +53,7 @@ size_t SkipQuoted(std::string_view sql, size_t at, bool* escapes) {
   return behind(rest.substr(0, tag + 1), tag + 1);
 }
 
-// How the last word changes the depth of blocks: BEGIN ATOMIC … END, and CASE … END inside it.
+// Returns how the last word changes the depth of BEGIN ATOMIC … END, and of CASE … END inside it.
 int Deeper(const std::vector<std::string>& words) {
   const std::string& word = words.back();
   if (word == "END") return -1;
@@ -65,7 +65,7 @@ int Deeper(const std::vector<std::string>& words) {
 std::vector<Statement> SplitStatements(std::string_view sql) {
   std::vector<Statement> all(1);
   size_t begin = 0;
-  size_t first = 0;  // behind the comments
+  size_t first = 0;  // where the statement begins, after its comments
   int brackets = 0;
   int blocks = 0;
   bool escapes = false;

@@ -21,6 +21,7 @@ struct Statement {
   std::vector<std::string> outer_words;  // the words that are not inside brackets
 };
 
+// The views in the result point into `sql`.
 std::vector<Statement> SplitStatements(std::string_view sql);
 
 }  // namespace kembar::postgres

@@ -26,7 +26,7 @@ struct DigestHash {
   size_t operator()(const Digest& digest) const { return ReadBigEndian64(AsBytes(digest)); }
 };
 
-// How often each row occurs in a table that has no key, by the digest of its payload.
+// Counts the equal rows of a table that has no key, by the digest of their payload.
 using RowCounts = std::unordered_map<Digest, uint64_t, DigestHash>;
 
 // A cache of the newest payloads of wide rows. The server does not send a large value (TOAST) again
@@ -71,7 +71,7 @@ struct CapturedState {
   std::map<TableName, RowCounts> keyless;
   WideRows wide;
   std::map<TableName, TableShape> tables;  // as recorded by table/ items
-  std::set<TableName> pending;             // to be reconciled
+  std::set<TableName> pending;             // these tables must be reconciled
 
   // Remembers the shape that will be written to the log. False: the log already has this shape.
   bool Record(const TableShape& table) {
@@ -80,7 +80,7 @@ struct CapturedState {
     known = table;
     return true;
   }
-  // Notes that the log may lack rows of the table until it is reconciled. Returns as Record does.
+  // Notes that the log may lack rows of the table until it is reconciled, and calls Record.
   bool MarkPending(TableShape table) {
     pending.insert(table.name);
     table.storage.clear();

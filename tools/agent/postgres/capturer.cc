@@ -15,7 +15,7 @@ using postgres::RelationColumn;
 using postgres::RelationMessage;
 using postgres::TupleValue;
 
-// Whether the columns that identify a row in the stream are those of `key`.
+// Returns whether the columns that identify a row in the stream are those of `key`.
 bool SameKey(const std::vector<std::string>& key, const RelationMessage& relation) {
   if (relation.replica_identity == 'f') return true;  // all columns are flagged, whatever the key
   size_t flagged = 0;
@@ -298,7 +298,7 @@ Status Capturer::Update(const Relation& relation, const postgres::ChangeMessage&
       update.old_row == postgres::OldRow::kNone ? update.row : update.before;
   ASSIGN_OR_RETURN(const std::string was, TakeOldItem(relation, update.old_row, old));
   Values row = ValuesOf(update.row);
-  capture::Row logged;  // it is read when it is needed
+  capture::Row logged;  // the row in the log; it is read only if needed
   for (size_t i = 0; i < row.size(); ++i) {
     if (update.row[i].kind != TupleValue::Kind::kUnchanged) continue;
     if (old[i].kind == TupleValue::Kind::kText) {

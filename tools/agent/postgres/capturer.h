@@ -30,12 +30,12 @@ namespace kembar::agent {
 v1::Draft PutDraft(const std::string& item, std::string payload,
                    const capture::Placement& placement = {});
 v1::Draft DeleteDraft(const std::string& item, const std::string& package = kNoPackage);
-// The record of a table's shape.
+// Returns the record that describes a table's shape.
 v1::Draft TableDraft(const TableShape& table);
-// The record that ends a part of a transaction, or the whole of it.
+// Returns the record that ends a transaction, or a part of it.
 v1::Draft MarkerDraft(const std::string& source, const Marker& marker);
 
-// One atomic append: drafts and, last, the marker.
+// The records of one atomic append. The last draft is the marker.
 struct Batch {
   std::vector<v1::Draft> drafts;
   size_t bytes = 0;  // of the drafts' items and payloads
@@ -43,17 +43,18 @@ struct Batch {
   bool canary = false;  // the batch contains the canary row
 };
 
+// Does the input and output for a Capturer and a BatchWriter.
 class CaptureHost {
  public:
   virtual ~CaptureHost() = default;
   // Passes a batch to the log. Waits while too many batches are in flight.
   virtual Status Emit(Batch batch) = 0;
-  // The item's payload as of everything emitted so far. nullopt: it is not in the log.
+  // Returns the item's payload after all emitted batches. nullopt: it is not in the log.
   virtual Result<std::optional<std::string>> CurrentPayload(const std::string& package,
                                                             const std::string& item) = 0;
-  // Lists items as of everything emitted so far. `each` may emit more.
+  // Lists the items as they are after all emitted batches. `each` may emit more batches.
   virtual Status List(restore::ItemQuery query, const restore::LogReader::EachVersion& each) = 0;
-  // The table as the catalog shows it now; nullopt: it is not visible there.
+  // Returns the table as the catalog shows it now; nullopt: it is not visible there.
   virtual Result<std::optional<TableShape>> VisibleShape(uint32_t oid) = 0;
 };
 
@@ -64,7 +65,7 @@ class BatchWriter {
   // `config` and `host` must outlive the writer.
   BatchWriter(const PostgresConfig& config, CaptureHost* host) : config_(config), host_(host) {}
 
-  Batch open;    // is being built; its marker describes the current transaction
+  Batch open;    // the batch that is being built; its marker describes the current transaction
   Marker ended;  // the marker of the last batch
   // The caller sets this when a transaction begins. While it is false, records belong to none.
   bool in_transaction = false;
@@ -116,7 +117,7 @@ class Capturer {
   // Notes all further changes in `touches`. Null stops this.
   void NoteTouches(Touches* touches) { touches_ = touches; }
 
-  // The caller handles keepalives itself.
+  // Handles one message of the stream. The caller handles keepalives itself.
   Status Handle(const postgres::PgMessage& message);
   // All transactions up to this LSN were handled, also those without captured changes.
   Lsn handled() const { return handled_; }
@@ -126,7 +127,7 @@ class Capturer {
     postgres::RelationMessage message;
     TableShape shape;
     std::vector<std::string> columns;
-    std::vector<size_t> key;  // places of the key's columns; empty: the table has no key
+    std::vector<size_t> key;  // indexes of the key's columns; empty: the table has no key
     bool altered = false;     // its columns differ from the previous description
     bool checked = false;     // it was compared with its record in the log
     bool captured = false;
@@ -166,8 +167,8 @@ class Capturer {
   // The current transaction. Until its commit, its marker's LSN is where the commit record begins.
   Marker& current_ = batches_->open.marker;
   bool skipping_ = false;
-  uint64_t changes_ = 0;       // that the server has sent
-  uint64_t skip_changes_ = 0;  // that the log has already
+  uint64_t changes_ = 0;       // how many changes the server has sent
+  uint64_t skip_changes_ = 0;  // how many of them the log has already
 };
 
 }  // namespace kembar::agent

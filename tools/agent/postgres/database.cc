@@ -27,7 +27,7 @@ Lsn LsnOf(const Value& value) {
   return lsn.ok() ? *lsn : 0;
 }
 
-// Why the changes of a table can't be captured; empty: they can.
+// Returns why the changes of a table cannot be captured, or an empty text if they can.
 std::string WhyRefused(const postgres::TableInfo& table) {
   const capture::TableShape& shape = table.shape;
   for (const capture::Column& column : shape.columns) {
@@ -184,7 +184,7 @@ Status Database::PublishTables(Inventory* inventory) {
   }
   std::vector<TableName> tables;
   for (const auto& [table, info] : inventory->captured) {
-    if (info.shape.storage.empty()) tables.push_back(table);  // see ReadInventory: not published
+    if (info.shape.storage.empty()) tables.push_back(table);  // it is not published yet
   }
   // Add all tables at once. If that fails, add them one by one: one may belong to another role.
   const auto only = [](const TableName& table) { return "ONLY " + QuoteTable(table); };

@@ -20,7 +20,7 @@ namespace kembar::agent {
 
 using capture::Lsn;
 
-// The tables to capture, and those that can't be.
+// Lists the tables to capture, and those that cannot be captured.
 struct Inventory {
   std::map<TableName, postgres::TableInfo> captured;
   std::map<TableName, std::string> refused;  // with the reason; the log keeps their old rows
@@ -46,7 +46,7 @@ struct SlotState {
   Lsn confirmed = 0;
   Lsn written = 0;  // the server has written WAL up to here
   uint64_t retained_bytes = 0;
-  bool synchronous = false;                 // commits wait for the slot's standby
+  bool synchronous = false;                 // commits wait for this agent
   std::optional<uint64_t> disk_free_bytes;  // for WAL; only if the server is on this machine
 };
 
@@ -60,7 +60,7 @@ class Database {
   Status Connect();
   // Null if the server could not be reached.
   postgres::Connection* connection() { return connection_.get(); }
-  // The options for a further connection. `role` is added to its application_name.
+  // Returns the options for a further connection. `role` is added to its application_name.
   postgres::ConnectOptions Options(const std::string& role) const;
 
   // Creates the publication. `ours`: the agent has used it before, so it corrects wrong options.
@@ -94,10 +94,10 @@ class Database {
 // Lists the tables that `connection` sees, now or in its snapshot.
 Result<Inventory> ReadInventory(postgres::Connection* connection, const PostgresConfig& config);
 
-// "a.b, a.c and 3 more": for messages.
+// Lists tables for a message, such as "a.b, a.c and 3 more".
 std::string NamesText(const std::vector<TableName>& tables);
 
-// The SQL of the schema. pg_dump runs on its own thread, because it may wait for a lock, and the
+// A dump of the schema. pg_dump runs on its own thread, because it may wait for a lock, and the
 // stream must continue meanwhile: the commit that holds the lock may be waiting for the stream. The
 // destructor of the last copy of a SchemaDump waits for the thread.
 using SchemaDump = std::shared_future<Result<postgres::SchemaTexts>>;

@@ -12,7 +12,7 @@ namespace {
 
 using client::Deadline;
 
-// The most batches in flight. A killed session may leave this many on their way to the log.
+// At most this many batches are in flight. After a kill, they may still reach the log.
 constexpr size_t kBatchesInFlightMax = 512;
 // Each session skips more positions than can be in flight. So a late batch of an earlier session
 // has a lower position, and the log ignores it as a duplicate.

@@ -20,7 +20,7 @@ namespace kembar::agent {
 
 struct LogStanding {
   uint64_t position = 0;  // of the source's last batch
-  Marker marker;          // ends that batch; lsn 0: this source has written nothing yet
+  Marker marker;          // of that batch; its LSN is 0 if this source has written nothing yet
 };
 
 // The client does not repeat a failed call. The session ends, and the next one begins.
@@ -112,7 +112,7 @@ class LogWriter {
   LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup);
 
   // Takes a batch and never waits. The caller must wait for room. Batches that follow each other
-  // closely are collected for a moment, because a group costs the sites hardly more than one batch.
+  // closely are collected for a moment, because many batches at once cost little more than one.
   void Push(Batch batch);
   // Sends the collected batches at once, because somebody waits for them.
   void Hurry();

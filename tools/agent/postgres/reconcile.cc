@@ -103,7 +103,7 @@ class TableReconciler {
     capture::Placement place = job_.state->packages.Place(table, item, columns, row.values);
     const auto known = known_.extract(item);
     const bool same = known && known.mapped().payload == row.sha256;
-    // A row whose parent is gone stays where it was.
+    // A row whose parent was deleted stays in its package.
     if (same && place.package == kNoPackage) place.package = known.mapped().package;
     const bool moved = known && known.mapped().package != place.package;
     job_.state->packages.Set(item, place.package);

@@ -21,6 +21,7 @@
 
 namespace kembar::agent {
 
+// Counts the rows in which the log differed from one table.
 struct TableDifference {
   TableName table;
   Status failure;          // the table could not be read completely, and must be read again later
@@ -45,7 +46,7 @@ struct Reconciliation {
   // Rows with details of their package are written again even if they are equal, because a new
   // mapping may give other details.
   bool rewrite_packages;
-  std::function<Status()> tick;  // is called for each row, and keeps the stream alive
+  std::function<Status()> tick;  // it is called for each row, to keep the stream alive
 };
 
 // Reconciles the tables, parents before their children, and returns the differences of those that

@@ -11,9 +11,9 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr seconds kFeedbackEvery{5};          // wal_sender_timeout is a minute
-constexpr milliseconds kFeedbackPause{1};     // between confirmations
-constexpr seconds kAdvanceEvery{60};          // idle: a marker moves the boundary
-constexpr Lsn kAdvanceBytes = Lsn{16} << 20;  // also after this much uncaptured WAL
+constexpr milliseconds kFeedbackPause{1};     // the least time between confirmations
+constexpr seconds kAdvanceEvery{60};          // how often AdvanceIdle writes a marker
+constexpr Lsn kAdvanceBytes = Lsn{16} << 20;  // it also writes one after this much WAL
 constexpr seconds kShutdownWait{10};
 
 }  // namespace

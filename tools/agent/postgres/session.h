@@ -20,7 +20,7 @@
 
 namespace kembar::agent {
 
-// What the sessions of one capture share. Other threads use only the last four members.
+// The sessions of one capture share this state. Other threads use only the last four members.
 struct SessionContext {
   const AgentConfig config;
   FirstStart first;
@@ -45,7 +45,7 @@ class Session : private CaptureHost {
   Session(SessionContext* context, std::stop_token stop)
       : context_(context), stop_(std::move(stop)) {}
 
-  // OK: a stop was requested. kDiverged: the server has another history than the log.
+  // Returns OK after a stop request. kDiverged: the server's history differs from the log's.
   Status Run();
 
  private:
@@ -58,7 +58,7 @@ class Session : private CaptureHost {
     SchemaDump dump;
     Touches touches;
   };
-  // Why a table could not be read, and when it is tried again.
+  // Says why a table could not be read, and when it is tried again.
   struct Failure {
     Status why;
     std::chrono::seconds pause{0};
@@ -157,10 +157,10 @@ class Session : private CaptureHost {
 
   std::optional<postgres::PgMessage> held_;  // the first message after a pending snapshot
   std::unique_ptr<Snapshot> snapshot_;
-  Clock::time_point say_at_;          // when to report next what a new slot waits for
+  Clock::time_point say_at_;          // when to report next why a new slot must wait
   Clock::time_point snapshot_after_;  // after a failure, no snapshot is taken before this
   uint64_t copy_steps_ = 0;           // of the snapshot in use
-  bool audit_follows_up_ = false;     // this audit repeats one with differences; no third follows
+  bool audit_follows_up_ = false;     // the last audit found differences, so it is repeated once
   std::map<TableName, Failure> failures_;
   int dump_failures_ = 0;         // consecutive failures of pg_dump
   SchemaDump schema_dump_;        // a dump that runs between snapshots

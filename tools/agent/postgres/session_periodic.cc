@@ -68,7 +68,7 @@ Status Session::PollServer() {
 // Lists in the statistics what is not in the log, with the reasons.
 void Session::ListNotCaptured() {
   const std::map<std::string, LeftOutTable> before = std::exchange(stats_.not_captured, {});
-  // The first reason for a name stays.
+  // If a table has several reasons, the first one is kept.
   const auto add = [&](const std::string& name, const std::string& why, bool passes) {
     const int64_t since_us = before.contains(name) ? before.at(name).since_us : WallUs();
     stats_.not_captured.insert({name, {why, since_us, passes}});
@@ -171,14 +171,14 @@ Status Session::TakeSchema() {
   if (drafts.empty()) return {};
   // Mark changed tables as pending before their SQL reaches the log.
   RETURN_IF_ERROR(CheckSchema());
-  // The parts of a very large schema come first, so that both its halves appear in one batch.
+  // The parts of a very large schema come first, so that both its sections appear in one batch.
   for (const v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddParts(draft.payload()));
   RETURN_IF_ERROR(batches_.Flush());
   for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
   return batches_.Flush();
 }
 
-// Returns records for the parts of a dump that the log does not have yet.
+// Returns records for the sections of a dump that the log does not have yet.
 std::vector<v1::Draft> Session::NewSchema(const Result<postgres::SchemaTexts>& dump) {
   std::vector<v1::Draft> drafts;
   if (!dump.ok()) return drafts;

@@ -20,9 +20,9 @@ constexpr milliseconds kAskEvery{100};
 constexpr seconds kAfterFailure{5};
 constexpr seconds kPauseLongest{600};
 constexpr seconds kSayEvery{10};
-constexpr int kDumpsMax = 3;  // then the rows are captured without the schema
+constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
 
-// See docs/agent.md. An uncaptured table counts as unequal, unless the cause is temporary.
+// docs/agent.md has the format. An uncaptured table is unequal, unless the cause is temporary.
 std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDifference>& tables,
                         const std::map<std::string, LeftOutTable>& not_captured) {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();
@@ -89,11 +89,12 @@ Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::Replica
   return slot;
 }
 
-// Notes the result of pg_dump. False: it failed because of a busy lock, and deserves another try.
-// The first few such failures are not reported.
+// Notes the result of pg_dump. Returns false if it should run again, because the cause is
+// temporary, such as a lock. The first few such failures raise no alarm.
 bool Session::NoteSchema(const Status& status) {
   dump_failures_ = status.ok() ? 0 : dump_failures_ + 1;
-  if (!status.ok()) spdlog::warn("source={} no schema: {}", source_, status.ToString());
+  if (!status.ok())
+    spdlog::warn("source={} cannot dump the schema: {}", source_, status.ToString());
   if (status.code() == Code::kUnavailable && dump_failures_ < kDumpsMax) return false;
   stats_.schema_trouble = status.ok() ? "" : status.ToString();
   return true;
@@ -117,7 +118,7 @@ Status Session::AdvanceSnapshot() {
     RETURN_IF_ERROR(UseSnapshot());
   } else {
     // Nothing was appended yet; the stream goes on.
-    spdlog::warn("source={} a snapshot is given up for now", source_);
+    spdlog::warn("source={} the snapshot is dropped; a new one follows soon", source_);
     if (snapshot.audit) context_->audit_wanted = true;
     snapshot_after_ = Clock::now() + kAfterFailure;
   }
@@ -137,7 +138,7 @@ void Session::LeaveOut(const TableName& table, const Status& why) {
                table.Display(), failure.pause.count(), why.ToString());
 }
 
-// The tables that are to be reconciled, without those that failed a moment ago.
+// Returns the tables that must be reconciled, except those that have just failed.
 std::set<TableName> Session::DueTables() const {
   std::set<TableName> due = state_.pending;
   std::erase_if(due, [this](const TableName& table) {

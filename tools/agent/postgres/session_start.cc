@@ -158,7 +158,8 @@ Status Session::CheckHistory(Lsn flushed) {
   return {};
 }
 
-// Later, a table without a key only raises an alarm, because the other tables must be captured.
+// Refuses tables without a key at the first start. Later, such a table only raises an alarm,
+// because the other tables must still be captured.
 Status Session::CheckKeys() {
   if (postgres_.set_replica_identity || !context_->first.may_refuse) return {};
   ASSIGN_OR_RETURN(const Inventory tables, ReadInventory(database_.connection(), postgres_));
@@ -270,7 +271,7 @@ Status Session::StartStream(const LogStanding& standing) {
                capture::FormatLsn(batches_.ended.lsn), log_.log(), standing.position,
                state_.packages.size(), complete_ ? "" : ", after a copy of everything");
   stats_.state = complete_ ? "streaming" : "copying";
-  if (!complete_) stats_.canary_us = 0;  // none is written until everything is copied
+  if (!complete_) stats_.canary_us = 0;  // no canary is written during the copy
   context_->Publish();
   return CheckSchema();
 }

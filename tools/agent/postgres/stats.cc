@@ -65,7 +65,7 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
                 .source = config.Source(),
                 .progress_us = s.progress_us,
                 .every_s = config.canary_every_s};
-  // Progress counts from end to end, so the canary must have arrived, too.
+  // Progress is reported only as long as the canary reaches the log, too.
   if (s.canary_on && s.canary_us != 0) {
     report.progress_us = std::min(s.progress_us, s.canary_us + config.canary_every_s * 1'000'000);
   }

@@ -30,8 +30,8 @@ struct SourceStats {
   // Times are microseconds since 1970 UTC; 0: never.
   int64_t started_us = 0;
   int64_t progress_us = 0;       // the lag last shrank, or the log was in sync
-  int64_t failing_since_us = 0;  // the first failure since then
-  int64_t caught_up_us = 0;      // everything that the server had written then is in the log
+  int64_t failing_since_us = 0;  // the first failure after progress_us
+  int64_t caught_up_us = 0;      // the log has all that the server had written at this time
   bool canary_on = false;
   std::string canary_why_off;
   // When a canary last reached the log, or else when the first was written. 0: none is expected.
@@ -52,11 +52,11 @@ struct SourceStats {
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
   std::string schema_trouble;                        // why the schema is not captured; empty: it is
-  std::string waits_for;                             // open transactions, which hold up a copy
+  std::string waits_for;                             // open transactions that delay a copy
 
   // The highest LSN that the capture has reached. Repeating earlier work is not progress.
   uint64_t reached_lsn = 0;
-  uint64_t copy_steps = 0;  // of the current copy
+  uint64_t copy_steps = 0;  // how far the best attempt of the current copy came
 
   void NoteProgress(int64_t now_us) {
     progress_us = now_us;
