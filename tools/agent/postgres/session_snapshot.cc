@@ -93,8 +93,7 @@ Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::Replica
 // temporary, such as a lock. The first few such failures raise no alarm.
 bool Session::NoteSchema(const Status& status) {
   dump_failures_ = status.ok() ? 0 : dump_failures_ + 1;
-  if (!status.ok())
-    spdlog::warn("source={} cannot dump the schema: {}", source_, status.ToString());
+  if (!status.ok()) spdlog::warn("source={} the dump failed: {}", source_, status.ToString());
   if (status.code() == Code::kUnavailable && dump_failures_ < kDumpsMax) return false;
   stats_.schema_trouble = status.ok() ? "" : status.ToString();
   return true;
