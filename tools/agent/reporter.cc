@@ -89,8 +89,7 @@ void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
                  const std::function<std::vector<Report>()>& look) {
   do {
     const Status ended = ReportUntilFailure(stop, config, look);
-    if (!ended.ok())
-      spdlog::debug("cannot write the agent's reports to the log: {}", ended.ToString());
+    if (!ended.ok()) spdlog::debug("cannot write reports to the log: {}", ended.ToString());
   } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
 }
 
