@@ -11,7 +11,6 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/status_view.h"
-#include "tools/restore/audit.h"
 
 namespace kembar::ctl {
 namespace {
@@ -30,25 +29,25 @@ struct AuditFindings {
   Json json = {{"tables", Json::array()}, {"files", Json::object()}, {"sources", Json::array()}};
   std::vector<std::string> troubles;
 
-  void Add(const restore::RecordedAudit& audit, double max_age_h) {
-    const double age_s = static_cast<double>(WallUs() - audit.time_us) / 1e6;
-    json["sources"].push_back({{"source", audit.source},
-                               {"index", audit.index},
-                               {"time", JsonTime(audit.time_us)},
+  void Add(const std::string& source, uint64_t index, int64_t time_us, const Json& payload,
+           double max_age_h) {
+    const double age_s = static_cast<double>(WallUs() - time_us) / 1e6;
+    json["sources"].push_back({{"source", source},
+                               {"index", index},
+                               {"time", JsonTime(time_us)},
                                {"age_seconds", age_s}});
     if (age_s > max_age_h * 3600) {
-      troubles.push_back("the audit of " + audit.source + " is " +
+      troubles.push_back("the audit of " + source + " is " +
                          DurationText(static_cast<int64_t>(age_s * 1000), Language::kEnglish) +
                          " old");
     }
-    const Json payload = Json::parse(audit.payload, nullptr, false);
     const auto tables = payload.find("tables");
     if (tables != payload.end() && tables->is_array()) {
       for (const Json& table : *tables) json["tables"].push_back(table);
     }
     const auto files = payload.find("files");
     if (files != payload.end() && files->is_object()) MergeFiles(*files, &json["files"]);
-    for (std::string& trouble : restore::TroublesOf(audit)) troubles.push_back(std::move(trouble));
+    for (std::string& trouble : TroublesOf(source, payload)) troubles.push_back(std::move(trouble));
   }
 
   // Reports a source that was never audited.
@@ -106,19 +105,22 @@ Result<std::set<std::string>> CapturedDirectories(Context* context) {
 Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
   const std::string& only = context->selected.source;
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  ASSIGN_OR_RETURN(const auto audits, restore::ReadAudits(log.get(), only));
+  ASSIGN_OR_RETURN(const auto audits, restore::ReadItems(log.get(), kAuditPrefix, {}));
   // Each capture needs an audit, whether the records or the nodes' status name it.
-  ASSIGN_OR_RETURN(std::set<std::string> unaudited, restore::CapturedDatabases(log.get()));
-  ASSIGN_OR_RETURN(std::set<std::string> directories, CapturedDirectories(context));
-  unaudited.merge(directories);
+  ASSIGN_OR_RETURN(std::set<std::string> unaudited, CapturedDirectories(context));
+  ASSIGN_OR_RETURN(const auto markers, restore::ReadItems(log.get(), kTransactionPrefix, {}));
+  for (const restore::Version& marker : markers) unaudited.insert(ParseItem(marker.item).key);
   std::set<std::string> retired;
   for (const auto& source : MakeLogView(context->cluster()->nodes(), context->log()).sources) {
     (source.retired() ? retired : unaudited).insert(source.source());
   }
   AuditFindings findings;
-  for (const restore::RecordedAudit& audit : audits) {
-    if (!retired.contains(audit.source) || !only.empty()) findings.Add(audit, options.max_age_h);
-    unaudited.erase(audit.source);
+  for (const restore::Version& audit : audits) {
+    const std::string source = ParseItem(audit.item).key;
+    unaudited.erase(source);
+    if (only.empty() ? retired.contains(source) : source != only) continue;
+    findings.Add(source, audit.index, audit.time_us, Json::parse(audit.payload, nullptr, false),
+                 options.max_age_h);
   }
   for (const std::string& source : unaudited) {
     if (!retired.contains(source) && (only.empty() || source == only)) findings.AddNever(source);
@@ -184,16 +186,18 @@ Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindin
     };
     if (std::ranges::none_of(patterns, excludes)) Judge(file, &report);
   }
-  findings->Add({source, index, report.time_us, EncodeAudit(report, SIZE_MAX)}, options.max_age_h);
+  findings->Add(source, index, report.time_us, Json::parse(EncodeAudit(report, SIZE_MAX)),
+                options.max_age_h);
   return {};
 }
 
 Status AuditDatabase(Context* context, const AuditOptions& options, AuditFindings* findings) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  const std::string& source = context->selected.source;
-  const restore::AuditOptions rules{
-      options.dsn, source.starts_with(kDocumentsSources) ? "" : source, context->timeout()};
-  ASSIGN_OR_RETURN(const auto audit, restore::AuditSource(log.get(), rules, ShowProgress("audit")));
+  const std::string& chosen = context->selected.source;
+  const std::string source = chosen.starts_with(kDocumentsSources) ? "" : chosen;
+  ASSIGN_OR_RETURN(const auto audit,
+                   restore::AuditSource(log.get(), options.dsn, source, context->timeout(),
+                                        ShowProgress("audit")));
   const restore::Boundary& boundary = audit.report.boundary;
   findings->json = WithBoundary(boundary, findings->json);
   findings->json["lsn"] = capture::FormatLsn(audit.lsn);
@@ -202,7 +206,7 @@ Status AuditDatabase(Context* context, const AuditOptions& options, AuditFinding
     return {{"name", table.name.Display()}, {"rows", table.rows},   {"equal", table.Equal()},
             {"missing", table.missing},     {"extra", table.extra}, {"differing", table.differing}};
   });
-  findings->Add({boundary.source, boundary.index, WallUs(), Dump({{"tables", std::move(tables)}})},
+  findings->Add(boundary.source, boundary.index, WallUs(), {{"tables", std::move(tables)}},
                 options.max_age_h);
   return Status::Ok();
 }
@@ -219,7 +223,41 @@ Result<Answer> RunAudit(Context* context, const AuditOptions& options) {
   return ToAnswer(std::move(findings));
 }
 
+bool SaysEqual(const Json& checked) {
+  return checked.contains("equal") && checked["equal"] == true;
+}
+
+std::string TextIn(const Json& table, const char* key, const char* otherwise) {
+  const auto text = table.find(key);
+  return text != table.end() && text->is_string() ? text->get<std::string>() : otherwise;
+}
+
 }  // namespace
+
+std::vector<std::string> TroublesOf(const std::string& source, const Json& payload) {
+  const bool has_tables = payload.contains("tables");
+  const bool has_files = payload.contains("files");
+  const bool odd =
+      (has_tables && !payload["tables"].is_array()) || (has_files && !payload["files"].is_object());
+  // The audit of a database must have tables, and that of a directory must have files.
+  const bool lacks = (source.starts_with(kDatabaseSources) && !has_tables) ||
+                     (source.starts_with(kDocumentsSources) && !has_files);
+  if (odd || lacks || (!has_tables && !has_files)) {
+    return {"the audit of " + source + " cannot be read"};
+  }
+  std::vector<std::string> troubles;
+  for (const Json& table : payload.value("tables", Json::array())) {
+    if (SaysEqual(table)) continue;
+    const std::string name = TextIn(table, "name", "?");
+    const std::string why = TextIn(table, "not_captured", "");
+    troubles.push_back(why.empty() ? "table " + name + " is not equal"
+                                   : "not captured: " + name + " (" + why + ")");
+  }
+  if (has_files && !SaysEqual(payload["files"])) {
+    troubles.push_back("the files of " + source + " are not equal");
+  }
+  return troubles;
+}
 
 void MergeFiles(const Json& files, Json* all) {
   for (const auto& [key, value] : files.items()) {

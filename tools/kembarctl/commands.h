@@ -84,6 +84,8 @@ Result<Answer> ShowPackage(Context* context, const std::string& package);
 // Reads "tebo=10.0.0.1:7301". kInvalid: the text has another form.
 Result<Member> ParseMember(std::string_view text);
 
+// Returns the problems that an audit (docs/agent.md) shows. A missing field is a problem, too.
+std::vector<std::string> TroublesOf(const std::string& source, const Json& payload);
 // Adds the "files" object of one audit to `all`: sums the counts and appends the troubles. "equal"
 // stays true only if it is true in every audit.
 void MergeFiles(const Json& files, Json* all);

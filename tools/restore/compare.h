@@ -109,12 +109,6 @@ struct CompareReport {
   bool Identical() const;
 };
 
-// Call it in a transaction that has a snapshot. Empty `packages` means all packages.
-Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
-                                      const Boundary& boundary,
-                                      const std::vector<std::string>& packages,
-                                      const OnProgress& progress);
-
 struct CompareOptions {
   std::string dsn;
   v1::AsOf as_of;
@@ -124,5 +118,16 @@ struct CompareOptions {
 // Connects, and compares one snapshot.
 Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
                               const OnProgress& progress);
+
+struct Audit {
+  capture::Lsn lsn = 0;  // the LSN of the snapshot
+  CompareReport report;
+};
+// Checks that the log holds the same rows as the running `source` (empty: the newest one). A
+// temporary replication slot gives a snapshot and its LSN. When the log has passed that LSN, it
+// must equal the snapshot at its last boundary before the LSN. kTimeout: the slot and the capture
+// took longer than `timeout`. That also counts as a failed audit.
+Result<Audit> AuditSource(LogReader* log, const std::string& dsn, const std::string& source,
+                          client::Millis timeout, const OnProgress& progress);
 
 }  // namespace kembar::restore

@@ -102,5 +102,32 @@ TEST(CapturedTest, ReadsWhatStandsBesideTheRows) {
   EXPECT_EQ(captured->Schemas(), (std::set<std::string>{"lain", "public"}));
 }
 
+TEST(ReadItemsTest, GivesTheLatestAuditOfEverySource) {
+  FakeLog log;
+  log.Put("-", "audit/postgres/a", "1");
+  log.Put("-", "audit/postgres/b", "2");
+  log.Put("-", "audit/postgres/gone", "3");
+  log.Delete("-", "audit/postgres/gone");
+  const uint64_t newest = log.Put("-", "audit/postgres/a", "4");
+  const auto audits = ReadItems(&log, kAuditPrefix, {});
+  ASSERT_TRUE(audits.ok());
+  ASSERT_EQ(audits->size(), 2u);
+  EXPECT_EQ(audits->at(0).index, newest);
+  EXPECT_EQ(audits->at(0).payload, "4");
+}
+
+TEST(ReadItemsTest, GivesAMarkerOfEveryCapturedDatabase) {
+  FakeLog log;
+  log.Put("-", "transaction/postgres/b", "{}");
+  log.Put("-", "transaction/postgres/a", "{}");
+  log.Put("-", "transaction-part/postgres/c", "{}");
+  log.Put("paket/1", "transaction/postgres/d", "{}");
+  const auto markers = ReadItems(&log, kTransactionPrefix, {});
+  ASSERT_TRUE(markers.ok());
+  ASSERT_EQ(markers->size(), 2u);
+  EXPECT_EQ(ParseItem(markers->at(0).item).key, "postgres/a");
+  EXPECT_EQ(ParseItem(markers->at(1).item).key, "postgres/b");
+}
+
 }  // namespace
 }  // namespace kembar::restore
