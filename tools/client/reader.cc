@@ -2,7 +2,6 @@
 #include "tools/client/reader.h"
 
 #include <algorithm>
-#include <iterator>
 
 namespace kembar::client {
 namespace {
@@ -26,12 +25,13 @@ Status WatchRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadl
   return ReadStream(node->log, &v1::Log::Stub::Watch, request, take, deadline);
 }
 
-Result<std::vector<v1::Package>> ListPackages(NodeStubs* node,
-                                              const v1::ListPackagesRequest& request) {
-  ASSIGN_OR_RETURN(auto whole, ReadWhole(node->tender, &v1::Tender::Stub::ListPackages, request)
-                                   .Prepend("list packages of log " + request.log()));
-  auto& packages = *whole.mutable_packages();
-  return std::vector(std::move_iterator(packages.begin()), std::move_iterator(packages.end()));
+v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
+                                  const std::string& package, std::string_view item_prefix) {
+  auto request = RequestFor<v1::ListItemsRequest>(log);
+  *request.mutable_as_of() = as_of;
+  request.set_package(package);
+  request.set_item_prefix(std::string(item_prefix));
+  return request;
 }
 
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
@@ -40,18 +40,10 @@ Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
   return ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take);
 }
 
-Status ListItemRecords(NodeStubs* node, const v1::ListItemsRequest& request,
-                       const Each<v1::ListItemsResponse>& each) {
-  return ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, each);
-}
-
 Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                      const std::string& package, std::string_view item_prefix,
                      const std::function<Status(const v1::ItemVersion&)>& each) {
-  auto request = RequestFor<v1::ListItemsRequest>(log);
-  *request.mutable_as_of() = as_of;
-  request.set_package(package);
-  request.set_item_prefix(std::string(item_prefix));
+  v1::ListItemsRequest request = ItemsRequest(log, as_of, package, item_prefix);
   request.set_with_payload(true);
   Status odd;
   RETURN_IF_ERROR(ListItems(node, request, [&](const v1::ItemVersion& version) {

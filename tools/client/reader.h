@@ -85,16 +85,12 @@ Status ReadRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadli
 // deadline, or with an error.
 Status WatchRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadline& deadline,
                     const Each<v1::Record>& each);
-// Returns all packages that the request asks for. A log has some tens of thousands.
-Result<std::vector<v1::Package>> ListPackages(NodeStubs* node,
-                                              const v1::ListPackagesRequest& request);
+// Returns a request for the items of a package ("": of all) whose names begin with `item_prefix`.
+v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
+                                  const std::string& package, std::string_view item_prefix = {});
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
                  const Each<v1::ItemVersion>& each);
-// Like ListItems, for a request with as_records. DecodeRecord reads the records.
-Status ListItemRecords(NodeStubs* node, const v1::ListItemsRequest& request,
-                       const Each<v1::ListItemsResponse>& each);
-// The items of a package ("": of all packages) that are not deleted and whose name begins with
-// `item_prefix`, with payload. Ends with the first error of `each`.
+// Lists the items of ItemsRequest that are not deleted, with payload. An error of `each` ends it.
 Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                      const std::string& package, std::string_view item_prefix,
                      const std::function<Status(const v1::ItemVersion&)>& each);

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// fetch.cc — see fetch.h: listing documents and fetching their chunks.
 #include "tools/documents/fetch.h"
 
 #include <future>
@@ -18,15 +17,6 @@ std::string PathOf(const std::string& item) {
   return DecodePath(ParseItem(item).key).value_or(item);
 }
 
-// Asks for the items of a package ("": of all packages).
-v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
-                                  const std::string& package) {
-  auto request = client::RequestFor<v1::ListItemsRequest>(log);
-  *request.mutable_as_of() = as_of;
-  request.set_package(package);
-  return request;
-}
-
 // Without this check, a misspelt package would look like a package without documents.
 Status CheckKnown(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                   const std::string& package) {
@@ -36,7 +26,7 @@ Status CheckKnown(client::NodeStubs* node, const std::string& log, const v1::AsO
       known = true;
       return false;
     };
-    RETURN_IF_ERROR(client::ListItems(node, ItemsRequest(log, as_of, package), take_first)
+    RETURN_IF_ERROR(client::ListItems(node, client::ItemsRequest(log, as_of, package), take_first)
                         .Prepend("look for package " + package));
   }
   if (known) return Status::Ok();
@@ -73,8 +63,7 @@ struct Wanted {
 // versions stay in the log for ever.
 Status FindNearest(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                    std::map<std::string, Wanted>* by_item) {
-  v1::ListItemsRequest request = ItemsRequest(log, {}, "");
-  request.set_item_prefix(kDocumentPrefix);
+  v1::ListItemsRequest request = client::ItemsRequest(log, {}, "", kDocumentPrefix);
   request.set_versions_max(UINT32_MAX);
   request.set_with_payload(true);
   std::pair<std::string, std::string> known;  // its state at `as_of` has been seen
@@ -146,7 +135,7 @@ Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& lo
     return true;
   };
   for (const std::string& package : packages.empty() ? std::vector<std::string>{""} : packages) {
-    v1::ListItemsRequest request = ItemsRequest(log, as_of, package);
+    v1::ListItemsRequest request = client::ItemsRequest(log, as_of, package);
     request.set_referring(true);
     RETURN_IF_ERROR(client::ListItems(node, request, take).Prepend("read what rows refer to"));
   }

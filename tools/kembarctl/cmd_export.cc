@@ -128,10 +128,11 @@ Result<CopyPlan> PlanCopy(Context* context, LogCopy* copy) {
     added = plan.AddNewest(frame);
     return added.ok();
   };
-  RETURN_IF_ERROR(
-      client::ListItemRecords(node.get(), request, [&](const v1::ListItemsResponse& answer) {
-        return std::all_of(answer.records().begin(), answer.records().end(), add);
-      }).Prepend("read what the log already holds"));
+  const auto take = [&](const auto& answer) {
+    return std::all_of(answer.records().begin(), answer.records().end(), add);
+  };
+  RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take)
+                      .Prepend("read what the log already holds"));
   RETURN_IF_ERROR(added);
   RETURN_IF_ERROR(
       copy->ForEachRecord([&](std::string_view frame) { return plan.AddCopied(frame); }));

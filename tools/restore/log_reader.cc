@@ -2,6 +2,7 @@
 #include "tools/restore/log_reader.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "replicator/log/record.h"
 #include "tools/capture/row.h"
@@ -51,10 +52,7 @@ v1::AsOf AtIndex(uint64_t index) {
 }
 
 Status LogReader::List(const ItemQuery& query, const EachVersion& each) {
-  auto request = client::RequestFor<v1::ListItemsRequest>(log_);
-  request.set_package(query.package);
-  request.set_item_prefix(query.item_prefix);
-  *request.mutable_as_of() = query.as_of;
+  auto request = client::ItemsRequest(log_, query.as_of, query.package, query.item_prefix);
   request.set_versions_max(query.versions_max);
   request.set_with_payload(query.with_payload);
   request.set_as_records(query.in_log_order);
@@ -74,7 +72,7 @@ Status LogReader::List(const ItemQuery& query, const EachVersion& each) {
   };
   const Status status =
       query.in_log_order
-          ? client::ListItemRecords(node_.get(), request, take_records)
+          ? client::ReadStream(node_->tender, &v1::Tender::Stub::ListItems, request, take_records)
           : client::ListItems(node_.get(), request, [&](const v1::ItemVersion& version) {
               return take(FromProto(version));
             });
@@ -101,7 +99,11 @@ Result<std::optional<Version>> LogReader::Get(const std::string& package, const 
 Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of) {
   auto request = client::RequestFor<v1::ListPackagesRequest>(log_);
   *request.mutable_as_of() = as_of;
-  return client::ListPackages(node_.get(), request);
+  ASSIGN_OR_RETURN(auto all,
+                   client::ReadWhole(node_->tender, &v1::Tender::Stub::ListPackages, request)
+                       .Prepend("list packages of log " + log_));
+  auto& packages = *all.mutable_packages();
+  return std::vector(std::move_iterator(packages.begin()), std::move_iterator(packages.end()));
 }
 
 Status LogReader::Watch(uint64_t from, const client::Deadline& deadline,
