@@ -17,8 +17,18 @@
 
 namespace kembar::client {
 
-// `Facts` has two texts: `state` is "starting", "filling", "following", "failing" or "stopped", and
-// `error` says what is wrong when it is failing or stopped.
+// What both kinds of sink report about their standby.
+struct StandbyStatus {
+  std::string state = "starting";  // "starting", "filling", "following", "failing" or "stopped"
+  std::string source;              // "postgres/NAME" or "documents/NAME"; empty: not known yet
+  std::string error;               // what is wrong, when the sink is failing or has stopped
+  uint64_t applied_index = 0;      // every record up to this index was applied
+  int64_t in_sync_us = 0;          // when the standby was last in sync with the log; 0: never
+  uint64_t refused = 0;            // files or parts of the database that could not be written
+  std::string why_refused;         // the first of them, with the reason
+};
+
+// `Facts` is derived from StandbyStatus.
 template <class Facts>
 class StandbyKeeper {
  public:
@@ -55,6 +65,14 @@ class StandbyKeeper {
   void Publish() {
     const std::lock_guard lock(mutex_);
     shown_ = facts_;
+  }
+
+  // Publishes that the standby follows the log. Passes `text` to on_note if that is new.
+  void PublishFollowing(const std::string& text) {
+    const bool is_new = std::exchange(facts_.state, "following") != "following";
+    facts_.error.clear();
+    Publish();
+    if (is_new) on_note(true, text);
   }
 
   Facts facts_;

@@ -327,9 +327,6 @@ class DirectorySink::Session {
   }
 
   void TellApplied() {
-    const bool news = facts_.state != "following";
-    facts_.state = "following";
-    facts_.error.clear();
     facts_.files = documents_.size();
     facts_.pending = 0;
     facts_.held = held_.size();
@@ -339,11 +336,8 @@ class DirectorySink::Session {
                          : EncodePath(refused_.begin()->first) + ": " + refused_.begin()->second;
     facts_.applied_index = seen_;
     facts_.in_sync_us = asked_us_;
-    sink_->Publish();
-    if (news) {
-      sink_->on_note(true, sink_->options_.dir + " follows " + found_.source + " of log " +
-                               found_.log + " from index " + std::to_string(seen_));
-    }
+    sink_->PublishFollowing(sink_->options_.dir + " follows " + found_.source + " of log " +
+                            found_.log + " from index " + std::to_string(seen_));
   }
 
   // Reads the records that the node has. If it has no new ones, watches the log for a second.
@@ -416,9 +410,7 @@ class DirectorySink::Session {
 };
 
 Status DirectorySink::Run(const std::stop_token& stop) {
-  Status ended = KeepTrying(stop, [&] { return Session(this, stop).Run(); });
-  if (!ended.ok()) on_note(false, ended.ToString());
-  return ended;
+  return KeepTrying(stop, [&] { return Session(this, stop).Run(); });
 }
 
 }  // namespace kembar::documents

@@ -65,20 +65,13 @@ struct DirectorySinkOptions {
   bool operator==(const DirectorySinkOptions&) const = default;
 };
 
-struct DirectorySinkStatus {
-  std::string state = "starting";  // "starting", "filling", "following", "failing", "stopped"
-  std::string source;              // "documents/NAME"; empty: not known yet
-  std::string error;               // when failing or stopped: what is wrong
-  uint64_t files = 0;              // of the source in the log
-  uint64_t pending = 0;            // of these, still to be written
-  uint64_t held = 0;               // deletions that wait for an operator's confirmation
-  uint64_t refused = 0;            // files that cannot be written or deleted
-  std::string why_refused;         // the reason for the first of them
-  uint64_t written = 0;            // files that this process wrote
-  uint64_t bytes = 0;              // in the files that it wrote
-  uint64_t deleted = 0;            // files that this process deleted
-  uint64_t applied_index = 0;      // every record up to here was applied
-  int64_t in_sync_us = 0;          // when the directory was last in sync with the log; 0: never
+struct DirectorySinkStatus : client::StandbyStatus {
+  uint64_t files = 0;    // how many files the source has in the log
+  uint64_t pending = 0;  // how many of them must still be written
+  uint64_t held = 0;     // deletions that wait for an operator's confirmation
+  uint64_t written = 0;  // files that this process wrote
+  uint64_t bytes = 0;    // the size of these files
+  uint64_t deleted = 0;  // files that this process deleted
 };
 
 // The capture that the sink follows, and the node from which it reads.

@@ -27,8 +27,6 @@ std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
   return rest;
 }
 
-}  // namespace
-
 // Applies the changes of a source transaction, inside the caller's transaction.
 //
 // The applier collects changes and keeps only the last one of each row. It deletes all changed
@@ -36,7 +34,7 @@ std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
 //
 // Rows are written with session_replication_role = replica. Triggers and foreign keys have already
 // run at the source, and the log holds their effects as separate rows.
-class Sink::Applier {
+class Applier {
  public:
   // `captured` is what the database was filled from. Records are compared with its schema.
   Applier(postgres::Connection* connection, LogReader* log, Captured captured,
@@ -209,6 +207,8 @@ class Sink::Applier {
   size_t gathered_ = 0;                                         // bytes
 };
 
+}  // namespace
+
 double SinkStatus::LagSeconds(int64_t now_us) const {
   return AgeSeconds(std::max(applied_time_us, in_sync_us), now_us);
 }
@@ -322,16 +322,13 @@ class Sink::Session {
     ASSIGN_OR_RETURN(const std::vector<Refused> left_out, ReadLeftOut(connection_.get()));
     facts_.refused = left_out.size();
     facts_.why_refused = left_out.empty() ? "" : left_out[0].What() + ": " + left_out[0].reason;
-    facts_.error.clear();
     change_.reset();
     next_ = boundary.index + 1;
     epoch_ = 0;
     numbers_came_ = true;
-    const bool followed = std::exchange(facts_.state, "following") == "following";
     Arrive(boundary);
-    if (followed) return {};
-    sink_->on_note(true, connection_->where() + " follows " + boundary.source + " from index " +
-                             std::to_string(boundary.index));
+    sink_->PublishFollowing(connection_->where() + " follows " + boundary.source + " from index " +
+                            std::to_string(boundary.index));
     return {};
   }
 

@@ -22,19 +22,12 @@
 
 namespace kembar::restore {
 
-struct SinkStatus {
-  std::string state = "starting";  // see client::StandbyKeeper
-  std::string source;              // "postgres/NAME"; empty: not known yet
-  std::string error;
-  uint64_t applied_index = 0;   // of the last boundary that was applied; 0: none
-  int64_t applied_time_us = 0;  // when that transaction was committed at the source
-  uint64_t newest_index = 0;    // of the log's newest boundary, as last asked
-  int64_t newest_time_us = 0;
-  int64_t in_sync_us = 0;     // when the database was last in sync with the log; 0: never
-  uint64_t refused = 0;       // parts that the server refused in the last filling
-  std::string why_refused;    // the first of them, with the reason
-  uint64_t transactions = 0;  // applied by this process
-  uint64_t fillings = 0;      // how often this process filled the database
+struct SinkStatus : client::StandbyStatus {
+  int64_t applied_time_us = 0;  // when the source committed the last applied transaction
+  uint64_t newest_index = 0;    // the log's newest boundary, when the sink last asked
+  int64_t newest_time_us = 0;   // when the source committed that transaction
+  uint64_t transactions = 0;    // how many transactions this process has applied
+  uint64_t fillings = 0;        // how often this process has filled the database
 
   // The database has everything that the log had this many seconds ago. Infinite: it is empty.
   double LagSeconds(int64_t now_us) const;
@@ -55,7 +48,6 @@ class Sink : public client::StandbyKeeper<SinkStatus> {
   Status Run(const std::stop_token& stop);
 
  private:
-  class Applier;
   class Session;
 
   const std::string dsn_;

@@ -12,13 +12,13 @@ using restore::SinkStatus;
 constexpr int64_t kNow = 1'000'000'000;
 
 SinkStatus Level() {
-  return {.state = "following",
-          .source = "postgres/x",
-          .applied_index = 9,
-          .applied_time_us = kNow - 2'000'000,
-          .newest_index = 9,
-          .newest_time_us = kNow - 2'000'000,
-          .in_sync_us = kNow - 500'000};
+  SinkStatus status;
+  status.state = "following";
+  status.source = "postgres/x";
+  status.applied_index = status.newest_index = 9;
+  status.applied_time_us = status.newest_time_us = kNow - 2'000'000;
+  status.in_sync_us = kNow - 500'000;
+  return status;
 }
 
 std::vector<Alarm> SinkAlarms(const SinkStatus& status, const SinkConfig& config, int64_t now_us) {

@@ -49,7 +49,9 @@ TEST(RowHistoryTest, RowsMoveBetweenPackages) {
 }
 
 TEST(SinkStatusTest, SilenceIsNoLagOfZero) {
-  SinkStatus status{.applied_index = 9, .applied_time_us = 1'000'000, .newest_index = 9};
+  SinkStatus status;
+  status.applied_index = status.newest_index = 9;
+  status.applied_time_us = 1'000'000;
   status.in_sync_us = 100'000'000;
   EXPECT_EQ(status.LagSeconds(100'000'000), 0);
   EXPECT_EQ(status.LagSeconds(160'000'000), 60);
