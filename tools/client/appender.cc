@@ -11,7 +11,7 @@
 namespace kembar::client {
 namespace {
 
-// Small batches share a message of this size.
+// Small batches are sent together, in messages of at most this size.
 constexpr size_t kSharedMessageBytes = size_t{128} << 10;
 
 }  // namespace
@@ -135,7 +135,7 @@ Status Appender::OnEnd(const Deadline& give_up) {
              : last_trouble_;
 }
 
-// The first batch borrows the next ones while gRPC encodes the message. So nothing is copied.
+// Sends several batches in one message. It only points to the later ones, so nothing is copied.
 void Appender::Write() {
   v1::AppendRequest& message = pending_[sent_].request;
   size_t bytes = pending_[sent_++].bytes;

@@ -26,9 +26,9 @@ namespace kembar::client {
 struct AppenderOptions {
   std::string log;
   std::string source;
-  size_t window = 1'024;                  // batches not yet acknowledged
-  size_t window_bytes = size_t{8} << 20;  // the sum of their payloads
-  Millis timeout = Millis(30'000);        // of waiting without any acknowledgement
+  size_t window = 1'024;                  // the most batches that are not acknowledged
+  size_t window_bytes = size_t{8} << 20;  // the most bytes in these batches
+  Millis timeout = Millis(30'000);        // the longest wait without an acknowledgement
 };
 
 class Appender {
@@ -82,7 +82,7 @@ class Appender {
   size_t pending_bytes_ = 0;
   size_t sent_ = 0;  // how many of pending_ were written to the open stream
   size_t sent_bytes_ = 0;
-  std::chrono::nanoseconds waited_{0};  // since the last acknowledgement
+  std::chrono::nanoseconds waited_{0};  // time spent waiting since the last acknowledgement
   Completions completions_{std::make_unique<grpc::CompletionQueue>()};
   std::unique_ptr<Stream> stream_;
 };

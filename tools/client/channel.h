@@ -27,7 +27,7 @@ struct NodeStubs {
   std::unique_ptr<v1::Blob::Stub> blob;
 };
 
-// A request that concerns this log.
+// Returns an empty request for this log.
 template <class Request>
 Request RequestFor(const std::string& log) {
   Request request;
@@ -50,7 +50,7 @@ class ChannelPool {
     return node;
   }
 
-  // The next Get makes a new connection. Whoever has the old one keeps it.
+  // The next Get makes a new connection. Callers that hold the old one can still use it.
   void Forget(const std::string& address) {
     const std::lock_guard lock(mutex_);
     nodes_.erase(address);

@@ -32,8 +32,8 @@ std::set<std::string> LogsOf(const std::vector<NodeView>& views) {
   return logs;
 }
 
-// What the views say of the nodes of the log `only`; empty: of all logs. An empty name or address
-// means that it is not known.
+// Lists the nodes that the views mention for the log `only` (empty: for any log). A name or an
+// address that is not known is empty.
 std::vector<Mention> MentionsOf(const std::vector<NodeView>& views, const std::string& only = "") {
   std::vector<Mention> mentions;
   const auto add = [&mentions](const auto& nodes) {
@@ -85,7 +85,7 @@ NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log) {
     view.error = status.ok() ? CheckName(context, &view, &expired) : FromGrpc(status, context);
     if (expired) channels->Forget(view.address);
   }
-  // The node may spell the name in another way. If it lacks the log, it still says who it is.
+  // Ask about all logs: the node may spell this one differently, and we need the node's name.
   const bool refused = view.error.code() == Code::kNotFound || view.error.code() == Code::kDenied;
   if (refused && !log.empty()) return AskNode(channels, std::move(view), "");
   view.reachable = view.error.ok();

@@ -27,15 +27,15 @@ bool IsSame(const std::string& a, const std::string& b);
 
 struct NodeView {
   std::string name;     // empty: it did not answer, and no other node knows this address
-  std::string address;  // where it was asked
+  std::string address;  // the address at which it was asked
   bool reachable = false;
-  Status error;  // why not
+  Status error;  // why it is not reachable
   v1::StatusResponse status;
   std::string institution = {};  // as its certificate says; empty without one
 
-  // What people call it: its name, or else its address.
+  // Names the node in messages: by its name, or else by its address.
   const std::string& label() const { return name.empty() ? address : name; }
-  // Null when it did not answer or does not hold the log.
+  // Returns the node's status of a log. Null: it did not answer, or does not hold the log.
   const v1::LogStatus* Log(const std::string& log) const;
 };
 
@@ -62,12 +62,12 @@ class Cluster {
   // log. kNotFound, kInvalid: the message or the hint lists the logs that exist.
   Result<std::string> ResolveLog(const std::string& wanted) const;
   const NodeView* Find(const std::string& name) const;
-  // The name as the node itself writes it, or `typed` if no node is called so.
+  // Returns the name as the node itself spells it, or `typed` if no node has this name.
   std::string NameOf(const std::string& typed) const;
   // Of the reachable nodes that call themselves primary, the one with the highest epoch; or null.
   const NodeView* Primary(const std::string& log) const;
-  // The node to read from: the primary, or else the reachable node with the longest log. Null: no
-  // reachable node holds the log.
+  // Chooses a node to read from: the primary, or else the reachable node with the longest log.
+  // Null: no reachable node holds the log.
   const NodeView* BestReader(const std::string& log) const;
   // Refreshes until a primary is found. kUnavailable: the message says what was found instead.
   Result<const NodeView*> WaitForPrimary(const std::string& log, const Deadline& deadline);
@@ -81,15 +81,15 @@ class Cluster {
   std::vector<NodeView> nodes_;
 };
 
-// The nodes that `views` mention but do not contain: name and address. `only`: see LookOnlyFor.
-// Pure; exposed for tests.
+// Returns name and address of the nodes that `views` mention but do not contain. `only` is as in
+// LookOnlyFor. This function and the next one are public only for tests.
 std::vector<NodeView> Unasked(const std::vector<NodeView>& views,
                               const std::optional<std::string>& only = std::nullopt);
 // Leaves one view for each node: if several addresses lead to the same node, the first that
-// answers. A silent address gets the name that other nodes know for it. Pure; exposed for tests.
+// answers. A silent address gets the name that other nodes know for it.
 std::vector<NodeView> Merge(std::vector<NodeView> views);
-// The nodes that hold the log, or should hold it because its configuration, a peer or its primary
-// names them. A silent address that no node knows is kept, because it may belong to the log. Pure.
+// Returns the nodes that hold the log, or that its configuration, a peer or its primary names. A
+// silent address that no node knows is kept, because it may belong to the log.
 std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::string& log);
 
 }  // namespace kembar::client

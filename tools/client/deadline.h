@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // deadline.h — how long a tool keeps trying, and how it waits between attempts.
 //
-// Value types over the monotonic clock. Not shared between threads.
+// All times are those of the steady clock. Thread-safety: each object is used by one thread.
 #pragma once
 
 #include <algorithm>
@@ -29,7 +29,7 @@ class Deadline {
   Millis remaining() const {
     return std::chrono::ceil<Millis>(when_ - std::chrono::steady_clock::now());
   }
-  // This deadline, or `wait` from now if that is earlier.
+  // Returns this deadline, or `wait` from now if that is earlier.
   Deadline Within(Millis wait) const { return After(std::min(wait, remaining())); }
   std::chrono::steady_clock::time_point when() const { return when_; }
   void ApplyTo(grpc::ClientContext* context) const;

@@ -39,7 +39,7 @@ Result<std::shared_ptr<NodeStubs>> PrimaryFollower::Get(const Deadline& deadline
 }
 
 void PrimaryFollower::Failed(const PrimaryHint& hint) {
-  // Records are sent only to a node that has answered, because only then its name was checked.
+  // Follow a hint only to a node that has answered before, because its name was checked then.
   const auto is_named = [&hint](const NodeView& node) {
     return node.reachable && node.address == hint.address;
   };

@@ -60,7 +60,7 @@ Result<v1::AppendResponse> AppendOnce(PrimaryFollower* follower, const v1::Appen
 Result<v1::AppendResponse> AppendNext(PrimaryFollower* follower, const std::string& source,
                                       std::vector<v1::Draft> drafts, uint64_t* last,
                                       Millis timeout);
-// The last position of a source in the primary's log.
+// Asks the primary for the last position of a source.
 Result<v1::SourcePositionResponse> ReadSourcePosition(PrimaryFollower* follower,
                                                       const std::string& source,
                                                       const Deadline& deadline);

@@ -23,7 +23,7 @@
 
 namespace kembar::client {
 
-// One call to a node's service, with one answer. `what` begins the message of an error.
+// Makes a call that has one answer. The message of an error begins with `what`.
 template <class Stub, class Request, class Response>
 Result<Response> Call(Stub* stub,
                       grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
@@ -40,7 +40,7 @@ template <class Stub, class Request, class Response>
 using StreamMethod = std::unique_ptr<grpc::ClientReader<Response>> (Stub::*)(grpc::ClientContext*,
                                                                              const Request&);
 
-// One call whose answer is a stream. Reads it to its end, or until `take` returns false.
+// Makes a call whose answer is a stream. Reads it to its end, or until `take` returns false.
 template <class Stub, class Request, class Response, class Take>
 Status ReadStream(const std::unique_ptr<Stub>& stub, StreamMethod<Stub, Request, Response> method,
                   const Request& request, const Take& take,
@@ -63,7 +63,7 @@ Status ReadStream(const std::unique_ptr<Stub>& stub, StreamMethod<Stub, Request,
   return stopped ? Status::Ok() : FromGrpc(status, context);
 }
 
-// The same for an answer that fits into memory. Returns its messages merged into one.
+// Reads a stream that fits into memory, and returns its messages merged into one.
 template <class Stub, class Request, class Response>
 Result<Response> ReadWhole(const std::unique_ptr<Stub>& stub,
                            StreamMethod<Stub, Request, Response> method, const Request& request) {

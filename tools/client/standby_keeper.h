@@ -76,7 +76,7 @@ class StandbyKeeper {
   }
 
   Facts facts_;
-  bool incurable_ = false;  // set by a session before it fails for good
+  bool incurable_ = false;  // a session sets this if no retry can solve its error
 
  private:
   static constexpr Millis kRetry{2'000};

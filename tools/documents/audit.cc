@@ -126,7 +126,7 @@ void Auditor::ReadSlice(const Tree& tree, const IsHeldFn& is_held) {
   due_ns_ = MonoNs() + (limit > 0 ? static_cast<int64_t>(bytes * uint64_t{kSecondNs} / limit) : 0);
 }
 
-// Judges the file next_, whose reading has ended with `read`.
+// Compares the file next_ with the log. `read` says how reading it has ended.
 void Auditor::Compare(const Tree& tree, const Status& read, const Known& known, bool is_held) {
   if (IsOwnFile(next_) || differing.contains(next_)) return;
   ++running_->files;

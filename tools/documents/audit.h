@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// audit.h — audits of documents: what one found, how the log keeps it (item audit/SOURCE,
-// docs/documents.md), and how the agent runs one.
+// audit.h — an audit compares every byte of a directory with the log. Its result is recorded as
+// the item audit/SOURCE (docs/documents.md).
 //
 // Thread-safety: none; an Auditor is used by the thread of its source.
 #pragma once
@@ -25,14 +25,14 @@ inline constexpr char kCannotBeRead[] = "cannot be read";
 
 struct AuditReport {
   int64_t time_us = 0;     // when it began, since 1970 UTC
-  uint64_t files = 0;      // that were compared
+  uint64_t files = 0;      // files that were compared
   uint64_t unsettled = 0;  // files that were changing, so that they could not be compared
   std::vector<Trouble> troubles;
 
   bool equal() const { return troubles.empty(); }
 };
 
-// All counts, and the first troubles.
+// Returns the JSON of a report, with all counts and the first `troubles_max` troubles.
 std::string EncodeAudit(const AuditReport& report, size_t troubles_max);
 
 // Regularly reads every byte of a source's files, a little in each turn of the source, and writes
@@ -73,8 +73,8 @@ class Auditor {
   int64_t due_ns_ = 0;
   std::optional<AuditReport> running_;
   std::string next_;                     // the first file that was not read to its end
-  std::optional<ContentReader> reader_;  // of this file; unset: it was not begun
-  AuditReport last_;                     // without the troubles that were repaired
+  std::optional<ContentReader> reader_;  // reads this file; unset: reading has not begun
+  AuditReport last_;                     // the last result, without repaired troubles
   bool unwritten_ = false;               // last_ is not in the log yet
 };
 

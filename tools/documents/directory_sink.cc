@@ -222,7 +222,7 @@ class DirectorySink::Session {
       ASSIGN_OR_RETURN(const Claim claim, LockDirectory(tree));
       applied = claim.standing().index;
     }
-    if (seen_ < applied) {  // it would look as if files had been deleted
+    if (seen_ < applied) {  // otherwise newer files would seem to be deleted
       return {Code::kUnavailable, "the directory is at record " + std::to_string(applied) +
                                       ", but this node holds the log only up to " +
                                       std::to_string(seen_)};
@@ -396,15 +396,15 @@ class DirectorySink::Session {
   DirectorySinkStatus& facts_;
   const std::stop_token stop_;
   FoundCapture found_;
-  Documents documents_;   // as the log says at seen_
+  Documents documents_;   // the log's documents as of seen_
   uint64_t seen_ = 0;     // the last record that was read
-  uint64_t epoch_ = 0;    // of this record; 0: none came yet
+  uint64_t epoch_ = 0;    // the epoch of that record; 0: none was read yet
   int64_t asked_us_ = 0;  // at this time, the log ended at seen_ or before
   bool list_again_ = false;
-  std::set<std::string> changed_;  // paths to look at
+  std::set<std::string> changed_;  // paths that Apply must check
   // Files that cannot be written or deleted, with the reasons. They are retried regularly.
   std::map<std::string, std::string> refused_;
-  int64_t try_again_ns_ = 0;               // steady
+  int64_t try_again_ns_ = 0;               // the next retry, by the steady clock
   std::map<std::string, FileFacts> held_;  // files whose deletion an operator must confirm
   uint64_t lost_ = 0;                      // files deleted in this session, without moved ones
 };

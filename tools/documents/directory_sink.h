@@ -25,7 +25,7 @@
 
 namespace kembar::documents {
 
-// What the claim of a directory says.
+// The contents of a directory's claim (see Claim).
 struct Standing {
   uint64_t index = 0;    // every record up to here was applied
   uint64_t waiting = 0;  // files that still differ from the log
@@ -82,8 +82,8 @@ struct FoundCapture {
   std::function<Result<uint64_t>()> newest;  // asks for the index of the last committed record
 };
 
-// The capture of a directory that feeds the log: `wanted`, or the only one. kNotFound: there is
-// none. kInvalid: there are several, and `wanted` is empty.
+// Returns the name of a captured directory in the log: `wanted`, or the only one. kNotFound: there
+// is none. kInvalid: there are several, and `wanted` is empty.
 Result<std::string> FindCapture(const v1::LogStatus& log, const std::string& wanted);
 
 using Documents = std::map<std::string, PlacedDocument>;  // by path
@@ -93,8 +93,8 @@ using Documents = std::map<std::string, PlacedDocument>;  // by path
 enum class Task : uint8_t { kNothing, kWrite, kDelete };
 Task TaskFor(const PlacedDocument* wanted, const FileFacts* there, uint64_t checked);
 
-// How many of the files that are `gone` from the log were not only moved: a moved file has the same
-// size and time under another name.
+// Counts the files that are `gone` from the log and were not moved. A file counts as moved if a
+// document with another name has the same size and time.
 uint64_t CountLost(const std::map<std::string, FileFacts>& gone, const Documents& documents);
 
 class DirectorySink : public client::StandbyKeeper<DirectorySinkStatus> {

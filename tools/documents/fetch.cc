@@ -12,7 +12,7 @@
 namespace kembar::documents {
 namespace {
 
-// The path of a document whose record is not there to tell it; else the item itself.
+// Returns the path that a document's item contains. If it contains only a hash, returns the item.
 std::string PathOf(const std::string& item) {
   return DecodePath(ParseItem(item).key).value_or(item);
 }
@@ -49,7 +49,7 @@ bool IsBefore(const v1::AsOf& as_of, const v1::ItemVersion& version) {
 // A document that a row refers to, and the best of its versions that was found so far.
 struct Wanted {
   enum Rank { kNone, kAfter, kBefore, kLiving };
-  std::string package;  // of the row
+  std::string package;  // the package of that row
   Rank rank = kNone;
   PlacedDocument best;
 
@@ -66,7 +66,7 @@ Status FindNearest(client::NodeStubs* node, const std::string& log, const v1::As
   v1::ListItemsRequest request = client::ItemsRequest(log, {}, "", kDocumentPrefix);
   request.set_versions_max(UINT32_MAX);
   request.set_with_payload(true);
-  std::pair<std::string, std::string> known;  // its state at `as_of` has been seen
+  std::pair<std::string, std::string> known;  // the last item whose state at `as_of` was seen
   const auto take = [&](const v1::ItemVersion& version) {
     const auto at = by_item->find(version.item());
     if (at == by_item->end()) return true;

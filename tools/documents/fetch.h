@@ -27,25 +27,25 @@ namespace kembar::documents {
 
 struct PlacedDocument {
   std::string package;
-  uint64_t index = 0;  // of its record
+  uint64_t index = 0;  // the index of its record
   Document document;
 };
 
 // What is wrong with one document.
 struct Trouble {
   std::string package;
-  std::string path;  // bytes
+  std::string path;  // not percent-encoded
   std::string why;
 };
 
-// Which documents to list.
+// Selects the documents that ListDocuments returns.
 struct Listing {
   std::vector<std::string> packages = {};  // empty: all. "-": documents without a package
   std::string source = {};  // only documents of this source or without one; empty: all
   std::stop_token stop = {};
 };
 
-// The documents that are not deleted, sorted by path. While a document moves from one package to
+// Lists the documents that are not deleted, by path. While a document moves from one package to
 // another, its path exists twice; then the newer record counts. kNotFound: one of the packages did
 // not exist at `as_of`. Any client can append a record that cannot be read. Such records of any
 // source are added to `unreadable` (null: skipped) and do not stop the listing.
@@ -105,9 +105,9 @@ class Fetcher {
 using OnBytes = std::function<void(uint64_t done, uint64_t total)>;
 
 struct RestoreReport {
-  uint64_t files = 0;            // written
-  uint64_t bytes = 0;            // in these
-  uint64_t skipped = 0;          // there already
+  uint64_t files = 0;            // files that were written
+  uint64_t bytes = 0;            // the size of these files
+  uint64_t skipped = 0;          // files that were already there
   std::vector<Trouble> missing;  // no node could deliver them
   std::vector<Trouble> refused;  // a different file exists there, or the name is not possible
 };
@@ -128,7 +128,7 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
                                        const std::string& dir, const RestoreRules& rules,
                                        const OnBytes& progress);
 
-// Is told what became of a document. `written` is false if it was there already. Its errors are
+// Receives the result for one document. `written` is false if it was already there. Its errors are
 // kNotFound for `missing` and kExists for `refused`, see RestoreReport. An error ends the restore.
 using OnRestored = std::function<Status(const PlacedDocument&, const Result<bool>& written)>;
 // Like RestoreDocuments, but calls `each` for one document after the other.

@@ -35,12 +35,12 @@ bool IsAsKnown(const Known& known, const FileFacts& facts);
 // Whether `scan` did not find the file. False in a directory that could not be read, because the
 // file may still exist there.
 bool HasVanished(const std::string& path, const TreeScan& scan);
-// The known files below `directory` ("": all) that have vanished.
+// Lists the known files below `directory` ("": the root) that have vanished.
 std::vector<std::string> Vanished(const KnownFiles& known, const std::string& directory,
                                   const TreeScan& scan);
 
-// How many of these known files were only moved: the log knows their contents under another name,
-// too. Takes long if there are many files.
+// Counts the vanished files that were only moved: the log also knows their contents under another
+// name. This is slow if there are many files.
 uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& vanished);
 
 // An operator creates this file in the directory to confirm deletions. It is valid once.
@@ -71,7 +71,7 @@ class Settling {
  private:
   const int64_t settle_ns_;
   FileFacts seen_;
-  int64_t since_ns_ = 0;  // steady; 0: never seen
+  int64_t since_ns_ = 0;  // when seen_ last changed, by the steady clock; 0: never seen
 };
 
 // The files that may have changed. A file first settles (it must not change for some time); then it
@@ -94,7 +94,7 @@ class Candidates {
   using JudgeFn = std::function<Verdict(const std::string& path, Settling* settling)>;
   // Calls `judge` for each file that is not ready yet.
   void Judge(const JudgeFn& judge);
-  // The next ready files, at most `most`.
+  // Returns the next ready files, at most `most`.
   std::vector<std::string> Next(size_t most) const;
 
   bool has_ready() const { return !ready_.empty(); }
@@ -111,7 +111,7 @@ class Candidates {
   const int64_t settle_ns_;
   std::map<std::string, Entry> settling_;
   std::map<std::string, Entry> ready_;
-  std::list<std::string> order_;  // of ready_, the next one first
+  std::list<std::string> order_;  // the paths of ready_; the first is recorded next
 };
 
 }  // namespace kembar::documents

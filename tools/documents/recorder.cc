@@ -20,7 +20,7 @@ constexpr size_t kAppendFiles = 256;
 constexpr uint64_t kAppendContentBytes = uint64_t{64} << 20;
 constexpr size_t kBatchPayload = size_t{2} << 20;
 constexpr int64_t kBatchNs = 5 * kSecondNs;  // after this time no further file is added to a batch
-constexpr client::Millis kPatience(5'000);   // for one attempt; short, so that a stop is noticed
+constexpr client::Millis kPatience(5'000);   // one attempt is short, to notice a stop
 
 v1::Draft DeletionOf(const std::string& path, const Known& known) {
   const std::string item = DocumentItem(EncodePath(path));
@@ -53,7 +53,7 @@ Status Recorder::Load() {
   const auto deadline = client::Deadline::After(kPatience);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
                    client::ReadSourcePosition(&follower_, source_, deadline));
-  // Name an index that includes that position, because another node may answer, and may be behind.
+  // Read as of an index that includes this position. Another node may answer, and may be behind.
   const client::NodeView* best = cluster_.BestReader(log);
   const uint64_t committed = best == nullptr ? 0 : best->Log(log)->commit_index();
   v1::AsOf as_of;

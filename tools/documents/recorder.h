@@ -24,8 +24,7 @@ namespace kembar::documents {
 
 class Recorder {
  public:
-  // `log` may be empty: the only one. `source` is "documents/NAME". `mapping` outlives the
-  // recorder.
+  // An empty `log` means the only log. `source` is "documents/NAME". `mapping` must outlive this.
   Recorder(std::vector<std::string> nodes, std::string log, std::string source,
            UploadOptions upload, const capture::Mapping* mapping, std::stop_token stop);
 
@@ -56,8 +55,8 @@ class Recorder {
   Status RecordMounts(std::set<std::string> mounts);
 
   const UploadTotals& totals() const { return uploader_.totals(); }
-  // Called with the reason while Record or Delete waits for the log, and with OK when it continues.
-  // Must be set before that.
+  // Is called with the reason while an append waits for the log, and with OK when it has
+  // succeeded. Set it before you record or delete anything.
   std::function<void(const Status&)> on_waiting;
 
  private:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// restore.cc — see fetch.h: documents as files.
+// restore.cc — writes documents as files, and compares them with files. It implements fetch.h.
 #include <absl/strings/str_join.h>
 #include <fcntl.h>
 #include <sys/file.h>
@@ -22,7 +22,7 @@
 namespace kembar::documents {
 namespace {
 
-// Set-uid, set-gid and sticky bits are not restored: no record may create a program of root.
+// Set-uid, set-gid and sticky bits are not restored: a record must not create a set-uid program.
 constexpr mode_t kFileModes = 0777;
 constexpr char kUnfinished[] = ".kembar-restore-";
 // Each file waits for the network and its fsync, so several are restored at the same time.
@@ -77,7 +77,7 @@ bool HasMode(const FileFacts& facts, const Document& document) {
   return (facts.mode & kFileModes) == (document.mode & kFileModes);
 }
 
-// Reads the whole file into `there`, unless its size differs.
+// Whether the file has the document's content. If the sizes are equal, `there` describes the file.
 bool HasContent(const Tree& tree, const FileFacts& facts, const Document& document,
                 Document* there) {
   return facts.size == document.size && ReadContent(tree, document.path, nullptr, there).ok() &&
@@ -198,7 +198,7 @@ bool IsFromDirectory(const Document& document) {
   return document.source.empty() || document.source.starts_with(kDocumentsSources);
 }
 
-// What differs between a file and its document, see FileFinding::what.
+// Names the differences between a file and its document, as in FileFinding::what.
 std::string Differences(const Tree& tree, const FileFacts& facts, const Document& document) {
   std::vector<std::string> words;
   Document there;
@@ -218,7 +218,6 @@ uint64_t BytesOf(const std::vector<PlacedDocument>& documents) {
 
 }  // namespace
 
-// A restore that still runs has locked its files.
 void RemoveUnfinished(int directory) {
   std::vector<std::string> names;
   ListNames(directory, &names);

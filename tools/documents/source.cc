@@ -66,8 +66,8 @@ class DocumentsSource::Capture {
   }
 
  private:
-  // All of a turn happens in the directory that was there when it began, even if another one is
-  // mounted over it meanwhile.
+  // A turn opens the directory once. It keeps working there, even if another file system is mounted
+  // over it meanwhile.
   Status Turn() {
     if (!recorder_.loaded()) {
       RETURN_IF_ERROR(recorder_.Load());
@@ -338,8 +338,8 @@ class DocumentsSource::Capture {
     return DeleteOrHold(tree, paths);
   }
 
-  // The files that are missing for long enough. Removes files from vanished_ that came back, or
-  // that a symbolic link has replaced: those may have moved to another disk.
+  // Returns the files that have been missing for long enough. Removes files from vanished_ that
+  // came back, or that a symbolic link has replaced: those may have moved to another disk.
   std::vector<std::string> SurelyVanished(const Tree& tree) {
     const int64_t since_ns = MonoNs() - options_.settle_ms * kMsNs;
     std::vector<std::string> paths;
@@ -366,7 +366,7 @@ class DocumentsSource::Capture {
       const bool many = too_many_.empty() && lost >= options_.mass_delete.min;
       if (many) lost -= CountMoved(known_, paths);
       why = too_many_.empty() ? WhyTooMany(paths.size(), lost) : too_many_;
-      // Decide finally only when no file is left that may be a vanished file under a new name.
+      // Keep this decision only if no candidate is left: one of them may be a renamed file.
       if (candidates_.empty()) too_many_ = why;
     }
     if (!why.empty()) {
@@ -389,7 +389,7 @@ class DocumentsSource::Capture {
     return {};
   }
 
-  // Why this may be the wrong directory; empty: it is the right one.
+  // Says why this may be the wrong directory. Empty: it is the right one.
   std::string WhyOtherTree(const Tree& tree) const {
     if (other_root_) {
       return options_.dir +
@@ -407,7 +407,7 @@ class DocumentsSource::Capture {
     return {};
   }
 
-  // Why these deletions need an operator's confirmation; empty: they do not. `lost` counts the
+  // Says why these deletions need a confirmation. Empty: they need none. `lost` counts the
   // files that are gone by now, without those that were only moved.
   std::string WhyTooMany(size_t deletions, uint64_t lost) const {
     if (known_.size() > 1 && deletions >= known_.size()) {
@@ -440,12 +440,12 @@ class DocumentsSource::Capture {
     facts_.held_deletions = held;
   }
 
-  // Tells a trouble once when it begins or changes, and tells `over` when it ends.
+  // Logs a trouble once, when it begins or changes. Logs the text `over` when it ends.
   void NoteChange(std::string* last, const std::string& now, const char* over) const {
     if (std::exchange(*last, now) != now) source_->on_note(now.empty(), now.empty() ? over : now);
   }
 
-  // Publishes how the last piece of work has ended.
+  // Publishes the result of the last step, and logs it if it is new.
   void Report(const Status& trouble, const char* state = "watching") {
     NoteChange(&facts_.trouble, trouble.ok() ? canary_trouble_ : trouble.ToString(),
                "the capture works again");
@@ -476,10 +476,10 @@ class DocumentsSource::Capture {
   Candidates candidates_{options_.settle_ms * kMsNs};
   Auditor auditor_{options_, source_->on_note, &recorder_, &candidates_, &facts_};
   Hints hints_;
-  std::map<std::string, int64_t> vanished_;  // path -> when it was noticed, steady ns
+  std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
   std::set<std::string> unreadable_;
-  std::optional<Tree::Id> root_;       // the directory whose deletions are believed
-  std::optional<Tree::Id> last_root_;  // that of the last turn; unset: check everything again
+  std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
+  std::optional<Tree::Id> last_root_;  // the last turn's directory; unset: scan again
   bool other_root_ = false;            // the path leads to a directory other than root_
   bool may_be_old_ = false;            // this tree may be an old copy
   std::set<std::string> unmounted_;    // directories where a file system was mounted before
@@ -487,7 +487,7 @@ class DocumentsSource::Capture {
   std::string too_many_;               // why deletions need an operator; empty: they do not
   std::optional<FileFacts> spent_;     // the confirmation file that was already used
   bool confirmed_ = false;             // an operator has created a new confirmation file
-  int64_t reconcile_at_ns_ = 0;        // steady
+  int64_t reconcile_at_ns_ = 0;        // both times are by the steady clock
   int64_t canary_at_ns_ = 0;
   std::string canary_trouble_;
 };

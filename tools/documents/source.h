@@ -28,7 +28,7 @@
 
 namespace kembar::documents {
 
-// [documents] of the agent's configuration.
+// The section [documents] of the agent's configuration.
 struct SourceOptions {
   std::string name;  // SOURCE is "documents/NAME"
   std::string dir;
@@ -52,15 +52,15 @@ struct SourceStatus {
   bool needs_operator = false;     // the trouble stays until an operator acts
   std::string held;                // why deletions are held back; empty: they are not
   uint64_t held_deletions = 0;
-  uint64_t files = 0;     // in the log
+  uint64_t files = 0;     // files that the log holds
   uint64_t pending = 0;   // changed files that are not recorded yet
   uint64_t recorded = 0;  // versions that this process recorded
   uint64_t deleted = 0;
   UploadTotals upload;
-  uint64_t symlinks = 0;  // skipped in the last reconciliation
-  uint64_t special = 0;
+  uint64_t symlinks = 0;            // links that the last reconciliation skipped
+  uint64_t special = 0;             // pipes, sockets and devices that it skipped
   uint64_t unreadable = 0;          // files and directories that could not be read
-  uint64_t unreadable_records = 0;  // records of all sources in the log
+  uint64_t unreadable_records = 0;  // records of any source that cannot be decoded
   uint64_t watches = 0;
   uint64_t unwatched = 0;  // directories without inotify events
   uint64_t reconciliations = 0;

@@ -23,7 +23,7 @@ namespace {
 constexpr int kDepthMax = 200;  // each level needs an open descriptor
 constexpr size_t kShortBytes = 1'000;
 
-// The error that errno names: kNotFound or kIo.
+// Turns errno into a Status with the code kNotFound or kIo.
 Status Failed(const std::string& what) {
   const int error = errno;
   const bool gone = error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
@@ -56,7 +56,7 @@ Result<FileFacts> StatFile(int at, const std::string& name, const std::string& p
   return FactsOf(facts);
 }
 
-// Also detects a bind mount of a directory from the same disk.
+// Whether a file system is mounted there. This includes a bind mount from the same disk.
 bool IsMounted(int directory, const std::string& name) {
   struct statx facts;
   return statx(directory, name.c_str(), AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, 0, &facts) == 0 &&

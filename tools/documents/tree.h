@@ -24,7 +24,7 @@
 
 namespace kembar::documents {
 
-// The last part of a path, and everything before it.
+// Return the last part of a path, and everything before it.
 std::string FileName(const std::string& path);
 std::string ParentOf(const std::string& path);
 // Whether `path` is `directory` or lies somewhere inside it.
@@ -35,7 +35,7 @@ bool IsOwnFile(const std::string& path);
 // Shortens a path that is too long for a record (IsPlainPath), so that it can be reported.
 std::string ShortPath(const std::string& path);
 
-// The error that errno names: kFull or kIo.
+// Turns errno into a Status with the code kFull or kIo.
 Status SystemError(const std::string& doing);
 // Adds the entries of an open directory to `names`. False: not all of them could be read.
 bool ListNames(int directory, std::vector<std::string>* names);
@@ -80,7 +80,7 @@ class Tree {
   TreeScan Scan(const std::string& path, const Visitor& visitor) const;
   // kNotFound: the path does not exist. kInvalid: it is not a regular file.
   Result<FileFacts> Stat(const std::string& path) const;
-  // The first symbolic link on the way to `path`, or `path` itself if it is one; empty: none.
+  // Returns the first part of `path` that is a symbolic link, also the last one. Empty: none is.
   std::string LinkOnTheWayTo(const std::string& path) const;
   // Opens a file for reading, and sets `facts` (may be null). Errors: as Stat.
   Result<Fd> OpenFile(const std::string& path, FileFacts* facts = nullptr) const;
@@ -103,10 +103,10 @@ class ContentReader {
  public:
   ContentReader(const Tree& tree, const std::string& path) : fd_(tree.OpenFile(path, &facts_)) {}
 
-  // The next chunk; empty at the end. Errors: as Tree::OpenFile. kInvalid: the file is larger than
-  // a document may be. kUnavailable: the file has changed; try again later.
+  // Reads the next chunk; it is empty at the end. Errors: as Tree::OpenFile. kInvalid: the file is
+  // too large for a document. kUnavailable: the file has changed; try again later.
   Result<std::string> Next();
-  // At the end: the SHA-256 of all bytes.
+  // Returns the SHA-256 of all bytes. Call it after the last chunk.
   Digest Finish() { return whole_.Finish(); }
   const FileFacts& facts() const { return facts_; }
 

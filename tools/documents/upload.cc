@@ -12,7 +12,7 @@ constexpr size_t kWindowBytes = size_t{16} << 20;
 // Chunks are limited separately from bytes, because small files have small chunks.
 constexpr size_t kWindowChunks = 4'096;
 static_assert(kWindowChunks <= kDigestsMax, "one call asks for a whole window");
-// For one attempt; short, so that a stop or a dead primary is noticed.
+// One attempt is short, so that a stop or a dead primary is noticed soon.
 constexpr client::Millis kAttempt(5'000);
 
 Status Stopped() { return {Code::kCancelled, "stopping"}; }

@@ -23,13 +23,13 @@
 namespace kembar::documents {
 
 struct UploadOptions {
-  client::Millis timeout = client::Millis(30'000);  // of one window, or of Ensure, with retries
+  client::Millis timeout = client::Millis(30'000);  // for one call, with its retries
   uint64_t bytes_per_s = 0;                         // 0: no limit
 };
 
 struct UploadTotals {
-  uint64_t chunks = 0;  // passed to Add
-  uint64_t sent = 0;    // sent, because the primary lacked them
+  uint64_t chunks = 0;  // chunks that were passed to Add
+  uint64_t sent = 0;    // chunks that were sent, because the primary lacked them
   uint64_t bytes_sent = 0;
 };
 
@@ -62,7 +62,7 @@ class Uploader {
   size_t window_bytes_ = 0;
   std::set<std::string> given_;  // the digests since the last Ensure
   UploadTotals totals_;
-  std::chrono::steady_clock::time_point free_at_;  // the rate limit allows no bytes before
+  std::chrono::steady_clock::time_point free_at_;  // the rate limit allows the next call then
 };
 
 }  // namespace kembar::documents

@@ -30,7 +30,7 @@ struct Hints {
 
 class Watcher {
  public:
-  // Begins again without any watch. Call it before the whole tree is scanned, also the first time.
+  // Removes all watches. Call it before the whole tree is scanned, also the first time.
   // kIo: inotify is not available.
   Status Reset();
   // Watches the open directory `fd`, whose path is `path`. Failures are counted by unwatched().

@@ -8,7 +8,7 @@
 namespace kembar::restore {
 namespace {
 
-// The newest SQL that the capture itself has appended. What other sources say does not count.
+// Returns the newest SQL that the capture itself has appended. Skips versions of other sources.
 Result<std::string> ReadSql(LogReader* log, const char* item, const Boundary& boundary) {
   ItemQuery query{
       .package = kNoPackage, .item_prefix = item, .in_log_order = true, .deleted = true};

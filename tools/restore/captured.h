@@ -21,7 +21,7 @@ Result<std::vector<Version>> ReadItems(LogReader* log, const char* prefix, const
 
 struct Boundary {
   std::string source;  // "postgres/NAME"
-  uint64_t index = 0;  // of the marker's record
+  uint64_t index = 0;  // the index of the marker's record
   capture::Marker marker;
   int64_t time_us = 0;  // the server's commit time, or, when it is not known, the log's
 };
@@ -30,7 +30,7 @@ struct Boundary {
 // captured last. kNotFound: the log held no captured database at that moment.
 Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::string& source);
 
-// The newest boundary whose LSN is at or before `lsn`. kNotFound: none.
+// Finds the newest boundary whose LSN is at or before `lsn`. kNotFound: there is none.
 Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, capture::Lsn lsn);
 
 // Decodes a boundary from its record. kCorrupt: the error names the record.
@@ -45,14 +45,14 @@ struct Captured {
   std::map<TableName, capture::SequenceState> sequences;
   std::string pre_data, post_data;
   std::string mapping;             // TOML; empty: none
-  std::set<TableName> incomplete;  // the log may lack rows of these: they were pending
+  std::set<TableName> incomplete;  // tables that the agent had not read completely
 
   std::set<std::string> Schemas() const;
 };
 
-// kCorrupt: the error names the record. The SQL may be missing; only a restore needs it.
+// Reads the state at a boundary. It is no error if the SQL is missing. kCorrupt names the record.
 Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary);
-// As of the boundary that FindBoundary gives.
+// Reads the state at the boundary that FindBoundary returns.
 Result<Captured> ReadCaptured(LogReader* log, const v1::AsOf& as_of, const std::string& source);
 
 }  // namespace kembar::restore

@@ -27,7 +27,7 @@ constexpr uint64_t kRowsAtOnce = 300'000;
 constexpr size_t kRowsListed = 10'000;
 constexpr size_t kRowsListedInAll = 200'000;
 
-// What is known of a package before titles are looked up.
+// The findings of one package, while they are collected.
 struct PackageState {
   uint64_t logged = 0;
   uint64_t missing = 0;
@@ -38,7 +38,7 @@ struct PackageState {
 // One table on both sides.
 struct ComparedTable {
   const capture::TableShape* shape = nullptr;  // as the log has it
-  std::vector<std::string> columns;            // that both sides have
+  std::vector<std::string> columns;            // the columns that both sides have
   bool read = false;  // the table exists with its key and holds rows itself
   TableFinding finding;
 };
@@ -264,7 +264,7 @@ class Comparer {
 
   // ---- The verdicts ----
 
-  // Titles and values as the log knows them.
+  // Adds the titles and values of the packages, as the log has them.
   Status AddTitles() {
     ASSIGN_OR_RETURN(const auto known, log_->Packages(AtIndex(captured_.boundary.index)));
     for (const v1::Package& package : known) {
@@ -347,7 +347,8 @@ Status Nudge(const std::string& dsn) {
       "INSERT INTO kembar.canary (source, at) VALUES ('audit', clock_timestamp())"
       " ON CONFLICT (source) DO UPDATE SET at = excluded.at";
   if (canary) return connection->Execute(kWrite).Prepend("write the canary");
-  // Some versions of pgoutput ignore this. Then the source's own writes must advance the log.
+  // Some versions of pgoutput ignore this message. Then the source's own writes must advance the
+  // log.
   return connection->Execute("SELECT pg_logical_emit_message(true, 'kembar', 'audit')");
 }
 
@@ -490,8 +491,8 @@ Result<Audit> AuditSource(LogReader* log, const std::string& dsn, const std::str
     if (tries > 0) RETURN_IF_ERROR(connection->Execute("ROLLBACK"));
     ASSIGN_OR_RETURN(const capture::Lsn lsn, TakeSnapshot(connection.get(), dsn, deadline));
     RETURN_IF_ERROR(Nudge(dsn));
-    // Wait before we lock anything. To get there, the agent may need table locks, which would queue
-    // behind a TRUNCATE that waits for us.
+    // Wait before we lock any table. To reach the LSN, the agent may need table locks. They would
+    // queue behind a TRUNCATE that waits for our locks.
     RETURN_IF_ERROR(WaitForLog(log, newest.source, lsn, deadline));
     ASSIGN_OR_RETURN(const bool whole, LockWhole(connection.get()));
     if (!whole) continue;

@@ -28,7 +28,7 @@ class RowSums {
   // `item` is the row's name. In a table without a key, equal rows have equal names.
   void Add(std::string_view item, const Digest& sha256);
   bool Differs(const RowSums& other, std::string_view item) const;
-  // How many rows of this side are in parts that differ; nullopt: no part does.
+  // Counts the rows of this side whose sums differ. nullopt: all sums are equal.
   std::optional<uint64_t> Suspects(const RowSums& other) const;
 
  private:
@@ -42,7 +42,7 @@ class RowSums {
   std::vector<Part> parts_ = std::vector<Part>(kParts);
 };
 
-// Columns whose values differ, in the order of `a`. A column that only one row has differs, too.
+// Lists the columns that differ, in the order of `a`, also those that only one of the rows has.
 // Columns with a floating-point type in `types` are compared as numbers, because PostgreSQL writes
 // those with fewer digits since version 12.
 std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b,
@@ -51,7 +51,7 @@ std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::
 // Finds the package of a row that the log does not have, by the mapping and the row's parents.
 class ExtraPlacer {
  public:
-  // Gives the row of a table with this value as its key; nullopt: there is none.
+  // Returns the row of a table that has this key. nullopt: there is none.
   using FindRow = std::function<Result<std::optional<capture::Row>>(const capture::TableShape&,
                                                                     const std::string& key)>;
   ExtraPlacer(const capture::Mapping* mapping, const Captured* captured, FindRow find_row)
@@ -73,24 +73,24 @@ struct RowFinding {
   RowState state = RowState::kDiffers;
   TableName table;
   std::string key;                   // as in the item's name
-  std::vector<std::string> columns;  // kDiffers: which
+  std::vector<std::string> columns;  // the columns that differ, for kDiffers
 };
 
 struct PackageFinding {
   std::string package;
   std::string title, value;
   std::string category;          // set for missing packages if the mapping has a category column
-  std::vector<RowFinding> rows;  // the first ones
+  std::vector<RowFinding> rows;  // only the first of rows_total
   uint64_t rows_total = 0;
 };
 
 struct TableFinding {
   TableName name;
-  uint64_t rows = 0;  // in the database
+  uint64_t rows = 0;  // rows that the database has
   uint64_t identical = 0, differing = 0, missing = 0, extra = 0;
-  bool absent = false;                       // no such table, or none with its key
-  std::vector<std::string> columns_missing;  // the log has them
-  std::vector<std::string> columns_extra;    // the log does not know them
+  bool absent = false;                       // the database lacks the table or a key column
+  std::vector<std::string> columns_missing;  // only the log has these columns
+  std::vector<std::string> columns_extra;    // only the database has these columns
   bool Equal() const {
     return differing == 0 && missing == 0 && extra == 0 && !absent && columns_missing.empty() &&
            columns_extra.empty();
@@ -99,9 +99,9 @@ struct TableFinding {
 
 struct CompareReport {
   Boundary boundary;
-  uint64_t identical = 0;                 // packages, "-" not counted
+  uint64_t identical = 0;                 // the number of equal packages, without "-"
   std::vector<PackageFinding> differing;  // some rows differ or are missing
-  std::vector<PackageFinding> missing;    // no row is left
+  std::vector<PackageFinding> missing;    // the database has none of their rows
   std::vector<PackageFinding> extra;      // rows that the log does not know, by package
   std::vector<TableFinding> tables;
   std::vector<TableName> tables_not_in_log;  // in the same schemas; not counted as a difference
@@ -115,7 +115,7 @@ struct CompareOptions {
   std::string source;
   std::vector<std::string> packages;
 };
-// Connects, and compares one snapshot.
+// Compares one snapshot of the database with the log. If `packages` is empty, all are reported.
 Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
                               const OnProgress& progress);
 

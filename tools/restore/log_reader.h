@@ -27,12 +27,12 @@ struct Version {
   uint64_t index = 0;
   int64_t time_us = 0;
   bool deleted = false;
-  Digest sha256{};          // of the payload; not set by Watch, or with in_log_order
-  std::string payload;      // when asked for
+  Digest sha256{};          // the payload's hash; unset by Watch and in_log_order
+  std::string payload;      // empty, unless it was asked for
   std::string source = {};  // who appended it; set only by Watch, or with in_log_order
   uint64_t epoch = 0;       // set only by Watch
 
-  // Names it in messages.
+  // Names this version in messages.
   std::string Which() const { return "record " + std::to_string(index) + ", " + item; }
 };
 
@@ -40,10 +40,10 @@ struct Version {
 using OnProgress = std::function<void(uint64_t done, uint64_t total)>;
 
 struct ItemQuery {
-  std::string package;        // exactly this; empty: all
+  std::string package;        // only this package; empty: all
   std::string item_prefix;    // empty: all
   v1::AsOf as_of;             // unset: now
-  uint32_t versions_max = 1;  // of each item, the newest first
+  uint32_t versions_max = 1;  // how many versions of each item, the newest first
   bool with_payload = false;
   bool in_log_order = false;  // fastest for many items; roughly in log order, always with payloads
   bool deleted = false;       // also list deleted items

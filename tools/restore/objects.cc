@@ -188,8 +188,8 @@ Result<std::optional<Refused>> Try(postgres::Connection* connection,
   std::optional<Refused> refused;
   if (const Status done = work(); !done.ok()) {
     refused = Refused{.reason = done.message(), .sqlstate = connection->sqlstate()};
-    // The statement did not cause these errors: a lost connection, a conflict with another
-    // transaction, resources, an operator, the server's disk.
+    // These errors are not the statement's fault: the connection was lost, another transaction
+    // conflicts, resources are exhausted, an operator intervened, or the server's disk failed.
     const bool ends_all = Contains({"", "08", "40", "53", "57"}, refused->sqlstate.substr(0, 2));
     if (ends_all || refused->sqlstate == "58030") return done;
   }

@@ -11,7 +11,7 @@
 //
 // All functions run inside the caller's transaction.
 //
-// Thread-safety: as the connection.
+// Thread-safety: call these functions only on the thread that owns the connection.
 #pragma once
 
 #include <functional>
@@ -24,10 +24,11 @@
 
 namespace kembar::restore {
 
-// OK: this SQL is allowed in a schema. Otherwise the error says why it must not run.
+// Checks that this SQL is allowed in a schema. The error says why it must not run.
 Status CheckSchemaSql(const std::string& sql);
 
-// kDenied: the connection's role is a superuser, or can reach the server's programs or files.
+// If connections use certificates, refuses (kDenied) a role that is a superuser, or that can reach
+// the server's programs or files.
 Status CheckRole(postgres::Connection* connection);
 
 struct SchemaObject {

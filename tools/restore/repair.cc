@@ -43,7 +43,7 @@ struct PlannedRow {
   capture::Row row;
   Digest sha256{};
   RowKey key;                        // empty: the table has no key
-  std::vector<std::string> columns;  // that differ in the database; empty: the row is not there
+  std::vector<std::string> columns;  // those that differ; empty: the database lacks the row
   bool deleted = false;
 };
 using Plan = std::vector<PlannedRow>;
@@ -238,7 +238,7 @@ class Repairer {
     return {};
   }
 
-  // Adds the parents of the planned rows `from` to before `to`.
+  // Adds the parents of the planned rows with the numbers [from, to).
   Status AddParentsBy(const ForeignKey& key, size_t from, size_t to) {
     const auto is_parent = [&key](const capture::TableShape& table) {
       return table.name == key.parent || table.root == key.parent;
@@ -249,7 +249,7 @@ class Repairer {
       const Result<RowKey> values = KeyOf(row.row, key.child_columns);
       if (values.ok()) wanted.insert(*values);  // a column that is NULL refers to nothing
     }
-    // True: the row was wanted until now.
+    // Removes a row from `wanted`. Returns whether it was there.
     const auto take = [&](const capture::Row& parent) {
       const Result<RowKey> values = KeyOf(parent, key.parent_columns);
       return values.ok() && wanted.erase(*values) > 0;
@@ -411,7 +411,7 @@ class Repairer {
   LogReader* const log_;
   const Captured& captured_;
   const bool overwrite_;
-  std::map<TableName, postgres::TableInfo> tables_;  // of the database
+  std::map<TableName, postgres::TableInfo> tables_;  // the tables of the database
   Plan plan_;
   RepairReport report_;
 };

@@ -21,7 +21,7 @@ struct RepairOptions {
   v1::AsOf as_of;
   std::string source;  // empty: the newest
   std::vector<std::string> packages;
-  std::set<TableName> tables;  // instead of packages; they must fit into memory
+  std::set<TableName> tables;  // used instead of packages; their rows must fit into memory
   bool overwrite = false;
 };
 
@@ -29,7 +29,7 @@ struct RowNote {
   std::string package;
   TableName table;
   std::string key;                   // as in the item's name
-  std::vector<std::string> columns;  // that differ
+  std::vector<std::string> columns;  // the columns that differ
 };
 struct TableRepair {
   uint64_t inserted = 0;
@@ -53,7 +53,7 @@ Result<RepairReport> Repair(LogReader* log, const RepairOptions& options);
 struct RowHistory {
   uint64_t newest = 0;       // the index of its newest version
   Version put;               // the newest version that is not a deletion; index 0: there is none
-  std::set<Digest> digests;  // of all its payloads
+  std::set<Digest> digests;  // the hashes of all its payloads
 
   bool deleted() const { return put.index < newest; }
 };

@@ -19,7 +19,7 @@ struct RestoreOptions {
   std::string dsn;
   v1::AsOf as_of;
   std::string source;         // empty: the newest
-  bool roles = false;         // with owners and privileges
+  bool roles = false;         // also creates roles, and sets owners and privileges
   bool trust_schema = false;  // allows a role that CheckRole refuses
   OnRefused on_refused;
   // A sink will continue to write. So owners, privileges, FORCE ROW LEVEL SECURITY and the margin
@@ -35,7 +35,7 @@ struct Restored {
   std::set<TableName> incomplete;  // see Captured
 };
 
-// Connects, checks, fills, commits. After any failure the database is as it was.
+// Restores into an empty database. After any failure, the database is unchanged.
 Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
                                  const OnProgress& progress);
 

@@ -94,7 +94,7 @@ Status RowWriter::Write(const TableName& name, const std::string& copy, std::str
   if (counts_.tables.contains(name)) {
     ASSIGN_OR_RETURN(refused, Try(connection_, [&] { return connection_->CopyIn(copy, rows); }));
     if (!refused) return {};
-    // A line end inside of a value is escaped, so each one ends a row.
+    // A newline inside a value is escaped, so every newline here ends a row.
     const size_t middle = rows.find('\n', rows.size() / 2 - 1) + 1;
     const size_t half = middle > 0 && middle < rows.size() ? middle : rows.find('\n') + 1;
     if (half < rows.size()) {

@@ -42,14 +42,14 @@ class RowWriter {
   Status Add(const TableName& table, std::string_view payload);
   Status Flush();
 
-  // Complete after Flush.
+  // The counts are complete only after Flush.
   const RowCounts& counts() const { return counts_; }
 
  private:
   struct Table {
-    std::vector<std::string> known;    // the columns that it has
+    std::vector<std::string> known;    // the columns that the table has
     std::vector<std::string> columns;  // the columns of the collected rows
-    std::vector<std::string> keys;     // the same as JSON, see AppendCopyLine
+    std::vector<std::string> keys;     // these columns as JSON keys, for AppendCopyLine
     std::string data;                  // the collected rows
     uint64_t rows = 0;                 // their number
   };
@@ -63,7 +63,7 @@ class RowWriter {
   const OnRefused on_refused_;
   std::map<TableName, Table> tables_;
   RowCounts counts_;
-  size_t buffered_ = 0;          // bytes
+  size_t buffered_ = 0;          // the bytes of all collected rows
   std::future<Status> writing_;  // the running COPY; only it uses connection_ and counts_.tables
 };
 

@@ -82,7 +82,7 @@ Result<uint64_t> RaiseSequences(postgres::Connection* connection, const Sequence
 
 Result<uint64_t> SetSequences(postgres::Connection* connection, const SequenceStates& states,
                               int margin) {
-  std::set<TableName> raised;  // from their columns
+  std::set<TableName> raised;  // sequences that are raised from their columns
   if (margin != 0) {
     ASSIGN_OR_RETURN(const auto fed, connection->Query(kFed, {std::to_string(kFreeMargin)}));
     for (const auto& row : fed) raised.insert({Text(row[0]), Text(row[1])});

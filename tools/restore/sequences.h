@@ -8,7 +8,7 @@
 //
 // These functions also set the search path (FindNames in objects.h), because defaults need it.
 //
-// Thread-safety: as the connection.
+// Thread-safety: call these functions only on the thread that owns the connection.
 #pragma once
 
 #include <map>
@@ -22,8 +22,8 @@ namespace kembar::restore {
 
 using SequenceStates = std::map<TableName, capture::SequenceState>;
 
-// More numbers than an application uses between two captures of its sequences. After a restore,
-// each sequence that cannot be raised from a column skips this many numbers.
+// After a restore, each sequence that cannot be raised from a column skips this many numbers. That
+// is more than an application uses between two captures of its sequences.
 inline constexpr int kFreeMargin = 1000;
 
 struct LowSequence {

@@ -19,8 +19,8 @@ namespace {
 constexpr client::Millis kSchemaWait{120'000};
 constexpr size_t kGatheredBytesMax = size_t{64} << 20;
 
-// Objects of `a` that `b` does not have in the same form. Roles and privileges do not count: they
-// are created when the standby is promoted.
+// Returns the objects of `a` that `b` lacks, or has in another form. Skips roles and privileges:
+// they are created when the standby is promoted.
 std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
   std::vector<SchemaObject> rest = SplitSchema(a).objects;
   for (const SchemaObject& other : SplitSchema(b).objects) std::erase(rest, other);
@@ -83,7 +83,7 @@ class Applier {
     }
   }
 
-  // To be called before the transaction is committed.
+  // Writes the collected changes. Call it before the transaction is committed.
   Status Flush() {
     for (const auto& [table, rows] : rows_) {
       std::vector<RowKey> keys;
@@ -108,11 +108,11 @@ class Applier {
   }
 
  private:
-  // What has happened to a row. In a table without key, it stands for all equal rows.
+  // The collected change of one row. In a table without a key, it covers all equal rows.
   struct RowChange {
     RowKey key;  // the row with this key is deleted first
     std::string payload;
-    int64_t copies = 0;  // to be written; negative: to be deleted
+    int64_t copies = 0;  // how many copies to write; negative: how many to delete
   };
 
   Status AddRows() {
@@ -124,7 +124,7 @@ class Applier {
     return {};
   }
 
-  // True: the table is new, or has another form now.
+  // Returns true if the table is new, or if its columns or its key have changed.
   bool ChangeTable(const TableName& name, const std::string& payload) {
     const Result<capture::TableShape> shape = capture::DecodeTable(payload);
     if (!shape.ok()) return true;
@@ -200,7 +200,7 @@ class Applier {
   postgres::Connection* const connection_;
   LogReader* const log_;
   Captured captured_;
-  std::map<TableName, capture::TableShape> made_;  // as the database has them
+  std::map<TableName, capture::TableShape> made_;  // the tables that the database has
   std::string refused_;                            // SQLSTATE of the rows that the server refused
   RowWriter writer_;
   std::map<TableName, std::map<std::string, RowChange>> rows_;  // by key, or else by digest
@@ -232,7 +232,7 @@ class Sink::Session {
  private:
   // The schema changed, or rows do not fit it. Nothing is applied until the next filling.
   struct Change {
-    uint64_t index = 0;  // of the record that revealed it
+    uint64_t index = 0;  // the record that revealed the change
     bool sql_to_come = false;
     std::string why;
   };
@@ -371,8 +371,7 @@ class Sink::Session {
     return begun.code() == Code::kPrecondition ? Incurable(begun) : begun;
   }
 
-  // Applies records up to the newest known boundary. If there is none to reach, watches the log for
-  // a second.
+  // Applies records up to the newest known boundary. If that is reached, watches for a second.
   Status Follow() {
     const auto longest =
         client::Deadline::After(facts_.newest_index >= next_ ? kWatchLongest : kWatch);
@@ -464,12 +463,12 @@ class Sink::Session {
   const std::stop_token stop_;
   std::unique_ptr<LogReader> log_;
   std::unique_ptr<postgres::Connection> connection_;
-  SinkPosition position_;  // as committed in the database
+  SinkPosition position_;  // the position that the database has committed
   std::optional<Applier> applier_;
   uint64_t next_ = 0;
-  uint64_t epoch_ = 0;         // of the last record; 0: none came since the position
+  uint64_t epoch_ = 0;         // the last record's epoch; 0: none was read since position_
   bool resume_ = false;        // read again from position_: earlier records may have changed
-  bool numbers_came_ = false;  // changes came since sequences were raised
+  bool numbers_came_ = false;  // something changed since sequences were raised
   std::optional<Change> change_;
 };
 

@@ -29,7 +29,7 @@ struct SinkStatus : client::StandbyStatus {
   uint64_t transactions = 0;    // how many transactions this process has applied
   uint64_t fillings = 0;        // how often this process has filled the database
 
-  // The database has everything that the log had this many seconds ago. Infinite: it is empty.
+  // The database has all that the log had this many seconds ago. If it is empty, this is infinite.
   double LagSeconds(int64_t now_us) const;
 };
 

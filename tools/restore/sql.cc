@@ -28,7 +28,7 @@ std::string QuoteColumns(std::span<const std::string> columns) {
 }
 
 std::string CopyTarget(const TableName& table, std::span<const std::string> columns) {
-  // A table without columns has rows nonetheless; COPY then takes no list.
+  // A table without columns can still have rows. COPY does not accept an empty list.
   return QuoteTable(table) + (columns.empty() ? "" : " (" + QuoteColumns(columns) + ")");
 }
 
@@ -40,7 +40,7 @@ Status ForKeys(const TableName& table, std::span<const std::string> columns,
     std::string sql;
     for (size_t i = 0; i < key.size(); ++i) {
       std::string value = QuoteLiteral(key[i]);
-      // A value of a composite type. PostgreSQL must be told which type it is.
+      // This may be a value of a composite type. PostgreSQL must be told which type it is.
       if (key[i].starts_with('(') && i < columns.size()) {
         value = "coalesce(" + value + ", (NULL::" + QuoteTable(table) + ")." +
                 QuoteIdent(columns[i]) + ")";

@@ -2,7 +2,7 @@
 // sql.h — database helpers that capture, restore, repair, compare and the sink share: pieces of
 // SQL, rows in the log's encoding, large objects.
 //
-// Thread-safety: as the connection.
+// Thread-safety: a function with a connection must run on the thread that owns the connection.
 #pragma once
 
 #include <algorithm>
@@ -25,23 +25,23 @@ Status RolledBack(const Status& why);
 inline bool Contains(const std::vector<std::string>& names, const std::string& name) {
   return std::find(names.begin(), names.end(), name) != names.end();
 }
-// The texts of the values, with commas between them. No text may be empty.
+// Joins the texts of the values with commas. No text may be empty.
 template <class Values, class TextOf>
 std::string CommaList(const Values& values, const TextOf& text_of) {
   std::string list;
   for (const auto& value : values) list += (list.empty() ? "" : ", ") + text_of(value);
   return list;
 }
-// "a, b and 3 more": for messages.
+// Joins names for a message, such as "a, b and 3 more".
 std::string NamesText(const std::vector<std::string>& names);
-// "a", "b".
+// Quotes the columns and joins them: "a", "b".
 std::string QuoteColumns(std::span<const std::string> columns);
-// A table and its columns, as COPY names them.
+// Names a table and its columns for COPY.
 std::string CopyTarget(const TableName& table, std::span<const std::string> columns);
 
 // The values of a row in the columns of a key.
 using RowKey = std::vector<std::string>;
-// kCorrupt when the row lacks one of the columns, or it is NULL.
+// Returns the row's values in these columns. kCorrupt: one of them is missing or NULL.
 Result<RowKey> KeyOf(const capture::Row& row, const std::vector<std::string>& columns);
 // Splits any number of keys into groups, and calls `each` with the condition that selects the rows
 // of each group: ("a", "b") IN (('1', 'x'), ('2', 'y')).
@@ -56,14 +56,14 @@ struct FoundRow {
   std::string item;  // without a key, every row gets the number 1
   std::string payload;
   Digest sha256{};
-  std::span<const capture::ValueView> values;  // of the columns that were asked for
+  std::span<const capture::ValueView> values;  // valid only during the callback
 };
-// All rows of one table, or those for which `condition` holds. `columns` include the key.
+// Reads the rows for which `condition` holds (empty: all). `columns` must include the key.
 Status ReadRows(postgres::Connection* connection, const capture::TableShape& table,
                 const std::vector<std::string>& columns, const std::string& condition,
                 const std::function<Status(FoundRow)>& each);
 
-// The columns of a row's payload.
+// Lists the columns that a row's payload has: all that are not generated.
 std::vector<std::string> PayloadColumns(const capture::TableShape& table);
 
 // Writes one part of a large object, inside the caller's transaction. If the part is deleted, the

@@ -52,14 +52,14 @@ Status DropCaptured(postgres::Connection* connection, const Captured& before,
 struct PromoteOptions {
   std::string dsn;
   std::string source;              // empty: the newest
-  client::Millis timeout{60'000};  // for the standby to catch up with the log
+  client::Millis timeout{60'000};  // how long the standby may take to catch up
   bool accept_behind = false;      // promote it even if it is still behind after that time
   bool trust_schema = false;       // allows a role that CheckRole refuses
   OnRefused on_refused;
 };
 struct Promoted {
   Boundary boundary;       // the last transaction that the database contains
-  uint64_t sequences = 0;  // that were set
+  uint64_t sequences = 0;  // how many sequences were set
 };
 // Waits until the database has everything that the log has. Then it takes the database away from
 // the sink, sets its sequences, tries again what was left out, fills its materialized views, and

@@ -22,18 +22,18 @@ enum class Procurement : uint8_t {
 
 class Thresholds {
  public:
-  // kInvalid: the error has `name`, the line and the key.
+  // Parses a TOML file. kInvalid: the message contains `name`, the line and the key.
   static Result<Thresholds> Parse(std::string_view toml, const std::string& name);
-  // deploy/config/thresholds.toml as it was when this program was built.
+  // Returns deploy/config/thresholds.toml as it was when this program was built.
   static Thresholds BuiltIn();
 
-  // `value`: exact decimal. `category`: an id or name as the database has it, in any case. `date`:
-  // "YYYY-MM-DD".
+  // Says whether a package needs a tender. `value` is an exact decimal. `category` is an id or a
+  // name from the database, in upper or lower case. `date` is "YYYY-MM-DD".
   Procurement Judge(std::string_view value, const std::string& category,
                     std::string_view date) const;
 
  private:
-  // By kind, and by the day from which they are in force.
+  // The limits, by kind and by the day from which they apply.
   std::map<std::string, std::map<std::string, std::string, std::less<>>> limits_;
   std::map<std::string, std::string> kinds_;  // category in lower case -> kind
 };
