@@ -18,6 +18,8 @@ CREATE TABLE urutan (id int PRIMARY KEY, no int UNIQUE); INSERT INTO urutan VALU
 CREATE TABLE rekanan (id int PRIMARY KEY, npwp text UNIQUE); INSERT INTO rekanan VALUES (9, 'X');
 CREATE TABLE dasar (id int PRIMARY KEY, kode text UNIQUE); INSERT INTO dasar VALUES (1, 'A');
 CREATE TABLE isi (id int PRIMARY KEY, kode text REFERENCES dasar (kode)); INSERT INTO isi VALUES (1, 'A');
+CREATE TABLE jenis (id int PRIMARY KEY); INSERT INTO jenis VALUES (1), (10);
+CREATE TABLE butir (id int PRIMARY KEY, jenis int REFERENCES jenis); INSERT INTO butir VALUES (1, 1);
 CREATE TABLE nomor (id int PRIMARY KEY, no int GENERATED ALWAYS AS IDENTITY); INSERT INTO nomor VALUES (1);
 """
 AFTER = """
@@ -63,8 +65,8 @@ class Compare(PgTest):
         say(f"{PACKAGES} packages: 14 missing, 13 altered, 13 out of date were named, no other; repaired, identical")
 
     def test_rows_that_depend_on_each_other(self):
-        """Rows have exchanged a unique value, or were entered again under another key; a parent is found by a column
-        that is not its key; an identity column has changed."""
+        """Rows have exchanged a unique value, or were entered again under another key; a parent is found by its key,
+        or by another column; an identity column has changed."""
         server = self.start_server()
         server.create_database(DATABASE)
         server.sql(DATABASE, BEFORE)
@@ -72,10 +74,10 @@ class Compare(PgTest):
         agent = self.start_agent(cluster, server, mapping="")
         self.wait_captured(agent)
         self.restore(cluster, "jambi", server, COPY)
-        server.sql(COPY, "DELETE FROM isi; DELETE FROM dasar")
+        server.sql(COPY, "DELETE FROM isi; DELETE FROM dasar; DELETE FROM butir; DELETE FROM jenis WHERE id = 1")
         server.sql(DATABASE, AFTER)
         self.wait_captured(agent)
-        for table in ("urutan", "rekanan", "isi", "nomor"):
+        for table in ("urutan", "rekanan", "isi", "butir", "nomor"):
             done = cluster.try_ctl("--yes", "restore", "postgres", "--dsn", server.dsn(COPY), "--table",
                                    f"public.{table}", "--overwrite")
             self.assertEqual(done.code, 0, f"{table}: {done}")
