@@ -40,8 +40,7 @@ configure_file(restore/thresholds_data.cc.in restore/thresholds_data.cc @ONLY)
 file(GLOB RESTORE_SOURCES CONFIGURE_DEPENDS restore/*.cc)
 add_library(kembar_restore STATIC ${RESTORE_SOURCES}
   ${CMAKE_CURRENT_BINARY_DIR}/restore/thresholds_data.cc)
-target_link_libraries(kembar_restore PUBLIC kembar_client kembar_postgres
-  PRIVATE nlohmann_json::nlohmann_json)
+target_link_libraries(kembar_restore PUBLIC kembar_client kembar_postgres)
 target_precompile_headers(kembar_restore REUSE_FROM kembar_grpc_pch)
 
 file(GLOB AGENT_SOURCES CONFIGURE_DEPENDS agent/*.cc agent/postgres/*.cc)

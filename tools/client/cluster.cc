@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <deque>
 #include <future>
-#include <set>
 
 #include "proto/wire/credentials.h"
 #include "proto/wire/rpc_status.h"

@@ -16,9 +16,17 @@ std::string Ago(int64_t ms) {
 }
 
 // Calls the primary. After a timeout, the error says what the primary waits for.
-Status CallAndExplain(PrimaryFollower* follower, const PrimaryFollower::CallFn& call,
-                      Millis timeout) {
+template <class Request, class Response>
+Result<Response> CallAndExplain(PrimaryFollower* follower,
+                                grpc::Status (v1::Log::Stub::*method)(grpc::ClientContext*,
+                                                                      const Request&, Response*),
+                                const Request& request, Millis timeout) {
+  Response response;
+  const auto call = [&](NodeStubs& node, grpc::ClientContext* context) {
+    return (*node.log.*method)(context, request, &response);
+  };
   const Status status = follower->Call(call, Deadline::After(timeout));
+  if (status.ok()) return response;
   return status.code() == Code::kTimeout ? follower->WhyNotAcknowledged(timeout) : status;
 }
 
@@ -121,12 +129,7 @@ v1::Draft MakeDraft(const v1::Record& record) {
 
 Result<v1::AppendResponse> AppendOnce(PrimaryFollower* follower, const v1::AppendRequest& request,
                                       Millis timeout) {
-  v1::AppendResponse response;
-  const auto call = [&](NodeStubs& stubs, grpc::ClientContext* context) {
-    return stubs.log->Append(context, request, &response);
-  };
-  RETURN_IF_ERROR(CallAndExplain(follower, call, timeout));
-  return response;
+  return CallAndExplain(follower, &v1::Log::Stub::Append, request, timeout);
 }
 
 Result<v1::SourcePositionResponse> ReadSourcePosition(PrimaryFollower* follower,
@@ -134,12 +137,7 @@ Result<v1::SourcePositionResponse> ReadSourcePosition(PrimaryFollower* follower,
                                                       const Deadline& deadline) {
   auto request = RequestFor<v1::SourcePositionRequest>(follower->log());
   request.set_source(source);
-  v1::SourcePositionResponse response;
-  const auto call = [&](NodeStubs& stubs, grpc::ClientContext* context) {
-    return stubs.log->SourcePosition(context, request, &response);
-  };
-  RETURN_IF_ERROR(CallAndExplain(follower, call, deadline.remaining()));
-  return response;
+  return CallAndExplain(follower, &v1::Log::Stub::SourcePosition, request, deadline.remaining());
 }
 
 Result<v1::AppendResponse> AppendNext(PrimaryFollower* follower, const std::string& source,

@@ -38,12 +38,8 @@ Status CheckKnown(client::NodeStubs* node, const std::string& log, const v1::AsO
 }
 
 bool IsBefore(const v1::AsOf& as_of, const v1::ItemVersion& version) {
-  switch (as_of.at_case()) {
-    case v1::AsOf::kIndex: return version.index() <= as_of.index();
-    case v1::AsOf::kTimeUs: return version.time_us() <= as_of.time_us();
-    case v1::AsOf::AT_NOT_SET: break;
-  }
-  return true;
+  if (as_of.has_index()) return version.index() <= as_of.index();
+  return !as_of.has_time_us() || version.time_us() <= as_of.time_us();
 }
 
 // A document that a row refers to, and the best of its versions that was found so far.
