@@ -344,8 +344,8 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
        OfSink([](auto* s) { s->applied_time_us = s->in_sync_us = Ago(9'000); })},
       {Condition::kStandbyBehind,
        OfSink([](auto* s) { s->applied_time_us = s->in_sync_us = Ago(70); })},
-      {Condition::kStandbyFilling, OfSink([](auto* s) { *s = {.state = "filling"}; })},
-      {Condition::kStandbyEmpty, OfSink([](auto* s) { *s = {.state = "following"}; })},
+      {Condition::kStandbyFilling, OfSink([](auto* s) { *s = {{.state = "filling"}}; })},
+      {Condition::kStandbyEmpty, OfSink([](auto* s) { *s = {{.state = "following"}}; })},
       {Condition::kStandbyHeld, OfDocumentsSink([](auto* s) { s->held = 120; })},
       {Condition::kStandbyIncomplete, OfDocumentsSink([](auto* s) {
          s->refused = 1;
