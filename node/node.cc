@@ -141,26 +141,18 @@ Status Parts::OpenPorts() {
 }
 
 Status Parts::OpenStore() {
-  RocksOptions options;
-  options.dir = config.data;
-  options.node_name = config.name;
-  options.now_us = WallUs();
-  options.block_cache_bytes = config.cache_bytes;
-  options.write_buffer_bytes = config.write_buffer_bytes;
-  options.warn = [](std::string_view line) { spdlog::warn("store text=\"{}\"", line); };
-  options.index_progress = [](const std::string& log, uint64_t done, uint64_t all) {
-    spdlog::info("index_rebuild log={} records={} of={}", log, done, all);
-  };
-  ASSIGN_OR_RETURN(store, RocksStore::Open(options));
+  ASSIGN_OR_RETURN(store, RocksStore::Open({.dir = config.data,
+                                            .node_name = config.name,
+                                            .now_us = WallUs(),
+                                            .block_cache_bytes = config.cache_bytes,
+                                            .write_buffer_bytes = config.write_buffer_bytes}));
   std::error_code error;
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);
   if (error) return {Code::kIo, "protect " + config.data + ": " + error.message()};
   spdlog::info("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
 
   // The chunks are inside the data directory, so that a copy of that directory is complete.
-  BlobStoreOptions of_blobs{.dir = config.data + "/blobs"};
-  of_blobs.warn = [](std::string_view line) { spdlog::warn("blobs text=\"{}\"", line); };
-  ASSIGN_OR_RETURN(blobs, BlobStore::Open(of_blobs));
+  ASSIGN_OR_RETURN(blobs, BlobStore::Open({.dir = config.data + "/blobs"}));
   disk = std::make_unique<DiskWatch>(config.data);
   delays = std::make_unique<DelayHistory>(config.data);
   const BlobStats stats = blobs->Stats();

@@ -2,6 +2,7 @@
 #include "node/content/blob_store.h"
 
 #include <rocksdb/metadata.h>
+#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -126,8 +127,6 @@ std::shared_ptr<void> BlobStore::Reserve(std::set<ChunkId> ids) {
           }};
 }
 
-BlobStore::BlobStore(const BlobStoreOptions& options) : warn_(options.warn) {}
-
 BlobStore::~BlobStore() = default;
 
 Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& options) {
@@ -138,9 +137,8 @@ Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& optio
       .damage_hint = kDamagedHint,
       .cache = rocksdb::NewLRUCache(size_t{16} << 20),
       .write_buffer_bytes = options.write_buffer_bytes,
-      .open_files_max = 512,
-      .warn = options.warn};
-  std::unique_ptr<BlobStore> store(new BlobStore(options));
+      .open_files_max = 512};
+  std::unique_ptr<BlobStore> store(new BlobStore());
   ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(database));
   RETURN_IF_ERROR(store->db_->CheckFormat(Family::kUnnamed, "format", kBlobFormat));
   // Missing and truncated blob files are reported at once, before `verify` finds them.
@@ -149,9 +147,8 @@ Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& optio
     const uintmax_t bytes = std::filesystem::file_size(path, error);
     if (!error && bytes >= file.blob_file_size) continue;
     store->doubtful_ = true;
-    if (!options.warn) continue;
-    options.warn("blob file " + path + (error ? " is missing" : " is cut short") +
-                 ": its chunks are fetched again; kembarctl verify names the documents");
+    spdlog::warn("blob file {} is {}: its chunks are fetched again; see kembarctl verify", path,
+                 error ? "missing" : "cut short");
   }
   RETURN_IF_ERROR(store->CountAll().Prepend("open " + options.dir));
   return store;
@@ -333,7 +330,7 @@ Status BlobStore::SetAside(const std::string& log, const Digest& digest, std::st
     ++stats_.failed_checks;
     if (damages_.size() < kDamagesMax) damages_[{log, digest}] = status.message();
   }
-  if (warn_) warn_("log " + log + ": " + status.message() + "; it is fetched again");
+  spdlog::warn("log {}: {}; it is fetched again", log, status.message());
   if (on_damage_) on_damage_(log, digest);
   return status;
 }

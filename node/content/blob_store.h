@@ -49,8 +49,6 @@ class RocksDatabase;
 struct BlobStoreOptions {
   std::string dir;
   size_t write_buffer_bytes = size_t{32} << 20;
-  // Receives warnings (RocksDB's, and damaged blob files), one line at a time, from any thread.
-  std::function<void(std::string_view line)> warn = nullptr;
 };
 
 struct BlobStats {
@@ -143,7 +141,7 @@ class BlobStore {
   uint64_t DiskBytes() const;
 
  private:
-  explicit BlobStore(const BlobStoreOptions& options);
+  BlobStore() = default;
   // The chunks stay reserved as long as the result lives.
   [[nodiscard]] std::shared_ptr<void> Reserve(std::set<blob::ChunkId> ids);
   Result<bool> HasRoom(uint64_t bytes) const;
@@ -157,7 +155,6 @@ class BlobStore {
 
   std::unique_ptr<RocksDatabase> db_;
   std::atomic<uint64_t> reserve_bytes_ = 0;
-  const std::function<void(std::string_view)> warn_;
   std::atomic<bool> doubtful_ = false;
   OnStoredFn on_stored_;
   OnDamageFn on_damage_;

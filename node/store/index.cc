@@ -3,6 +3,7 @@
 #include "node/store/index.h"
 
 #include <rocksdb/sst_file_writer.h>
+#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <optional>
@@ -319,7 +320,7 @@ Status IndexWriter::Truncate(const View& records, const std::string& log, const 
 
 // ---- Opening and reading -----------------------------------------------------------------------
 
-Status RocksStore::OpenIndex(RocksDatabaseOptions options, const IndexProgress& progress) {
+Status RocksStore::OpenIndex(RocksDatabaseOptions options) {
   options.dir += "/index";
   options.families = kIndexFamilies;
   options.write_buffer_bytes /= kIndexPart;
@@ -328,13 +329,13 @@ Status RocksStore::OpenIndex(RocksDatabaseOptions options, const IndexProgress& 
   RETURN_IF_ERROR(db->CheckFormat(Family::kPositions, keys::NodeKey("format"), kIndexFormat));
   index_ = std::make_unique<IndexWriter>(std::move(db));
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
-  for (const std::string& log : logs) RETURN_IF_ERROR(BringIndexUp(log, progress));
+  for (const std::string& log : logs) RETURN_IF_ERROR(BringIndexUp(log));
   return index_->Store();
 }
 
 // Continues from the record that the index has reached, if that record is still a part of this log.
 // Otherwise it starts from the beginning.
-Status RocksStore::BringIndexUp(const std::string& log, const IndexProgress& progress) {
+Status RocksStore::BringIndexUp(const std::string& log) {
   ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
   ASSIGN_OR_RETURN(LogEnd applied,
                    ReadEnd(View(index_->db()), Family::kPositions, keys::AppliedKey(log)));
@@ -356,9 +357,9 @@ Status RocksStore::BringIndexUp(const std::string& log, const IndexProgress& pro
     entries.Add(log, records, applied);
     RETURN_IF_ERROR(index_->Add(entries));
     const bool done = applied.last_index == end.last_index;
-    if (!progress || (!done && applied.last_index < reported + kRecordsBetweenReports)) continue;
+    if (!done && applied.last_index < reported + kRecordsBetweenReports) continue;
     reported = applied.last_index;
-    progress(log, reported, end.last_index);
+    spdlog::info("index_rebuild log={} records={} of={}", log, reported, end.last_index);
   }
   return {};
 }

@@ -6,8 +6,8 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/table.h>
+#include <spdlog/spdlog.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdarg>
@@ -32,23 +32,20 @@ constexpr std::array kFamilyNames = {"meta",   "log",         "quarantine", "ite
 // This many steps are tried before a seek, which costs about as much.
 constexpr int kStepsBeforeSeek = 8;
 
-// Replaces RocksDB's log file. That file is in the data directory, and Debian's RocksDB, which is
-// built with its assertions, aborts when it writes to the file on a full disk.
+// Sends RocksDB's warnings to the program's log, instead of a file in the data directory. Debian's
+// RocksDB is built with its assertions, and aborts when it writes to that file on a full disk.
 class WarningLogger : public rocksdb::Logger {
  public:
-  explicit WarningLogger(std::function<void(std::string_view)> warn)
-      : Logger(rocksdb::WARN_LEVEL), warn_(std::move(warn)) {}
+  explicit WarningLogger(std::string dir) : Logger(rocksdb::WARN_LEVEL), dir_(std::move(dir)) {}
   using Logger::Logv;
   void Logv(const char* format, va_list arguments) override {
-    if (!warn_) return;
     std::array<char, 1000> line;
-    const int size = std::vsnprintf(line.data(), line.size(), format, arguments);
-    if (size < 0) return;
-    warn_(std::string_view(line.data(), std::min(static_cast<size_t>(size), line.size() - 1)));
+    if (std::vsnprintf(line.data(), line.size(), format, arguments) < 0) return;
+    spdlog::warn("store dir=\"{}\" text=\"{}\"", dir_, line.data());
   }
 
  private:
-  const std::function<void(std::string_view)> warn_;
+  const std::string dir_;
 };
 
 // Creates the directory if it is missing. Refuses data without the file CURRENT, because RocksDB
@@ -88,7 +85,7 @@ rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   db.max_background_jobs = 2;
   // Write back early and evenly, so that a flush does not delay the fsync of the write-ahead log.
   db.bytes_per_sync = 1 << 20;
-  db.info_log = std::make_shared<WarningLogger>(options.warn);
+  db.info_log = std::make_shared<WarningLogger>(options.dir);
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.max_open_files = options.open_files_max;

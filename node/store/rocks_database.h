@@ -11,7 +11,6 @@
 #include <rocksdb/snapshot.h>
 #include <rocksdb/write_batch.h>
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -73,8 +72,6 @@ struct RocksDatabaseOptions {
   int open_files_max = 1024;
   bool logged = true;  // false: there is no write-ahead log, and only Flush makes writes durable
   rocksdb::Env* env = rocksdb::Env::Default();
-  // Receives RocksDB's warnings, one line at a time, from any thread; may be null.
-  std::function<void(std::string_view)> warn = nullptr;
 };
 
 class RocksDatabase {

@@ -92,24 +92,21 @@ Status RecoverControl(const View& view, const std::string& log, Recovered* out) 
 
 // ---- The directory -----------------------------------------------------------------------------
 
-RocksStore::RocksStore(size_t quarantine_chunk_bytes)
-    : quarantine_chunk_bytes_(quarantine_chunk_bytes) {}
-
 RocksStore::~RocksStore() = default;
 
 Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options) {
   const RocksDatabaseOptions common{.dir = options.dir,
                                     .damage_hint = kRebuildHint,
                                     .cache = rocksdb::NewLRUCache(options.block_cache_bytes),
-                                    .write_buffer_bytes = options.write_buffer_bytes,
-                                    .warn = options.warn};
+                                    .write_buffer_bytes = options.write_buffer_bytes};
   RocksDatabaseOptions of_log = common;
   of_log.families = {Family::kMeta, Family::kLog, Family::kQuarantine};
   of_log.env = ZeroAheadEnv();
-  std::unique_ptr<RocksStore> store(new RocksStore(options.quarantine_chunk_bytes));
+  std::unique_ptr<RocksStore> store(new RocksStore());
+  store->quarantine_chunk_bytes_ = options.quarantine_chunk_bytes;
   ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(std::move(of_log)));
   RETURN_IF_ERROR(store->CheckIdentity(options));
-  Status indexed = store->OpenIndex(common, options.index_progress);
+  Status indexed = store->OpenIndex(common);
   if (const Code code = indexed.code();
       code == Code::kCorrupt || code == Code::kIo || code == Code::kInvalid) {
     // An index that is damaged, stale or in another format is rebuilt. If the log is damaged, this
@@ -118,7 +115,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
     std::error_code error;
     fs::remove_all(options.dir + "/index", error);
     if (error) return FileError("delete " + options.dir + "/index", error);
-    indexed = store->OpenIndex(common, options.index_progress);
+    indexed = store->OpenIndex(common);
   }
   RETURN_IF_ERROR(indexed.Prepend("create the index of " + options.dir));
   return store;

@@ -13,11 +13,9 @@
 // needs memory for its frames, and a truncation some 100 bytes for each record that it removes.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "node/service/peer.h"
@@ -31,9 +29,6 @@ inline constexpr char kRebuildHint[] =
     "stop the node and start it once with kembard --config FILE --rebuild: this renames the "
     "directory, deletes nothing, and fetches everything from the other site";
 
-// Called from time to time while a log's index is rebuilt. It has reached record `done` of `all`.
-using IndexProgress = std::function<void(const std::string& log, uint64_t done, uint64_t all)>;
-
 struct RocksOptions {
   std::string dir;
   // The node that owns the directory. The name is stored at creation, and other nodes are refused.
@@ -43,9 +38,6 @@ struct RocksOptions {
   size_t write_buffer_bytes = size_t{128} << 20;  // over all logs together
   // A truncation copies records to quarantine in pieces of this size.
   size_t quarantine_chunk_bytes = size_t{4} << 20;
-  // Receives RocksDB's warnings, one line at a time, from any thread; may be null.
-  std::function<void(std::string_view line)> warn = nullptr;
-  IndexProgress index_progress = nullptr;  // called by Open; may be null
 };
 
 class RocksDatabase;
@@ -112,15 +104,15 @@ class RocksStore final : public Store {
   class WriteGroup;
   using Positions = decltype(Recovered::positions);
 
-  explicit RocksStore(size_t quarantine_chunk_bytes);
+  RocksStore() = default;
   Status CheckIdentity(const RocksOptions& options);
   // `options` are those of the log's database.
-  Status OpenIndex(RocksDatabaseOptions options, const IndexProgress& progress);
-  Status BringIndexUp(const std::string& log, const IndexProgress& progress);
+  Status OpenIndex(RocksDatabaseOptions options);
+  Status BringIndexUp(const std::string& log);
   Result<Positions> LastPositions(const std::string& log) const;
 
   // Constant after Open.
-  const size_t quarantine_chunk_bytes_;
+  size_t quarantine_chunk_bytes_ = 0;
   std::unique_ptr<RocksDatabase> db_;
   std::unique_ptr<IndexWriter> index_;
   std::string node_uuid_;

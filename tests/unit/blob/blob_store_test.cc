@@ -22,6 +22,7 @@
 #include "tests/unit/blob/damage.h"
 #include "tests/unit/blob/noise.h"
 #include "tests/unit/store/crash_child.h"
+#include "tests/unit/store/logged_lines.h"
 #include "tests/unit/store/rocks_test_util.h"
 
 extern char** environ;
@@ -62,10 +63,6 @@ class BlobStoreTest : public ::testing::Test {
     BlobStoreOptions options;
     options.dir = dir;
     options.write_buffer_bytes = 4 << 20;
-    options.warn = [this](std::string_view line) {
-      std::lock_guard lock(mutex_);
-      warnings_ += std::string(line) + "\n";
-    };
     return options;
   }
   std::unique_ptr<BlobStore> Open() {
@@ -74,10 +71,6 @@ class BlobStoreTest : public ::testing::Test {
     return store.ok() ? *std::move(store) : nullptr;
   }
   std::string dir() const { return temp_.path() + "/blobs"; }
-  std::string Warnings() {
-    std::lock_guard lock(mutex_);
-    return warnings_;
-  }
   // A closed store whose chunks have reached blob files: opening writes out what the write-ahead
   // log held.
   std::vector<Digest> Fill(uint64_t first, uint64_t count) {
@@ -105,8 +98,7 @@ class BlobStoreTest : public ::testing::Test {
   }
 
   TempDir temp_;
-  std::mutex mutex_;
-  std::string warnings_;
+  LoggedLines logged_;
 };
 
 Result<Digest> PutOne(BlobStore& store, std::string_view chunk, uint64_t* fresh = nullptr) {
@@ -135,7 +127,7 @@ TEST_F(BlobStoreTest, WhatIsPutIsThereAfterReopening) {
   uint64_t fresh = 0;
   ASSERT_FINE(PutOne(*store, "a", &fresh).status());
   EXPECT_EQ(fresh, 0u);
-  EXPECT_THAT(Warnings(), IsEmpty());
+  EXPECT_THAT(logged_.With(""), IsEmpty());
 }
 
 TEST_F(BlobStoreTest, MissingTellsEachOnceInOrder) {
@@ -411,7 +403,7 @@ TEST_F(BlobStoreTest, ATruncatedOrMissingBlobFileIsToldOfAndRepaired) {
     gone ? static_cast<void>(fs::remove(file)) : fs::resize_file(file, 500'000);
     auto store = Open();
     ASSERT_NE(store, nullptr);
-    EXPECT_THAT(Warnings(), HasSubstr(gone ? "is missing" : "is cut short"));
+    EXPECT_FALSE(logged_.With(gone ? "is missing" : "is cut short").empty());
     EXPECT_TRUE(store->doubtful());
     EXPECT_EQ(store->CheckAll([] { return false; }).code(), Code::kCancelled);
     EXPECT_TRUE(store->doubtful());

@@ -9,6 +9,7 @@
 
 #include "node/store/format.h"
 #include "tests/memory_store.h"
+#include "tests/unit/store/logged_lines.h"
 #include "tests/unit/store/open_store.h"
 #include "tests/unit/store/rocks_test_util.h"
 #include "tests/unit/store/store_test_log.h"
@@ -29,16 +30,15 @@ class RebuiltIndex : public testing::Test {
     items_ = Items(*store, "tebo", "");
   }
   void ExpectRebuilt(std::vector<uint64_t> told) {
-    RocksOptions options = Options(dir_.path());
-    std::vector<uint64_t> progress;
-    options.index_progress = [&](const std::string& log, uint64_t done, uint64_t all) {
-      EXPECT_EQ(log, "tebo");
-      EXPECT_EQ(all, kRecords);
-      progress.push_back(done);
-    };
-    auto store = MustOpen(options);
+    const LoggedLines logged;
+    auto store = MustOpen(Options(dir_.path()));
     ASSERT_NE(store, nullptr);
-    EXPECT_EQ(progress, told);
+    std::vector<std::string> lines;
+    lines.reserve(told.size());
+    for (const uint64_t done : told) {
+      lines.push_back(fmt::format("index_rebuild log=tebo records={} of={}", done, kRecords));
+    }
+    EXPECT_EQ(logged.With("index_rebuild"), lines);
     EXPECT_EQ(Items(*store, "tebo", ""), items_);
     EXPECT_EQ(*store->LastPosition("tebo", "pg", 30), (SourcePosition{28, 28}));
     ASSERT_OK(WriteOne(*store, log_.Append({Put("c", "z")})));
