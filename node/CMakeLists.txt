@@ -9,7 +9,7 @@ endfunction()
 
 kembar_floor(kembar_service service Threads::Threads prometheus-cpp::core)
 target_link_libraries(kembar_service PRIVATE tomlplusplus::tomlplusplus spdlog::spdlog
-  nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::ZSTD)
+  OpenSSL::Crypto PkgConfig::ZSTD)
 # Whoever only reads a configuration is not linked with an HTTP server.
 if(NOT KEMBAR_SANITIZE)
   set_target_properties(kembar_service PROPERTIES UNITY_BUILD OFF)
@@ -43,7 +43,7 @@ endif()
 # The frame of a program. It hands gRPC's log lines on to the program's own log.
 add_library(kembar_daemon STATIC service/daemon.cc)
 target_link_libraries(kembar_daemon PUBLIC kembar_service
-  PRIVATE PkgConfig::GRPC PkgConfig::SYSTEMD CLI11::CLI11 spdlog::spdlog)
+  PRIVATE PkgConfig::GRPC PkgConfig::SYSTEMD CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json)
 
 kembar_floor(kembar_rpc rpc kembar_view kembar_wire)
 target_precompile_headers(kembar_rpc REUSE_FROM kembar_grpc_pch)

@@ -13,6 +13,7 @@
 #include "node/rpc/access.h"
 #include "node/service/clock.h"
 #include "node/service/listener.h"
+#include "node/service/program.h"
 #include "node/store/rocks_database.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"

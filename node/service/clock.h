@@ -5,8 +5,12 @@
 // Thread-safety: any thread.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <string>
+
+#include "replicator/base/status.h"
 
 namespace kembar {
 
@@ -28,5 +32,20 @@ inline int64_t WallNs() {
       .count();
 }
 inline int64_t WallUs() { return WallNs() / 1'000; }
+
+// Compares this wall clock with that of another node, which was asked and answered at these times.
+// The time that the answer took never counts as a difference.
+inline Status CheckClock(const std::string& node, int64_t its_us, int64_t asked_us,
+                         int64_t answered_us) {
+  constexpr int64_t kApartUsMax = 2'000'000;
+  const int64_t behind_us = its_us - answered_us;
+  const int64_t ahead_us = asked_us - its_us;
+  const int64_t apart_us = std::max(behind_us, ahead_us);
+  if (apart_us <= kApartUsMax) return {};
+  return {Code::kPrecondition,
+          "the clock of this server is " + std::to_string(apart_us / 1'000'000) + " s " +
+              (behind_us > 0 ? "behind" : "ahead of") + " that of " + node,
+          "sudo timedatectl set-ntp true    (on the server whose clock is wrong)"};
+}
 
 }  // namespace kembar

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/service/daemon.h"
 
+#include <grp.h>
 #include <grpc/support/log.h>
 #include <pthread.h>
+#include <pwd.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
@@ -13,11 +15,14 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <iterator>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "node/service/clock.h"
@@ -26,6 +31,7 @@
 namespace kembar {
 namespace {
 
+constexpr char kServiceUser[] = "kembar";  // as in deploy/systemd
 constexpr int kExitFailed = 1;
 constexpr int kExitMisused = 2;
 // If a stop takes longer, it is stuck, and the process ends itself. What is durable stays durable.
@@ -149,6 +155,46 @@ sigset_t Signals() {
   return signals;
 }
 
+// Changes from root to the service's user, if that user exists on this system. Otherwise a check
+// could find a file readable that the service cannot read.
+Status BecomeServiceUser() {
+  if (::geteuid() != 0) return {};
+  const passwd* const user = ::getpwnam(kServiceUser);
+  if (user == nullptr) return {};
+  if (::initgroups(user->pw_name, user->pw_gid) == 0 && ::setgid(user->pw_gid) == 0 &&
+      ::setuid(user->pw_uid) == 0) {
+    return {};
+  }
+  return {Code::kIo,
+          "cannot become user " + std::string(kServiceUser) + ": " + std::strerror(errno)};
+}
+
+std::string ChecksText(const std::vector<Check>& checks) {
+  std::string text;
+  for (const Check& check : checks) {
+    if (check.result.ok()) {
+      text += "ok   " + check.what + "\n";
+      continue;
+    }
+    text += "FIX  " + check.what + ": " + check.result.message() + "\n";
+    if (!check.result.hint().empty()) text += "     " + check.result.hint() + "\n";
+  }
+  return text;
+}
+
+std::string ChecksJson(const std::vector<Check>& checks) {
+  nlohmann::ordered_json list = nlohmann::ordered_json::array();
+  for (const Check& check : checks) {
+    nlohmann::ordered_json one = {{"what", check.what}, {"ok", check.result.ok()}};
+    if (!check.result.ok()) {
+      one["fault"] = check.result.message();
+      one["hint"] = check.result.hint();
+    }
+    list.push_back(std::move(one));
+  }
+  return list.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+}
+
 int RunChecks(const CommandLine& line, Daemon* daemon) {
   setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);  // the checks say what is wrong
   std::vector<Check> checks = {{"rights", BecomeServiceUser()}};
@@ -163,7 +209,7 @@ int RunChecks(const CommandLine& line, Daemon* daemon) {
 }
 
 void Reload(const std::string& file, Daemon* daemon) {
-  sd_notifyf(0, "RELOADING=1\nMONOTONIC_USEC=%lld", static_cast<long long>(MonoNs() / 1'000));
+  sd_notifyf(0, "RELOADING=1\nMONOTONIC_USEC=%lld", static_cast<long long>(MonoUs()));
   const Result<std::vector<std::string>> fixed = daemon->Reload(file);
   std::string told = "the configuration was read again";
   if (!fixed.ok()) {

@@ -11,11 +11,16 @@
 #include <utility>
 #include <vector>
 
-#include "node/service/checks.h"
 #include "node/service/config_file.h"
 #include "replicator/base/status.h"
 
 namespace kembar {
+
+// One result of `--check`. An error says what is wrong, and its hint says what to type.
+struct Check {
+  std::string what;  // "clock"
+  Status result;
+};
 
 // The part that each daemon implements. RunDaemon calls all methods from its own thread.
 class Daemon {

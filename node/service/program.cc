@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/service/program.h"
 
+#include <pwd.h>
 #include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -35,6 +36,11 @@ ProcessUse ReadProcessUse() {
     if (word == "VmRSS:" && status >> use.resident_bytes) use.resident_bytes <<= 10U;
   }
   return use;
+}
+
+std::string UserName() {
+  const passwd* const user = ::getpwuid(::geteuid());
+  return user == nullptr ? std::to_string(::geteuid()) : user->pw_name;
 }
 
 Result<pid_t> StartProgram(Program program) {

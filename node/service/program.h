@@ -22,6 +22,8 @@ struct ProcessUse {
   bool no_descriptors = false;  // then the numbers cannot be read, and are 0
 };
 ProcessUse ReadProcessUse();
+// The name of this process's user, such as "kembar".
+std::string UserName();
 
 struct Program {
   std::vector<std::string> words;             // its name or path, and its arguments

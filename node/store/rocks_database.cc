@@ -14,9 +14,9 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "node/service/checks.h"
 #include "node/service/fd.h"
 #include "node/service/mutex.h"
+#include "node/service/program.h"
 #include "node/store/format.h"
 
 namespace kembar {

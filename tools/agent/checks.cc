@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "node/service/clock.h"
+#include "node/service/program.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "node/service/checks.h"
+#include "node/service/daemon.h"
 #include "node/service/http_server.h"
 #include "node/service/metrics_page.h"
 #include "replicator/health/conditions.h"
