@@ -423,7 +423,7 @@ NodeSnapshot Parts::Snapshot() const {
   snapshot.blobs = blobs->Stats();
   snapshot.blob_disk_bytes = blobs->DiskBytes();
   snapshot.exchange = runner->counters();
-  snapshot.ledgers = ledgers->Stats();
+  for (const auto& [log, facts] : snapshot.logs) snapshot.documents[log] = ledgers->Documents(log);
   snapshot.delays = delays.get();
   return snapshot;
 }

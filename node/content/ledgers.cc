@@ -32,13 +32,12 @@ Status Ledgers::Start() {
 }
 
 void Ledgers::SayWhatIsDue() {
-  size_t logs_lacking = 0;
+  const size_t logs_lacking = Lacking().size();
   std::vector<std::string> due;
   const int64_t now_ms = MonoMs();
   {
     MutexLock lock(&mutex_);
     for (const auto& [log, own] : logs_) {
-      if (own.ledger.missing_chunks() > 0) ++logs_lacking;
       // When the last missing document has arrived, report that at once: somebody waits for it.
       const bool whole_now =
           own.said != nullptr && !own.said->missing.empty() && own.ledger.missing_documents() == 0;
@@ -188,11 +187,8 @@ void Ledgers::Say(const std::string& log, size_t logs_lacking) {
   if (peers.empty()) return;
   const auto statuses = engine_->ReadStatus(log);
   if (!statuses.ok()) return;  // the log is not here, or the engine is stopping
-  const Config& config = statuses->at(log).control.config;
-  for (const auto& nodes : {config.members, config.left_out}) {
-    for (const Member& node : nodes) {
-      if (peers.erase(node.name) > 0) options_.send(node.name, log, *said);
-    }
+  for (const Member& node : statuses->at(log).control.config.Nodes()) {
+    if (peers.erase(node.name) > 0) options_.send(node.name, log, *said);
   }
 }
 
@@ -237,16 +233,6 @@ Told Ledgers::Others(const std::string& log) const {
   MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   return own == logs_.end() ? Told() : own->second.ledger.Others();
-}
-
-std::map<std::string, LedgerStats> Ledgers::Stats() const {
-  MutexLock lock(&mutex_);
-  std::map<std::string, LedgerStats> stats;
-  for (const auto& [log, own] : logs_) {
-    stats[log] = {blobs_->doubtful() ? 0 : own.ledger.position().index,
-                  own.ledger.missing_documents()};
-  }
-  return stats;
 }
 
 }  // namespace kembar

@@ -30,11 +30,6 @@
 
 namespace kembar {
 
-struct LedgerStats {
-  uint64_t checked_to = 0;         // records up to here were checked
-  uint64_t documents_missing = 0;  // versions of documents that are not whole here
-};
-
 struct LedgersOptions {
   // Hands a statement to the link layer; must not block. It is dropped if the peer is not linked.
   std::function<void(const std::string& peer, const std::string& log, const Holding&)> send;
@@ -75,7 +70,6 @@ class Ledgers final : public Fold {
 
   DocumentsHere Documents(const std::string& log) const;
   Told Others(const std::string& log) const;  // what the other nodes said about it
-  std::map<std::string, LedgerStats> Stats() const;
 
   // Logs whose documents lack chunks here.
   std::vector<std::string> Lacking() const;

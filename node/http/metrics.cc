@@ -205,9 +205,9 @@ std::string RenderMetrics(const NodeSnapshot& snapshot) {
   for (const auto& [name, held] : snapshot.blobs.logs) {
     logs.With("log", name).Gauge("blob_bytes", "Bytes of the log's documents here.", held.bytes);
   }
-  for (const auto& [name, s] : snapshot.ledgers) {
+  for (const auto& [name, s] : snapshot.documents) {
     const MetricGroup log = logs.With("log", name);
-    log.Gauge("documents_missing", "Versions of documents not whole here.", s.documents_missing);
+    log.Gauge("documents_missing", "Versions of documents not whole here.", s.missing->size());
     log.Gauge("documents_checked_index", "Documents are checked up to this record.", s.checked_to);
   }
   return page.Text();

@@ -37,8 +37,8 @@ struct NodeSnapshot : NodeFacts {
   BlobStats blobs;  // contents of documents
   uint64_t blob_disk_bytes = 0;
   blob::ExchangeCounters exchange;
-  std::map<std::string, LedgerStats> ledgers;
-  const DelayHistory* delays = nullptr;  // null: the page shows no delays
+  std::map<std::string, DocumentsHere> documents;  // by log
+  const DelayHistory* delays = nullptr;            // null: the page shows no delays
 };
 
 // These return how many milliseconds a mirror is behind: 0 if it holds everything, otherwise the

@@ -174,7 +174,6 @@ TEST_F(LedgersTest, WithoutItsFilesTheStoreOfChunksClaimsNothingUntilItIsChecked
   Restart([&] { RemoveBlobFiles(blob_dir()); });
   ASSERT_TRUE(blobs_->doubtful());
   EXPECT_EQ(ledgers_->Documents("log").checked_to, 0u);
-  EXPECT_EQ(ledgers_->Stats()["log"].checked_to, 0u);
   ASSERT_TRUE(blobs_->CheckAll([] { return true; }).ok());
   EXPECT_EQ(ledgers_->Documents("log").checked_to, a);
   EXPECT_THAT(Missing(), ElementsAre(a));
@@ -227,7 +226,7 @@ TEST_F(LedgersTest, ThatTheLastDocumentHasComeIsToldAtOnce) {
 TEST_F(LedgersTest, APeerThatInventsLogsHarmsOnlyItself) {
   Start({.early_logs_max = 2});
   for (const char* log : {"x", "y", "z", "new"}) ledgers_->Receive("bungo", log, {});
-  EXPECT_FALSE(ledgers_->Stats().contains("x"));
+  EXPECT_EQ(ledgers_->applied("x"), Applied{});
   // Both speak before the log is here.
   const Holding holding{1, MakeEpoch(1, DirectoryOf("uuid-tebo")), {}};
   for (const char* peer : {"bungo", "jambi"}) ledgers_->Receive(peer, "new", holding);
