@@ -147,8 +147,9 @@ Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& optio
     const uintmax_t bytes = std::filesystem::file_size(path, error);
     if (!error && bytes >= file.blob_file_size) continue;
     store->doubtful_ = true;
-    spdlog::warn("blob file {} is {}: its chunks are fetched again; see kembarctl verify", path,
-                 error ? "missing" : "cut short");
+    spdlog::warn(
+        "blob file {} is {}: its chunks are fetched again; kembarctl verify names the documents",
+        path, error ? "missing" : "cut short");
   }
   RETURN_IF_ERROR(store->CountAll().Prepend("open " + options.dir));
   return store;
@@ -486,11 +487,9 @@ Result<std::vector<uint64_t>> BlobStore::DocumentsWith(const std::string& log,
 // ---- Statistics --------------------------------------------------------------------------------
 
 BlobStats BlobStore::Stats() const {
-  BlobStats stats;
-  {
-    MutexLock lock(&mutex_);
-    stats = stats_;
-  }
+  MutexLock lock(&mutex_);
+  BlobStats stats = stats_;
+  lock.Unlock();
   for (const auto& [log, held] : stats.logs) {
     stats.chunks += held.chunks;
     stats.bytes += held.bytes;

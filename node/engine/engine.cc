@@ -288,17 +288,14 @@ Status Engine::CheckGone(const std::string& log, Now now) const {
   const Replica* replica = pump_.Find(log);
   if (replica == nullptr) return UnknownLog(log, options_.node);
   if (replica->is_primary()) return {};  // the other nodes follow it
-  const Config config = replica->status(now).control.config;
-  for (const auto& nodes : {config.members, config.left_out}) {
-    for (const Member& other : nodes) {
-      if (other.name == options_.node || !options_.accept_log) continue;
-      if (!options_.accept_log(log, other.name)) continue;
-      return {Code::kPrecondition,
-              "the configuration of " + options_.node + " lets " + other.name + " bring log " +
-                  log + " back",
-              "remove " + log + " from accept_logs, or the [[peer]] " + other.name +
-                  ", and type: systemctl reload kembard"};
-    }
+  for (const Member& other : replica->status(now).control.config.Nodes()) {
+    if (other.name == options_.node || !options_.accept_log) continue;
+    if (!options_.accept_log(log, other.name)) continue;
+    return {Code::kPrecondition,
+            "the configuration of " + options_.node + " lets " + other.name + " bring log " + log +
+                " back",
+            "remove " + log + " from accept_logs, or the [[peer]] " + other.name +
+                ", and type: systemctl reload kembard"};
   }
   return {};
 }

@@ -14,6 +14,7 @@
 #include <cctype>
 #include <cerrno>
 #include <cstring>
+#include <memory>
 
 #include "node/service/clock.h"
 #include "node/service/refusals.h"
@@ -115,7 +116,6 @@ size_t RaiseDescriptorLimit() {
 
 void Listener::Start(std::function<void(int fd)> take) {
   take_ = std::move(take);
-  stop_ = MakeSignal();
   thread_ = std::thread([this] { Run(); });
 }
 

@@ -15,7 +15,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
@@ -84,7 +83,7 @@ class Listener {
   ListeningSocket socket_;
   const Limits limits_;
   std::function<void(int fd)> take_;
-  Fd stop_;  // readable when the thread must end
+  const Fd stop_ = MakeSignal();  // readable when the thread must end
   std::vector<Connection> open_;
   std::map<std::string, size_t> by_address_;
   std::map<std::string, std::vector<Fd>> waiting_;  // by address; no list is empty

@@ -65,26 +65,6 @@ std::string WithTextPrefix(std::string key, std::string_view text) {
   return key;
 }
 
-std::string LogKey(std::string_view log, uint64_t index) {
-  return WithNumber(LogPrefix(log), index);
-}
-
-std::string QuarantineKey(std::string_view log, uint64_t id, uint64_t index) {
-  return WithNumber(WithNumber(LogPrefix(log), id), index);
-}
-
-std::string PositionKey(std::string_view log, std::string_view source, uint64_t position) {
-  return WithNumber(WithText(PositionsPrefix(log), source), position);
-}
-
-std::string ItemKey(std::string_view log, std::string_view package, std::string_view item) {
-  return WithText(WithText(ItemsPrefix(log), package), item);
-}
-
-std::string VersionKey(std::string item_key, uint64_t index) {
-  return WithNumber(std::move(item_key), ~index);
-}
-
 std::string Parser::Log() {
   const uint8_t size = in_.U8();
   if (size == 0) in_.Fail();

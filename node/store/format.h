@@ -43,18 +43,28 @@ inline std::string HardStateKey(std::string_view log) { return LogPrefix(log) + 
 // After these prefixes comes a number: the index of the record, or the id of the quarantine.
 inline std::string ControlPrefix(std::string_view log) { return LogPrefix(log) + 'c'; }
 inline std::string QuarantineInfoPrefix(std::string_view log) { return LogPrefix(log) + 'q'; }
-std::string LogKey(std::string_view log, uint64_t index);
-std::string QuarantineKey(std::string_view log, uint64_t id, uint64_t index);
+inline std::string LogKey(std::string_view log, uint64_t index) {
+  return WithNumber(LogPrefix(log), index);
+}
+inline std::string QuarantineKey(std::string_view log, uint64_t id, uint64_t index) {
+  return WithNumber(WithNumber(LogPrefix(log), id), index);
+}
 
 // ---- The index ----
 
 inline std::string AppliedKey(std::string_view log) { return LogPrefix(log) + 'a'; }
 inline std::string PositionsPrefix(std::string_view log) { return LogPrefix(log) + 'p'; }
 inline std::string ItemsPrefix(std::string_view log) { return LogPrefix(log) + 'i'; }
-std::string PositionKey(std::string_view log, std::string_view source, uint64_t position);
-std::string ItemKey(std::string_view log, std::string_view package, std::string_view item);
+inline std::string PositionKey(std::string_view log, std::string_view source, uint64_t position) {
+  return WithNumber(WithText(PositionsPrefix(log), source), position);
+}
+inline std::string ItemKey(std::string_view log, std::string_view package, std::string_view item) {
+  return WithText(WithText(ItemsPrefix(log), package), item);
+}
 // The keys of an item's versions begin with its own key. The newest version comes first.
-std::string VersionKey(std::string item_key, uint64_t index);
+inline std::string VersionKey(std::string item_key, uint64_t index) {
+  return WithNumber(std::move(item_key), ~index);
+}
 
 // Reads the parts of a key, one after the other. After the first failure ok() is false, and every
 // later part is zero or empty.

@@ -217,7 +217,7 @@ Result<Recovered> RocksStore::Recover(const std::string& log) const {
   const View view(*db_);
   ASSIGN_OR_RETURN(const auto hard, view.Get(Family::kMeta, keys::HardStateKey(log)));
   if (hard) {
-    ASSIGN_OR_RETURN(out.hard, DecodeHardState(*hard).Prepend("log " + log + " hard state"));
+    ASSIGN_OR_RETURN(out.hard, DecodeHardState(*hard).Prepend("log " + log));
   }
   RETURN_IF_ERROR(RecoverEnd(view, log, &out));
   RETURN_IF_ERROR(RecoverControl(view, log, &out));

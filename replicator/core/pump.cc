@@ -112,11 +112,9 @@ void Pump::StepSlot(Slot* slot, Event event, Now now) {
   Touch(slot);
 }
 
-bool Pump::Step(const std::string& log, Event event, Now now) {
+void Pump::Step(const std::string& log, Event event, Now now) {
   auto it = slots_.find(log);
-  if (it == slots_.end()) return false;
-  StepSlot(it->second.get(), std::move(event), now);
-  return true;
+  if (it != slots_.end()) StepSlot(it->second.get(), std::move(event), now);
 }
 
 void Pump::Written(std::vector<WriteResult> results, Now now) {

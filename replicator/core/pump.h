@@ -61,8 +61,8 @@ class Pump {
   // follows when the removal is durable. Call it directly after Finish.
   Status Remove(const std::string& log, const RemoveLog& order, Now now);
 
-  // Passes an event to an open log. Returns false if the log is not open.
-  bool Step(const std::string& log, Event event, Now now);
+  // Passes an event to an open log. If the log is not open, the event is dropped.
+  void Step(const std::string& log, Event event, Now now);
   void Written(std::vector<WriteResult> results, Now now);
   void SetConnected(const std::string& peer, bool connected, Now now);
   // Sets the reason why each log refuses new records. `all` applies to the logs that are not in

@@ -2,7 +2,6 @@
 // replica.cc — what both roles share: events in, writes and their completion, status.
 #include "replicator/core/replica.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "replicator/base/check.h"

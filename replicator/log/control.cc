@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/log/control.h"
 
-#include <algorithm>
 #include <charconv>
 #include <iterator>
 #include <set>

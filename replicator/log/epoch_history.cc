@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/log/epoch_history.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "replicator/base/check.h"

@@ -5,7 +5,6 @@
 #include <bit>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "replicator/base/check.h"
 

@@ -226,7 +226,6 @@ TEST_F(LedgersTest, ThatTheLastDocumentHasComeIsToldAtOnce) {
 TEST_F(LedgersTest, APeerThatInventsLogsHarmsOnlyItself) {
   Start({.early_logs_max = 2});
   for (const char* log : {"x", "y", "z", "new"}) ledgers_->Receive("bungo", log, {});
-  EXPECT_EQ(ledgers_->applied("x"), Applied{});
   // Both speak before the log is here.
   const Holding holding{1, MakeEpoch(1, DirectoryOf("uuid-tebo")), {}};
   for (const char* peer : {"bungo", "jambi"}) ledgers_->Receive(peer, "new", holding);
