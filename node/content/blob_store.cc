@@ -27,7 +27,7 @@ constexpr char kDamagedHint[] =
 constexpr size_t kDamagesMax = 65'536;
 constexpr int64_t kUnnamedUs = 7 * kDayUs;
 constexpr char kUnnamedPrefix[] = "unnamed/";
-// A key of a ledger has this after its log: a chunk, and the index of a document that refers to it.
+// After its log, a ledger's key holds a chunk's name and the index of a record that refers to it.
 constexpr size_t kReferenceBytes = sizeof(Digest) + sizeof(uint64_t);
 
 std::string Key(const std::string& log, const Digest& digest) {

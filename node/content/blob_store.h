@@ -53,17 +53,17 @@ struct BlobStoreOptions {
 
 struct BlobStats {
   struct Log {
-    uint64_t chunks = 0;  // held
-    uint64_t bytes = 0;   // of their contents
+    uint64_t chunks = 0;  // how many chunks are held
+    uint64_t bytes = 0;   // the size of their contents
   };
   std::map<std::string, Log> logs;
-  uint64_t chunks = 0, bytes = 0;  // of all logs
+  uint64_t chunks = 0, bytes = 0;  // the sums over all logs
   uint64_t aside = 0;              // damaged chunks that are kept as evidence
   bool disk_full = false;          // contents are refused, because the disk is nearly full
-  // Since the start:
-  uint64_t refused_chunks = 0;  // because the disk was nearly full
-  uint64_t put_chunks = 0;      // new ones
-  uint64_t put_bytes = 0;       // of these
+  // These count from the start of the program.
+  uint64_t refused_chunks = 0;  // chunks refused because the disk was nearly full
+  uint64_t put_chunks = 0;      // new chunks that were stored
+  uint64_t put_bytes = 0;       // the size of these new chunks
   uint64_t duplicates = 0;      // chunks that were held already
   uint64_t failed_checks = 0;   // damaged chunks found
 };
@@ -124,8 +124,8 @@ class BlobStore {
   // step, which lists only the documents and chunks that are missing here.
   Status SaveLedger(const std::string& log, const LedgerStep& step);
   Result<LedgerStep> LoadLedger(const std::string& log) const;
-  // A chunk that a document refers to: the first one whose name is not before `from`, or else the
-  // first of all. kNotFound: the log names none.
+  // Returns a chunk that a document refers to: the first one whose name is not before `from`, or
+  // else the first of all. kNotFound: no record of the log refers to a chunk.
   struct Named {
     Digest digest;
     uint64_t index;  // of the document's record
@@ -137,15 +137,15 @@ class BlobStore {
   // Why the store is closed for writing; OK: it is open.
   Status failure() const;
   BlobStats Stats() const;
-  // Size of its files.
+  // The size of the store's files, in bytes.
   uint64_t DiskBytes() const;
 
  private:
   BlobStore() = default;
-  // The chunks stay reserved as long as the result lives.
+  // Waits until no other thread writes these chunks. They stay reserved while the result lives.
   [[nodiscard]] std::shared_ptr<void> Reserve(std::set<blob::ChunkId> ids);
   Result<bool> HasRoom(uint64_t bytes) const;
-  // kCorrupt: `*chunk` is what can still be read.
+  // Reads and checks a chunk. After kCorrupt, `*chunk` holds what could still be read.
   Status Read(const std::string& log, const Digest& digest, std::string* chunk) const;
   Status SetAside(const std::string& log, const Digest& digest, std::string* chunk);
   Status CountAll();
@@ -161,10 +161,10 @@ class BlobStore {
 
   mutable Mutex mutex_;
   CondVar free_;
-  std::set<blob::ChunkId> busy_ GUARDED_BY(mutex_);  // being written; others wait
+  std::set<blob::ChunkId> busy_ GUARDED_BY(mutex_);  // chunks that Reserve has reserved
   Status failed_ GUARDED_BY(mutex_);
   std::map<std::string, std::string> refused_ GUARDED_BY(mutex_);
-  std::map<blob::ChunkId, std::string> damages_ GUARDED_BY(mutex_);  // not returned yet
+  std::map<blob::ChunkId, std::string> damages_ GUARDED_BY(mutex_);  // for TakeDamage
   BlobStats stats_ GUARDED_BY(mutex_);                               // Stats() adds the rest
 };
 

@@ -214,7 +214,7 @@ void Ledgers::Receive(const std::string& peer, const std::string& log, Holding h
   early.erase(log);
   if (held || logs_.contains(log)) return logs_[log].ledger.Hear(peer, std::move(holding));
   if (early.size() >= options_.early_logs_max || log.size() > kLogIdBytesMax) {
-    return ReportRefusal(Refused::kMessage, peer, "it speaks of too many logs that are not here");
+    return ReportRefusal(Refused::kMessage, peer, "it reports on too many logs that are not here");
   }
   early.emplace(log, std::move(holding));
 }

@@ -4,8 +4,8 @@
 // package is whole here and at the other sites.
 //
 // The ledgers are a fold: the node's follower gives them the committed records. They are saved in
-// the store of chunks, so that after a start only new records are read. While the store of chunks
-// is doubtful, the ledgers say nothing about documents.
+// the store of chunks, so that after a start only new records are read. While chunks may be missing
+// unnoticed (BlobStore::doubtful), the ledgers report no document as whole.
 //
 // Statements of other nodes are not saved. Each node repeats its statements when a link comes up.
 //
@@ -39,7 +39,7 @@ struct LedgersOptions {
   int64_t ask_again_ms = 10'000;  // NextMissing returns a chunk again after this time
   // While a log lacks this many chunks, Apply refuses its records with kUnavailable.
   size_t chunks_max = 200'000;
-  // A peer may speak about a log before this node holds it, but only about so many of them.
+  // A peer may speak about a log before this node holds it, but only about this many logs.
   size_t early_logs_max = 1'000;
 };
 
@@ -60,20 +60,21 @@ class Ledgers final : public Fold {
   Status Rewind(const std::string& log, const Applied& committed) override;
   Status Forget(const std::string& log) override;
 
-  // From the store of chunks.
+  // The store of chunks calls these.
   void OnStored(const std::string& log, std::span<const Digest> digests);
   void OnDamage(const std::string& log, const Digest& digest);
-  // From the links.
+  // The links call these.
   void PeerConnected(const std::string& peer);
   void PeerDisconnected(const std::string& peer);
   void Receive(const std::string& peer, const std::string& log, Holding holding);
 
+  // Returns which documents of the log are not whole here, and how far that was checked.
   DocumentsHere Documents(const std::string& log) const;
   Told Others(const std::string& log) const;  // what the other nodes said about it
 
-  // Logs whose documents lack chunks here.
+  // Returns the logs whose documents lack chunks here, sorted by name.
   std::vector<std::string> Lacking() const;
-  // Up to `max` missing chunks of that log, without those that were returned lately.
+  // Returns up to `max` missing chunks of the log, except those returned within `ask_again_ms`.
   std::vector<Digest> NextMissing(const std::string& log, size_t max);
 
  private:

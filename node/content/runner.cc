@@ -184,7 +184,7 @@ Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log,
   if (waiting == waiting_.end()) return {};
   Post(blob::Ensure{
       .id = id, .log = log, .digests = digests, .mirrors = now.mirrors, .need = now.need});
-  // The exchange has ignored a GiveUp that came before.
+  // The exchange ignores a GiveUp that comes before its Ensure, so it is repeated here.
   if (waiting->second.given_up) Post(blob::GiveUp{id});
   return {};
 }

@@ -49,21 +49,21 @@ class BlobRunner {
   void Start();
   void Stop();
 
-  // From the links.
+  // The links call these.
   void PeerConnected(const std::string& peer) { Post(blob::PeerUp{peer}); }
   void PeerDisconnected(const std::string& peer) { Post(blob::PeerDown{peer}); }
   void Receive(const std::string& peer, blob::Message message) {
     Post(blob::Received{peer, std::move(message)});
   }
-  // From the store of chunks: these are durable here.
+  // The store of chunks calls this when chunks have become durable here.
   void Stored(const std::string& log, std::span<const Digest> digests) {
     Post(blob::Stored{log, {digests.begin(), digests.end()}});
   }
 
   // Answers once as many mirrors hold all of these chunks as an append to `log` needs. The answer
   // is the number of sites that hold them. kNotPrimary: this node is not the log's primary.
-  // kPrecondition: this node lacks some of them. kTimeout: GiveUp was called; the message says
-  // which node lacks how many.
+  // kPrecondition: this node lacks some of them. kTimeout: GiveUp was called with the id that
+  // Ensure returned; the message says which node lacks how many.
   using Done = std::function<void(Result<uint32_t>)>;
   uint64_t Ensure(const std::string& log, std::vector<Digest> digests, Done done);
   void GiveUp(uint64_t id);
@@ -78,7 +78,7 @@ class BlobRunner {
   };
 
   void Post(blob::Event event);
-  // On the loop.
+  // These run on the thread of `loop_`.
   void Tick();
   void Step(blob::Event event);  // carries out what the exchange decides
   void Do(blob::Send& action);
@@ -105,7 +105,7 @@ class BlobRunner {
   BlobStore* const blobs_;
   Ledgers* const ledgers_;
 
-  // Of the loop's thread.
+  // Only the thread of `loop_` uses these.
   blob::Exchange exchange_;
   int64_t ticked_us_ = 0;        // when the last Tick came
   int64_t tick_us_ = INT64_MAX;  // when the next one is due

@@ -24,11 +24,11 @@
 
 namespace kembar {
 
-// A question, or with `proof` its answer.
+// The primary's question. The mirror's answer is the same message with `proof` filled in.
 struct SpotCheck {
   std::string nonce;
-  uint64_t index = 0;  // of the record
-  std::string chunk;   // its name, 32 bytes; empty: only the record is asked for
+  uint64_t index = 0;  // the record that is asked for
+  std::string chunk;   // the chunk's name, 32 bytes; empty: only the record is asked for
   std::string proof;   // SHA-256 of nonce, frame and chunk; "-": the sender cannot read them
 };
 
@@ -47,7 +47,7 @@ class SpotChecks {
   // Asks the mirrors that are due: new ones, and those that have not answered correctly. Every
   // tenth call asks the others, too.
   void Ask();
-  // From the links: a question or an answer.
+  // The links call this with a question or an answer.
   void Receive(const std::string& peer, const std::string& log, SpotCheck message);
 
   // Writes what is wrong with a mirror into PeerStatus::trouble, if that is empty.
@@ -60,7 +60,7 @@ class SpotChecks {
     std::string proof;    // the right answer
     int unanswered = 0;   // questions since the last answer
     int pause = 0;        // how many more calls of Ask skip this mirror
-    std::string trouble;  // of the last answer; empty: it was right
+    std::string trouble;  // what was wrong with the last answer; empty: nothing
   };
 
   void AskMirror(const std::string& log, const std::string& mirror, uint64_t held);

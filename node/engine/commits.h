@@ -21,7 +21,8 @@ class Commits {
   uint64_t CommitIndex(const std::string& log) const;  // 0 for an unknown log
   bool Holds(const std::string& log) const;
   std::vector<std::string> Logs() const;
-  // The logs whose commit index has changed since the last call with this `seen`. With 0: all logs.
+  // Returns the logs whose commit index has changed since the last call with this `seen`, and
+  // updates `*seen`. If it is 0, all logs are returned.
   std::vector<std::string> LogsSince(uint64_t* seen) const;
   // Calls `wake` once: when the log's commit index is above `index`, which may be at once, when the
   // log is not here any more, or when the engine stops. Returns an id for CancelWait.
@@ -38,7 +39,7 @@ class Commits {
 
  private:
   struct Wait {
-    uint64_t index = 0;  // that must be exceeded
+    uint64_t index = 0;  // the wait ends when the commit index is above this
     std::function<void()> wake;
   };
   struct Log {

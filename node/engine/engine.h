@@ -31,12 +31,13 @@ struct EngineOptions {
   std::string address;  // where clients reach it
   // Whether this node may begin to mirror a log that it does not hold, when a peer announces it.
   std::function<bool(const std::string& log, const std::string& peer)> accept_log;
-  size_t logs_per_peer_max = 1'000;  // how many logs this node mirrors of one primary
-  size_t sources_max = 10'000;       // of one log
+  size_t logs_per_peer_max = 1'000;  // how many logs of one primary this node may mirror
+  size_t sources_max = 10'000;       // how many sources may append to one log
   int64_t heartbeat_ms = 200;
   int64_t silence_ms = 2'000;
   size_t queue_max = 65'536;  // limit of waiting events; then appends get kUnavailable
-  // Stop the loop after the engine, and before the engine is destroyed. Null: the engine has one.
+  // The loop on which the engine runs; null: it starts its own. The owner must stop this loop after
+  // the engine, and before the engine is destroyed.
   EventLoop* loop = nullptr;
 };
 
@@ -59,7 +60,7 @@ class Engine final : public Commits, private PumpOwner {
   // Gives up waiting for an append: `done` gets kTimeout with a text that says what is missing. The
   // record may still be committed; the client retries with the same position.
   void GiveUp(const std::string& log, Ticket ticket);
-  // An administrator's order: any Event with a ticket, also CreateLog.
+  // Carries out an operator's order, which is any Event with a ticket. `done` is called once.
   void Order(const std::string& log, Event order, ReplyFn done);
 
   // Removes a log from this node: see Pump::Remove. Refused while `accept_log` would let another
@@ -81,7 +82,7 @@ class Engine final : public Commits, private PumpOwner {
   Store* store() const { return store_; }
   const RecentBatches& recent() const { return writer_.recent(); }
 
-  // Counters since start, for metrics.
+  // These count from the start of the program, for the metrics.
   struct Stats {
     uint64_t appended_records = 0, appended_bytes = 0, refused_appends = 0, write_group_logs = 0;
     prometheus::ClientMetric append_seconds;  // histogram, from the request to the acknowledgement
@@ -102,7 +103,7 @@ class Engine final : public Commits, private PumpOwner {
   struct Waiter {
     ReplyFn done;
     int64_t since_us = 0;
-    size_t records = 0, bytes = 0;  // of an append; 0 for an order
+    size_t records = 0, bytes = 0;  // the size of an append; 0 for an order
     std::string source;
     uint64_t position = 0;
   };
@@ -111,7 +112,7 @@ class Engine final : public Commits, private PumpOwner {
   void PostOrder(const std::string& log, Event order, Ticket ticket, ReplyFn done);
   void SetConnected(const std::string& peer, bool connected);
 
-  // On the loop's thread.
+  // These run on the loop's thread.
   void Turn();
   Status Begin(const std::string& log, Event order, Now now);  // an append or an operator's order
   Status CheckGone(const std::string& log, Now now) const;
@@ -119,7 +120,7 @@ class Engine final : public Commits, private PumpOwner {
   Result<Statuses> StatusOf(const std::string& log, Now now) const;
   Status WhyWaiting(const std::string& log, const Waiter& waiter, Now now) const;
 
-  // From the pump.
+  // The pump calls these.
   void OnSend(const std::string& log, Send message) override {
     send_(message.peer, log, std::move(message.message));
   }
@@ -132,16 +133,16 @@ class Engine final : public Commits, private PumpOwner {
   Store* const store_;
   const SendToPeer send_;
 
-  // Of the loop's thread.
+  // Only the loop's thread uses these.
   Pump pump_;
   bool running_ = false;
   uint64_t tick_timer_ = 0;
   int64_t tick_ms_ = INT64_MAX;  // when that timer fires
   std::unordered_map<Ticket, Waiter> waiting_;
-  std::vector<std::pair<std::string, Ticket>> given_up_;  // in this turn, with their log
+  std::vector<std::pair<std::string, Ticket>> given_up_;  // the GiveUp calls of this turn
   std::map<std::string, size_t> logs_of_;  // how many logs this node mirrors of each primary
 
-  // Shared.
+  // Several threads use these.
   Mutex stop_mutex_;  // held for the whole of Stop
   Mutex mutex_;
   std::vector<Job> jobs_ GUARDED_BY(mutex_);

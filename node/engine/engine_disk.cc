@@ -98,7 +98,7 @@ Status GroupWriter::WriteGroup(const std::vector<LogWrite>& group) {
   seconds_.Observe(std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count());
   group_logs_ += logs.size();
   for (const LogWrite& write : group) {
-    // A lying primary cannot take this line back, whatever it writes into the log.
+    // This line is evidence that a dishonest primary cannot erase, whatever records it sends.
     if (status.ok() && write.truncate) {
       spdlog::warn("records_quarantined log={} from={} why=\"{}\"", write.log,
                    write.truncate->after + 1, write.truncate->origin);
@@ -118,7 +118,7 @@ std::string GroupWriter::error() const {
 struct CatchUpReader::Room {
   struct Peer {
     size_t held = 0;                            // bytes that were read and are still in memory
-    std::vector<Workers::Job> waiting;          // for room
+    std::vector<Workers::Job> waiting;          // jobs that wait until `held` is lower
     std::map<std::string, ReadAndSend> orders;  // by log; one job runs or waits for each
   };
   Workers worker{"kembar-reader", 1};

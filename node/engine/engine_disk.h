@@ -32,9 +32,9 @@ using SendToPeer = std::function<void(const std::string& peer, const std::string
 // and finds them here without asking the store.
 class RecentBatches {
  public:
-  // `batch` is in the store now and continues its log.
+  // Adds a batch that is in the store now and continues its log.
   void Add(const std::string& log, SharedBatch batch);
-  // Before records of a log are removed.
+  // Drops the log's batches. Call it before records of the log are removed.
   void Forget(const std::string& log);
   // Returns whole batches from index `from` on that end at or before `to`, and have at most
   // `bytes_max` bytes together. Empty: they are not here, so ask the store.
@@ -44,7 +44,7 @@ class RecentBatches {
   uint64_t NextBegin(const std::string& log, uint64_t index) const;
 
  private:
-  static constexpr size_t kBytesMax = size_t{32} << 20;  // of frames, over all logs
+  static constexpr size_t kBytesMax = size_t{32} << 20;  // the frames of all logs together
   using Place = std::pair<std::string, uint64_t>;        // log and first index
 
   mutable Mutex mutex_;

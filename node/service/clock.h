@@ -25,7 +25,7 @@ inline int64_t MonoNs() {
 inline int64_t MonoUs() { return MonoNs() / 1'000; }
 inline int64_t MonoMs() { return MonoNs() / kMsNs; }
 
-// Since 1970 UTC.
+// The wall clock counts from 1970 UTC.
 inline int64_t WallNs() {
   return std::chrono::duration_cast<std::chrono::nanoseconds>(
              std::chrono::system_clock::now().time_since_epoch())

@@ -42,7 +42,7 @@ constexpr ConfigRange BytesBetween(int64_t min, int64_t max) {
 }
 extern const ConfigRange kAnyText;
 extern const ConfigRange kNotEmpty;
-extern const ConfigRange kName;      // of a node, an agent, a source
+extern const ConfigRange kName;      // the name of a node, an agent or a source
 extern const ConfigRange kListen;    // HOST:PORT of a server; port 0: any free port
 extern const ConfigRange kDial;      // HOST:PORT that others connect to
 extern const ConfigRange kLogLevel;  // debug, info, warn, error, off
@@ -118,7 +118,7 @@ class ConfigFile {
   std::map<std::string, std::vector<ConfigSection>, std::less<>> sections_;
 };
 
-// The text of a file of at most 1 MiB.
+// Returns the text of a file. kIo: it cannot be read. kInvalid: it is larger than 1 MiB.
 Result<std::string> ReadConfigFile(const std::string& file);
 // Resolves `path` relative to the directory of `file`. An empty path stays empty.
 std::string BesideFile(const std::string& path, const std::string& file);

@@ -29,7 +29,7 @@ class Daemon {
 
   // Reads and checks the configuration. Nothing is written.
   virtual Status Load(const std::string& file) = 0;
-  // What was read, for --print-config and for the log.
+  // Returns the configuration that was read, for --print-config and for the log.
   virtual std::vector<ConfigTable> Tables() = 0;
   // Tests everything that the program will need. Nothing is changed.
   virtual std::vector<Check> Checks() = 0;
@@ -57,10 +57,10 @@ struct DaemonInfo {
   std::vector<std::pair<std::string, std::string>> options;
 };
 
-// Returns the exit status.
+// Runs the program from its command line to its end, and returns the exit status.
 int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon);
 
-// Asks for the end of the program as SIGTERM does. Any thread.
+// Asks for the end of the program as SIGTERM does. Any thread may call it.
 void EndDaemon();
 
 }  // namespace kembar

@@ -35,7 +35,7 @@ class Fd {
   int fd_;
 };
 
-// A descriptor that becomes readable with Signal.
+// MakeSignal returns a descriptor that becomes readable when Signal is called, to wake a poll().
 inline Fd MakeSignal() { return Fd(::eventfd(0, EFD_CLOEXEC)); }
 inline void Signal(const Fd& signal) { ::eventfd_write(signal.get(), 1); }
 

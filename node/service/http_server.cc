@@ -112,7 +112,7 @@ void HttpServer::Accept() {
   const int fd = socket_.Accept(&address);
   if (fd < 0) return;
   if (clients_.size() >= kClientsMax) {
-    ReportRefusal(Refused::kHttp, clients_.front().address, "it is the oldest of too many");
+    ReportRefusal(Refused::kHttp, clients_.front().address, "there are too many clients");
     clients_.pop_front();
   }
   clients_.push_back({.fd = Fd(fd), .address = address, .until_ms = MonoMs() + kRequestMs});

@@ -2,7 +2,7 @@
 // http_server.h — answers GET requests for a few pages, over plain HTTP.
 //
 // One thread serves all clients, so a slow one holds up nobody. A request must arrive within 5
-// seconds, and has at most 8 KiB. Beyond 64 clients the oldest is dropped.
+// seconds, and has at most 8 KiB. When there are more than 64 clients, the oldest is dropped.
 #pragma once
 
 #include <cstddef>
@@ -40,7 +40,7 @@ class HttpServer {
       : socket_(std::move(socket)), pages_(std::move(pages)), thread_([this] { Run(); }) {}
   ~HttpServer() { Stop(); }
 
-  // Answers the requests that have arrived, then closes. Idempotent.
+  // Answers the requests that have arrived, then closes. It may be called again.
   void Stop();
   const std::string& address() const { return socket_.address(); }
 
@@ -51,7 +51,7 @@ class HttpServer {
     int64_t until_ms = 0;
     std::string request;
     std::string answer;  // empty: the request has not arrived yet
-    size_t sent = 0;     // of the answer
+    size_t sent = 0;     // how many bytes of the answer were sent
   };
 
   void Run();

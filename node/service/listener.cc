@@ -156,7 +156,7 @@ int Listener::HandOver() {
   while (!waiting_.empty()) {
     const int64_t now_us = MonoUs();
     if (due_us_ > now_us) return static_cast<int>((due_us_ - now_us) / 1'000 + 1);
-    // What the pace has allowed in the last second may be used at once.
+    // Connections that the limit allowed in the last second, but that did not come, may come now.
     if (limits_.new_per_s > 0) {
       due_us_ = std::max(due_us_, now_us - kSecondUs) + kSecondUs / limits_.new_per_s;
     }

@@ -31,8 +31,8 @@ class ListeningSocket {
 
   const Fd& fd() const { return fd_; }
   const std::string& address() const { return address_; }  // with the port that was chosen
-  // The next connection, which will not block; -1: there is none now. When the process has no
-  // descriptor left, the connection is closed.
+  // Returns the next connection, which is non-blocking, and sets `peer` to its address. Returns -1
+  // if there is none now. When the process has no descriptor left, the connection is closed.
   int Accept(std::string* peer);
 
  private:
@@ -40,7 +40,7 @@ class ListeningSocket {
   int AcceptOne(std::string* peer) const;
 
   Fd fd_;
-  Fd spare_;
+  Fd spare_;  // is closed to make room for one connection when no descriptor is left
   std::string address_;
 };
 
@@ -88,7 +88,7 @@ class Listener {
   std::map<std::string, size_t> by_address_;
   std::map<std::string, std::vector<Fd>> waiting_;  // by address; no list is empty
   std::string served_;                              // the address whose turn was last
-  int64_t due_us_ = 0;                              // when the pace allows the next connection
+  int64_t due_us_ = 0;                              // when `new_per_s` allows the next connection
   int64_t looked_ms_ = 0;                           // when closed connections were last looked for
   std::atomic<bool> full_{false};
   std::thread thread_;

@@ -12,7 +12,7 @@ namespace kembar {
 struct PeerConfig {
   std::string name;
   std::string address;      // empty: that node dials this one
-  std::string institution;  // its authority must vouch for it; empty: the first that did
+  std::string institution;  // must have signed its certificate; empty: the first one that did
   bool operator==(const PeerConfig&) const = default;
 };
 
@@ -20,7 +20,7 @@ struct PeerConfig {
 struct PeerIdentity {
   std::string uuid;
   int64_t born_us = 0;      // wall clock when the directory was created
-  std::string institution;  // that vouched for the node; empty: none did
+  std::string institution;  // that signed the node's certificate; empty: there is none
   bool operator==(const PeerIdentity&) const = default;
 };
 

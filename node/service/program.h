@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// program.h — measures this program, and starts others, without a shell. These inherit neither the
-// open files nor the blocked signals of this process.
+// program.h — reports on this process, and starts other programs without a shell. These inherit
+// neither the open files nor the blocked signals of this process.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -19,7 +19,7 @@ namespace kembar {
 struct ProcessUse {
   uint64_t threads = 0;
   uint64_t resident_bytes = 0;
-  bool no_descriptors = false;  // then the numbers cannot be read, and are 0
+  bool no_descriptors = false;  // no file can be opened, so both numbers are 0
 };
 ProcessUse ReadProcessUse();
 // The name of this process's user, such as "kembar".
@@ -34,7 +34,7 @@ struct Program {
   bool own_session = false;  // Ctrl-C does not reach it
 };
 
-// The caller must call WaitForProgram. kNotFound: the program is not installed.
+// Starts a program. The caller must call WaitForProgram. kNotFound: the program is not installed.
 Result<pid_t> StartProgram(Program program);
 // Returns how the program has failed, such as "exit status 3"; empty: it has succeeded.
 std::string WaitForProgram(pid_t child);

@@ -15,11 +15,12 @@
 
 namespace kembar {
 
-// From minute `from` of the day (local time) up to minute `to`, which may lie on the next day.
+// A limit that applies from `from_minute` of the day (local time) until just before `to_minute`,
+// which may lie on the next day.
 struct LinkLimit {
   int from_minute = 0;
   int to_minute = 0;
-  uint64_t bytes_per_s = 0;       // above 0
+  uint64_t bytes_per_s = 0;       // for records; must be above 0
   uint64_t blob_bytes_per_s = 0;  // for contents of documents; 0: no limit
   bool operator==(const LinkLimit&) const = default;
 };
@@ -45,7 +46,7 @@ class RateLimit {
 
   // How long to wait before more may be sent; 0: send now.
   int64_t WaitMs(Time now);
-  // The caller sends `bytes` now.
+  // Counts `bytes` that the caller sends now.
   void Take(uint64_t bytes, Time now);
 
  private:

@@ -39,13 +39,13 @@ class Workers {
   // Jobs begin in order of arrival, and never inside this call.
   void Run(Job job);
   bool IsCurrent() const;  // whether the caller is one of these threads
-  // Returns an id for Cancel, never 0; 0 after Stop. A job that blocks may delay a timer, even if
-  // another thread is free.
+  // Runs `fire` at that time. Returns an id for Cancel, which is 0 only after Stop. A job that
+  // blocks may delay a timer, even if another thread is free.
   uint64_t At(Clock::time_point when, Job fire);
   uint64_t After(std::chrono::milliseconds delay, Job fire);
   // Runs the job again and again until Stop, each time after this pause.
   void Every(std::chrono::milliseconds pause, Job job);
-  // The caller must expect that the function runs anyway: it may have begun already.
+  // Cancels a timer. Its function may run nevertheless, because it may have begun already.
   void Cancel(uint64_t id);
   void Stop();
 
@@ -55,7 +55,8 @@ class Workers {
  private:
   using Queue = std::map<std::pair<Clock::time_point, uint64_t>, Job>;  // by time and id
   void Loop();
-  bool MustWake(Clock::time_point due) REQUIRES(mutex_);  // for something new that is due then
+  // Whether a thread must be woken for a new job or timer that is due at that time.
+  bool MustWake(Clock::time_point due) REQUIRES(mutex_);
   void Wake();
 
   const Poller poller_;

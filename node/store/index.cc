@@ -19,7 +19,7 @@ constexpr size_t kUnstoredBytesMax = size_t{8} << 20;
 // With at least this many entries, a file costs less than single writes.
 constexpr size_t kFileEntriesMin = 10'000;
 constexpr size_t kNewestBytes = 8 + kBriefVersionBytes;
-constexpr size_t kRebuildBytes = size_t{4} << 20;  // of records, in one write
+constexpr size_t kRebuildBytes = size_t{4} << 20;  // how many bytes of records are read at once
 constexpr uint64_t kRecordsBetweenReports = 1'000'000;
 // If this changes, the index is rebuilt from the log.
 constexpr char kIndexFormat[] = "5";
@@ -102,7 +102,7 @@ class ItemScan {
   PrefixScan* at_ = nullptr;
 };
 
-// Puts sorted entries into `batch`, for family `some`. Many become a file of family `many`.
+// Stores sorted entries. A few go into `batch`, for family `some`. Many become a file of `many`.
 Status StoreSorted(const RocksDatabase& db, Family some, Family many,
                    std::span<const IndexEntry> entries, rocksdb::WriteBatch* batch) {
   if (entries.size() < kFileEntriesMin) {
@@ -183,7 +183,7 @@ Status Malformed(const std::string& log, std::string_view what) {
   return {Code::kCorrupt, "log " + log + ": the index holds " + std::string(what), kRebuildHint};
 }
 
-// The last index of a source's batch, as it is stored under the batch's position.
+// Reads the value that is stored under a source's position: the last index of that batch.
 Result<uint64_t> LastIndexIn(const std::string& log, std::string_view value) {
   if (value.size() != 8) return Malformed(log, "a malformed position");
   return ReadBigEndian64(value);

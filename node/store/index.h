@@ -33,9 +33,9 @@ struct IndexEntries {
 
   // Entries are concatenated in a string: key and value, each preceded by its length.
   std::map<size_t, std::string> versions;  // by length of the key; each key only once
-  std::string positions;                   // of two with the same key, the later one counts
+  std::string positions;                   // if a key occurs twice, the later entry counts
   std::map<std::string, LogEnd> ends;      // how far the index has come in each log
-  size_t bytes = 0;                        // of all, roughly
+  size_t bytes = 0;                        // the approximate size of all entries
 };
 
 // RocksStore owns it. Every method may be called from any thread. After an error, each call returns

@@ -98,18 +98,19 @@ void LogScan::Load() {
 Status LogScan::ReadBlock(uint64_t last, std::string_view block) {
   ByteReader in(block);
   const uint64_t count = in.Varint();
-  if (count == 0 || count > std::min(last, block.size())) return {Code::kCorrupt, "its count"};
+  if (count == 0 || count > std::min(last, block.size()))
+    return {Code::kCorrupt, "the number of records is wrong"};
   first_ = last + 1 - count;
   for (uint64_t index = first_; index <= last; ++index) {
     records_.push_back({.hashes = in.Raw(HashesOf(index) * sizeof(Digest)), .frame = {}});
   }
   const uint64_t size = in.Varint();
-  if (!in.ok() || size > kAppendBytesMax) return {Code::kCorrupt, "its hashes"};
+  if (!in.ok() || size > kAppendBytesMax) return {Code::kCorrupt, "the hashes cannot be read"};
   if (!with_frames_) return {};
   if (size > 0) RETURN_IF_ERROR(Decompress(in.rest(), size, &plain_));
   ByteReader frames(size > 0 ? plain_ : in.rest());
   for (Stored& record : records_) record.frame = frames.Str();
-  return frames.AtEnd() ? Status::Ok() : Status(Code::kCorrupt, "its frames");
+  return frames.AtEnd() ? Status::Ok() : Status(Code::kCorrupt, "the frames cannot be read");
 }
 
 std::string LogScan::BlockToHere() const {

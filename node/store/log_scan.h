@@ -61,7 +61,7 @@ class LogScan {
   // Both views are valid until the scan moves.
   std::string_view hashes() const { return records_[at_].hashes; }
   std::string_view frame() const { return records_[at_].frame; }
-  // The block of this record, without the records after it.
+  // Returns the encoded block of this record, without the records after it.
   std::string BlockToHere() const;
   Status status() const { return damaged_.ok() ? scan_.status() : damaged_; }
   // OK if the scan stands at the record with this index. An error names log and index.
@@ -87,8 +87,8 @@ class LogScan {
   Status damaged_;
 };
 
-// For merkle's functions, on a log that ends at `last_index`. kNotFound beyond that end, kCorrupt
-// if a node is missing or damaged. `view` and `log` must outlive it.
+// Returns a reader of the Merkle tree of a log that ends at `last_index`. It fails with kNotFound
+// beyond that end, and kCorrupt for a missing or damaged node. `view` and `log` must outlive it.
 merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index);
 
 }  // namespace kembar

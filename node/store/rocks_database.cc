@@ -67,7 +67,8 @@ Status PrepareDirectory(const std::string& dir, const std::string& hint) {
   return error ? FileError("list " + dir, error) : SyncParentDirectory(dir);
 }
 
-// Fail-stop, a strict recovery, bounded memory and a bounded replay.
+// These options stop the database after a failure, make recovery strict, and limit its memory and
+// the time of a restart.
 rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   rocksdb::DBOptions db;
   db.env = options.env;

@@ -42,7 +42,7 @@ Status CheckDirectoryFree(const std::string& dir);
 
 // The free disk space for `dir`, without the part that is reserved for root.
 Result<uint64_t> FreeBytesAt(const std::string& dir);
-// The approximate size of all files in `dir`, because files come and go meanwhile.
+// The size of all files in `dir`. It is approximate, because files come and go meanwhile.
 uint64_t DiskBytesAt(const std::string& dir);
 
 // The column families of all three databases. docs/FORMAT.md lists their keys and values.
@@ -66,7 +66,7 @@ using Families = std::vector<Family>;
 struct RocksDatabaseOptions {
   std::string dir;
   Families families;
-  std::string damage_hint;  // of every kCorrupt: what the operator can do
+  std::string damage_hint;  // the hint of every kCorrupt: what the operator can do
   std::shared_ptr<rocksdb::Cache> cache;
   size_t write_buffer_bytes = 0;  // all families share them
   int open_files_max = 1024;
@@ -94,10 +94,10 @@ class RocksDatabase {
   // The first error of RocksDB's background work, where nobody waits for an answer.
   Status BackgroundError() const;
 
-  // No value when there is no such key.
+  // Reads a key at `moment`, or else now. The result has no value if there is no such key.
   Result<std::optional<std::string>> Get(Family in, const std::string& key,
                                          const rocksdb::Snapshot* moment = nullptr) const;
-  // Atomic. With a write-ahead log, it is durable when it returns.
+  // Writes the batch atomically. With a write-ahead log, it is durable when this returns.
   Status Write(rocksdb::WriteBatch* batch);
   Status Flush();
   // Frees the disk space of deleted keys that begin with `prefix`.

@@ -46,7 +46,7 @@ Status RecoverEnd(const View& view, const std::string& log, Recovered* out) {
   const uint64_t stored = scan.Valid() ? scan.index() : 0;
   if (stored != end.last_index) {
     return CorruptAt(log, stored,
-                     "the last record that is stored, but the log should end at index " +
+                     "this is the last stored record, but the log should end at index " +
                          std::to_string(end.last_index));
   }
   out->last_index = stored;

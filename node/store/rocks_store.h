@@ -80,7 +80,7 @@ class RocksStore final : public Store {
                                       uint64_t as_of) const override;
   Status MarkStale() override;
 
-  // Identities of other nodes, by name. Any thread, also during a Write.
+  // The identities of other nodes, by name. Any thread may call these, also during a Write.
   Result<std::map<std::string, PeerIdentity>> Peers() const;
   Status SavePeer(const std::string& name, const PeerIdentity& identity);
 
@@ -118,7 +118,7 @@ class RocksStore final : public Store {
   std::string node_uuid_;
   int64_t born_us_ = 0;
 
-  // Of the thread that calls Write.
+  // Only the thread that calls Write uses these.
   std::map<std::string, LogEnd> ends_;  // of logs written so far, so that an append reads nothing
   Status failed_;                       // once set, every Write returns it
 };

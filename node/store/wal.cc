@@ -76,7 +76,7 @@ class Scanner {
   // Whether the file has only whole writes. Zeros may follow: space that was allocated in advance.
   bool whole() const { return !in_write_ && zeros_; }
   uint64_t damaged_at() const { return damaged_ ? damaged_at_ : write_at_; }
-  // Nothing valid follows, and pages are missing or the file ends early.
+  // Whether the last write is torn: nothing valid follows, and it lacks sectors or is cut short.
   bool torn() const { return !follows_ && (!damaged_ || missing_); }
 
  private:
@@ -130,8 +130,8 @@ class Scanner {
   uint64_t write_at_ = 0;  // where it began
   bool damaged_ = false;
   uint64_t damaged_at_ = 0;
-  bool missing_ = false;  // a sector of the damaged fragment
-  bool follows_ = false;  // another write, after the damage
+  bool missing_ = false;  // the damaged fragment lacks a sector
+  bool follows_ = false;  // another write begins after the damage
   bool zeros_ = true;     // there is no damage, or only zeros from there on
 };
 
@@ -220,7 +220,7 @@ Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir) {
     if (is_last && file.torn()) return rocksdb::WALRecoveryMode::kPointInTimeRecovery;
     return Status(Code::kCorrupt, "write-ahead log " + path + " is damaged at byte " +
                                       std::to_string(file.damaged_at()) +
-                                      ", and not as a torn last write would be");
+                                      ", and a crash cannot have caused that");
   }
   return rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
 }

@@ -93,7 +93,7 @@ void AppendBigEndian64(std::string* out, uint64_t v);
 // Reads the first eight bytes; the caller has checked that they are there.
 uint64_t ReadBigEndian64(std::string_view in);
 
-// In lower-case hexadecimal.
+// Returns two lower-case hexadecimal digits for each byte.
 std::string ToHex(std::string_view bytes);
 // Accepts only text that ToHex can write.
 std::optional<std::string> FromHex(std::string_view hex);

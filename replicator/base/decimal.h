@@ -13,7 +13,7 @@
 
 namespace kembar {
 
-// One digit or more, and nothing else.
+// Whether `text` has one digit or more, and nothing else.
 bool IsDigits(std::string_view text);
 
 // Reads the whole of `text` as an integer. False if it is not one, or does not fit.
@@ -24,7 +24,7 @@ bool ReadNumber(std::string_view text, Number* out, int base = 10) {
   return error == std::errc() && stop == end;
 }
 
-// -?digits[.digits], and nothing else.
+// Whether `text` has the form [-]digits[.digits].
 bool IsDecimal(std::string_view text);
 // Both must be decimals (CHECKed). The sum has as many digits after the point as the longer one.
 std::string AddDecimals(std::string_view a, std::string_view b);

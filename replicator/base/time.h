@@ -26,7 +26,7 @@ std::string FormatTime(int64_t time_us, const char* form = "%Y-%m-%d %H:%M:%S %Z
 int MinuteOfDay(int64_t time_us);
 
 // Reads RFC 3339, or "YYYY-MM-DD[ HH:MM[:SS[.frac]]]" in the machine's zone. A day without a time
-// means the beginning of that day. Both forms may end with WIB, WITA, WIT or UTC, so that ParseTime
+// means the beginning of that day. A time may be followed by WIB, WITA, WIT or UTC, so that this
 // also reads what FormatTime writes. kInvalid for other texts, and for times that do not exist.
 Result<int64_t> ParseTime(std::string_view text);
 

@@ -31,7 +31,7 @@ std::string ReadableText(std::string_view text);
 // Whether `text` is 1 to `bytes_max` letters, digits, '-', '_' and '.', which need no escaping.
 bool IsPlainName(std::string_view text, size_t bytes_max);
 
-// U+0000–001F and U+007F–009F.
+// The control characters are U+0000–001F and U+007F–009F.
 bool IsControlCharacter(char32_t code);
 bool HasControlCharacter(std::string_view text);
 

@@ -46,8 +46,8 @@ class Window {
   // A PieceAck may take this much longer than on the quiet link, or half as long again if that is
   // more. A record's acknowledgement takes about as long as a PieceAck, so it is delayed little.
   static constexpr int64_t kDelayTargetUs = 600;
-  static constexpr size_t kDelays = 3;    // the shortest of so many counts; noise only adds delay
-  static constexpr int64_t kSamples = 4;  // delays after a change, before the change is judged
+  static constexpr size_t kDelays = 3;    // the shortest of this many delays counts
+  static constexpr int64_t kSamples = 4;  // a change is judged after this many delays
   static constexpr int64_t kMinuteUs = 60'000'000;
 
   // Halving the window must shorten the delay. If it does not, the delay has another cause: busy
@@ -85,7 +85,7 @@ struct Exchange::Impl {
   static constexpr size_t kOfferedMax = 512;  // chunks offered to a mirror at a time, per Ensure
   static constexpr size_t kPieceBytesMin = size_t{1} << 10;
   static constexpr int64_t kOfferAgainUs = 5'000'000;
-  static constexpr int64_t kStallUs = 30'000'000;     // then a request or a piece counts as lost
+  static constexpr int64_t kStallUs = 30'000'000;  // after this, a request or piece counts as lost
   static constexpr int64_t kFullWaitUs = 10'000'000;  // the pause after a chunk was not saved
   static constexpr int64_t kSavedUs = 100'000;  // unused rate is saved up for at most this time
 
@@ -133,7 +133,7 @@ struct Exchange::Impl {
     bool disk_full = false;  // it refused chunks and has not stored any since
   };
   struct Wanted {
-    std::vector<std::string> sources;  // not yet asked
+    std::vector<std::string> sources;  // the peers that were not asked yet
     std::string assigned;              // the peer that should send it now
     std::set<std::string> tell;        // the peers that offered it
     bool saving = false;

@@ -76,7 +76,7 @@ struct Fetch {
   std::vector<Digest> digests;
   std::vector<std::string> sources;  // are asked in this order
 };
-// Ask for an answer when at least `need` of the log's mirrors hold all of these chunks.
+// Ensured answers this when at least `need` of the log's mirrors hold all of these chunks.
 struct Ensure {
   uint64_t id = 0;  // must differ from the id of every other waiting Ensure
   std::string log;
@@ -139,7 +139,7 @@ struct ExchangeOptions {
 };
 
 struct ExchangeCounters {
-  uint64_t sent_bytes = 0;  // of pieces
+  uint64_t sent_bytes = 0;  // the bytes of all pieces that were sent
   uint64_t sent_chunks = 0;
   uint64_t received_bytes = 0;
   uint64_t received_chunks = 0;  // complete, and equal to their digest

@@ -41,7 +41,7 @@ struct DocumentsHere {
 // What a node says about its documents of one log.
 struct Holding {
   uint64_t known_to = 0;          // covers records up to this index; 0: no record
-  uint64_t epoch = 0;             // of record known_to
+  uint64_t epoch = 0;             // the epoch of record known_to
   std::vector<uint64_t> missing;  // indices of documents that are not whole there, ascending
 
   // Whether the document of this record is known to be whole there.
@@ -56,7 +56,7 @@ inline constexpr size_t kHoldingMissingMax = 4'096;  // documents listed in one 
 struct LedgerPosition {
   uint64_t index = 0;       // the ledger covers records up to here
   Digest root{};            // Merkle root of the log up to there
-  EpochHistory epochs;      // of these records, without the names of primaries
+  EpochHistory epochs;      // the epochs of these records
   uint64_t unreadable = 0;  // the first damaged record; 0: none
 };
 std::string EncodeLedgerPosition(const LedgerPosition& position);
@@ -89,11 +89,11 @@ class Ledger {
  public:
   const LedgerPosition& position() const { return position_; }
 
-  // `missing`: the chunks of the step that this node does not hold.
+  // Applies a step. `missing` are the chunks of the step that this node does not hold.
   void Apply(const LedgerStep& step, std::span<const Digest> missing);
-  // These chunks are durable here now.
+  // Notes that these chunks are durable here now.
   void Stored(std::span<const Digest> digests);
-  // This chunk is not held any more. `documents`: the records that refer to it.
+  // Notes that this chunk is not held any more. `documents` are the records that refer to it.
   void Lost(const Digest& digest, std::span<const uint64_t> documents);
 
   DocumentsHere Documents() const;

@@ -50,7 +50,7 @@ void JudgeHistory(const Witness& node, const Witness& best, const std::vector<Wi
 // Which members have promised, according to the configuration of the most advanced log.
 struct Votes {
   Votes(const Config& config, const std::vector<Witness>& promises, const std::string& primary) {
-    std::string heir;  // the first mirror has the casting vote
+    std::string heir;  // the first mirror; its vote breaks a tie
     size_t replaced = 0;
     size_t all = 0;
     for (const Member& member : config.members) {
@@ -77,8 +77,8 @@ struct Votes {
   bool Has(const std::string& name) const { return std::ranges::count(names, name) != 0; }
 
   std::vector<std::string> names, silent;
-  bool majority = false;  // any two such sets share a node
-  bool overlap = false;   // shares a node with every set that could acknowledge
+  bool majority = false;  // any two sets with a majority share a node
+  bool overlap = false;   // `names` shares a node with every set that could acknowledge
 };
 
 void JudgeVotes(const Votes& votes, const Witness& best, bool own, Judgement* verdict) {

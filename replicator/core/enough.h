@@ -5,6 +5,8 @@
 //
 // The judgement is cautious. It never assumes that a silent node holds nothing more.
 //
+// A guest is a node that copies the log, but whose acknowledgements and promises do not count yet.
+//
 // Pure functions; no I/O, no clock.
 #pragma once
 
@@ -23,7 +25,7 @@ struct Witness {
   uint64_t directory = 0;      // the identity of its data directory
   uint64_t durable_index = 0;  // 0: it holds nothing
   uint64_t seen_epoch = 0;     // see HardState
-  EpochHistory history;        // of the records that it holds
+  EpochHistory history;        // the epochs of the records that it holds
   ControlState control;        // of the last epoch in `history`
   std::string alarm;           // why its log is stopped; empty: it is not
 };

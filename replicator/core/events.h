@@ -57,14 +57,14 @@ struct ReadDone {
   size_t bytes = 0;
 };
 struct Tick {};
-// Whether there is room for more records of this log.
+// Tells the replica whether there is room for more records of this log.
 struct DiskSpace {
   std::string refused;  // why not; empty: there is room
 };
 
 // Orders of an operator. Each is answered by a Reply with the same ticket.
 
-// Creates the log. It must be empty.
+// Creates the log. This node must hold nothing of it.
 struct CreateLog {
   Ticket ticket = 0;
   ControlState state;
@@ -75,6 +75,7 @@ struct FenceRequest {
   uint64_t epoch = 0;  // 0: promise nothing, only report what this node holds
   std::string candidate;
 };
+// Makes this node the primary of `epoch`, which it must have promised to itself.
 struct PromoteRequest {
   Ticket ticket = 0;
   uint64_t epoch = 0;

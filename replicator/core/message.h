@@ -25,7 +25,7 @@ struct Heartbeat {
   std::string primary;
   std::string primary_address;
   std::string log_uuid;
-  uint64_t seq = 0;  // grows; the answer repeats it. 0: it asks for a promise
+  uint64_t seq = 0;  // grows with each one, and the answer repeats it; 0: asks for a promise
   uint64_t last_index = 0;
   uint64_t commit_index = 0;
   // "Do you hold the same records up to here?" The answer is Position::probe_match.
@@ -36,7 +36,7 @@ struct Heartbeat {
 // Mirror to primary, in answer to a Heartbeat or to Entries that do not continue its log.
 struct Position {
   uint64_t epoch = 0;           // the epoch that the mirror now follows
-  uint64_t seq = 0;             // of the Heartbeat answered; 0 if none
+  uint64_t seq = 0;             // of the Heartbeat that this answers; 0: it answers none
   uint64_t directory = 0;       // identity of the sender's data directory
   std::string log_uuid;         // empty: holds nothing yet
   EpochHistory history;         // see above
@@ -46,7 +46,7 @@ struct Position {
   uint64_t commit_index = 0;
   uint64_t probe_index = 0;
   bool probe_match = false;
-  bool busy = false;  // truncating or recovering; ask again
+  bool busy = false;  // the sender is truncating its log; ask again later
 };
 
 struct Entries {

@@ -103,7 +103,7 @@ class Progress {
   State state() const { return state_; }
   uint64_t match() const { return match_; }
   uint64_t next() const { return next_; }
-  // The peer holds all that the primary had at this time; -1: never.
+  // The peer holds all that the primary had at this time. -1: it has never been in sync.
   int64_t in_sync_ms() const { return in_sync_ms_; }
 
   // Ends the process when an invariant below is broken.
@@ -124,7 +124,7 @@ class Progress {
   const int64_t resend_after_ms_;
 
   State state_ = State::kProbing;
-  // Durable there, and proven equal to our log. Invariants: match_ < next_; match_ <= last_index.
+  // The peer's last record that is durable and equal to ours. Invariants: < next_, <= last_index.
   uint64_t match_ = 0;
   // The first record that has not been sent. Invariant: next_ <= last_index + 1.
   uint64_t next_ = 1;

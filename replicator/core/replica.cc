@@ -306,7 +306,7 @@ ReplicaStatus Replica::status(Now now) const {
   s.paused = is_primary() && now.mono_ms < primary_->paused_until_ms;
   s.trouble = !stopped_.ok() ? stopped_.ToString() : trouble_;
   if (s.trouble.empty()) s.trouble = hard_.alarm;
-  if (s.trouble.empty() && !no_room_.empty()) s.trouble = no_room_ + ": nothing more is taken";
+  if (s.trouble.empty() && !no_room_.empty()) s.trouble = no_room_ + ": new records are refused";
   if (!primary_) return s;
   for (const auto& [name, peer] : primary_->peers) {
     const Member* member = control_.config.Find(name);

@@ -52,7 +52,7 @@ struct PeerStatus {
   // Bytes that the peer does not hold yet. This is exact for records that are still in memory here.
   // For older ones it is estimated from the average record written or read since this node started.
   uint64_t lag_bytes = 0;
-  std::string trouble;  // divergence and the like; empty: none
+  std::string trouble;  // what is wrong with it, such as a divergence; empty: nothing
 };
 
 struct ReplicaStatus {
@@ -86,12 +86,12 @@ struct ReplicaOptions {
   int64_t heartbeat_ms = 200;
   int64_t silence_ms = 2'000;  // after this time without contact, a peer counts as gone
   size_t batch_bytes_max = size_t{1} << 20;
-  size_t window_bytes = size_t{8} << 20;        // per peer, sent and not yet acknowledged
-  size_t tail_bytes = size_t{16} << 20;         // kept in memory for live shipping
-  size_t pending_bytes_max = size_t{64} << 20;  // appends not yet committed; beyond: refused
-  size_t read_bytes = size_t{512} << 10;        // one catch-up message
+  size_t window_bytes = size_t{8} << 20;        // how much a peer may have unacknowledged
+  size_t tail_bytes = size_t{16} << 20;         // how much of the log stays in memory
+  size_t pending_bytes_max = size_t{64} << 20;  // more uncommitted appends are refused
+  size_t read_bytes = size_t{512} << 10;        // the size of one catch-up message
   int64_t resend_ms = 5'000;    // send again when nothing was acknowledged for this time
-  size_t sources_max = 10'000;  // a primary refuses a new source when the log has so many
+  size_t sources_max = 10'000;  // a primary refuses a new source when the log has this many
 
   // The interval between the ticks, and so between the heartbeats, of an idle log.
   int64_t rest_ms() const { return std::max(heartbeat_ms, silence_ms / 3); }
@@ -141,7 +141,7 @@ class Replica {
   struct Peer {
     std::string name;
     bool connected = false;
-    uint64_t directory = 0;    // of its data, as it last said
+    uint64_t directory = 0;    // the identity of its data directory, as it last said
     bool contradicts = false;  // it has committed records that differ from ours
     uint64_t commit = 0;       // as the peer last said
     int64_t contact_ms = -1;
@@ -165,7 +165,7 @@ class Replica {
     size_t waiting_bytes = 0;
     FrameBatch turn;                       // appended since the last CloseTurn, which sets its root
     std::vector<merkle::Node> turn_nodes;  // the nodes of the tree that these frames complete
-    // The latest batches, for live shipping.
+    // The latest batches. They are sent to mirrors without reading the disk.
     std::deque<SharedBatch> tail;
     size_t tail_bytes = 0;
     uint64_t next_seq = 1;
@@ -308,7 +308,7 @@ class Replica {
   Actions actions_;  // of this turn
 
   // Derived from the records; replaced by Reload.
-  uint64_t last_index_ = 0;   // in memory; durable_index_ follows
+  uint64_t last_index_ = 0;   // the last record in memory; it may not be durable yet
   int64_t last_time_us_ = 0;  // of record last_index_
   uint64_t last_batch_end_ = 0;
   merkle::Frontier frontier_;
@@ -332,11 +332,11 @@ class Replica {
 
   // The node's situation.
   bool resume_ = true;           // has just started; see Resume
-  Status stopped_;               // not OK: fail-stop
+  Status stopped_;               // not OK: a write has failed, and this replica does nothing more
   std::string no_room_;          // why new records are refused; empty: there is room
   std::set<std::string> links_;  // the nodes that are connected
   std::string trouble_;
-  uint64_t met_records_ = 0;  // written or read since the start; for their average size
+  uint64_t met_records_ = 0;  // records written or read since the start; see LagBytes
   uint64_t met_bytes_ = 0;
 
   std::optional<Primary> primary_;  // empty: this node is a mirror

@@ -158,7 +158,7 @@ Status Replica::CheckRemove(const RemoveLog& order, Now now) const {
             self + " is the primary of log " + options_.log + " for other nodes",
             "kembarctl switchover --to NAME, or remove the others: kembarctl member remove NAME"};
   }
-  if (!is_primary() && HearsPrimary(now)) {  // or did until a moment ago: worth another try
+  if (!is_primary() && HearsPrimary(now)) {  // it may have just stopped, so a retry helps
     return {Code::kUnavailable,
             following_.primary + " still sends log " + options_.log + " to " + self,
             "at " + following_.primary + ": kembarctl member remove " + self};

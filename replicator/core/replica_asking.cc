@@ -59,8 +59,8 @@ void Replica::OnPromise(const std::string& from, const Position& position) {
   const Config& config = control_.config;
   if (!config.HasMember(from) || position.epoch != asking_->order.epoch || position.busy) return;
   const Member* const member = config.Find(from);
-  // A new disk does not know what the old one promised. Between two nodes it proves that no other
-  // disk is left that could have gone on.
+  // A new disk does not know what the old one promised. But if the log has only two nodes, a new
+  // disk proves that no other disk is left that could have continued alone.
   const bool gone = !is_primary() && config.members.size() == 2;
   if (member->directory != 0 && member->directory != position.directory && !gone) return;
   if (!is_primary() && position.durable_index > last_index_) {
@@ -84,7 +84,7 @@ void Replica::OnRefusedPromise(const std::string& from, const Refusal& refusal) 
   }
 }
 
-// This disk has forgotten that the node began that epoch.
+// Asks for the epoch after `epoch`, which this node began earlier, but its disk has forgotten.
 void Replica::RaiseAsked(uint64_t epoch) {
   if (EpochCount(epoch + 1) == 0) return asking_.reset();
   asking_->order.epoch = hard_.promised_epoch = hard_.seen_epoch = epoch + 1;

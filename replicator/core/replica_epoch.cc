@@ -23,7 +23,7 @@ void Replica::BeginEpoch(PromoteRequest order) {
   trouble_.clear();
   hard_.promised_epoch = hard_.seen_epoch = order.epoch;
   hard_.promised_to = options_.self;
-  hard_.alarm.clear();  // this log is now the truth
+  hard_.alarm.clear();  // from now on, the mirrors must follow this log
   hard_.alarm_index = 0;
   if (primary_) {
     CloseTurn();
@@ -105,7 +105,7 @@ Judgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
 // Begins this primary's next epoch with another configuration, at once or after the mirrors have
 // promised it. When this fails, nothing has changed.
 Status Replica::Change(PromoteRequest order) {
-  if (!BegunBy(order.epoch, directory_)) {  // the count is used up
+  if (!BegunBy(order.epoch, directory_)) {  // the epoch's count has overflowed
     return {Code::kPrecondition, "nothing has changed: this primary has begun too many epochs",
             "take a new epoch number: kembarctl failover --to " + options_.self};
   }

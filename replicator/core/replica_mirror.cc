@@ -146,12 +146,12 @@ Ack Replica::MakeAck() const {
 
 void Replica::OnEntries(const std::string& from, const Entries& entries) {
   CHECK(entries.batch != nullptr && !entries.batch->frames.empty());
-  if (asking_ && !is_primary()) {  // what this restarted primary has fetched
+  if (asking_ && !is_primary()) {  // this restarted primary has fetched these records
     const bool next = entries.epoch == asking_->order.epoch && control_.config.HasMember(from) &&
                       entries.batch->first_index == last_index_ + 1;
     const size_t writes = pending_.size();
     if (next) AppendEntries(from, entries);
-    if (pending_.size() > writes) pending_.back().again = Tick{};  // is there more?
+    if (pending_.size() > writes) pending_.back().again = Tick{};  // to ask whether there are more
     return;
   }
   const Sender sender{entries.epoch, entries.primary, entries.log_uuid};

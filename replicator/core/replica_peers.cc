@@ -151,9 +151,9 @@ void Replica::SearchOn(Peer* peer) {
 void Replica::OnAck(Peer* peer, uint64_t durable_index, const Digest& root) {
   if (peer->progress.state() != Progress::State::kReplicating) return;
   peer->contact_ms = now_.mono_ms;
-  if (durable_index < peer->progress.match()) return;  // an older acknowledgement, overtaken
+  if (durable_index < peer->progress.match()) return;  // a newer acknowledgement came first
   std::optional<Digest> own = OwnRoot(durable_index);
-  if (!own) return;  // cannot be compared yet; asked again soon
+  if (!own) return;  // the next heartbeat asks again
   if (*own != root) {
     peer->progress.BecomeProbing(At());
     SendHeartbeat(peer);

@@ -31,7 +31,7 @@ struct NodeFact {
   bool reachable = false;
   std::string refusal = {};  // why it answers but refuses to show its log to this operator
   bool is_primary = false;
-  uint64_t epoch = 0;  // that it leads or follows
+  uint64_t epoch = 0;  // the epoch that it leads or follows
   uint64_t last_index = 0;
   uint64_t commit_index = 0;
   uint64_t promised_epoch = 0;
@@ -80,7 +80,7 @@ struct Plan {
   std::vector<std::string> to_fence;  // the nodes that answer, without the candidate
   Config config;                      // the membership to promote the candidate with
   Completeness outlook;               // what the promises will show if nothing changes meanwhile
-  bool old_primary_answers = false;   // and still calls itself primary
+  bool old_primary_answers = false;   // it answers, and still calls itself primary
   bool candidate_stopped = false;     // an alarm has stopped the log at the candidate
   // The old primary stops taking records first, and the candidate catches up with it.
   bool drains = false;

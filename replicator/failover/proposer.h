@@ -155,8 +155,8 @@ class Proposer {
   int64_t now_ms_ = 0;
   Handler next_ = nullptr;
   int64_t wait_ms_ = 0;         // see Backoff
-  int64_t deadline_ms_ = 0;     // of everything after the confirmation
-  int64_t phase_until_ms_ = 0;  // of the current wait
+  int64_t deadline_ms_ = 0;     // when everything after the confirmation must have ended
+  int64_t phase_until_ms_ = 0;  // when the current wait ends
 
   uint64_t first_commit_ = 0;  // the candidate's commit index when we first asked
   Plan plan_;
@@ -170,7 +170,7 @@ class Proposer {
   bool fenced_ = false;     // a node has given us its promise
   int attempts_ = 0;
   std::vector<NodeFact> promises_;
-  ControlState state_;  // to promote with
+  ControlState state_;  // the state with which the candidate is promoted
   ProposerResult result_;
 };
 

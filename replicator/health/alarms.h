@@ -24,10 +24,10 @@ namespace kembar {
 // A capture that feeds a log.
 struct SourceSeen {
   std::string source;         // "postgres/epns", "documents/file_prod"
-  uint64_t index = 0;         // of the record that says when it last made progress
+  uint64_t index = 0;         // the record that says when it last made progress
   int64_t time_us = 0;        // when that was appended, by its primary's clock
-  int64_t silent_ms = 0;      // since then
-  std::vector<Alarm> alarms;  // of the capture itself
+  int64_t silent_ms = 0;      // how long ago that was
+  std::vector<Alarm> alarms;  // the alarms that the capture has reported
   bool retired = false;       // an operator retired it, and it has made no progress since
 };
 
@@ -45,7 +45,7 @@ struct PackageCounts {
 
 // One log, as this node sees it.
 struct LogFacts : ReplicaStatus {
-  uint64_t quarantines = 0;  // how many sets
+  uint64_t quarantines = 0;  // how many sets of records are in quarantine
   // Keys of the alarms that a person of this site has acknowledged.
   std::set<std::string> acknowledged = {};
   // Epochs that began with a loss to which no second person has agreed.
@@ -60,7 +60,7 @@ struct LogFacts : ReplicaStatus {
 
 struct NodeFacts {
   std::string node;
-  std::string node_uuid;  // of its data directory
+  std::string node_uuid;  // the identity of its data directory
   int64_t wall_us = 0;
   std::map<std::string, LogFacts> logs;
   // A source without progress for this long raises a critical alarm, and a warning after a third of
@@ -72,7 +72,7 @@ struct NodeFacts {
   std::map<std::string, std::string> refused_links;
   // By how many milliseconds, at least, the clock of a linked peer differs from this one's.
   std::map<std::string, int64_t> clocks_apart_ms;
-  std::map<std::string, std::string> failed_hooks;  // why, by program
+  std::map<std::string, std::string> failed_hooks;  // for each hook program, why it has failed
   std::string undelivered;  // what kembar-notify could not deliver at this site; empty: nothing
   int64_t certificate_s = INT64_MAX;  // seconds until this node's certificate expires
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
@@ -83,7 +83,7 @@ struct NodeFacts {
   // Contents of documents are refused; they need more free space than records.
   bool documents_refused = false;
   bool stopping = false;
-  bool no_connections = false;  // nobody can connect, whatever his address is
+  bool no_connections = false;  // no client can connect, from any address
   bool no_threads = false;      // calls that need a thread are refused
 };
 

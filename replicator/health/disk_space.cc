@@ -42,7 +42,7 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
     const LogShare share = limits.Of(log);
     const auto was = before.logs.find(log);
     const bool was_refused = was != before.logs.end() && !was->second.refused.empty();
-    const uint64_t own = Owed(share, space.bytes);  // while there is some, the log has room
+    const uint64_t own = Owed(share, space.bytes);  // a log with unused reserve has room
     const uint64_t others = own == 0 ? owed : 0;
     space.quota_bytes = share.quota_bytes;
     if (now->full) {

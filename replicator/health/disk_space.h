@@ -20,7 +20,7 @@ inline constexpr char kDiskNearlyFull[] = "disk nearly full";
 struct LogShare {
   std::string log;             // "*": each log that has no share of its own
   uint64_t quota_bytes = 0;    // 0: no quota
-  uint64_t reserve_bytes = 0;  // of the disk, for this log alone
+  uint64_t reserve_bytes = 0;  // disk space that only this log may use
 };
 
 struct DiskLimits {
@@ -30,7 +30,7 @@ struct DiskLimits {
 };
 
 struct LogSpace {
-  uint64_t bytes = 0;        // of its records and documents
+  uint64_t bytes = 0;        // the size of its records and documents
   uint64_t quota_bytes = 0;  // 0: no quota
   std::string refused = {};  // why new data is refused; empty: it is accepted
 };
@@ -38,7 +38,7 @@ struct LogSpace {
 struct DiskUse {
   uint64_t free_bytes = 0;
   bool full = false;    // every log is refused
-  int64_t full_us = 0;  // when that will be so; see DiskFullUs
+  int64_t full_us = 0;  // when the disk will be full; see DiskFullUs
   std::map<std::string, LogSpace> logs;
 };
 

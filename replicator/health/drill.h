@@ -25,8 +25,8 @@ struct Drill {
   double seconds = 0;                      // until everything was restored and checked
   double age_seconds = 0;                  // how old the restored moment was
   uint64_t as_of = 0;                      // the record up to which it restored
-  uint64_t rows = 0;                       // that were restored and compared with the log
-  uint64_t files = 0;                      // that were restored and compared
+  uint64_t rows = 0;                       // rows that were restored and compared with the log
+  uint64_t files = 0;                      // files that were restored and compared
   std::vector<std::string> troubles = {};  // the first few problems that were found
 };
 
@@ -43,7 +43,7 @@ struct DrillsSeen {
 // Whether the mirror should run a drill now. One is due `every_days` after the last drill or after
 // the log began, and one day after a drill that did not pass.
 bool IsDrillDue(const DrillsSeen& seen, int64_t every_days, int64_t now_us);
-// `holds_packages`: there is something to restore.
+// Returns the alarm about a failed or late drill. A drill is never late without `holds_packages`.
 std::vector<Alarm> DrillAlarms(const DrillsSeen& seen, bool holds_packages, int64_t now_us);
 
 }  // namespace kembar

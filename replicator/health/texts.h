@@ -34,7 +34,7 @@ std::string Translate(std::string_view english, Language language);
 std::string Fill(std::string_view text, const std::vector<std::string>& values);
 // How many "{}" there are.
 size_t PlacesIn(std::string_view text);
-// For tests.
+// Returns all rows of the table, for tests.
 std::vector<Words> AllTexts();
 
 // Three letters for each month.

@@ -52,7 +52,7 @@ struct Config {
   const Member* Find(std::string_view name) const;  // among members and left_out; null if absent
   // How many mirrors must hold a record before it is acknowledged.
   uint32_t RequiredMirrors() const;
-  // The same, without regard to max-performance: how many mirrors protect the log.
+  // How many mirrors protect the log. Unlike RequiredMirrors, it is not 0 in max-performance.
   uint32_t MirrorsOfQuorum() const;
   bool operator==(const Config&) const = default;
 };

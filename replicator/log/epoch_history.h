@@ -44,11 +44,11 @@ constexpr uint64_t NextEpoch(uint64_t epoch) {
 constexpr bool BegunBy(uint64_t epoch, uint64_t directory) {
   return SamePrimary(epoch, MakeEpoch(EpochNumber(epoch), directory));
 }
-// The highest number that a peer may ask for at this time. A liar must not use up all numbers, or
-// no failover would be possible any more. A limit on each step does not stop him, and it makes
-// honest nodes refuse each other. So the limit is the same at all nodes, and only time raises it:
-// by one in five minutes, which is enough for 150 years. An honest log never comes near it, so a
-// wrong clock does no harm.
+// The highest number that a peer may ask for at this time. A dishonest peer must not use up all
+// numbers, or no failover would be possible any more. A limit on each step would not stop it, and
+// would make honest nodes refuse each other. So the limit is the same at all nodes, and only time
+// raises it: by one in five minutes, which is enough for 150 years. An honest log never comes near
+// it, so a wrong clock does no harm.
 inline constexpr int64_t kEpochNumberEveryUs = 300'000'000;
 constexpr uint64_t HighestEpochNumber(int64_t wall_us) {
   constexpr int64_t kYear2026Us = 1'767'225'600'000'000;
@@ -70,14 +70,14 @@ constexpr bool HasForgotten(uint64_t epoch, uint64_t known) {
 }
 // The identity of a data directory, from its uuid. Never 0.
 uint64_t DirectoryOf(std::string_view node_uuid);
-// "2", or "2.1" for number 2 and count 1: for messages.
+// Returns the epoch as messages show it: "2", or "2.1" for number 2 and count 1.
 std::string EpochText(uint64_t epoch);
 
 struct EpochEntry {
   uint64_t epoch = 0;
   uint64_t first_index = 0;  // index of its first record
   bool lossy = false;        // see ControlState::lossy
-  bool word = false;         // it stands on somebody's word: ControlState::word, or lossy
+  bool word = false;         // it began without a proof: see ControlState::word and lossy
   bool operator==(const EpochEntry&) const = default;
 };
 

@@ -62,7 +62,7 @@ void ForIndexedNames(const RecordView& record, const Each& each) {
 
 // Which versions of items are visited. An empty field sets no condition.
 struct ItemRange {
-  std::string package;          // exactly this one
+  std::string package;          // only items of exactly this package
   std::string item_prefix;      // items whose name begins with this
   uint64_t as_of = UINT64_MAX;  // versions up to this index
   // The visitor gets only `package`, `item`, `index`, `time_us`, `kind` and `refers`, which is much

@@ -24,10 +24,10 @@ struct ItemQuery {
   std::string package_prefix;  // packages whose name begins with this
   std::string item_prefix;
   uint64_t as_of = UINT64_MAX;  // versions up to this index; at most the commit index
-  uint64_t versions_max = 1;    // the newest of each item
+  uint64_t versions_max = 1;    // how many versions of each item, from the newest
   bool brief = false;           // as in ItemRange
 };
-// Ordered by package and item, the newest version first. Deletions are versions too.
+// Visits the versions by package and item, the newest version first. Deletions are versions too.
 Status ForEachVersion(const ItemIndex& index, const std::string& log, const ItemQuery& query,
                       const std::function<bool(const ItemVersion&)>& each);
 
@@ -36,7 +36,7 @@ Status ForEachVersion(const ItemIndex& index, const std::string& log, const Item
 Result<ItemVersion> FindItem(const ItemIndex& index, const std::string& log, uint64_t as_of,
                              const std::string& package, const std::string& item);
 
-// Indices of records, each as one bit.
+// A set of record indices. It needs one bit for each record of the log.
 class IndexSet {
  public:
   void Add(uint64_t index);
@@ -56,7 +56,7 @@ Status ForEachFrame(const LogStore& store, const std::string& log, IndexSet reco
 Status ForEachRecord(const Store& store, const std::string& log, const ItemQuery& query,
                      const std::function<bool(Record)>& each);
 
-// One record. kNotFound: `index` is beyond the end.
+// Reads one record. kNotFound: `index` is beyond the end.
 Result<Record> ReadRecord(const LogStore& store, const std::string& log, uint64_t index);
 
 // The last record of the batch that `source` appended at `position`. kGap: it appended nothing

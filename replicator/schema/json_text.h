@@ -10,7 +10,7 @@
 
 namespace kembar {
 
-// Appends `text` in quotes. Bytes above 127 pass as they are.
+// Appends `text` in quotes. Bytes above 127 are not changed.
 void AppendJsonText(std::string_view text, std::string* out);
 
 // Whether JSON requires this character to be escaped.
