@@ -19,10 +19,10 @@ namespace kembar {
 namespace {
 
 constexpr size_t kFileBytesMax = size_t{1} << 20;
-constexpr size_t kNameBytesMax = 63;  // PostgreSQL's limit for an application_name
+constexpr size_t kPlainNameBytesMax = 63;  // PostgreSQL's limit for an application_name
 
 Status CheckName(const std::string& text) {
-  if (IsPlainName(text, kNameBytesMax)) return {};
+  if (IsPlainName(text, kPlainNameBytesMax)) return {};
   return {Code::kInvalid, Quoted(text) + " is not a name: " + std::string(kName.text)};
 }
 

@@ -12,7 +12,7 @@ namespace kembar {
 struct PeerConfig {
   std::string name;
   std::string address;      // empty: that node dials this one
-  std::string institution;  // must have signed its certificate; empty: the first one that did
+  std::string institution;  // its certificate must name this; empty: the one it named first
   bool operator==(const PeerConfig&) const = default;
 };
 
@@ -20,7 +20,7 @@ struct PeerConfig {
 struct PeerIdentity {
   std::string uuid;
   int64_t born_us = 0;      // wall clock when the directory was created
-  std::string institution;  // that signed the node's certificate; empty: there is none
+  std::string institution;  // as the node's certificate names it; empty: it has none
   bool operator==(const PeerIdentity&) const = default;
 };
 

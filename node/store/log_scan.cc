@@ -98,8 +98,7 @@ void LogScan::Load() {
 Status LogScan::ReadBlock(uint64_t last, std::string_view block) {
   ByteReader in(block);
   const uint64_t count = in.Varint();
-  if (count == 0 || count > std::min(last, block.size()))
-    return {Code::kCorrupt, "the number of records is wrong"};
+  if (count == 0 || count > std::min(last, block.size())) return {Code::kCorrupt, "wrong count"};
   first_ = last + 1 - count;
   for (uint64_t index = first_; index <= last; ++index) {
     records_.push_back({.hashes = in.Raw(HashesOf(index) * sizeof(Digest)), .frame = {}});

@@ -88,7 +88,7 @@ struct ReplicaOptions {
   size_t batch_bytes_max = size_t{1} << 20;
   size_t window_bytes = size_t{8} << 20;        // how much a peer may have unacknowledged
   size_t tail_bytes = size_t{16} << 20;         // how much of the log stays in memory
-  size_t pending_bytes_max = size_t{64} << 20;  // more uncommitted appends are refused
+  size_t pending_bytes_max = size_t{64} << 20;  // the limit for uncommitted appends
   size_t read_bytes = size_t{512} << 10;        // the size of one catch-up message
   int64_t resend_ms = 5'000;    // send again when nothing was acknowledged for this time
   size_t sources_max = 10'000;  // a primary refuses a new source when the log has this many
