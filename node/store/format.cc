@@ -13,6 +13,7 @@ constexpr char kZero = '\0';
 constexpr char kEscapedZero = '\xff';
 constexpr char kEndOfString = '\x01';
 constexpr uint8_t kVersion = 1;
+constexpr uint8_t kHardStateVersion = 2;
 
 void ReadVersion(ByteReader* reader) {
   if (reader->U8() != kVersion) reader->Fail();
@@ -90,6 +91,36 @@ uint64_t Parser::Number() {
 }
 
 }  // namespace keys
+
+std::string EncodeHardState(const HardState& state) {
+  std::string bytes;
+  ByteWriter out(&bytes);
+  out.U8(kHardStateVersion);
+  out.U64(state.promised_epoch);
+  out.Str(state.promised_to);
+  out.U64(state.seen_epoch);
+  out.U64(state.commit_index);
+  out.Str(state.alarm);
+  out.U64(state.alarm_index);
+  return bytes;
+}
+
+Result<HardState> DecodeHardState(std::string_view bytes) {
+  ByteReader in(bytes);
+  if (const uint8_t version = in.U8(); version != kHardStateVersion) {
+    return Status(Code::kCorrupt,
+                  "stored hard state has unknown version " + std::to_string(version));
+  }
+  HardState state;
+  state.promised_epoch = in.U64();
+  state.promised_to = in.Str();
+  state.seen_epoch = in.U64();
+  state.commit_index = in.U64();
+  state.alarm = in.Str();
+  state.alarm_index = in.U64();
+  if (!in.AtEnd()) return Status(Code::kCorrupt, "stored hard state is malformed");
+  return state;
+}
 
 std::string EncodeLogEnd(const LogEnd& end) {
   std::string out;

@@ -6,7 +6,7 @@
 // one byte with the length of the log's id, then the id. So the keys of two logs never mix. Keys of
 // the whole node begin with a zero byte, which is not the length of any log id.
 //
-// Each value begins with a version byte, 1. Any other version is kCorrupt.
+// Each value begins with a version byte: 2 for a HardState, otherwise 1. Any other is kCorrupt.
 //
 // Pure.
 #pragma once
@@ -82,6 +82,9 @@ class Parser {
 };
 
 }  // namespace keys
+
+std::string EncodeHardState(const HardState& state);
+Result<HardState> DecodeHardState(std::string_view bytes);
 
 // The end of a log, which the next append must continue.
 struct LogEnd {

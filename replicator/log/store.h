@@ -46,8 +46,6 @@ struct HardState {
   uint64_t alarm_index = 0;   // the first record that differs from the primary's; 0: not known
   bool operator==(const HardState&) const = default;
 };
-std::string EncodeHardState(const HardState& state);
-Result<HardState> DecodeHardState(std::string_view bytes);
 
 // Moves all records after `after` to quarantine. Then removes them, and everything that was derived
 // from them: tree nodes, control records and the index.

@@ -2,8 +2,7 @@
 // hard_state_test.cc — the bytes of HardState are on disk: fixed here.
 #include <gtest/gtest.h>
 
-#include "replicator/base/bytes.h"
-#include "replicator/log/store.h"
+#include "node/store/format.h"
 
 namespace kembar {
 namespace {
