@@ -27,6 +27,8 @@ std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
   return rest;
 }
 
+}  // namespace
+
 // Applies the changes of a source transaction, inside the caller's transaction.
 //
 // The applier collects changes and keeps only the last one of each row. It deletes all changed
@@ -34,7 +36,7 @@ std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
 //
 // Rows are written with session_replication_role = replica. Triggers and foreign keys have already
 // run at the source, and the log holds their effects as separate rows.
-class Applier {
+class Sink::Applier {
  public:
   // `captured` is what the database was filled from. Records are compared with its schema.
   Applier(postgres::Connection* connection, LogReader* log, Captured captured,
@@ -206,8 +208,6 @@ class Applier {
   std::map<TableName, std::map<std::string, RowChange>> rows_;  // by key, or else by digest
   size_t gathered_ = 0;                                         // bytes
 };
-
-}  // namespace
 
 double SinkStatus::LagSeconds(int64_t now_us) const {
   return AgeSeconds(std::max(applied_time_us, in_sync_us), now_us);

@@ -48,6 +48,7 @@ class Sink : public client::StandbyKeeper<SinkStatus> {
   Status Run(const std::stop_token& stop);
 
  private:
+  class Applier;
   class Session;
 
   const std::string dsn_;
