@@ -12,7 +12,7 @@ namespace {
 
 constexpr int kLevel = 1;  // speed counts more than the last percent
 
-struct Free {
+struct Deleter {
   void operator()(ZSTD_CCtx* context) const { ZSTD_freeCCtx(context); }
   void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
 };
@@ -20,7 +20,7 @@ struct Free {
 }  // namespace
 
 bool Compress(std::string_view plain, std::string* packed) {
-  thread_local const std::unique_ptr<ZSTD_CCtx, Free> context(ZSTD_createCCtx());
+  thread_local const std::unique_ptr<ZSTD_CCtx, Deleter> context(ZSTD_createCCtx());
   CHECK_MSG(context != nullptr, "there is memory to compress");
   packed->resize(plain.size() - plain.size() / 10);
   const size_t size = ZSTD_compressCCtx(context.get(), packed->data(), packed->size(), plain.data(),
@@ -34,7 +34,7 @@ Status Decompress(std::string_view packed, size_t size, std::string* plain) {
   if (ZSTD_getFrameContentSize(packed.data(), packed.size()) != size) {
     return {Code::kCorrupt, "it is not zstd, or not of this size"};
   }
-  thread_local const std::unique_ptr<ZSTD_DCtx, Free> context(ZSTD_createDCtx());
+  thread_local const std::unique_ptr<ZSTD_DCtx, Deleter> context(ZSTD_createDCtx());
   CHECK_MSG(context != nullptr, "there is memory to decompress");
   plain->resize(size);
   const size_t got =

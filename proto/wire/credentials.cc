@@ -48,7 +48,7 @@ Result<std::string> ReadFile(const std::string& path) {
   return text;
 }
 
-std::string_view View(grpc::string_ref text) { return {text.data(), text.size()}; }
+std::string_view TextOf(grpc::string_ref text) { return {text.data(), text.size()}; }
 
 // Finds the identity that a certificate proves. Each call and each message of a link needs it, so
 // the result is cached until the certificate expires or the authorities change.
@@ -89,15 +89,15 @@ class Trust {
 
 // Checks the other end's certificate after gRPC has found it valid and signed by one of the
 // authorities. That authority must belong to the institution that the certificate names.
-class Verifier final : public tls::ExternalCertificateVerifier {
+class PeerVerifier final : public tls::ExternalCertificateVerifier {
  public:
   // A client refuses agents and people. A server logs whom it refuses.
-  Verifier(std::shared_ptr<Trust> trust, bool of_client)
+  PeerVerifier(std::shared_ptr<Trust> trust, bool of_client)
       : trust_(std::move(trust)), of_client_(of_client) {}
 
   bool Verify(tls::TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)>,
               grpc::Status* result) override {
-    const Result<Identity> peer = trust_->Recognise(View(request->peer_cert()));
+    const Result<Identity> peer = trust_->Recognise(TextOf(request->peer_cert()));
     std::string refusal = peer.ok() ? "" : peer.status().message();
     if (peer.ok() && of_client_ && peer->kind != Identity::Kind::kNode) {
       refusal = peer->ToString() + " is not a node";
@@ -106,7 +106,7 @@ class Verifier final : public tls::ExternalCertificateVerifier {
                               : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, refusal);
     if (!refusal.empty() && !of_client_) {
       const std::vector<grpc::string_ref> uris = request->uri_names();
-      const std::string claimed(uris.empty() ? "unknown" : View(uris.front()));
+      const std::string claimed(uris.empty() ? "unknown" : TextOf(uris.front()));
       gpr_log(GPR_ERROR, "certificate_of %s %s", claimed.c_str(), refusal.c_str());
     }
     return true;  // the check is synchronous
@@ -161,8 +161,8 @@ class Tls {
     options->watch_root_certs();
     options->watch_identity_key_cert_pairs();
     options->set_certificate_verifier(
-        tls::ExternalCertificateVerifier::Create<Verifier>(trust, of_client));
-    options->set_check_call_host(false);  // Verifier does more: addresses change, identities do not
+        tls::ExternalCertificateVerifier::Create<PeerVerifier>(trust, of_client));
+    options->set_check_call_host(false);  // PeerVerifier checks the identity instead
   }
 
   Identity self;  // it never changes after Open
@@ -237,7 +237,7 @@ int64_t OwnSecondsValid() {
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {
   const std::vector<grpc::string_ref> shown =
       connection.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
-  if (shown.size() == 1 && Current()) return Current()->trust->Recognise(View(shown.front()));
+  if (shown.size() == 1 && Current()) return Current()->trust->Recognise(TextOf(shown.front()));
   return Status(Code::kInvalid, "the other end has shown no certificate");
 }
 

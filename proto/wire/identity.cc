@@ -29,7 +29,7 @@ struct Free {
 };
 using Certificate = std::unique_ptr<X509, Free<X509_free>>;
 using Input = std::unique_ptr<BIO, Free<BIO_free>>;
-using Key = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
+using OwnedKey = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
 using Names = std::unique_ptr<GENERAL_NAMES, Free<GENERAL_NAMES_free>>;
 
 Input Open(std::string_view pem) {
@@ -152,7 +152,7 @@ Result<int64_t> SecondsValid(std::string_view certificate) {
 bool IsKeyOf(std::string_view key, std::string_view certificate) {
   const Result<Certificate> leaf = ReadCertificate(certificate);
   const auto no_passphrase = [](char*, int, int, void*) { return 0; };
-  const Key read(PEM_read_bio_PrivateKey(Open(key).get(), nullptr, no_passphrase, nullptr));
+  const OwnedKey read(PEM_read_bio_PrivateKey(Open(key).get(), nullptr, no_passphrase, nullptr));
   return leaf.ok() && read && X509_check_private_key(leaf->get(), read.get()) == 1;
 }
 

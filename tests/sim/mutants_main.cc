@@ -19,7 +19,7 @@
 namespace kembar::sim {
 namespace {
 
-constexpr char kUsage[] =
+constexpr char kMutantsUsage[] =
     "usage: kembar-mutants SEEDS [NAME…] [STORY.txt…]   each mutant, or those named, must be "
     "caught\n"
     "           within so many seeds or by a story, which must then be told in another way\n"
@@ -72,12 +72,12 @@ bool IsCaught(const Mutant& mutant, uint64_t seeds, const std::vector<std::strin
   return !WIFEXITED(status) || WEXITSTATUS(status) == 0;
 }
 
-int Main(std::vector<std::string> args) {
+int MutantsMain(std::vector<std::string> args) {
   const bool one = args.size() == 3 && args[0] == "--seed";
   if (one) args.erase(args.begin());
   const uint64_t number = args.empty() ? 0 : std::strtoull(args[0].c_str(), nullptr, 10);
   if (number == 0) {
-    std::fputs(kUsage, stderr);
+    std::fputs(kMutantsUsage, stderr);
     return 2;
   }
   args.erase(args.begin());
@@ -108,4 +108,4 @@ int Main(std::vector<std::string> args) {
 }  // namespace
 }  // namespace kembar::sim
 
-int main(int argc, char** argv) { return kembar::sim::Main({argv + 1, argv + argc}); }
+int main(int argc, char** argv) { return kembar::sim::MutantsMain({argv + 1, argv + argc}); }

@@ -7,7 +7,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -24,23 +23,7 @@
 #include "tests/unit/store/crash_child.h"
 #include "tests/unit/store/logged_lines.h"
 #include "tests/unit/store/rocks_test_util.h"
-
-extern char** environ;
-
-namespace {
-std::atomic<int> syncs{0};
-std::atomic<bool> fail_syncs{false};
-}  // namespace
-
-// Stands before the C library's, also for the shared RocksDB.
-extern "C" int fdatasync(int fd) {
-  ++syncs;
-  if (fail_syncs) {
-    errno = EIO;
-    return -1;
-  }
-  return static_cast<int>(::syscall(SYS_fdatasync, fd));
-}
+#include "tests/unit/store/watched_syncs.h"
 
 namespace kembar {
 namespace {

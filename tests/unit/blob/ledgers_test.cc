@@ -15,11 +15,11 @@
 namespace kembar {
 namespace {
 
+using fixture::MakeControl;
+using fixture::TestNode;
+using fixture::WaitUntil;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-using testing::MakeControl;
-using testing::TestNode;
-using testing::WaitUntil;
 
 class LedgersTest : public ::testing::Test {
  protected:

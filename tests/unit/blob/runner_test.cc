@@ -23,9 +23,9 @@ namespace kembar {
 namespace {
 
 namespace fs = std::filesystem;
-using testing::MakeControl;
-using testing::TestNode;
-using testing::WaitUntil;
+using fixture::MakeControl;
+using fixture::TestNode;
+using fixture::WaitUntil;
 
 class RunnerTest : public ::testing::Test {
  protected:

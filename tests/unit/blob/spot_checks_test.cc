@@ -16,16 +16,16 @@
 namespace kembar {
 namespace {
 
+using fixture::MakeControl;
+using fixture::WaitUntil;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-using testing::MakeControl;
-using testing::WaitUntil;
 
-constexpr char kLog[] = "tebo";
+constexpr char kCheckedLog[] = "tebo";
 constexpr char kChunk[] = "isi dokumen";
 
-struct Site {
-  Site(testing::TestNode* node_in, const std::function<void(const SpotCheck&)>& send)
+struct CheckedSite {
+  CheckedSite(fixture::TestNode* node_in, const std::function<void(const SpotCheck&)>& send)
       : node(node_in) {
     BlobStoreOptions options;
     options.dir = dir.path() + "/blobs";
@@ -40,13 +40,13 @@ struct Site {
         [send](const std::string&, const std::string&, const SpotCheck& check) { send(check); },
         node->engine.get(), blobs.get(), ledgers.get());
   }
-  ~Site() {
+  ~CheckedSite() {
     checks->Stop();
     follower->Stop();
     ledgers->Stop();
   }
 
-  testing::TestNode* node;
+  fixture::TestNode* node;
   TempDir dir;
   std::unique_ptr<BlobStore> blobs;
   std::unique_ptr<Ledgers> ledgers;
@@ -58,27 +58,28 @@ class SpotChecksTest : public ::testing::Test {
  protected:
   SpotChecksTest() {
     nodes_.Link("tebo", "jambi", true);
-    EXPECT_TRUE(
-        tebo_.node->Order(kLog, CreateLog{.state = MakeControl({"tebo", "jambi"})}).status.ok());
+    EXPECT_TRUE(tebo_.node->Order(kCheckedLog, CreateLog{.state = MakeControl({"tebo", "jambi"})})
+                    .status.ok());
     const std::string_view chunk = kChunk;
-    const std::vector<Digest> digests = *tebo_.blobs->Put(kLog, {&chunk, 1});
+    const std::vector<Digest> digests = *tebo_.blobs->Put(kCheckedLog, {&chunk, 1});
     AppendRequest request{.source = "uji", .position = 1};
     request.drafts.push_back({.package = "paket/1",
                               .item = "document/a",
                               .payload = DocumentPayload("a", chunk.size(), digests)});
-    const Reply reply = tebo_.node->Append(kLog, std::move(request)).get();
+    const Reply reply = tebo_.node->Append(kCheckedLog, std::move(request)).get();
     EXPECT_TRUE(reply.status.ok()) << reply.status.ToString();
-    EXPECT_TRUE(WaitUntil([&] { return tebo_.ledgers->applied(kLog).index >= reply.index; }));
+    EXPECT_TRUE(
+        WaitUntil([&] { return tebo_.ledgers->applied(kCheckedLog).index >= reply.index; }));
     // The mirror says that it holds the document.
     tebo_.ledgers->PeerConnected("jambi");
-    tebo_.ledgers->Receive("jambi", kLog, {.known_to = reply.index, .epoch = reply.epoch});
+    tebo_.ledgers->Receive("jambi", kCheckedLog, {.known_to = reply.index, .epoch = reply.epoch});
   }
 
   // What the primary's status says about the mirror.
   std::string Trouble() {
-    std::map<std::string, ReplicaStatus> logs = {{kLog, tebo_.node->StatusOf(kLog)}};
+    std::map<std::string, ReplicaStatus> logs = {{kCheckedLog, tebo_.node->StatusOf(kCheckedLog)}};
     tebo_.checks->AddTroubles(&logs);
-    return logs[kLog].peers.at(0).trouble;
+    return logs[kCheckedLog].peers.at(0).trouble;
   }
   std::string TroubleAfterAnswer() {
     const int before = answers_;
@@ -87,27 +88,27 @@ class SpotChecksTest : public ::testing::Test {
     return Trouble();
   }
 
-  testing::Nodes nodes_;
+  fixture::Nodes nodes_;
   std::atomic<int> answers_ = 0;
   std::atomic<bool> silent_ = false;
   std::atomic<bool> reflects_ = false;  // the mirror sends everything back as it has come
   std::atomic<int> sent_ = 0;           // by the primary
-  Site jambi_{&nodes_.Add("jambi"), [this](const SpotCheck& answer) {
-                tebo_.checks->Receive("jambi", kLog, answer);
-                ++answers_;
-              }};
-  Site tebo_{&nodes_.Add("tebo"), [this](const SpotCheck& question) {
-               EXPECT_FALSE(question.chunk.empty());
-               ++sent_;
-               if (reflects_) return tebo_.checks->Receive("jambi", kLog, question);
-               if (!silent_) jambi_.checks->Receive("tebo", kLog, question);
-             }};
+  CheckedSite jambi_{&nodes_.Add("jambi"), [this](const SpotCheck& answer) {
+                       tebo_.checks->Receive("jambi", kCheckedLog, answer);
+                       ++answers_;
+                     }};
+  CheckedSite tebo_{&nodes_.Add("tebo"), [this](const SpotCheck& question) {
+                      EXPECT_FALSE(question.chunk.empty());
+                      ++sent_;
+                      if (reflects_) return tebo_.checks->Receive("jambi", kCheckedLog, question);
+                      if (!silent_) jambi_.checks->Receive("tebo", kCheckedLog, question);
+                    }};
 };
 
 TEST_F(SpotChecksTest, AMirrorThatLacksADocumentIsNamedUntilItHasIt) {
   EXPECT_THAT(TroubleAfterAnswer(), HasSubstr("cannot show"));
   const std::string_view chunk = kChunk;
-  ASSERT_TRUE(jambi_.blobs->Put(kLog, {&chunk, 1}).ok());
+  ASSERT_TRUE(jambi_.blobs->Put(kCheckedLog, {&chunk, 1}).ok());
   EXPECT_THAT(TroubleAfterAnswer(), IsEmpty());
 }
 
@@ -128,7 +129,7 @@ TEST_F(SpotChecksTest, AMirrorCannotGetTheProofFromItsPrimary) {
 
 TEST_F(SpotChecksTest, ARightAnswerLastsForTenTurns) {
   const std::string_view chunk = kChunk;
-  ASSERT_TRUE(jambi_.blobs->Put(kLog, {&chunk, 1}).ok());
+  ASSERT_TRUE(jambi_.blobs->Put(kCheckedLog, {&chunk, 1}).ok());
   EXPECT_THAT(TroubleAfterAnswer(), IsEmpty());
   for (int turn = 1; turn < 10; ++turn) tebo_.checks->Ask();
   EXPECT_EQ(sent_, 1);
@@ -152,7 +153,7 @@ TEST_F(SpotChecksTest, QuestionsAboutManyLogsAreAllAnswered) {
 
 TEST_F(SpotChecksTest, AnOldAnswerProvesNothing) {
   SpotCheck old{.nonce = "old", .index = 1, .proof = "x"};
-  tebo_.checks->Receive("jambi", kLog, old);
+  tebo_.checks->Receive("jambi", kCheckedLog, old);
   EXPECT_THAT(Trouble(), IsEmpty());
 }
 

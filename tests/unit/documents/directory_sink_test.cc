@@ -132,7 +132,7 @@ TEST_F(ClaimTest, IsTakenOverWhenTheDirectoryIsLevel) {
 }
 
 // Its log ends at record 2. As at a real node, a watch stays open after the last record.
-class NodeWithTwoRecords : public testing::FakeNode {
+class NodeWithTwoRecords : public fixture::FakeNode {
  public:
   grpc::Status Read(grpc::ServerContext*, const v1::ReadRequest* request,
                     grpc::ServerWriter<v1::ReadResponse>* writer) override {

@@ -27,7 +27,7 @@
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/digest.h"
 
-namespace kembar::testing {
+namespace kembar::fixture {
 
 class FakeNode : public v1::Admin::Service,
                  public v1::Log::Service,
@@ -249,4 +249,4 @@ class FakeNode : public v1::Admin::Service,
   std::unique_ptr<grpc::Server> server_;
 };
 
-}  // namespace kembar::testing
+}  // namespace kembar::fixture

@@ -16,9 +16,9 @@ namespace kembar::documents {
 namespace {
 
 namespace fs = std::filesystem;
+using fixture::FakeNode;
 using std::chrono::milliseconds;
 using ::testing::ElementsAre;
-using testing::FakeNode;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;

@@ -12,8 +12,8 @@
 namespace kembar::documents {
 namespace {
 
+using fixture::FakeNode;
 using ::testing::Contains;
-using testing::FakeNode;
 
 class NodeThatHidesMounts : public FakeNode {
  public:

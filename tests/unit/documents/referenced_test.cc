@@ -12,8 +12,8 @@
 namespace kembar::documents {
 namespace {
 
+using fixture::FakeNode;
 using ::testing::ElementsAre;
-using testing::FakeNode;
 using ::testing::IsEmpty;
 
 class ReferencedTest : public ::testing::Test {

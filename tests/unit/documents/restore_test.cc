@@ -26,8 +26,8 @@ namespace kembar::documents {
 namespace {
 
 namespace fs = std::filesystem;
+using fixture::FakeNode;
 using ::testing::ElementsAre;
-using testing::FakeNode;
 using ::testing::SizeIs;
 
 // What the kernel is to say in place of what it would.

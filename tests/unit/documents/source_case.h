@@ -124,7 +124,7 @@ class SourceCase : public ::testing::Test {
   std::filesystem::path root_;
   std::string mapping_ = kSourceMapping;
   SourceOptions options_;
-  testing::FakeNode node_;
+  fixture::FakeNode node_;
   client::ChannelPool channels_;
   std::unique_ptr<DocumentsSource> source_;
   std::jthread thread_;

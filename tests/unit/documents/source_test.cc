@@ -40,8 +40,8 @@ extern "C" int inotify_init1(int flags) noexcept {
 namespace {
 
 namespace fs = std::filesystem;
+using fixture::FakeNode;
 using ::testing::Contains;
-using testing::FakeNode;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Key;

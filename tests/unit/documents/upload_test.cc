@@ -19,7 +19,7 @@ class UploadTest : public ::testing::Test {
     }
   }
 
-  testing::FakeNode node_;
+  fixture::FakeNode node_;
   client::Cluster cluster_{{node_.address()}};
   client::PrimaryFollower follower_{&cluster_, "tebo"};
   Uploader uploader_{&follower_, {}, {}};

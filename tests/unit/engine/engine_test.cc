@@ -13,15 +13,15 @@
 namespace kembar {
 namespace {
 
+using fixture::MakeAppend;
+using fixture::MakeControl;
+using fixture::MakeDraft;
+using fixture::Nodes;
+using fixture::TestNode;
+using fixture::WaitUntil;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-using testing::MakeAppend;
-using testing::MakeControl;
-using testing::MakeDraft;
-using testing::Nodes;
-using testing::TestNode;
-using testing::WaitUntil;
 
 constexpr auto kSoon = std::chrono::seconds(10);
 

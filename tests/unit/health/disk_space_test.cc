@@ -4,11 +4,12 @@
 
 #include <gtest/gtest.h>
 
+#include "replicator/base/time.h"
+
 namespace kembar {
 namespace {
 
 constexpr uint64_t kGiB = uint64_t{1} << 30;
-constexpr int64_t kDayUs = int64_t{86'400} * 1'000'000;
 
 DiskUse With(uint64_t free_bytes, const std::map<std::string, uint64_t>& logs) {
   DiskUse use{.free_bytes = free_bytes};

@@ -29,7 +29,7 @@ using ::testing::HasSubstr;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
 
-constexpr char kLog[] = "lpse";
+constexpr char kLogId[] = "lpse";
 
 // ---- What a node sees --------------------------------------------------------------------------
 
@@ -40,7 +40,7 @@ NodeSnapshot WellNode() {
   node.source_silence_ms = 1'800'000;
   node.disk_free_bytes = uint64_t{9} << 30;
   node.disk_reserve_bytes = uint64_t{1} << 30;
-  ReplicaStatus& status = node.logs[kLog];
+  ReplicaStatus& status = node.logs[kLogId];
   status.role = Role::kPrimary;
   status.state = LogState::kProtected;
   status.durable_index = 100;
@@ -49,22 +49,22 @@ NodeSnapshot WellNode() {
 }
 
 void SetSilence(NodeFacts* node, int64_t seconds) {
-  node->logs[kLog].sources = {{.source = "postgres/epns", .silent_ms = seconds * 1'000}};
+  node->logs[kLogId].sources = {{.source = "postgres/epns", .silent_ms = seconds * 1'000}};
 }
 
 void SetDrill(NodeFacts* node, DrillResult result) {
-  node->logs[kLog].drills.last = {
+  node->logs[kLogId].drills.last = {
       .time_us = kNow, .result = result, .troubles = {"table <paket> is not as in the log"}};
 }
 
 void MissDrill(NodeFacts* node) {
-  node->logs[kLog].packages = {.complete = 1};
-  node->logs[kLog].drills.log_begun_us = kNow - 41 * kDayUs;
+  node->logs[kLogId].packages = {.complete = 1};
+  node->logs[kLogId].drills.log_begun_us = kNow - 41 * kDayUs;
 }
 
 void Count(NodeFacts* node, const std::string& source, const PackageCounts& counts) {
-  node->logs[kLog].sources = {{.source = source}};
-  node->logs[kLog].packages = counts;
+  node->logs[kLogId].sources = {{.source = source}};
+  node->logs[kLogId].packages = counts;
 }
 
 void LeaveOut(NodeFacts* /*node*/, ReplicaStatus* log) {
@@ -111,10 +111,10 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kSourceLate, [](auto* node, auto*) { SetSilence(node, 600); }},
       {Condition::kLeftOut, LeaveOut},
       {Condition::kPackagesIncomplete,
-       [](auto* node, auto*) { node->logs[kLog].packages = {.incomplete = 2}; }},
+       [](auto* node, auto*) { node->logs[kLogId].packages = {.incomplete = 2}; }},
       {Condition::kQuotaNear,
        [](auto* node, auto*) {
-         node->logs[kLog].space = {.bytes = 81 << 20, .quota_bytes = 100 << 20};
+         node->logs[kLogId].space = {.bytes = 81 << 20, .quota_bytes = 100 << 20};
        }},
       {Condition::kNoPackages,
        [](auto* node, auto*) { Count(node, "postgres/epns", {.rows = 7, .loose_rows = 7}); }},
@@ -128,12 +128,12 @@ const std::map<Condition, NodeCause>& NodeCauses() {
        }},
       {Condition::kNoDocuments,
        [](auto* node, auto*) { Count(node, "postgres/epns", {.complete = 1, .rows = 1}); }},
-      {Condition::kQuarantine, [](auto* node, auto*) { node->logs[kLog].quarantines = 1; }},
+      {Condition::kQuarantine, [](auto* node, auto*) { node->logs[kLogId].quarantines = 1; }},
       {Condition::kLossAccepted, AcceptLoss},
       {Condition::kLossByOnePerson,
        [](auto* node, auto* log) {
          log->history.Append({2 * kFirstEpoch, 1, true});
-         node->logs[kLog].losses_by_one_person = {2 * kFirstEpoch};
+         node->logs[kLogId].losses_by_one_person = {2 * kFirstEpoch};
        }},
       {Condition::kPaused, [](auto*, auto* log) { log->paused = true; }},
       {Condition::kDrillFailed, [](auto* node, auto*) { SetDrill(node, DrillResult::kFailed); }},
@@ -170,7 +170,7 @@ void ExpectForPeople(const ConditionInfo& info, const ctl::LogView& view) {
 void ExpectAtKembarctl(const ConditionInfo& info, const Alarm& alarm) {
   std::vector<client::NodeView> nodes = Both();
   ToProto(alarm, "tebo", nodes[1].status.add_alarms());
-  const ctl::LogView view = ctl::MakeLogView(nodes, kLog);
+  const ctl::LogView view = ctl::MakeLogView(nodes, kLogId);
   const ctl::Json alarms = ctl::StatusJson(view)["alarms"];
   ASSERT_THAT(alarms, SizeIs(1));
   EXPECT_EQ(alarms[0]["id"], info.id);
@@ -183,7 +183,7 @@ void ExpectAtKembarctl(const ConditionInfo& info, const Alarm& alarm) {
 void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
   NodeSnapshot node = WellNode();
   ASSERT_THAT(NodeAlarms(node), SizeIs(0));
-  cause(&node, &node.logs[kLog]);
+  cause(&node, &node.logs[kLogId]);
   const std::vector<Alarm> alarms = NodeAlarms(node);
   ASSERT_THAT(alarms, SizeIs(1));
   ASSERT_EQ(alarms[0].condition, info.condition);
@@ -202,46 +202,47 @@ void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
 
 // ---- What only several nodes show --------------------------------------------------------------
 
-using Nodes = std::vector<client::NodeView>;
+using NodeViews = std::vector<client::NodeView>;
 
-void SetLag(Nodes* nodes, int64_t ms) {
+void SetLag(NodeViews* nodes, int64_t ms) {
   LogOf(&nodes->at(0))->set_durable_index(50);
   LogOf(&nodes->at(0))->set_in_sync_ms_ago(ms);
   LogOf(&nodes->at(1))->mutable_peers(0)->set_in_sync_ms_ago(ms);
 }
 
-void LoseMirror(Nodes* nodes, v1::Mode mode) {
+void LoseMirror(NodeViews* nodes, v1::Mode mode) {
   nodes->at(0) = ctl::Silent("jambi");
   LogOf(&nodes->at(1))->mutable_peers(0)->set_connected(false);
   LogOf(&nodes->at(1))->mutable_control()->mutable_config()->set_mode(mode);
 }
 
-const std::map<Condition, std::function<void(Nodes*)>>& CausesAmongNodes() {
-  static const auto* const causes = new std::map<Condition, std::function<void(Nodes*)>>{
+const std::map<Condition, std::function<void(NodeViews*)>>& CausesAmongNodes() {
+  static const auto* const causes = new std::map<Condition, std::function<void(NodeViews*)>>{
       {Condition::kFailoverUnfinished,
-       [](Nodes* nodes) {
+       [](NodeViews* nodes) {
          LogOf(&nodes->at(0))->mutable_hard()->set_promised_epoch(4 * kFirstEpoch);
        }},
       {Condition::kSecondPrimary,
-       [](Nodes* nodes) {
+       [](NodeViews* nodes) {
          LogOf(&nodes->at(0))->set_role(v1::ROLE_PRIMARY);
          LogOf(&nodes->at(0))->set_epoch(2 * kFirstEpoch);
        }},
       {Condition::kCertificateRefused,
-       [](Nodes* nodes) {  // the primary's, while its link with the mirror lives on
+       [](NodeViews* nodes) {  // the primary's, while its link with the mirror lives on
          nodes->at(1) = ctl::Silent("tebo");
          nodes->at(1).error = Status(Code::kUnavailable, "the certificates do not fit");
        }},
       {Condition::kNeededNodeSilent,
-       [](Nodes* nodes) { LoseMirror(nodes, v1::MODE_MAX_PROTECTION); }},
-      {Condition::kNodeSilent, [](Nodes* nodes) { LoseMirror(nodes, v1::MODE_MAX_PERFORMANCE); }},
-      {Condition::kFarBehind, [](Nodes* nodes) { SetLag(nodes, 601'000); }},
-      {Condition::kBehind, [](Nodes* nodes) { SetLag(nodes, 61'000); }},
-      {Condition::kLagUnknown, [](Nodes* nodes) { SetLag(nodes, -1); }},
+       [](NodeViews* nodes) { LoseMirror(nodes, v1::MODE_MAX_PROTECTION); }},
+      {Condition::kNodeSilent,
+       [](NodeViews* nodes) { LoseMirror(nodes, v1::MODE_MAX_PERFORMANCE); }},
+      {Condition::kFarBehind, [](NodeViews* nodes) { SetLag(nodes, 601'000); }},
+      {Condition::kBehind, [](NodeViews* nodes) { SetLag(nodes, 61'000); }},
+      {Condition::kLagUnknown, [](NodeViews* nodes) { SetLag(nodes, -1); }},
       {Condition::kStateUnknown,
-       [](Nodes* nodes) { LogOf(&nodes->at(1))->set_state(v1::LOG_STATE_UNSPECIFIED); }},
+       [](NodeViews* nodes) { LogOf(&nodes->at(1))->set_state(v1::LOG_STATE_UNSPECIFIED); }},
       {Condition::kModeUnknown,
-       [](Nodes* nodes) {
+       [](NodeViews* nodes) {
          for (client::NodeView& node : *nodes) {
            LogOf(&node)->mutable_control()->mutable_config()->clear_mode();
          }
@@ -250,12 +251,12 @@ const std::map<Condition, std::function<void(Nodes*)>>& CausesAmongNodes() {
   return *causes;
 }
 
-void ExpectAmongNodes(const ConditionInfo& info, const std::function<void(Nodes*)>& cause,
+void ExpectAmongNodes(const ConditionInfo& info, const std::function<void(NodeViews*)>& cause,
                       const ctl::Limits& limits = {}) {
-  Nodes nodes = Both();
-  ASSERT_EQ(ctl::WorstOf(ctl::MakeLogView(nodes, kLog)), Severity::kOk);
+  NodeViews nodes = Both();
+  ASSERT_EQ(ctl::WorstOf(ctl::MakeLogView(nodes, kLogId)), Severity::kOk);
   cause(&nodes);
-  const ctl::LogView view = ctl::MakeLogView(nodes, kLog, limits);
+  const ctl::LogView view = ctl::MakeLogView(nodes, kLogId, limits);
   EXPECT_EQ(ctl::WorstOf(view), info.severity);
   ExpectForPeople(info, view);
   const std::string sentence(info.sentence.english);
@@ -383,7 +384,7 @@ TEST(Outlets, ShowEachConditionWithTheSameSeverity) {
                nodes != CausesAmongNodes().end()) {
       ExpectAmongNodes(info, nodes->second);
     } else if (info.condition == Condition::kOwnCertificateEnds) {
-      ExpectAmongNodes(info, [](Nodes*) {}, {.certificate_s = 29 * 86'400});
+      ExpectAmongNodes(info, [](NodeViews*) {}, {.certificate_s = 29 * 86'400});
     } else if (const auto agent = agent_alarms.find(info.condition); agent != agent_alarms.end()) {
       ExpectFromAgent(info, agent->second);
     } else {
@@ -402,9 +403,9 @@ TEST(Outlets, ShowAtTheNodesWhatACaptureReports) {
     reported[0].since_us = kNow;
     ExpectFromNode(info, [&](NodeFacts* node, ReplicaStatus*) {
       const std::string payload = EncodeTrouble(reported);
-      node->logs[kLog].sources = {
+      node->logs[kLogId].sources = {
           {.source = "postgres/epns", .alarms = DecodeTrouble(payload, "postgres/epns")}};
-      const std::string text = AlarmText(node->logs[kLog].sources[0].alarms[0]);
+      const std::string text = AlarmText(node->logs[kLogId].sources[0].alarms[0]);
       EXPECT_THAT(text, HasSubstr(expected));
     });
   }
@@ -440,23 +441,24 @@ TEST(Conditions, AreCompleteInBothLanguages) {
 
 TEST(Alarms, EndWhenAPersonOfTheSiteHasAcknowledgedThemButNotWhatFollows) {
   NodeSnapshot node = WellNode();
-  node.logs[kLog].quarantines = 1;
-  node.logs[kLog].history.Append({2 * kFirstEpoch, 1, true});
+  node.logs[kLogId].quarantines = 1;
+  node.logs[kLogId].history.Append({2 * kFirstEpoch, 1, true});
   const std::vector<Alarm> alarms = NodeAlarms(node);
   ASSERT_THAT(alarms, SizeIs(2));
-  for (const Alarm& alarm : alarms) node.logs[kLog].acknowledged.insert(alarm.key);
+  for (const Alarm& alarm : alarms) node.logs[kLogId].acknowledged.insert(alarm.key);
   EXPECT_THAT(NodeAlarms(node), SizeIs(0));
-  node.logs[kLog].history.Append({3 * kFirstEpoch, 2, true});
-  node.logs[kLog].quarantines = 2;
+  node.logs[kLogId].history.Append({3 * kFirstEpoch, 2, true});
+  node.logs[kLogId].quarantines = 2;
   EXPECT_THAT(NodeAlarms(node), SizeIs(2));
-  node.logs[kLog].quarantines = 1;
+  node.logs[kLogId].quarantines = 1;
   node.node_uuid = "a new disk";  // where the sets are counted from 1 again
   EXPECT_THAT(NodeAlarms(node), SizeIs(2));
 }
 
 TEST(Alarms, NameOnlyTheLatestOfManyLosses) {
   NodeSnapshot node = WellNode();
-  for (uint64_t i = 1; i <= 1'000; ++i) node.logs[kLog].history.Append({i * kFirstEpoch, i, true});
+  for (uint64_t i = 1; i <= 1'000; ++i)
+    node.logs[kLogId].history.Append({i * kFirstEpoch, i, true});
   const std::vector<Alarm> alarms = NodeAlarms(node);
   ASSERT_THAT(alarms, SizeIs(10));
   EXPECT_EQ(alarms.back().values.at(0), "1000");

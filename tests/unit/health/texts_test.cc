@@ -43,7 +43,7 @@ TEST(Texts, NumbersAndTimes) {
 }
 
 // All source text, without the breaks between the parts of a long literal.
-std::string Sources() {
+std::string SourceText() {
   std::string all;
   for (const char* folder : {"replicator", "node", "tools", "proto"}) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(
@@ -64,7 +64,7 @@ std::string Sources() {
 }
 
 TEST(Texts, AreAllUsedAndComplete) {
-  const std::string sources = Sources();
+  const std::string sources = SourceText();
   std::set<std::string_view> known;
   for (const Words& words : AllTexts()) {
     EXPECT_TRUE(known.insert(words.english).second) << "twice: " << words.english;

@@ -19,7 +19,7 @@
 #include "node/engine/engine.h"
 #include "tests/memory_store.h"
 
-namespace kembar::testing {
+namespace kembar::fixture {
 
 // Waits until `done` returns true, for at most a minute.
 inline bool WaitUntil(const std::function<bool()>& done) {
@@ -177,4 +177,4 @@ inline TestNode::TestNode(const std::string& name_in, Nodes* nodes)
   engine = make_engine();
 }
 
-}  // namespace kembar::testing
+}  // namespace kembar::fixture

@@ -15,11 +15,11 @@
 namespace kembar {
 namespace {
 
+using fixture::MakeAppend;
+using fixture::MakeControl;
+using fixture::TestNode;
+using fixture::WaitUntil;
 using ::testing::HasSubstr;
-using testing::MakeAppend;
-using testing::MakeControl;
-using testing::TestNode;
-using testing::WaitUntil;
 
 // Remembers the indices that it was given.
 class ListFold final : public Fold {

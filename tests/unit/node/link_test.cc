@@ -16,19 +16,19 @@
 namespace kembar {
 namespace {
 
+using fixture::FreePort;
+using fixture::MakeAppend;
+using fixture::MakeControl;
+using fixture::TcpProxy;
+using fixture::WaitUntil;
 using std::chrono::system_clock;
 using ::testing::Contains;
 using ::testing::ElementsAre;
-using testing::FreePort;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-using testing::MakeAppend;
-using testing::MakeControl;
 using ::testing::Pair;
-using testing::TcpProxy;
-using testing::WaitUntil;
 
-std::string At(int port) { return "127.0.0.1:" + std::to_string(port); }
+std::string AddressOf(int port) { return "127.0.0.1:" + std::to_string(port); }
 
 struct More {
   int64_t born_us = 0;
@@ -47,7 +47,7 @@ class LinkedNode {
       : store_("uuid-" + (uuid.empty() ? name : uuid)) {
     EngineOptions engine;
     engine.node = name;
-    engine.address = At(port);
+    engine.address = AddressOf(port);
     engine.heartbeat_ms = 50;
     engine.loop = server_.loop();
     engine.accept_log = [](const std::string&, const std::string&) { return true; };
@@ -58,7 +58,7 @@ class LinkedNode {
     LinkOptions options;
     options.node = name;
     options.identity = {store_.node_uuid(), more.born_us};
-    options.address = At(port);
+    options.address = AddressOf(port);
     options.ping_ms = 100;
     options.silence_ms = 600;
     options.known = std::move(more.known);
@@ -73,7 +73,7 @@ class LinkedNode {
     links_ = std::make_unique<Links>(&server_, options, engine_.get());
     EXPECT_TRUE(engine_->Start().ok());
     int bound = 0;
-    Listen(At(port), server_.builder(), &bound);
+    Listen(AddressOf(port), server_.builder(), &bound);
     links_->Configure(peers, more.limits);
     EXPECT_TRUE(server_.Start().ok());
   }
@@ -144,9 +144,9 @@ void Replicates(LinkedNode& primary, const std::string& a, const std::string& b)
 TEST(Link, ThePrimaryDials) {
   const int a = FreePort(), b = FreePort();
   LinkedNode jambi("jambi", b, {{"tebo", ""}});
-  LinkedNode tebo("tebo", a, {{"jambi", At(b)}});
+  LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}});
   ASSERT_TRUE(Linked(tebo, jambi));
-  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", At(b))));
+  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", AddressOf(b))));
   Replicates(tebo, "tebo", "jambi");
   EXPECT_EQ(*tebo.store().RootAt("log", 21), *jambi.store().RootAt("log", 21));
 }
@@ -155,7 +155,7 @@ TEST(Link, ThePrimaryDials) {
 TEST(Link, AMirrorWithASmallInboxTakesEverything) {
   const int a = FreePort(), b = FreePort();
   LinkedNode jambi("jambi", b, {{"tebo", ""}}, "", {.inbox_bytes_max = 1});
-  LinkedNode tebo("tebo", a, {{"jambi", At(b)}});
+  LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}});
   ASSERT_TRUE(Linked(tebo, jambi));
   Replicates(tebo, "tebo", "jambi");
 }
@@ -163,28 +163,29 @@ TEST(Link, AMirrorWithASmallInboxTakesEverything) {
 TEST(Link, TheMirrorDials) {
   const int a = FreePort(), b = FreePort();
   LinkedNode tebo("tebo", a, {{"jambi", ""}});
-  LinkedNode jambi("jambi", b, {{"tebo", At(a)}});
+  LinkedNode jambi("jambi", b, {{"tebo", AddressOf(a)}});
   ASSERT_TRUE(Linked(tebo, jambi));
   Replicates(tebo, "tebo", "jambi");
 }
 
 TEST(Link, BothDialAndOneLinkStays) {
   const int a = FreePort(), b = FreePort();
-  LinkedNode tebo("tebo", a, {{"jambi", At(b)}});
-  LinkedNode jambi("jambi", b, {{"tebo", At(a)}});
+  LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}});
+  LinkedNode jambi("jambi", b, {{"tebo", AddressOf(a)}});
   ASSERT_TRUE(Linked(tebo, jambi));
   Replicates(tebo, "tebo", "jambi");
-  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", At(b))));
+  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", AddressOf(b))));
 }
 
 TEST(Link, ComesBackAfterARestart) {
   const int a = FreePort(), b = FreePort();
-  LinkedNode tebo("tebo", a, {{"jambi", At(b)}});
-  auto jambi = std::make_unique<LinkedNode>("jambi", b, std::vector<PeerConfig>{{"tebo", At(a)}});
+  LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}});
+  auto jambi =
+      std::make_unique<LinkedNode>("jambi", b, std::vector<PeerConfig>{{"tebo", AddressOf(a)}});
   ASSERT_TRUE(Linked(tebo, *jambi));
   jambi.reset();
   ASSERT_TRUE(WaitUntil([&] { return tebo.Linked().empty(); }));
-  jambi = std::make_unique<LinkedNode>("jambi", b, std::vector<PeerConfig>{{"tebo", At(a)}},
+  jambi = std::make_unique<LinkedNode>("jambi", b, std::vector<PeerConfig>{{"tebo", AddressOf(a)}},
                                        "another-disk", More{.born_us = 1});
   ASSERT_TRUE(Linked(tebo, *jambi));
   Replicates(tebo, "tebo", "jambi");
@@ -210,24 +211,24 @@ TEST(Link, ACopiedDataDirectoryIsRefused) {
   const int a = FreePort(), b = FreePort(), c = FreePort();
   LinkedNode tebo("tebo", a, {{"jambi", ""}, {"muaro", ""}});
   {
-    LinkedNode copy("jambi", b, {{"tebo", At(a)}}, "tebo");  // tebo's own identity
+    LinkedNode copy("jambi", b, {{"tebo", AddressOf(a)}}, "tebo");  // tebo's own identity
     EXPECT_FALSE(
         WaitUntil([&, rounds = 0]() mutable { return !copy.Linked().empty() || ++rounds > 100; }) &&
         !copy.Linked().empty());
     EXPECT_THAT(tebo.Linked(), IsEmpty());
   }
-  LinkedNode jambi("jambi", b, {{"tebo", At(a)}}, "shared");
+  LinkedNode jambi("jambi", b, {{"tebo", AddressOf(a)}}, "shared");
   ASSERT_TRUE(WaitUntil([&] { return tebo.Linked().size() == 1; }));
-  LinkedNode muaro("muaro", c, {{"tebo", At(a)}}, "shared");  // jambi's
+  LinkedNode muaro("muaro", c, {{"tebo", AddressOf(a)}}, "shared");  // jambi's
   int rounds = 0;
   EXPECT_TRUE(WaitUntil([&] { return ++rounds > 100; }));
-  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", At(b))));
+  EXPECT_THAT(tebo.Linked(), ElementsAre(Pair("jambi", AddressOf(b))));
 }
 
 // A link to a node whose other end is the test.
 struct OwnLink {
   explicit OwnLink(int port, system_clock::time_point deadline = system_clock::time_point::max())
-      : stub(v1::Replication::NewStub(Connect(At(port)))) {
+      : stub(v1::Replication::NewStub(Connect(AddressOf(port)))) {
     context.set_wait_for_ready(true);
     context.set_deadline(deadline);
     stream = stub->Link(&context);
@@ -269,7 +270,7 @@ v1::LinkMessage Hello(const std::string& node, const std::string& uuid, uint32_t
 TEST(Link, AYoungerDirectoryTakesThePlaceOfAnOlderOne) {
   const int a = FreePort(), b = FreePort();
   LinkedNode jambi("jambi", b, {{"tebo", ""}}, "jambi-2", {.born_us = 2'000'000});
-  LinkedNode tebo("tebo", a, {{"jambi", At(b)}}, "",
+  LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}}, "",
                   {.known = {{"jambi", {"uuid-jambi", 1'000'000}}}});
   ASSERT_TRUE(Linked(tebo, jambi));
   EXPECT_EQ(tebo.Remembered("jambi").uuid, "uuid-jambi-2");
@@ -280,7 +281,7 @@ TEST(Link, AYoungerDirectoryTakesThePlaceOfAnOlderOne) {
 TEST(Link, AnOlderDirectoryThatComesBackIsRefusedAndBothSaySo) {
   const int a = FreePort(), b = FreePort();
   LinkedNode jambi("jambi", b, {{"tebo", ""}}, "", {.born_us = 1'000'000});
-  LinkedNode tebo("tebo", a, {{"jambi", At(b)}}, "",
+  LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}}, "",
                   {.known = {{"jambi", {"uuid-jambi-2", 2'000'000}}}});
   ASSERT_TRUE(WaitUntil([&] { return !tebo.Refused().empty(); }));
   EXPECT_THAT(tebo.Refused()["jambi"], HasSubstr("an older directory of jambi has come back"));
@@ -291,7 +292,7 @@ TEST(Link, ThePeerThatDialsHearsThatItsDirectoryIsTheOlderOne) {
   const int a = FreePort(), b = FreePort();
   LinkedNode tebo("tebo", a, {{"jambi", ""}}, "",
                   {.known = {{"jambi", {"uuid-jambi-2", 2'000'000}}}});
-  LinkedNode jambi("jambi", b, {{"tebo", At(a)}}, "", {.born_us = 0});
+  LinkedNode jambi("jambi", b, {{"tebo", AddressOf(a)}}, "", {.born_us = 0});
   ASSERT_TRUE(WaitUntil([&] { return !jambi.Refused().empty(); }));
   EXPECT_THAT(jambi.Refused()["tebo"], HasSubstr("an older directory of jambi"));
   EXPECT_THAT(tebo.Refused()["jambi"], HasSubstr("an older directory of jambi"));
@@ -362,7 +363,7 @@ TEST(Link, ARefusalWithoutOurOwnCodeIsAnAlarmToo) {
   int port = 0;
   Listen("127.0.0.1:0", &builder, &port);
   const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
-  const LinkedNode tebo("tebo", FreePort(), {{"jambi", At(port)}});
+  const LinkedNode tebo("tebo", FreePort(), {{"jambi", AddressOf(port)}});
   ASSERT_TRUE(WaitUntil([&] { return !tebo.Refused().empty(); }));
   EXPECT_THAT(tebo.Refused(), ElementsAre(Pair("jambi", "a copied data directory")));
 }
@@ -478,7 +479,7 @@ TEST(Link, ANewStreamOfTheSameNodeReplacesItsOldOne) {
 TEST(Link, ASecondProgramWithTheSameIdentityIsRefusedWhileTheFirstIsAlive) {
   const int port = FreePort();
   LinkedNode tebo("tebo", port, {{"jambi", ""}});
-  LinkedNode jambi("jambi", FreePort(), {{"tebo", At(port)}});
+  LinkedNode jambi("jambi", FreePort(), {{"tebo", AddressOf(port)}});
   ASSERT_TRUE(WaitUntil([&] { return tebo.Linked().size() == 1; }));
   // On a busy machine the first one may seem dead for a moment.
   grpc::Status refused;

@@ -27,10 +27,10 @@
 namespace kembar {
 namespace {
 
-using testing::FreePort;
+using fixture::FreePort;
+using fixture::WaitUntil;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-using testing::WaitUntil;
 
 std::string Loopback(int port) { return "127.0.0.1:" + std::to_string(port); }
 
@@ -142,7 +142,7 @@ class NodeBlobTest : public ::testing::Test {
     request.set_log("tebo");
     for (const Digest& digest : digests) request.add_digests(std::string(AsBytes(digest)));
     v1::EnsureResponse response;
-    const grpc::Status status = site.blob->Ensure(&context, request, &response);
+    grpc::Status status = site.blob->Ensure(&context, request, &response);
     if (sites != nullptr) *sites = response.sites();
     if (code != nullptr) *code = FromGrpc(status, context).code();
     return status;
@@ -173,7 +173,7 @@ class NodeBlobTest : public ::testing::Test {
       all += chunks.back();
       list += (i == 0 ? "\"" : ",\"") + ToHex(Sha256({chunks.back()})) + "\"";
     }
-    const auto digests = Put(tebo_, chunks);
+    auto digests = Put(tebo_, chunks);
     const grpc::Status status = Ensure(tebo_, digests, nullptr);
     EXPECT_TRUE(status.ok()) << status.error_message();
     Append("document/" + path, R"({"path":")" + path + R"(","size":)" + std::to_string(all.size()) +

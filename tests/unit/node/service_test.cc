@@ -19,14 +19,14 @@
 namespace kembar {
 namespace {
 
+using fixture::MakeControl;
+using fixture::Nodes;
+using fixture::TestNode;
+using fixture::WaitUntil;
 using grpc::ClientContext;
 using std::chrono::milliseconds;
 using std::chrono::system_clock;
 using ::testing::HasSubstr;
-using testing::MakeControl;
-using testing::Nodes;
-using testing::TestNode;
-using testing::WaitUntil;
 
 v1::AppendRequest Request(uint64_t position, const std::string& log = "tebo") {
   v1::AppendRequest request;

@@ -17,7 +17,9 @@
 #include <utility>
 #include <vector>
 
-namespace kembar::testing {
+#include "replicator/base/check.h"
+
+namespace kembar::fixture {
 
 inline sockaddr_in Loopback(int port) {
   sockaddr_in address{};
@@ -31,7 +33,7 @@ inline sockaddr_in Loopback(int port) {
 inline int ListenAnywhere(int* port) {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address = Loopback(0);
-  bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address);
+  CHECK(bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0);
   socklen_t size = sizeof address;
   getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size);
   listen(fd, 16);
@@ -117,4 +119,4 @@ class TcpProxy {
   std::thread thread_;
 };
 
-}  // namespace kembar::testing
+}  // namespace kembar::fixture

@@ -14,14 +14,14 @@
 namespace kembar {
 namespace {
 
+using fixture::MakeControl;
+using fixture::Nodes;
+using fixture::TestNode;
 using grpc::ClientContext;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-using testing::MakeControl;
-using testing::Nodes;
 using ::testing::SizeIs;
-using testing::TestNode;
 
 // A node of its own with one log, whose records begin at index 2.
 class TenderServiceTest : public ::testing::Test {

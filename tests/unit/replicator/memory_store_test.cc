@@ -49,7 +49,7 @@ class Writer {
   uint64_t epoch_ = 1;  // of the last record
 };
 
-Record Put(std::string package, std::string item, uint64_t position, std::string payload) {
+Record PutAt(std::string package, std::string item, uint64_t position, std::string payload) {
   Record record;
   record.source = "pg";
   record.position = position;
@@ -91,14 +91,14 @@ Seen Items(const MemoryStore& store, const std::string& package, uint64_t as_of)
 // Index 1: EpochStart. 2 and 3: one batch at position 10. 4: position 11. 5: epoch 2
 // begins. 6: position 12.
 void Fill(MemoryStore* store, Writer* writer) {
-  Record first = Put("p1", "a", 10, "v1");
+  Record first = PutAt("p1", "a", 10, "v1");
   first.batch_end = false;
   ASSERT_TRUE(WriteOne(store, writer->Append({Control(RecordKind::kEpochStart, 1, "tebo"), first,
-                                              Put("p1", "b", 10, "v1")}))
+                                              PutAt("p1", "b", 10, "v1")}))
                   .ok());
-  ASSERT_TRUE(WriteOne(store, writer->Append({Put("p1", "a", 11, "v2"),
+  ASSERT_TRUE(WriteOne(store, writer->Append({PutAt("p1", "a", 11, "v2"),
                                               Control(RecordKind::kEpochStart, 2, "tebo"),
-                                              Put("p0", "z", 12, "v1")}))
+                                              PutAt("p0", "z", 12, "v1")}))
                   .ok());
 }
 
@@ -195,7 +195,7 @@ TEST(MemoryStore, CrashForgetsUnsyncedWritesButTheFirst) {
     Fill(&store, &writer);
     store.hold_writes(true);
     for (uint64_t position = 20; position < 23; ++position) {
-      LogWrite write = writer.Append({Put("p9", "x", position, "v")});
+      LogWrite write = writer.Append({PutAt("p9", "x", position, "v")});
       write.hard.emplace().commit_index = position;
       ASSERT_TRUE(WriteOne(&store, write).ok());
     }
@@ -233,7 +233,7 @@ TEST(MemoryStore, SyncMakesTheOldestWritesDurable) {
   Writer writer;
   store.hold_writes(true);
   for (uint64_t position = 1; position <= 5; ++position) {
-    ASSERT_TRUE(WriteOne(&store, writer.Append({Put("p", "x", position, "v")})).ok());
+    ASSERT_TRUE(WriteOne(&store, writer.Append({PutAt("p", "x", position, "v")})).ok());
   }
   store.SyncFirst(2);
   EXPECT_EQ(store.unsynced(), 3U);
@@ -245,9 +245,9 @@ TEST(MemoryStore, ADurableWriteTakesHeldOnesAlong) {
   MemoryStore store("node-a");
   Writer writer;
   store.hold_writes(true);
-  ASSERT_TRUE(WriteOne(&store, writer.Append({Put("p", "x", 1, "v")})).ok());
+  ASSERT_TRUE(WriteOne(&store, writer.Append({PutAt("p", "x", 1, "v")})).ok());
   store.hold_writes(false);
-  ASSERT_TRUE(WriteOne(&store, writer.Append({Put("p", "x", 2, "v")})).ok());
+  ASSERT_TRUE(WriteOne(&store, writer.Append({PutAt("p", "x", 2, "v")})).ok());
   EXPECT_EQ(store.unsynced(), 0U);
   store.Crash(0);
   EXPECT_EQ(store.Recover(kTebo)->last_index, 2U);
@@ -258,7 +258,7 @@ TEST(MemoryStore, AFailedWriteClosesIt) {
   Writer writer;
   Fill(&store, &writer);
   store.FailWrites(Status(Code::kIo, "fsync failed"));
-  LogWrite write = writer.Append({Put("p", "x", 20, "v")});
+  LogWrite write = writer.Append({PutAt("p", "x", 20, "v")});
   EXPECT_EQ(WriteOne(&store, write).message(), "fsync failed");
   EXPECT_EQ(WriteOne(&store, write).message(), "fsync failed");
   EXPECT_EQ(store.Recover(kTebo)->last_index, 6U);
@@ -313,8 +313,8 @@ TEST(MemoryStoreDeathTest, ChecksThatABatchContinuesTheLog) {
   MemoryStore store("node-a");
   Writer writer;
   Fill(&store, &writer);
-  LogWrite skipping = writer.Append({Put("p", "x", 20, "v")});
-  LogWrite after = writer.Append({Put("p", "x", 21, "v")});
+  LogWrite skipping = writer.Append({PutAt("p", "x", 20, "v")});
+  LogWrite after = writer.Append({PutAt("p", "x", 21, "v")});
   EXPECT_DEATH({ [[maybe_unused]] Status s = WriteOne(&store, after); }, "does not continue");
   LogWrite without_nodes = skipping;
   without_nodes.nodes.clear();

@@ -19,7 +19,7 @@ namespace kembar {
 
 inline constexpr char kLog[] = "tebo";
 
-struct Node {
+struct ReplicaNode {
   std::unique_ptr<MemoryStore> store_;
   std::unique_ptr<Pump> pump_;  // null while the node is down
   std::unique_ptr<PumpOwner> owner_;
@@ -29,7 +29,7 @@ struct Node {
 class ReplicaTest : public ::testing::Test {
  protected:
   void Start(const std::string& name, ReplicaOptions options = {}) {
-    Node& node = nodes_[name];
+    ReplicaNode& node = nodes_[name];
     if (!node.store_) node.store_ = std::make_unique<MemoryStore>("uuid-" + name);
     node.owner_ = std::make_unique<Owner>(this, name);
     options.self = name;
@@ -56,7 +56,7 @@ class ReplicaTest : public ::testing::Test {
     while (!queue_.empty()) {
       auto [to, next] = std::move(queue_.front());
       queue_.pop_front();
-      Node& node = nodes_[to];
+      ReplicaNode& node = nodes_[to];
       if (!node.pump_) continue;
       node.pump_->Step(kLog, std::move(next), now_);
       node.pump_->Finish(now_);
@@ -148,7 +148,7 @@ class ReplicaTest : public ::testing::Test {
   }
 
   Now now_{1'000, 1'700'000'000'000'000};
-  std::map<std::string, Node> nodes_;
+  std::map<std::string, ReplicaNode> nodes_;
   std::deque<std::pair<std::string, kembar::Event>> queue_;
   std::set<std::pair<std::string, std::string>> cut_;
   std::map<Ticket, Reply> replies_;

@@ -32,7 +32,7 @@ TEST_F(ReplicaTest, AppendsGatherWhileTheDiskIsBusyAndAGroupIsAcknowledgedOnce) 
       nodes_[to].pump_->Finish(now_);
     }
   };
-  const auto write = [this](Node& node) {
+  const auto write = [this](ReplicaNode& node) {
     const std::vector<LogWrite> group = node.writes_.TakeGroup();
     node.pump_->Written(FinishGroup(*node.store_, group, node.store_->Write(group)), now_);
     node.pump_->Finish(now_);

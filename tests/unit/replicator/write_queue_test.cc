@@ -17,7 +17,7 @@ LogWrite Append(const std::string& log, size_t bytes = 1) {
   return {.log = log, .batch = std::move(batch)};
 }
 LogWrite Cut(const std::string& log) { return {.log = log, .truncate = Truncation{}}; }
-LogWrite Promise(const std::string& log) { return {.log = log, .hard = HardState{}}; }
+LogWrite PromiseOf(const std::string& log) { return {.log = log, .hard = HardState{}}; }
 
 // The logs of each group.
 std::vector<std::string> Groups(std::vector<LogWrite> writes, size_t bytes_max = 100) {
@@ -34,7 +34,7 @@ std::vector<std::string> Groups(std::vector<LogWrite> writes, size_t bytes_max =
 using Texts = std::vector<std::string>;
 
 TEST(WriteQueue, AllThatWaitsIsOneGroup) {
-  EXPECT_EQ(Groups({Append("a"), Promise("b"), Append("a"), Append("c")}), Texts{"abac"});
+  EXPECT_EQ(Groups({Append("a"), PromiseOf("b"), Append("a"), Append("c")}), Texts{"abac"});
 }
 
 TEST(WriteQueue, AGroupEndsWithTheWriteThatFillsIt) {
@@ -44,7 +44,7 @@ TEST(WriteQueue, AGroupEndsWithTheWriteThatFillsIt) {
 
 TEST(WriteQueue, ATruncationIsTheOnlyWriteOfItsLogInAGroup) {
   EXPECT_EQ(Groups({Append("a"), Append("b"), Cut("a"), Append("c")}), (Texts{"ab", "ac"}));
-  EXPECT_EQ(Groups({Cut("a"), Append("b"), Promise("a"), Append("b")}), (Texts{"ab", "ab"}));
+  EXPECT_EQ(Groups({Cut("a"), Append("b"), PromiseOf("a"), Append("b")}), (Texts{"ab", "ab"}));
   EXPECT_EQ(Groups({Cut("a"), Cut("b"), Cut("a")}), (Texts{"ab", "a"}));
 }
 

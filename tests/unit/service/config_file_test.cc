@@ -10,7 +10,7 @@ namespace {
 
 using ::testing::ElementsAre;
 
-struct Sample {
+struct SampleConfig {
   std::string name, day;
   std::vector<std::string> list = {"default"};
   bool flag = false;
@@ -35,7 +35,7 @@ struct Sample {
 };
 
 TEST(ConfigFile, ValuesOfEachTypeAreRead) {
-  Sample sample;
+  SampleConfig sample;
   EXPECT_EQ(sample.Read("[[part]]\nname='a'\nday=2025-04-30\nlist=['x','y']\nflag=true\n"
                         "size='2KiB'\nminute='07:30'"),
             "");
@@ -51,14 +51,14 @@ TEST(ConfigFile, ValuesOfEachTypeAreRead) {
 
 TEST(ConfigFile, AnErrorNamesItsLine) {
   const auto read = [](const std::string& more) {
-    return Sample().Read("[[part]]\nname='a'\n" + more);
+    return SampleConfig().Read("[[part]]\nname='a'\n" + more);
   };
   EXPECT_EQ(read("\n[[part]]"), "f:4: part.name: is missing");
   EXPECT_EQ(read("[[part]]\n\nnam='b'"), "f:5: part.nam: unknown key");
   EXPECT_EQ(read("flag=1"), "f:3: part.flag: must be true or false, not integer");
   EXPECT_EQ(read("list=['x',1]"), "f:3: part.list: must be a list of strings, not array");
   EXPECT_EQ(read("day=\"a\\tb\""), "f:3: part.day: contains a control character");
-  EXPECT_EQ(Sample().Read("\n[part]"), "f:2: part: must be a list of sections");
+  EXPECT_EQ(SampleConfig().Read("\n[part]"), "f:2: part: must be a list of sections");
 }
 
 TEST(ConfigFile, ASectionGivesItsTexts) {

@@ -183,11 +183,7 @@ TYPED_TEST_P(StoreConformance, LogsDoNotMix) {
   // Names that are prefixes of each other, and a name whose first byte is the length of another
   // one.
   std::vector<TestLog> logs;
-  for (const char* id : {"a", "ab", "aa", "b",
-                         "\x01"
-                         "a",
-                         "a/tender"})
-    logs.emplace_back(id);
+  for (const char* id : {"a", "ab", "aa", "b", "\001a", "a/tender"}) logs.emplace_back(id);
   std::vector<LogWrite> writes;
   uint64_t position = 0;
   for (TestLog& log : logs) {

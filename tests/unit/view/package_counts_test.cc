@@ -13,9 +13,9 @@
 namespace kembar {
 namespace {
 
-using testing::MakeControl;
-using testing::TestNode;
-using testing::WaitUntil;
+using fixture::MakeControl;
+using fixture::TestNode;
+using fixture::WaitUntil;
 
 class PackageCountsTest : public ::testing::Test {
  protected:

@@ -11,13 +11,13 @@
 namespace kembar {
 namespace {
 
+using fixture::MakeAppend;
+using fixture::MakeControl;
+using fixture::Nodes;
+using fixture::TestNode;
 using ::testing::Contains;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-using testing::MakeAppend;
-using testing::MakeControl;
-using testing::Nodes;
-using testing::TestNode;
 
 struct Outcome {
   uint64_t records = 0;
