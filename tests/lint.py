@@ -1,13 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Reads every source file of the product with clang: each by itself, or under clang-tidy.
+"""Reads the source files with clang. There are three checks:
 
-clang-tidy spends most of its time on the headers of libraries. So it reads all files of a top
-directory together, and names in their anonymous namespaces must differ.
+  alone    compiles each file of the product by itself.
+  tidy     runs clang-tidy on every file, also on the tests.
+  analyze  runs clang's static analyzer along the paths of the product. It is too slow for tests/run.sh.
 
-Usage: lint.py alone|tidy BUILD_DIR [JOBS]. BUILD_DIR is a build by clang that is complete,
-because its precompiled headers are used. Prints what was found; exit status 1 if there was
-anything. What passed is not read again while no source file has changed.
+clang-tidy spends much of its time on the headers of libraries. So it reads many files together
+(TIDY_GROUPS), and the names in their anonymous namespaces must differ.
+
+Usage: lint.py alone|tidy|analyze BUILD_DIR [JOBS]. BUILD_DIR is a complete build by clang, because
+its precompiled headers are used. Prints what was found; exit status 1 if there was anything.
+What passed is not read again while no source file has changed.
 """
 import collections
 import concurrent.futures
@@ -23,6 +27,13 @@ import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PRODUCT = ("tools", "node", "replicator", "proto/wire")  # the largest first
+# clang-tidy reads each group of folders as one file. A file belongs to the first group that fits.
+TIDY_GROUPS = (["tests/unit"], ["tools"], ["node", "proto/wire"], ["tests"], ["replicator"])
+ENTRIES = ("main", "LLVMFuzzerTestOneInput")  # several files of a group define these
+# GoogleTest's fixtures have protected destructors.
+NOT_IN_TESTS = ["--checks=-cppcoreguidelines-virtual-class-destructor"]
+ANALYZER = ["--checks=-*,clang-analyzer-*,-clang-analyzer-cplusplus.NewDeleteLeaks",
+            *(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))]
 
 
 def members(path):
@@ -33,16 +44,15 @@ def members(path):
         return re.findall(r'^#include "(.*)"$', file.read(), re.M)
 
 
-def sources(build, folder):
-    """Returns the command that compiles each file of `folder`, without input and output."""
+def sources(build):
+    """Returns the command that compiles each file of the project, without input and output."""
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as file:
         database = json.load(file)
     commands = {}
     for entry in database:
         words = shlex.split(entry["command"].split(" -o ")[0])
         compiler = next(i for i, word in enumerate(words) if os.path.basename(word).startswith("clang"))
-        commands.update((name, words[compiler:]) for name in members(entry["file"])
-                        if name.startswith(f"{ROOT}/{folder}/"))
+        commands.update((name, words[compiler:]) for name in members(entry["file"]))
     return commands
 
 
@@ -74,20 +84,30 @@ def compile_alone(build, command, files):
     return found
 
 
-def tidy(build, folder):
-    commands = sources(build, folder)
-    together = os.path.join(build, f"tidy-{os.path.basename(folder)}.cc")
+def group_of(name):
+    return next(group for group in TIDY_GROUPS if name.startswith(tuple(f"{folder}/" for folder in group)))
+
+
+def tidy(build, folders, analyze):
+    """Reads all files of the folders together. `analyze`: only the static analyzer runs, and follows paths."""
+    files = [f"{ROOT}/{name}" for name in project_files("*.cc") if group_of(name) == folders]
+    # The analyzer follows paths in included files only if the name of the main file has this word.
+    name = ("UnifiedSource-" if analyze else "tidy-") + os.path.basename(folders[0])
+    together = os.path.join(build, f"{name}.cc")
     with open(together, "w", encoding="utf-8") as file:
-        for number, source in enumerate(sorted(commands)):
-            file.write(f'#define main main_{number}\n#include "{source}"\n#undef main\n')
+        for number, source in enumerate(files):
+            file.writelines(f"#define {entry} {entry}_{number}\n" for entry in ENTRIES)
+            file.write(f'#include "{source}"\n')
+            file.writelines(f"#undef {entry}\n" for entry in ENTRIES)
     options = {}  # of all files, each once
-    for command in commands.values():
+    for command in sources(build).values():
         for before, word in zip(command, command[1:]):
             if word.startswith(("-D", "-I", "-std=")):
                 options[word] = None
             elif before == "-isystem":
                 options[before + word] = None
-    return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", together, "--", *options], build)
+    checks = ANALYZER if analyze else [] if folders[0] in PRODUCT else NOT_IN_TESTS
+    return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", *checks, together, "--", *options], build)
 
 
 def run(command, directory):
@@ -100,19 +120,25 @@ def run(command, directory):
     return found
 
 
+def project_files(*patterns):
+    """The files that git tracks or would track, relative to ROOT."""
+    names = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "--", *patterns],
+                           cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
+    return sorted(name for name in names if os.path.exists(os.path.join(ROOT, name)))
+
+
 def fingerprint():
     """A digest of every file that can change the result."""
-    names = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "--", "*.h", "*.cc",
-                            "*.proto", "*CMakeLists.txt", ".clang-tidy"],
-                           cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
     digest = hashlib.sha256()
-    for name in sorted(name for name in names if os.path.exists(os.path.join(ROOT, name))):
+    for name in project_files("*.h", "*.cc", "*.proto", "*CMakeLists.txt", ".clang-tidy", "tests/lint.py"):
         with open(os.path.join(ROOT, name), "rb") as file:
             digest.update(name.encode() + hashlib.sha256(file.read()).digest())
     return digest.hexdigest()
 
 
 def main():
+    if len(sys.argv) < 3 or sys.argv[1] not in ("alone", "tidy", "analyze"):
+        sys.exit(__doc__)
     what, build = sys.argv[1], os.path.abspath(sys.argv[2])
     jobs = int(sys.argv[3]) if len(sys.argv) > 3 else os.cpu_count()
     passed, now = os.path.join(build, f"lint-{what}-passed"), fingerprint()
@@ -124,12 +150,13 @@ def main():
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         if what == "alone":
             alike = collections.defaultdict(list)
-            for folder in PRODUCT:
-                for source, command in sources(build, folder).items():
+            for source, command in sources(build).items():
+                if source.startswith(tuple(f"{ROOT}/{folder}/" for folder in PRODUCT)):
                     alike[os.path.dirname(source), tuple(command)].append(source)
             work = [pool.submit(compile_alone, build, command, files) for (_, command), files in alike.items()]
         else:
-            work = [pool.submit(tidy, build, folder) for folder in PRODUCT]
+            groups = [group for group in TIDY_GROUPS if what == "tidy" or group[0] in PRODUCT]
+            work = [pool.submit(tidy, build, folders, what == "analyze") for folders in groups]
         found = sorted({line for job in work for line in job.result()})
     print(f"{len(work)} groups of files", *found, sep="\n")
     if found or not work:
