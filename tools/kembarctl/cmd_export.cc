@@ -30,6 +30,11 @@ Status CopyRecords(client::NodeStubs* node, const std::string& log, LogCopy* cop
   request.set_from(copy->records());
   request.set_with_frames(true);
   Status added;
+  // Without any record from the node, the two histories cannot be compared.
+  if (copy->records() > 0) {
+    added = {Code::kPrecondition, "the copy has more records than the node has committed",
+             "use a node that is in sync; if a failover has lost records, use an empty directory"};
+  }
   const auto add = [&](const v1::Record& record) {
     const bool is_new = record.index() > copy->records();
     added = is_new ? copy->AddRecord(record.frame()) : copy->CheckLast(record.frame());
