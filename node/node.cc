@@ -162,7 +162,7 @@ Status Parts::OpenStore() {
 
 Status Parts::MakeLinks() {
   LinkOptions options{.node = config.name,
-                      .identity = {store->node_uuid(), store->born_us()},
+                      .identity = {store->node_uuid(), store->created_us()},
                       .address = address,
                       .access = access.get()};
   ASSIGN_OR_RETURN(options.known, store->Peers());

@@ -114,7 +114,7 @@ void LinkStream::SayHello() {
   v1::LinkHello* hello = message.mutable_hello();
   hello->set_node(options.node);
   hello->set_node_uuid(options.identity.uuid);
-  hello->set_created_us(options.identity.born_us);
+  hello->set_created_us(options.identity.created_us);
   hello->set_run(links_->run_);
   hello->set_protocol(kLinkProtocol);
   hello->set_address(options.address);

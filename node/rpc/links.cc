@@ -174,7 +174,7 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   const PeerIdentity before = std::exchange(peer.identity, now);
   if (now.uuid != before.uuid && !before.uuid.empty()) {
     spdlog::warn("link_identity_changed peer={} was={} now={} made={}", name, before.uuid, now.uuid,
-                 FormatTime(now.born_us));
+                 FormatTime(now.created_us));
   }
 
   peer.refused.clear();
@@ -246,13 +246,13 @@ Status Links::CheckDirectory(const v1::LinkHello& hello) const {
                                      FormatTime(hello.created_us()) + " (set the clock of " + name +
                                      " and start it once with --rebuild)"};
   }
-  if (known.uuid.empty() || known.born_us > latest_us || hello.created_us() > known.born_us) {
+  if (known.uuid.empty() || known.created_us > latest_us || hello.created_us() > known.created_us) {
     return {};
   }
   return {Code::kPrecondition,
           "an older directory of " + name + " has come back: identity " + uuid + ", made " +
               FormatTime(hello.created_us()) + "; " + known.uuid + ", made " +
-              FormatTime(known.born_us) + ", has taken its place (if the clock of " + name +
+              FormatTime(known.created_us) + ", has taken its place (if the clock of " + name +
               " was wrong when it was made, set it and start " + name + " once with --rebuild)"};
 }
 

@@ -19,7 +19,7 @@ struct PeerConfig {
 // The identity of a node's data directory.
 struct PeerIdentity {
   std::string uuid;
-  int64_t born_us = 0;      // wall clock when the directory was created
+  int64_t created_us = 0;   // wall clock when the directory was created
   std::string institution;  // as the node's certificate names it; empty: it has none
   bool operator==(const PeerIdentity&) const = default;
 };

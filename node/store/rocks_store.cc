@@ -138,7 +138,7 @@ Status RocksStore::CheckIdentity(const RocksOptions& options) {
             "it belongs to another program, or files are missing"};
   }
   node_uuid_ = *uuid;
-  if (!ReadNumber(*created, &born_us_)) born_us_ = 0;
+  if (!ReadNumber(*created, &created_us_)) created_us_ = 0;
   if (options.node_name.empty() || name == options.node_name) return {};
   return {Code::kPrecondition,
           "data directory " + options.dir + " belongs to node " + name.value_or("") + ", not to " +
@@ -189,7 +189,7 @@ Result<std::map<std::string, PeerIdentity>> RocksStore::Peers() const {
     const std::string_view value = scan.value();
     const size_t blank = value.find(' ');
     PeerIdentity identity;
-    if (blank == value.npos || !ReadNumber(value.substr(0, blank), &identity.born_us)) {
+    if (blank == value.npos || !ReadNumber(value.substr(0, blank), &identity.created_us)) {
       return Status(Code::kCorrupt, "the identity of a peer is malformed", kRebuildHint);
     }
     const std::string_view names = value.substr(blank + 1);
@@ -205,7 +205,7 @@ Result<std::map<std::string, PeerIdentity>> RocksStore::Peers() const {
 Status RocksStore::SavePeer(const std::string& name, const PeerIdentity& identity) {
   rocksdb::WriteBatch batch;
   batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerPrefix + name),
-            std::to_string(identity.born_us) + " " + identity.uuid + " " + identity.institution);
+            std::to_string(identity.created_us) + " " + identity.uuid + " " + identity.institution);
   return db_->Write(&batch).Prepend("write the identity of peer " + name);
 }
 

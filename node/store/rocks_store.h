@@ -33,7 +33,7 @@ struct RocksOptions {
   std::string dir;
   // The node that owns the directory. The name is stored at creation, and other nodes are refused.
   std::string node_name;  // empty: not checked
-  int64_t now_us = 0;     // wall clock, for born_us of a new directory
+  int64_t now_us = 0;     // wall clock, for created_us of a new directory
   size_t block_cache_bytes = size_t{64} << 20;
   size_t write_buffer_bytes = size_t{128} << 20;  // over all logs together
   // A truncation copies records to quarantine in pieces of this size.
@@ -69,7 +69,7 @@ class RocksStore final : public Store {
   Result<std::vector<std::string>> Removed() const override;
   Status FinishRemoval(const std::string& log) override;  // also frees its space on the disk
   const std::string& node_uuid() const override { return node_uuid_; }
-  int64_t born_us() const { return born_us_; }  // wall clock when the directory was created
+  int64_t created_us() const { return created_us_; }  // wall clock when the directory was created
 
   Status VisitItems(const std::string& log, const ItemRange& range,
                     const ItemVisitor& each) const override;
@@ -116,7 +116,7 @@ class RocksStore final : public Store {
   std::unique_ptr<RocksDatabase> db_;
   std::unique_ptr<IndexWriter> index_;
   std::string node_uuid_;
-  int64_t born_us_ = 0;
+  int64_t created_us_ = 0;
 
   // Only the thread that calls Write uses these.
   std::map<std::string, LogEnd> ends_;  // of logs written so far, so that an append reads nothing

@@ -31,7 +31,7 @@ using ::testing::Pair;
 std::string AddressOf(int port) { return "127.0.0.1:" + std::to_string(port); }
 
 struct More {
-  int64_t born_us = 0;
+  int64_t created_us = 0;
   std::map<std::string, PeerIdentity> known;
   std::vector<LinkLimit> limits;
   decltype(LinkOptions::on_link) on_link = [](auto...) {};
@@ -57,7 +57,7 @@ class LinkedNode {
         });
     LinkOptions options;
     options.node = name;
-    options.identity = {store_.node_uuid(), more.born_us};
+    options.identity = {store_.node_uuid(), more.created_us};
     options.address = AddressOf(port);
     options.ping_ms = 100;
     options.silence_ms = 600;
@@ -186,7 +186,7 @@ TEST(Link, ComesBackAfterARestart) {
   jambi.reset();
   ASSERT_TRUE(WaitUntil([&] { return tebo.Linked().empty(); }));
   jambi = std::make_unique<LinkedNode>("jambi", b, std::vector<PeerConfig>{{"tebo", AddressOf(a)}},
-                                       "another-disk", More{.born_us = 1});
+                                       "another-disk", More{.created_us = 1});
   ASSERT_TRUE(Linked(tebo, *jambi));
   Replicates(tebo, "tebo", "jambi");
 }
@@ -269,18 +269,18 @@ v1::LinkMessage Hello(const std::string& node, const std::string& uuid, uint32_t
 
 TEST(Link, AYoungerDirectoryTakesThePlaceOfAnOlderOne) {
   const int a = FreePort(), b = FreePort();
-  LinkedNode jambi("jambi", b, {{"tebo", ""}}, "jambi-2", {.born_us = 2'000'000});
+  LinkedNode jambi("jambi", b, {{"tebo", ""}}, "jambi-2", {.created_us = 2'000'000});
   LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}}, "",
                   {.known = {{"jambi", {"uuid-jambi", 1'000'000}}}});
   ASSERT_TRUE(Linked(tebo, jambi));
   EXPECT_EQ(tebo.Remembered("jambi").uuid, "uuid-jambi-2");
-  EXPECT_EQ(tebo.Remembered("jambi").born_us, 2'000'000);
+  EXPECT_EQ(tebo.Remembered("jambi").created_us, 2'000'000);
   EXPECT_THAT(tebo.Refused(), IsEmpty());
 }
 
 TEST(Link, AnOlderDirectoryThatComesBackIsRefusedAndBothSaySo) {
   const int a = FreePort(), b = FreePort();
-  LinkedNode jambi("jambi", b, {{"tebo", ""}}, "", {.born_us = 1'000'000});
+  LinkedNode jambi("jambi", b, {{"tebo", ""}}, "", {.created_us = 1'000'000});
   LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}}, "",
                   {.known = {{"jambi", {"uuid-jambi-2", 2'000'000}}}});
   ASSERT_TRUE(WaitUntil([&] { return !tebo.Refused().empty(); }));
@@ -292,7 +292,7 @@ TEST(Link, ThePeerThatDialsHearsThatItsDirectoryIsTheOlderOne) {
   const int a = FreePort(), b = FreePort();
   LinkedNode tebo("tebo", a, {{"jambi", ""}}, "",
                   {.known = {{"jambi", {"uuid-jambi-2", 2'000'000}}}});
-  LinkedNode jambi("jambi", b, {{"tebo", AddressOf(a)}}, "", {.born_us = 0});
+  LinkedNode jambi("jambi", b, {{"tebo", AddressOf(a)}}, "", {.created_us = 0});
   ASSERT_TRUE(WaitUntil([&] { return !jambi.Refused().empty(); }));
   EXPECT_THAT(jambi.Refused()["tebo"], HasSubstr("an older directory of jambi"));
   EXPECT_THAT(tebo.Refused()["jambi"], HasSubstr("an older directory of jambi"));

@@ -194,7 +194,7 @@ TEST(StoreIdentity, ADirectoryBelongsToTheNodeItWasMadeFor) {
   options.now_us = 1'700'000'000'000'000;
   auto store = RocksStore::Open(options);
   ASSERT_TRUE(store.ok()) << store.status().ToString();
-  EXPECT_EQ((*store)->born_us(), 1'700'000'000'000'000);
+  EXPECT_EQ((*store)->created_us(), 1'700'000'000'000'000);
   store->reset();
   options.node_name = "jambi";
   const Status refused = RocksStore::Open(options).status();
@@ -204,7 +204,7 @@ TEST(StoreIdentity, ADirectoryBelongsToTheNodeItWasMadeFor) {
   options.now_us = 5;  // says nothing any more
   store = RocksStore::Open(options);
   ASSERT_TRUE(store.ok()) << store.status().ToString();
-  EXPECT_EQ((*store)->born_us(), 1'700'000'000'000'000);
+  EXPECT_EQ((*store)->created_us(), 1'700'000'000'000'000);
 }
 
 // As after a repair that root has started: the directory is ours again, and the files in it are
