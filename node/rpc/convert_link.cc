@@ -199,7 +199,8 @@ void WriteList(const List& in, v1::LinkMessage* message, v1::BlobDigests* out) {
 template <class List>
 Result<LinkPayload> ReadList(const std::string& log, const v1::BlobDigests& in) {
   const std::string_view bytes = in.digests();
-  if (bytes.size() % sizeof(Digest) != 0 || bytes.size() > blob::kDigestsMax * sizeof(Digest)) {
+  if (bytes.size() % sizeof(Digest) != 0 ||
+      bytes.size() > blob::kDigestsInMessageMax * sizeof(Digest)) {
     return Status(Code::kInvalid, "digests: " + std::to_string(bytes.size()) + " bytes");
   }
   List out{.log = log, .digests = {}};

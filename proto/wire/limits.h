@@ -25,9 +25,8 @@ inline constexpr size_t kEntriesBytesMax = size_t{48} << 20;
 inline constexpr size_t kPutBytesMax = size_t{4} << 20;
 inline constexpr int kDigestsMax = 65'536;
 
-// A primary closes a batch after the append that takes it above ReplicaOptions::batch_bytes_max,
-// which is 1 MiB. So a batch can be larger than one append by that much.
-static_assert(kAppendBytesMax + (size_t{1} << 20) <= kEntriesBytesMax);
+// The largest append may be added to a batch that is almost full.
+static_assert(kAppendBytesMax + kBatchFullBytes <= kEntriesBytesMax);
 // Frames that do not compress travel as they are. Beside them a message carries the history of the
 // log's epochs and the length of each frame.
 static_assert(kEntriesBytesMax + (size_t{16} << 20) <= kMessageBytesMax);

@@ -187,7 +187,7 @@ struct Exchange::Impl {
   // Offers beyond the limit are dropped. They are repeated later.
   void Take(Peer* peer, Offer& message) {
     std::deque<Offer>& offered = peer->in.offered;
-    size_t room = kDigestsMax;
+    size_t room = kDigestsInMessageMax;
     for (const Offer& offer : offered) room -= offer.digests.size();
     if (message.digests.size() > room) message.digests.resize(room);
     if (!message.digests.empty()) offered.push_back(std::move(message));

@@ -27,7 +27,7 @@
 namespace kembar::blob {
 
 inline constexpr size_t kPieceBytesMax = size_t{32} << 10;
-inline constexpr size_t kDigestsMax = 4'096;  // in one message
+inline constexpr size_t kDigestsInMessageMax = 4'096;
 
 struct ChunkId {
   std::string log;

@@ -85,7 +85,7 @@ struct ReplicaOptions {
   std::string address;  // where clients reach this node; sent to mirrors
   int64_t heartbeat_ms = 200;
   int64_t silence_ms = 2'000;  // after this time without contact, a peer counts as gone
-  size_t batch_bytes_max = size_t{1} << 20;
+  size_t batch_bytes_max = kBatchFullBytes;
   size_t window_bytes = size_t{8} << 20;        // how much a peer may have unacknowledged
   size_t tail_bytes = size_t{16} << 20;         // how much of the log stays in memory
   size_t pending_bytes_max = size_t{64} << 20;  // the limit for uncommitted appends

@@ -68,6 +68,8 @@ inline constexpr char kEnteredPrefix[] = "manual-entered/";
 // --- The prefixes of the names of captures. The name from the configuration follows. ---
 inline constexpr std::string_view kDatabaseSources = "postgres/";
 inline constexpr std::string_view kDocumentsSources = "documents/";
+// The source of an import: this prefix, and then the format or the original source.
+inline constexpr std::string_view kImportSources = "import/";
 
 enum class ItemKind : uint8_t {
   kRow,

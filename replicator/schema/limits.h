@@ -22,6 +22,8 @@ inline constexpr size_t kRecordDocumentsMax = 64;
 inline constexpr size_t kFrameOverheadMax = 64;
 // All records of one append. They are written together and travel in one message.
 inline constexpr size_t kAppendBytesMax = size_t{32} << 20;
+// A primary collects appends in one batch of frames, until the batch has at least this size.
+inline constexpr size_t kBatchFullBytes = size_t{1} << 20;
 
 // A file's path below its directory, before it is encoded: PATH_MAX of Linux.
 inline constexpr size_t kPathBytesMax = 4'096;

@@ -44,7 +44,7 @@ Result<Document> ReadAttachment(const std::string& folder, const import::Draft& 
   Document document;
   RETURN_IF_ERROR(documents::ReadContent(tree, *file, each, &document).Prepend(*file));
   document.path = path;
-  document.source = "import/manual";
+  document.source = std::string(kImportSources) + "manual";
   return document;
 }
 

@@ -19,8 +19,6 @@ size_t Overlap(const std::vector<Digest>& versions, const std::vector<Digest>& r
   return 0;
 }
 
-constexpr std::string_view kImportPrefix = "import/";
-
 // A hash of the record that stays the same when the record is imported into another log.
 Digest IdentityOf(const RecordView& record) {
   const std::string source = SourceOfImported(std::string(record.source));
@@ -97,7 +95,7 @@ Status CopyPlan::AddCopied(std::string_view frame) {
 }
 
 std::string SourceOfImported(const std::string& source) {
-  return source.starts_with(kPersonSource) ? std::string(kImportPrefix) + source : source;
+  return source.starts_with(kPersonSource) ? std::string(kImportSources) + source : source;
 }
 
 bool CopyPlan::Lacks(const RecordView& record) const {
@@ -106,7 +104,7 @@ bool CopyPlan::Lacks(const RecordView& record) const {
 }
 
 std::string ImportSource(const std::string& format, const import::ImportFile& file) {
-  return std::string(kImportPrefix) + format + "/" + file.sha256_hex.substr(0, 32);
+  return std::string(kImportSources) + format + "/" + file.sha256_hex.substr(0, 32);
 }
 
 }  // namespace kembar::ctl

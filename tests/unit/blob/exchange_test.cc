@@ -430,7 +430,7 @@ TEST_F(ExchangeTest, OffersAreLookedUpOneAtATimeAndNoMoreThanAMessageOfThemWaits
       looked.push_back(std::get<Look>(action).digests.size());
     }
   }
-  EXPECT_THAT(looked, ElementsAre(3'000u, kDigestsMax - 3'000));
+  EXPECT_THAT(looked, ElementsAre(3'000u, kDigestsInMessageMax - 3'000));
   EXPECT_EQ(exchange.Step(Received{"flood", Offer{"log", digests}}, 1).size(), 1u);
 }
 
