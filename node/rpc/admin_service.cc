@@ -27,7 +27,7 @@ using grpc::ServerContext;
 constexpr size_t kQuarantineReadBytes = size_t{256} << 10;
 constexpr std::chrono::seconds kOrderWait{30};  // for an order whose caller sets no deadline
 constexpr int64_t kPauseMsMax = 600'000;
-constexpr size_t kPackagesNamedMax = 20;  // a status names so many packages with missing documents
+constexpr size_t kPackagesNamedMax = 20;  // how many packages with missing documents are named
 
 // Adds what the node knows about a log in addition to the status of its replica.
 void AddFacts(const LogFacts& in, v1::LogStatus* out) {

@@ -63,7 +63,7 @@ struct LinkOptions {
 
 // What this node knows about a peer.
 struct PeerView {
-  std::string institution;  // that must have signed its certificate; empty: not known yet
+  std::string institution;  // the one that must sign its certificate; empty: not known yet
   std::string refused;      // why its link is refused, here or there; empty: it is not
   bool linked = false;
   std::string address;          // where clients reach it; empty without a link

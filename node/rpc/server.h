@@ -70,7 +70,7 @@ class Call : public std::enable_shared_from_this<Call> {
   virtual ~Call();
 
   virtual void Request(void* tag) = 0;  // asks the service for the next call of the method
-  virtual void Begin() = 0;             // that call has come
+  virtual void Begin() = 0;             // runs when the requested call has arrived
   virtual void OnCancel() = 0;          // the caller has gone away, possibly before Begin
   grpc::ServerContext context;
 

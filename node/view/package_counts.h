@@ -76,7 +76,7 @@ class PackageCounter final : public Fold {
   struct Log {
     std::map<std::string, Package> packages;
     InventoryScope judged;
-    uint64_t loose_rows = 0, loose_documents = 0;  // that belong to no package
+    uint64_t loose_rows = 0, loose_documents = 0;  // these belong to no package
     int64_t loose_next_us = 0;                     // monotonic; when to count them again
     std::string told;                              // the error that was logged last
   };

@@ -280,7 +280,7 @@ class Verifier {
   std::vector<EpochEntry> epochs_;
   ControlState control_;
   std::vector<uint64_t> documents_;       // records of documents
-  std::map<Digest, std::string> chunks_;  // that were read, and what is wrong with each
+  std::map<Digest, std::string> chunks_;  // each chunk that was read, and what is wrong with it
   uint64_t next_ = 1;
   uint64_t checked_ = 0;
   uint64_t error_count_ = 0;

@@ -116,7 +116,7 @@ class Ledger {
 
  private:
   struct Chunk {
-    std::set<uint64_t> documents;  // that refer to it
+    std::set<uint64_t> documents;  // the documents that refer to this chunk
     int64_t given_us = INT64_MIN;
   };
   void Miss(uint64_t document, const Digest& digest);

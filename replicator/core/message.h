@@ -72,7 +72,7 @@ struct Ack {
 // A restarted primary to a mirror that holds more of its log: "send me these". The answer is
 // Entries.
 struct Fetch {
-  uint64_t epoch = 0;  // that the mirror has promised
+  uint64_t epoch = 0;  // the epoch that the mirror has promised
   uint64_t first_index = 0;
 };
 

@@ -161,7 +161,7 @@ class Replica {
     uint64_t epoch = 0;
     uint64_t start = 0;  // index of the epoch's first record
     std::map<std::string, Peer> peers;
-    std::multimap<uint64_t, Waiter> waiters;  // by index that must be committed
+    std::multimap<uint64_t, Waiter> waiters;  // by the index that must be committed
     size_t waiting_bytes = 0;
     FrameBatch turn;                       // appended since the last CloseTurn, which sets its root
     std::vector<merkle::Node> turn_nodes;  // the nodes of the tree that these frames complete

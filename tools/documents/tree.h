@@ -4,8 +4,8 @@
 // Only regular files are listed. Each name of a hard-linked file is a file of its own. Symbolic
 // links and special files are skipped and counted. Files and directories that cannot be read, or
 // whose path is too long for a record, are listed as unreadable, so that nobody takes them for
-// deleted. A file that vanishes during a scan is no error. Paths are relative to the root, which
-// is "".
+// deleted. A file that vanishes during a scan is not an error. Paths are relative to the root,
+// which is "".
 //
 // Thread-safety: all functions may be called from many threads. A ContentReader is used by one.
 #pragma once

@@ -21,7 +21,7 @@ struct CompareOptions {
 
 using restore::PackageFinding;
 
-// A table shows at most so many kinds of differences for one package. JSON is not cut.
+// A table shows at most this many kinds of differences for one package. JSON is not cut.
 constexpr size_t kGroupsShown = 6;
 
 Json RowJson(const restore::RowFinding& row) {

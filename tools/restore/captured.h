@@ -50,7 +50,7 @@ struct Captured {
   std::set<std::string> Schemas() const;
 };
 
-// Reads the state at a boundary. It is no error if the SQL is missing. kCorrupt names the record.
+// Reads the state at a boundary. The SQL may be missing. kCorrupt: the error names the record.
 Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary);
 // Reads the state at the boundary that FindBoundary returns.
 Result<Captured> ReadCaptured(LogReader* log, const v1::AsOf& as_of, const std::string& source);

@@ -28,7 +28,7 @@ constexpr size_t kRowsListed = 10'000;
 constexpr size_t kRowsListedInAll = 200'000;
 
 // The findings of one package, while they are collected.
-struct PackageState {
+struct PackageTally {
   uint64_t logged = 0;
   uint64_t missing = 0;
   PackageFinding differing;  // includes missing rows
@@ -199,7 +199,7 @@ class Comparer {
   Status AddMissing(const Version& version, const ItemName& name) {
     if (!Wanted(version.package)) return {};
     ++tables_[name.table].finding.missing;
-    PackageState& package = packages_[version.package];
+    PackageTally& package = packages_[version.package];
     ++package.missing;
     Add({RowState::kMissing, name.table, name.key, {}}, &package.differing);
     // A package's category is in its own row.
@@ -307,7 +307,7 @@ class Comparer {
   ExtraPlacer placer_;
   const OnProgress& progress_;
   std::map<TableName, ComparedTable> tables_;
-  std::map<std::string, PackageState> packages_;
+  std::map<std::string, PackageTally> packages_;
   RowSums database_, logged_;
   size_t listed_ = 0;
   CompareReport report_;

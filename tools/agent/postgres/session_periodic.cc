@@ -199,7 +199,7 @@ Status Session::LargeObjects() {
     known[version.item] = version.sha256;
     return Tick();
   };
-  log_.ReadAsOf(writer_->progress().index);  // that includes what the last period has written
+  log_.ReadAsOf(writer_->progress().index);  // to see what the last period has written
   RETURN_IF_ERROR(log_.List({.package = kNoPackage, .item_prefix = kLargeObjectPrefix}, note));
   ASSIGN_OR_RETURN(const postgres::Rows objects,
                    database_.connection()->Query(
