@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "node/service/clock.h"
-#include "node/view/inventory.h"
+#include "replicator/content/inventory.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The service Tender (tender.proto). node/view/inventory.h defines what a package is. Answers
-// contain only committed records, and "now" is fixed when a call begins.
+// The service Tender (tender.proto). replicator/content/inventory.h defines what a package is.
+// Answers contain only committed records, and "now" is fixed when a call begins.
 #include <algorithm>
 #include <future>
 #include <utility>
@@ -8,9 +8,9 @@
 #include "kembar/v1/tender.grpc.pb.h"
 #include "node/rpc/services.h"
 #include "node/view/bulk_read.h"
-#include "node/view/inventory.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/utf8.h"
+#include "replicator/content/inventory.h"
 #include "replicator/log/items.h"
 
 namespace kembar {

@@ -23,7 +23,7 @@
 #include "node/engine/engine.h"
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
-#include "node/view/inventory.h"
+#include "replicator/content/inventory.h"
 #include "replicator/health/alarms.h"
 #include "replicator/log/fold.h"
 

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "replicator/log/control.h"
+#include "tests/sim/documents_packages.h"
 #include "tests/sim/documents_site.h"
 #include "tests/sim/random.h"
 #include "tests/sim/scheduler.h"
@@ -20,6 +21,11 @@ using blob::ChunkId;
 constexpr int64_t kFaultsUs = 20'000 * kMs;
 constexpr int64_t kRestUs = 300'000 * kMs;  // so long after the last fault all must be well
 constexpr size_t kListed = 6;               // documents in one statement: few, so that it overflows
+constexpr uint64_t kPackages = 12;
+constexpr uint64_t kFiles = 30;  // the names of documents; few, so that documents are replaced
+
+std::string PackageName(uint64_t number) { return "paket/" + std::to_string(number % kPackages); }
+std::string FileItem(uint64_t file) { return "document/" + std::to_string(file); }
 
 class Documents {
  public:
@@ -155,14 +161,32 @@ class Documents {
     LogCopy& copy = primary_[log]->logs.at(log);
     record.index = copy.size() + 1;
     record.epoch = epoch_[log];
+    std::string frame = EncodeRecord(record);
+    record.payload.clear();
     copy.Append(std::make_shared<LogEntry>(
-        LogEntry{EncodeRecord(record), record.epoch, std::move(chunks)}));
+        LogEntry{std::move(frame), epoch_[log], std::move(chunks), std::move(record)}));
+  }
+  // Writes a row that may refer to a document of any package, or deletes a row or a document.
+  void RecordOther(const std::string& log) {
+    const uint64_t file = random_.Below(kFiles);
+    Record record{.package = PackageName(random_.Below(kPackages)), .item = "row/1"};
+    if (random_.Percent(20)) {
+      record.kind = RecordKind::kDelete;
+      if (random_.Percent(50)) {
+        record.package = PackageName(file);
+        record.item = FileItem(file);
+      }
+    } else if (random_.Percent(60)) {
+      record.documents = {FileItem(file)};
+    }
+    Append(log, std::move(record), {});
   }
   void RecordDocument(const std::string& log, const std::vector<Digest>& chunks) {
     std::string list;
     for (const Digest& chunk : chunks) list += (list.empty() ? "\"" : ",\"") + ToHex(chunk) + "\"";
     const uint64_t size = chunks.empty() ? 0 : ((chunks.size() - 1) << 20) + 1;
-    Record record{.package = "paket/1", .item = "document/" + std::to_string(++made_)};
+    const uint64_t file = random_.Below(kFiles);
+    Record record{.package = PackageName(file), .item = FileItem(file)};
     record.payload = R"({"path":"f","size":)" + std::to_string(size) +
                      R"(,"mode":"0640","mtime_ns":"5","sha256":")" + ToHex(Sha256({list})) +
                      R"(","chunks":[)" + list + "]}";
@@ -232,10 +256,13 @@ class Documents {
     const Holding holding = memory.ledgers[log].Statement(kListed);
     if (memory.said[log] != holding) memory.said_to[log].clear();
     memory.said[log] = holding;
-    const Heard heard{time_.now_us(), site->logs.at(log).entries()};
     for (const auto& peer : sites_) {
       if (peer.get() == site || !Linked(site, peer.get())) continue;
       if (!memory.said_to[log].insert(peer->name).second) continue;
+      Heard heard{time_.now_us(), site->logs.at(log).entries()};
+      for (const SharedEntry& entry : heard.entries) {
+        if (site->HoldsAll(log, entry->chunks)) heard.whole.insert(entry->record.index);
+      }
       Deliver(site, peer.get(), 2 * kMs, [this, from = site->name, log, holding, heard](Site* to) {
         Ledger& ledger = to->memory->ledgers[log];
         Holding said = holding;
@@ -295,6 +322,8 @@ class Documents {
           (whole ? " incomplete, but holds all of it" : " whole, but lacks a part of it")};
     }
     for (const auto& [peer, holding] : ledger.Others()) CheckHeard(site, log, peer, *holding);
+    // Reading all packages takes long, so it is done at some ticks only.
+    if (random_.Percent(15)) run_->complete += CheckPackages(site, log, sites_, log == "a" ? 1 : 2);
   }
   void CheckHeard(const Site& site, const std::string& log, const std::string& peer,
                   const Holding& holding) {
@@ -351,7 +380,7 @@ class Documents {
     const std::string log = random_.Percent(50) ? "a" : "b";
     Site* const site = primary_[log];
     if (site->memory == nullptr) return;
-    if (random_.Percent(20)) return Append(log, {.package = "paket/1", .item = "row/1"}, {});
+    if (random_.Percent(30)) return RecordOther(log);
     if (site->disk_full) return;
     Upload upload{log, site, epoch_[log], {}, time_.now_us()};
     for (uint64_t left = random_.Below(4); left > 0; --left) {

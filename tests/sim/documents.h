@@ -5,9 +5,10 @@
 // kembar-sim is about that.
 //
 // What is checked (P7): no site ever calls a document whole of which it lacks a part, or counts
-// what another site said about other records, or before it lost its chunks. When a source hears
-// that chunks are safe, as many mirrors hold them. After the last fault everything becomes whole
-// that is still held anywhere, and every site knows that of every other.
+// what another site said about other records, or before it lost its chunks. No site calls a package
+// complete while it or the other sites lack a part of it (documents_packages.h). When a source
+// hears that chunks are safe, as many mirrors hold them. After the last fault everything becomes
+// whole that is still held anywhere, and every site knows that of every other.
 #pragma once
 
 #include <cstdint>
@@ -40,6 +41,7 @@ struct DocumentsRun {
   uint64_t documents = 0;  // recorded
   uint64_t lost = 0;       // chunks that were damaged, or gone with their disk
   uint64_t cuts = 0;       // logs that were cut back
+  uint64_t complete = 0;   // how often a package was called complete, and that was checked
 };
 DocumentsRun RunDocumentsSeed(uint64_t seed, DocumentsMutant mutant, Trace* trace);
 

@@ -41,15 +41,18 @@ int RunDocumentsSeeds(uint64_t count, uint64_t first) {
     sum.documents += run.documents;
     sum.lost += run.lost;
     sum.cuts += run.cuts;
+    sum.complete += run.complete;
     if (run.failure.empty()) continue;
     ++failed;
     std::printf("FAILED seed %ju: %s\nreplay: kembar-sim --documents-seed %ju\n",
                 static_cast<uintmax_t>(seed), run.failure.c_str(), static_cast<uintmax_t>(seed));
   }
-  std::printf("%ju seeds, %ju failed: %ju documents, %ju chunks lost, %ju logs cut back\n",
-              static_cast<uintmax_t>(count), static_cast<uintmax_t>(failed),
-              static_cast<uintmax_t>(sum.documents), static_cast<uintmax_t>(sum.lost),
-              static_cast<uintmax_t>(sum.cuts));
+  std::printf(
+      "%ju seeds, %ju failed: %ju documents, %ju chunks lost, %ju logs cut back, "
+      "%ju verdicts \"complete\" checked\n",
+      static_cast<uintmax_t>(count), static_cast<uintmax_t>(failed),
+      static_cast<uintmax_t>(sum.documents), static_cast<uintmax_t>(sum.lost),
+      static_cast<uintmax_t>(sum.cuts), static_cast<uintmax_t>(sum.complete));
   return failed == 0 ? 0 : 1;
 }
 

@@ -22,6 +22,7 @@ struct LogEntry {
   std::string frame;
   uint64_t epoch = 0;
   std::vector<Digest> chunks;  // of the document that it records
+  Record record;               // without its payload
 };
 using SharedEntry = std::shared_ptr<const LogEntry>;
 using LogEntries = std::vector<SharedEntry>;
@@ -51,7 +52,8 @@ class LogCopy {
 // What a site heard from another one, and what that was about.
 struct Heard {
   int64_t made_us = 0;
-  LogEntries entries;  // of the other site's log, then
+  LogEntries entries;        // the other site's log at that time
+  std::set<uint64_t> whole;  // the records whose chunks the other site held at that time
 };
 
 struct Site {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // inventory_test.cc — node/inventory over a MemoryStore: folding, deletions, as-of, history,
 // states.
-#include "node/view/inventory.h"
+#include "replicator/content/inventory.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/view/inventory.h"
+#include "replicator/content/inventory.h"
 
 #include <algorithm>
 #include <optional>
