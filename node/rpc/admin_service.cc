@@ -100,7 +100,10 @@ void HideOtherPeers(const ServerContext& call, PeerViews* peers, NodeFacts* fact
 
 // Only people of this node's institution may remove data from it, whatever rights others have.
 Status CheckOwnPerson(const ServerContext& call) {
-  if (ForeignInstitution(call).empty()) return {};
+  if (OwnIdentity() == nullptr) return {};  // without certificates, nobody is known
+  const Result<Identity> caller = CertifiedPeer(*call.auth_context());
+  const bool is_person = caller.ok() && caller->kind == Identity::Kind::kPerson;
+  if (is_person && ForeignInstitution(call).empty()) return {};
   return {Code::kDenied,
           "only people of " + OwnIdentity()->institution +
               " may remove a log or records from this node",

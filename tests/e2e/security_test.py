@@ -194,6 +194,11 @@ class SecurityTest(ClusterTest):
                  self.refusal(tebo, "/kembar.v1.Admin/RemoveLog", data(1, LOG), self.budi))
         self.assertIn("only people of tebo.go.id may remove",
                       self.refusal(tebo, "/kembar.v1.Admin/Repair", data(1, LOG), self.budi))
+        # An agent is not a person, also if it belongs to this institution.
+        self.grant("tebo", (f"{TEBO}/agent/spse", '["administer"]', ""))
+        agent = self.make(TEBO, "agent", TEBO, "spse")
+        wait_for("the agent to be refused", lambda: "only people of tebo.go.id may remove" in
+                 self.refusal(tebo, "/kembar.v1.Admin/Repair", data(1, LOG), agent))
 
     def people(self, tebo, jambi):
         """Each institution grants its own rights, and the log names who did something."""
