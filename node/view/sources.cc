@@ -16,6 +16,7 @@ namespace {
 // Every status of the node lists all captures and their alarms, so their number is limited. An
 // office has two or three captures.
 constexpr size_t kCapturesMax = 64;
+constexpr size_t kAcknowledgementsMax = 1'000;
 constexpr size_t kTroubleBytesMax = size_t{64} << 10;
 constexpr size_t kTroubleAlarmsMax = 32;
 
@@ -30,14 +31,25 @@ std::string InstitutionOfPerson(std::string_view source) {
   return who.ok() && who->kind == Identity::Kind::kPerson ? who->institution : "";
 }
 
+// A lying primary can forge any number of acknowledgements, so only the newest ones are kept. If a
+// real one is dropped, its alarm returns.
+template <class Key>
+void KeepNewest(std::map<Key, uint64_t>* records, Key key, uint64_t index) {
+  (*records)[std::move(key)] = index;
+  if (records->size() <= kAcknowledgementsMax) return;
+  records->erase(std::ranges::min_element(*records, {}, [](auto& entry) { return entry.second; }));
+}
+
 }  // namespace
 
 void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
   const std::string key = record.item.substr(record.item.find('/', sizeof kAcknowledgedPrefix) + 1);
   const std::string institution = InstitutionOfPerson(record.source);
-  if (!institution.empty()) state->people[key][record.source] = record.index;
+  if (!institution.empty()) KeepNewest(&state->people, {key, record.source}, record.index);
   const bool ours = institution_.empty() || institution == institution_;
-  if (ours && record.item == AcknowledgedItem(node_, key)) state->acknowledged[key] = record.index;
+  if (ours && record.item == AcknowledgedItem(node_, key)) {
+    KeepNewest(&state->acknowledged, key, record.index);
+  }
 }
 
 void Sources::Take(const Record& record, Log* state) const {
@@ -114,11 +126,12 @@ Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFac
     if (institution_.empty()) continue;
     ASSIGN_OR_RETURN(const Record first, ReadRecord(*store_, log, loss.first_index));
     ASSIGN_OR_RETURN(const ControlState control, DecodeControl(first.payload));
-    const auto is_second = [&](const auto& person) {
-      return person.first != kPersonSource + control.actor && person.second > loss.first_index;
+    const auto is_second = [&](const auto& entry) {
+      const auto& [alarm, person] = entry.first;
+      return alarm == key && person != kPersonSource + control.actor &&
+             entry.second > loss.first_index;
     };
-    if (state.people.contains(key) && std::ranges::any_of(state.people.at(key), is_second))
-      continue;
+    if (std::ranges::any_of(state.people, is_second)) continue;
     if (control.approved_by.empty()) facts->losses_by_one_person.insert(loss.epoch);
   }
   return {};

@@ -7,7 +7,7 @@
 // not prove progress, because a session that fails at once also appends some. Imports run only when
 // somebody starts them, so they are not listed.
 //
-// Each record is read once. So forged acknowledgements neither hide a real one nor slow the status.
+// Each record is read once. Acknowledgements that are not from a person cannot hide a real one.
 //
 // Thread-safety: Of and Describe may be called from any thread. The follower calls the rest.
 #pragma once
@@ -56,8 +56,8 @@ class Sources final : public Fold {
     DrillsSeen drills;
     // By Alarm::key: the newest record in which one of our people has acknowledged it at this node.
     std::map<std::string, uint64_t> acknowledged;
-    // By Alarm::key and then by person: the newest record that acknowledges it, at any node.
-    std::map<std::string, std::map<std::string, uint64_t>> people;
+    // By Alarm::key and person: the newest record that acknowledges it, at any node.
+    std::map<std::pair<std::string, std::string>, uint64_t> people;
   };
 
   // What the records up to `as_of` say.

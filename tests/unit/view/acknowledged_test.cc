@@ -25,12 +25,13 @@ class AcknowledgedTest : public ::testing::Test, protected MemoryLog {
     AppendRecord({.kind = RecordKind::kEpochStart, .payload = EncodeControl(state)});
     history_.Append(EntryOf(7, last_, state));
   }
-  void Acknowledge(const std::string& source, const std::string& site = "jambi") {
+  void Acknowledge(const std::string& source, const std::string& site = "jambi",
+                   const std::string& key = "loss-accepted/7") {
     AppendRecord({.kind = RecordKind::kPut,
                   .source = source,
                   .position = last_ + 1,
                   .package = std::string(kNoPackage),
-                  .item = AcknowledgedItem(site, "loss-accepted/7")});
+                  .item = AcknowledgedItem(site, key)});
   }
   LogFacts Describe(const Sources& sources) {
     LogFacts facts;
@@ -106,6 +107,14 @@ TEST_F(AcknowledgedTest, AFloodOfForgedOnesHidesNoRealOne) {
   flood();
   EXPECT_EQ(Read().acknowledged, (std::set<std::string>{"loss-accepted/7"}));
   EXPECT_TRUE(Read().losses_by_one_person.empty());
+}
+
+TEST_F(AcknowledgedTest, OnlyTheNewestThousandAreKept) {
+  for (int i = 0; i < 1'010; ++i) Acknowledge(dewi_, "jambi", "alarm/" + std::to_string(i));
+  const std::set<std::string> kept = Read().acknowledged;
+  EXPECT_EQ(kept.size(), 1'000u);
+  EXPECT_FALSE(kept.contains("alarm/9"));
+  EXPECT_TRUE(kept.contains("alarm/10"));
 }
 
 TEST_F(AcknowledgedTest, AStatusReadsNoAcknowledgementAgain) {
