@@ -29,7 +29,7 @@ inline constexpr uint64_t kBlobReserves = 2;
 struct NodeConfig {
   std::string name;
   std::string listen = "127.0.0.1:7401";
-  std::string address;  // never empty after parsing
+  std::string address;  // where others reach this node; never empty after parsing
   std::string http;     // where the status page listens; empty: HTTP is off
   std::string data;     // absolute, or relative to the working directory of the process
   uint64_t disk_reserve_bytes = uint64_t{512} << 20;
@@ -39,7 +39,7 @@ struct NodeConfig {
   std::string access;  // the file with the callers' rights; empty: the default rights apply
 
   std::vector<PeerConfig> peers;
-  std::vector<LinkLimit> link_limits;  // they do not overlap
+  std::vector<LinkLimit> link_limits;  // their periods do not overlap
   std::vector<LogShare> shares;        // quotas and reserves of logs on the disk
   std::vector<HookConfig> hooks;
 

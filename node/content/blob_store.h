@@ -128,7 +128,7 @@ class BlobStore {
   // else the first of all. kNotFound: no record of the log refers to a chunk.
   struct Named {
     Digest digest;
-    uint64_t index;  // of the document's record
+    uint64_t index;  // the index of the document's record
   };
   Result<Named> NamedChunk(const std::string& log, std::string_view from) const;
   // The records whose documents refer to this chunk, according to the saved steps.
@@ -164,8 +164,8 @@ class BlobStore {
   std::set<blob::ChunkId> busy_ GUARDED_BY(mutex_);  // chunks that Reserve has reserved
   Status failed_ GUARDED_BY(mutex_);
   std::map<std::string, std::string> refused_ GUARDED_BY(mutex_);
-  std::map<blob::ChunkId, std::string> damages_ GUARDED_BY(mutex_);  // for TakeDamage
-  BlobStats stats_ GUARDED_BY(mutex_);                               // Stats() adds the rest
+  std::map<blob::ChunkId, std::string> damages_ GUARDED_BY(mutex_);  // kept until TakeDamage
+  BlobStats stats_ GUARDED_BY(mutex_);  // without the sums and disk_full; see Stats()
 };
 
 }  // namespace kembar

@@ -70,7 +70,7 @@ class Ledgers final : public Fold {
 
   // Returns which documents of the log are not whole here, and how far that was checked.
   DocumentsHere Documents(const std::string& log) const;
-  Told Others(const std::string& log) const;  // what the other nodes said about it
+  Told Others(const std::string& log) const;  // what the other nodes said about its documents
 
   // Returns the logs whose documents lack chunks here, sorted by name.
   std::vector<std::string> Lacking() const;
@@ -82,7 +82,7 @@ class Ledgers final : public Fold {
     Ledger ledger;
     uint64_t saved_to = 0;          // the last record whose step was made durable
     SharedHolding said;             // the last statement
-    std::set<std::string> said_to;  // linked peers that have it, and those that do not need it
+    std::set<std::string> said_to;  // linked peers that have `said`, or do not need it
     int64_t say_ms = 0;             // when the next statement may be made
   };
 

@@ -108,10 +108,10 @@ class BlobRunner {
   // Only the thread of `loop_` uses these.
   blob::Exchange exchange_;
   int64_t ticked_us_ = 0;        // when the last Tick came
-  int64_t tick_us_ = INT64_MAX;  // when the next one is due
+  int64_t tick_us_ = INT64_MAX;  // when the next Tick is due
   uint64_t tick_timer_ = 0;
 
-  std::string served_;  // the log whose chunks were asked for last; used by FetchMissing
+  std::string served_;  // the log whose chunks FetchMissing asked for last
   std::atomic<bool> stopping_ = false;
   mutable Mutex mutex_;
   uint64_t next_id_ GUARDED_BY(mutex_) = 1;

@@ -54,7 +54,7 @@ class SpotChecks {
   void AddTroubles(std::map<std::string, ReplicaStatus>* logs) const;
 
  private:
-  using Mirror = std::pair<std::string, std::string>;  // log and name
+  using Mirror = std::pair<std::string, std::string>;  // the log's id and the mirror's name
   struct Asked {
     SpotCheck question;
     std::string proof;    // the right answer

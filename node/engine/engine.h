@@ -28,7 +28,7 @@ namespace kembar {
 
 struct EngineOptions {
   std::string node;     // this node's name
-  std::string address;  // where clients reach it
+  std::string address;  // where clients reach this node
   // Whether this node may begin to mirror a log that it does not hold, when a peer announces it.
   std::function<bool(const std::string& log, const std::string& peer)> accept_log;
   size_t logs_per_peer_max = 1'000;  // how many logs of one primary this node may mirror
@@ -85,8 +85,8 @@ class Engine final : public Commits, private PumpOwner {
   // These count from the start of the program, for the metrics.
   struct Stats {
     uint64_t appended_records = 0, appended_bytes = 0, refused_appends = 0, write_group_logs = 0;
-    prometheus::ClientMetric append_seconds;  // histogram, from the request to the acknowledgement
-    prometheus::ClientMetric write_seconds;   // histogram, of Store::Write
+    prometheus::ClientMetric append_seconds;  // histogram: time from request to acknowledgement
+    prometheus::ClientMetric write_seconds;   // histogram: the duration of LogStore::Write
     uint64_t catch_up_bytes = 0;
     std::string store_error;  // not empty: the store is closed for writing (fail-stop)
   };

@@ -45,7 +45,7 @@ class RecentBatches {
 
  private:
   static constexpr size_t kBytesMax = size_t{32} << 20;  // the frames of all logs together
-  using Place = std::pair<std::string, uint64_t>;        // log and first index
+  using Place = std::pair<std::string, uint64_t>;        // a log's id and a batch's first index
 
   mutable Mutex mutex_;
   std::map<Place, SharedBatch> batches_ GUARDED_BY(mutex_);

@@ -76,7 +76,7 @@ constexpr std::string_view kIcon =
     R"(<svg aria-hidden=true viewBox="0 0 16 16" fill-rule=evenodd><path d="{}"/></svg>)";
 
 struct Look {
-  std::string name;   // of its class
+  std::string name;   // the name of its class
   std::string shape;  // the path of its icon
 };
 

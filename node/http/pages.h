@@ -34,7 +34,7 @@ struct NodeSnapshot : NodeFacts {
   Engine::Stats stats;
   ProcessUse process;
   uint64_t store_bytes = 0;
-  BlobStats blobs;  // contents of documents
+  BlobStats blobs;  // statistics of the store of chunks
   uint64_t blob_disk_bytes = 0;
   blob::ExchangeCounters exchange;
   std::map<std::string, DocumentsHere> documents;  // by log

@@ -42,9 +42,9 @@ Result<Right> RightFor(std::string_view method);
 struct Wish {
   Right right = Right::kStatus;
   std::string log = {};
-  std::string source = {};  // of an append
+  std::string source = {};  // the source under which an append is made
 
-  std::string ToString() const;  // "append log tebo as postgres/epns"
+  std::string ToString() const;  // for example "append log tebo as postgres/epns"
 };
 
 struct Verdict {

@@ -32,7 +32,7 @@ class StreamLimit {
  private:
   const size_t each_caller_;
   Mutex mutex_;
-  std::map<std::string, size_t> of_ GUARDED_BY(mutex_);  // by caller
+  std::map<std::string, size_t> of_ GUARDED_BY(mutex_);  // how many streams each caller has open
   size_t foreign_ GUARDED_BY(mutex_) = 0;
 };
 

@@ -40,11 +40,11 @@ class LinkStream final : public Call {
   // Ends the stream. If there are several reasons, the first one counts.
   void Close(const Status& why);
 
-  bool dialled() const { return dialled_ != nullptr; }  // by this node
+  bool dialled() const { return dialled_ != nullptr; }  // true: this node dialled
   // The peer's name: configured if this node dialled, otherwise from its hello. Empty before that.
   const std::string& peer() const { return peer_; }
   bool was_link() const { return hello_.has_value(); }
-  const v1::LinkHello& hello() const { return hello_.value(); }  // of the peer of a link
+  const v1::LinkHello& hello() const { return hello_.value(); }  // valid if was_link()
   // The peer's identity according to its certificate; kInvalid without TLS.
   Result<Identity> Certified() const;
   int64_t AgeMs() const { return MonoMs() - opened_ms_; }
@@ -88,8 +88,8 @@ class LinkStream final : public Call {
 
   Queue queue_{{}};
   bool writing_ = false;         // a message is being encoded or written
-  bool told_full_ = false;       // a full queue was logged, and has not been empty since
-  bool waits_for_rate_ = false;  // a timer calls WriteMore
+  bool told_full_ = false;       // a full queue was logged; reset when the queue is empty
+  bool waits_for_rate_ = false;  // a timer will call WriteMore when the rate limit allows it
 
   bool closed_ = false;
   bool finishing_ = false;

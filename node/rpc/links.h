@@ -44,8 +44,8 @@ namespace kembar {
 
 struct LinkOptions {
   std::string node;          // this node's name
-  PeerIdentity identity;     // of its data directory
-  std::string address;       // where tools and clients reach it; sent to peers
+  PeerIdentity identity;     // the identity of this node's data directory
+  std::string address;       // where tools and clients reach this node; sent to peers
   Access* access = nullptr;  // null: every peer may replicate every log
   // The identities that peers had when they were last linked. `remember` saves a new one durably
   // before the link is used; if that fails, the link is refused.
@@ -63,11 +63,11 @@ struct LinkOptions {
 
 // What this node knows about a peer.
 struct PeerView {
-  std::string institution;  // the one that must sign its certificate; empty: not known yet
-  std::string refused;      // why its link is refused, here or there; empty: it is not
+  std::string institution;  // who must sign the peer's certificate; empty: not known yet
+  std::string refused;      // why this node or the peer refuses the link; empty: neither does
   bool linked = false;
   std::string address;          // where clients reach it; empty without a link
-  int64_t clocks_apart_ms = 0;  // its clock differs from this node's by at least so much
+  int64_t clocks_apart_ms = 0;  // the two clocks differ by at least this much
 };
 using PeerViews = std::map<std::string, PeerView>;
 
@@ -93,12 +93,12 @@ class Links final : public v1::Replication::AsyncService {
   struct Peer {
     PeerConfig config;
     bool listed = false;    // false: the configuration does not name it now
-    PeerIdentity identity;  // uuid empty: not known
+    PeerIdentity identity;  // its uuid is empty while it is not known
     std::shared_ptr<grpc::Channel> channel;
     Stream link, dialling;
     bool dial_scheduled = false;
     int64_t backoff_ms = 0;
-    std::string refused;  // see PeerView
+    std::string refused;  // why this node or the peer refuses the link; empty: neither does
     std::string told;     // what was logged last, so that each problem is logged once
 
     const std::string& institution() const {
@@ -131,7 +131,7 @@ class Links final : public v1::Replication::AsyncService {
   RateLimit rate_{std::vector<LinkLimit>()};
 
   // Only the server's loop uses these.
-  std::map<std::string, Peer> peers_;  // none is removed
+  std::map<std::string, Peer> peers_;  // an entry is never removed
   std::set<Stream> streams_;
   std::minstd_rand random_{std::random_device()()};
   bool stopping_ = false;

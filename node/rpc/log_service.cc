@@ -14,7 +14,7 @@
 namespace kembar {
 namespace {
 
-constexpr size_t kWaitingBytesMax = size_t{8} << 20;  // of a stream's requests without an answer
+constexpr size_t kWaitingBytesMax = size_t{8} << 20;  // unanswered requests of one stream
 // The first answer is small, and each answer that the client reads doubles the size of the next. So
 // a client that reads nothing costs little.
 constexpr size_t kFirstBatchBytes = size_t{16} << 10;
@@ -84,7 +84,7 @@ struct LogService final : v1::Log::AsyncService {
   }
 
   const ServiceParts parts;
-  StreamLimit readers{1'024};  // of the calls of Read and Watch
+  StreamLimit readers{1'024};  // limits the calls of Read and Watch
   Workers workers{"kembar-log", 2};
 };
 
@@ -226,7 +226,7 @@ class AppendStream final : public Call {
   grpc::ServerAsyncReaderWriter<v1::AppendResponse, v1::AppendRequest> stream_{&context};
   v1::AppendRequest request_;
   std::deque<Pending> pending_;
-  size_t bytes_ = 0;  // of pending_
+  size_t bytes_ = 0;  // the size of pending_
   std::string last_log_, last_source_;
   uint64_t last_position_ = 0;
   bool reading_ = false;

@@ -33,7 +33,7 @@ struct ServiceParts {
   const Ledgers* ledgers = nullptr;  // null: nothing is known about documents
 
   std::string node;     // this node's name
-  std::string address;  // where tools and clients reach it
+  std::string address;  // where tools and clients reach this node
   std::function<PeerViews()> peers;
   // What the node knows about itself and about these logs.
   std::function<NodeFacts(Engine::Statuses logs)> facts;

@@ -27,7 +27,7 @@ namespace kembar {
 
 // Which values a key takes.
 struct ConfigRange {
-  std::string_view text = {};  // for people; empty: made of `min` and `max`
+  std::string_view text = {};  // the range as people read it; empty: made of `min` and `max`
   int64_t min = 0;
   int64_t max = INT64_MAX;
   bool bytes = false;  // a size, which may be written as "512MiB"

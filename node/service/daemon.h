@@ -18,7 +18,7 @@ namespace kembar {
 
 // One result of `--check`. An error says what is wrong, and its hint says what to type.
 struct Check {
-  std::string what;  // "clock"
+  std::string what;  // what was checked, such as "clock"
   Status result;
 };
 
@@ -51,7 +51,7 @@ class Daemon {
 };
 
 struct DaemonInfo {
-  std::string name;  // "kembard"
+  std::string name;  // the program's name, such as "kembard"
   std::string about;
   // Options without a value, with their help. They are added to those that every daemon has.
   std::vector<std::pair<std::string, std::string>> options;

@@ -30,7 +30,7 @@ class ListeningSocket {
   static Result<ListeningSocket> Open(const std::string& listen);
 
   const Fd& fd() const { return fd_; }
-  const std::string& address() const { return address_; }  // with the port that was chosen
+  const std::string& address() const { return address_; }  // has the port that was really chosen
   // Returns the next connection, which is non-blocking, and sets `peer` to its address. Returns -1
   // if there is none now. When the process has no descriptor left, the connection is closed.
   int Accept(std::string* peer);
@@ -52,7 +52,7 @@ class Listener {
   struct Limits {
     size_t connections = 4'096;
     size_t per_address = 1'024;
-    int64_t new_per_s = 0;  // more connections wait; 0: no limit
+    int64_t new_per_s = 0;  // new connections a second; more must wait; 0: no limit
   };
   Listener(ListeningSocket socket, Limits limits) : socket_(std::move(socket)), limits_(limits) {}
   ~Listener() { Stop(); }

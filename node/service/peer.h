@@ -12,7 +12,7 @@ namespace kembar {
 struct PeerConfig {
   std::string name;
   std::string address;      // empty: that node dials this one
-  std::string institution;  // its certificate must name this; empty: the one it named first
+  std::string institution;  // its certificate must name this; empty: the one that it named first
   bool operator==(const PeerConfig&) const = default;
 };
 
@@ -20,7 +20,7 @@ struct PeerConfig {
 struct PeerIdentity {
   std::string uuid;
   int64_t created_us = 0;   // wall clock when the directory was created
-  std::string institution;  // as the node's certificate names it; empty: it has none
+  std::string institution;  // the one that the node's certificate names; empty: it has none
   bool operator==(const PeerIdentity&) const = default;
 };
 

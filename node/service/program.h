@@ -26,9 +26,9 @@ ProcessUse ReadProcessUse();
 std::string UserName();
 
 struct Program {
-  std::vector<std::string> words;             // its name or path, and its arguments
+  std::vector<std::string> words;             // the program's name or path, and its arguments
   std::vector<std::string> environment = {};  // "NAME=value"; it inherits the other variables
-  int input = -1;                             // -1: it reads nothing
+  int input = -1;  // the descriptor of its standard input; -1: it reads nothing
   int output = STDERR_FILENO;
   int errors = STDERR_FILENO;
   bool own_session = false;  // Ctrl-C does not reach it
@@ -40,7 +40,7 @@ Result<pid_t> StartProgram(Program program);
 std::string WaitForProgram(pid_t child);
 
 struct ProgramEnd {
-  std::string failure;  // see WaitForProgram
+  std::string failure;  // how it has failed, such as "exit status 3"; empty: it has succeeded
   std::string output, errors;
 };
 // Runs a program to its end, and returns what it has written.

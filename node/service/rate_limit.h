@@ -20,8 +20,8 @@ namespace kembar {
 struct LinkLimit {
   int from_minute = 0;
   int to_minute = 0;
-  uint64_t bytes_per_s = 0;       // for records; must be above 0
-  uint64_t blob_bytes_per_s = 0;  // for contents of documents; 0: no limit
+  uint64_t bytes_per_s = 0;       // the limit for records; must be above 0
+  uint64_t blob_bytes_per_s = 0;  // the limit for contents of documents; 0: no limit
   bool operator==(const LinkLimit&) const = default;
 };
 

@@ -30,7 +30,7 @@ class Workers {
   struct Poller {
     // Returns when it has handled something, when `wake` was called, or at `until`.
     std::function<void(Clock::time_point until)> poll;
-    std::function<void()> wake;  // is called from other threads
+    std::function<void()> wake;  // other threads call this to end a wait
   };
 
   // `name` is shown by top -H; it has at most 15 characters.

@@ -32,7 +32,7 @@ std::string PrefixEnd(std::string_view prefix);
 // it. That keeps the order of texts, and "a" is not a prefix of "ab".
 std::string WithNumber(std::string key, uint64_t number);
 std::string WithText(std::string key, std::string_view text);
-std::string WithTextPrefix(std::string key, std::string_view text);  // without the end
+std::string WithTextPrefix(std::string key, std::string_view text);  // omits the end mark 0x00 0x01
 
 // ---- The log ----
 
@@ -89,7 +89,7 @@ Result<HardState> DecodeHardState(std::string_view bytes);
 // The end of a log, which the next append must continue.
 struct LogEnd {
   uint64_t last_index = 0;
-  Digest root{};  // over all records up to last_index
+  Digest root{};  // the Merkle root of all records up to last_index
   bool operator==(const LogEnd&) const = default;
 };
 std::string EncodeLogEnd(const LogEnd& end);

@@ -132,7 +132,7 @@ Status StoreEntries(const IndexEntries& entries, RocksDatabase* db) {
       std::stable_sort(versions.begin(), versions.end(), before);  // it profits from sorted runs
     }
     std::vector<IndexEntry> newest;
-    std::string values;  // of `newest`
+    std::string values;  // the values of `newest`
     values.reserve(versions.size() * kNewestBytes);
     for (const auto& [key, value] : versions) {
       const std::string_view item = ItemKeyOf(key);

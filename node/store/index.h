@@ -32,7 +32,7 @@ struct IndexEntries {
   void Add(const std::string& log, std::span<const RecordView> records, const LogEnd& end);
 
   // Entries are concatenated in a string: key and value, each preceded by its length.
-  std::map<size_t, std::string> versions;  // by length of the key; each key only once
+  std::map<size_t, std::string> versions;  // sorted by key length; each key occurs only once
   std::string positions;                   // if a key occurs twice, the later entry counts
   std::map<std::string, LogEnd> ends;      // how far the index has come in each log
   size_t bytes = 0;                        // the approximate size of all entries

@@ -80,7 +80,7 @@ class LogScan {
   const std::string log_;
   PrefixScan scan_;
   const bool with_frames_;
-  std::vector<Stored> records_;  // of the current block
+  std::vector<Stored> records_;  // the records of the current block
   std::string plain_;            // their frames, if these are compressed
   uint64_t first_ = 0;           // the index of the first of them
   size_t at_ = 0;

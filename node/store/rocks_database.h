@@ -47,15 +47,15 @@ uint64_t DiskBytesAt(const std::string& dir);
 
 // The column families of all three databases. docs/FORMAT.md lists their keys and values.
 enum class Family : uint8_t {
-  kMeta,  // the log's database
+  kMeta,  // from here on: in the log's database
   kLog,
   kQuarantine,
-  kItems,  // the index
+  kItems,  // from here on: in the index's database
   kManyItems,
   kNewest,
   kManyNewest,
   kPositions,
-  kUnnamed,  // the contents of documents
+  kUnnamed,  // from here on: in the database of documents' contents
   kChunkSizes,
   kChunks,
   kAside,
@@ -68,7 +68,7 @@ struct RocksDatabaseOptions {
   Families families;
   std::string damage_hint;  // the hint of every kCorrupt: what the operator can do
   std::shared_ptr<rocksdb::Cache> cache;
-  size_t write_buffer_bytes = 0;  // all families share them
+  size_t write_buffer_bytes = 0;  // one budget for all families
   int open_files_max = 1024;
   bool logged = true;  // false: there is no write-ahead log, and only Flush makes writes durable
   rocksdb::Env* env = rocksdb::Env::Default();
@@ -119,7 +119,7 @@ class RocksDatabase {
   std::shared_ptr<Errors> errors_;
   WalContinuity continuity_;  // outlives rocks_
   std::unique_ptr<rocksdb::DB> rocks_;
-  std::vector<rocksdb::ColumnFamilyHandle*> handles_;  // also of families that are not used
+  std::vector<rocksdb::ColumnFamilyHandle*> handles_;  // includes families that are not used
   std::map<Family, rocksdb::ColumnFamilyHandle*> families_;
 };
 

@@ -32,10 +32,10 @@ inline constexpr char kRebuildHint[] =
 struct RocksOptions {
   std::string dir;
   // The node that owns the directory. The name is stored at creation, and other nodes are refused.
-  std::string node_name;  // empty: not checked
+  std::string node_name;  // the node that the directory must belong to; empty: not checked
   int64_t now_us = 0;     // wall clock, for created_us of a new directory
   size_t block_cache_bytes = size_t{64} << 20;
-  size_t write_buffer_bytes = size_t{128} << 20;  // over all logs together
+  size_t write_buffer_bytes = size_t{128} << 20;  // one budget for all logs
   // A truncation copies records to quarantine in pieces of this size.
   size_t quarantine_chunk_bytes = size_t{4} << 20;
 };
@@ -119,7 +119,7 @@ class RocksStore final : public Store {
   int64_t created_us_ = 0;
 
   // Only the thread that calls Write uses these.
-  std::map<std::string, LogEnd> ends_;  // of logs written so far, so that an append reads nothing
+  std::map<std::string, LogEnd> ends_;  // the end of each log written so far; saves a read
   Status failed_;                       // once set, every Write returns it
 };
 

@@ -125,7 +125,7 @@ class Scanner {
     }
   }
 
-  uint64_t offset_ = 0;    // of the current block
+  uint64_t offset_ = 0;    // the offset of the current block
   bool in_write_ = false;  // a write has begun and not ended
   uint64_t write_at_ = 0;  // where it began
   bool damaged_ = false;

@@ -163,7 +163,7 @@ class RocksStore::WriteGroup {
   RocksDatabase* const db_;
   rocksdb::WriteBatch batch_;
   std::set<std::string> changed_;  // logs whose records change
-  IndexEntries index_entries_;     // of the appended records
+  IndexEntries index_entries_;     // the entries for the appended records
 };
 
 Status RocksStore::Write(std::span<const LogWrite> writes) {

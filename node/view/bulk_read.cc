@@ -19,7 +19,7 @@ Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
       return going.load();
     });
   };
-  std::future<Status> reading;  // of the previous part
+  std::future<Status> reading;  // the read of the previous part
   Status status;
   IndexSet part;
   uint64_t found = 0;

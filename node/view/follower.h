@@ -40,7 +40,7 @@ class Follower {
       : engine_(engine), folds_(std::move(folds)), options_(options) {}
 
   void Start();
-  void Stop();  // also done when it is destroyed
+  void Stop();  // the destructor calls this, too
 
   // Returns why the folds of this log make no progress, or OK.
   Status status(const std::string& log) const;
@@ -59,10 +59,10 @@ class Follower {
   const FollowerOptions options_;
   // Used by the follower's thread only.
   std::map<std::string, bool> due_;  // logs for the next turn; true: their roots are compared, too
-  uint64_t seen_ = 0;                // of Engine::LogsSince
-  int64_t compare_at_ms_ = 0;        // monotonic
+  uint64_t seen_ = 0;                // the cursor for LogsSince
+  int64_t compare_at_ms_ = 0;        // when roots are compared next; monotonic clock
   std::future<Status> removing_;  // FinishRemovals runs on its own thread, because it may take long
-  Status removal_;                // its last result
+  Status removal_;                // the last result of FinishRemovals
 
   mutable Mutex mutex_;
   std::map<std::string, Status> failed_ GUARDED_BY(mutex_);  // by log

@@ -57,7 +57,7 @@ class Hooks {
   // What one program has been told.
   struct Told {
     HookState state;
-    int64_t try_at_ns = 0;  // steady
+    int64_t try_at_ns = 0;  // when the program may be tried next; steady clock
     std::string failure;
   };
   void Look();

@@ -33,7 +33,7 @@ struct PackageCounterOptions {
   // What the ledgers here and those of other nodes say about a log's documents; may be empty.
   std::function<DocumentsHere(const std::string& log)> documents;
   std::function<Told(const std::string& log)> told;
-  int64_t pause_ms = 1'000;  // between two rounds over all logs
+  int64_t pause_ms = 1'000;  // the pause between two rounds over all logs
   // The pause after any count, as a multiple of the time that the count took.
   int64_t pause_factor = 50;
 };
@@ -76,8 +76,8 @@ class PackageCounter final : public Fold {
   struct Log {
     std::map<std::string, Package> packages;
     InventoryScope judged;
-    uint64_t loose_rows = 0, loose_documents = 0;  // these belong to no package
-    int64_t loose_next_us = 0;                     // monotonic; when to count them again
+    uint64_t loose_rows = 0, loose_documents = 0;  // rows and documents without a package
+    int64_t loose_next_us = 0;                     // when to count the loose ones again; monotonic
     std::string told;                              // the error that was logged last
   };
 

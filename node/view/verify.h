@@ -20,7 +20,7 @@
 namespace kembar {
 
 struct VerifyProgress {
-  uint64_t records = 0;             // checked so far
+  uint64_t records = 0;             // records that were checked so far
   uint64_t chunks = 0;              // different chunks that were checked so far
   std::vector<std::string> errors;  // new since the last report; each names the log and the place
   bool done = false;
@@ -28,7 +28,7 @@ struct VerifyProgress {
 
 struct VerifyRange {
   std::string log;
-  uint64_t last_index = 0;    // durable when the verification began
+  uint64_t last_index = 0;    // the durable index when the verification began
   uint64_t commit_index = 0;  // records after this one may be truncated meanwhile
   size_t read_bytes = size_t{1} << 20;
   BlobStore* blobs = nullptr;  // null: documents are not checked

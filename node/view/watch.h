@@ -37,8 +37,8 @@ class DiskWatch {
   void Remember(uint64_t free_bytes);
 
   const std::string file_;
-  int64_t measure_at_ms_ = 0;           // only Look's thread uses these three
-  uint64_t measured_free_ = 0;          // what was free when the logs were measured
+  int64_t measure_at_ms_ = 0;   // when to measure the logs; these three belong to Look's thread
+  uint64_t measured_free_ = 0;  // what was free when the logs were measured
   std::map<int64_t, uint64_t> by_day_;  // free bytes at the beginning of each day
   mutable Mutex mutex_;
   DiskUse space_ GUARDED_BY(mutex_);
@@ -69,7 +69,7 @@ class DelayHistory {
   std::vector<Delays> Of(const std::string& log, const DelaySpan& span, int64_t wall_us) const;
 
  private:
-  using Slot = std::pair<int64_t, int64_t>;  // slot_s, and how many of them since 1970
+  using Slot = std::pair<int64_t, int64_t>;  // slot_s, and the number of such slots since 1970
   void Write() const REQUIRES(mutex_);
 
   const std::string file_;

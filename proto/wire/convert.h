@@ -45,7 +45,7 @@ Status FrameToProto(const std::string& frame, bool with_frame, v1::Record* out);
 
 // ---- State and membership of a log -------------------------------------------------------------
 
-Status FromProto(const v1::Config& in, Config* out);  // only what ValidateConfig accepts
+Status FromProto(const v1::Config& in, Config* out);  // checked by ValidateConfig
 void ToProto(const Config& in, v1::Config* out);
 Status FromProto(const v1::ControlState& in, ControlState* out);  // checked by ValidateControl
 void ToProto(const ControlState& in, v1::ControlState* out);

@@ -30,9 +30,9 @@ class ServerCredentials;
 namespace kembar {
 
 struct TlsFiles {
-  std::string certificate;  // PEM; empty: no TLS
-  std::string key;          // PEM; empty: the key is in the `certificate` file
-  std::string authorities;  // PEM; the authorities of all institutions that are trusted
+  std::string certificate;  // the path of a PEM file; empty: no TLS
+  std::string key;          // the path of a PEM file; empty: the key is in the `certificate` file
+  std::string authorities;  // the path of a PEM file with all trusted authorities
 };
 
 // Reads and checks the files. The error names the file and what is wrong with it. Does nothing when

@@ -16,7 +16,7 @@
 namespace kembar {
 
 struct HostPort {
-  std::string host;  // without brackets
+  std::string host;  // an IPv6 address has no brackets here
   uint16_t port = 0;
 };
 // Reads "HOST:PORT" or "[IPv6]:PORT". kInvalid says what is wrong with the text.

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-struct evp_md_ctx_st;  // of OpenSSL
+struct evp_md_ctx_st;  // OpenSSL defines it
 
 namespace kembar {
 
@@ -24,7 +24,7 @@ class Hasher {
  public:
   Hasher();
   void Update(std::string_view part);
-  Digest Finish();  // of all parts since the last Finish
+  Digest Finish();  // returns the digest of all parts since the last Finish
 
  private:
   std::unique_ptr<evp_md_ctx_st, void (*)(evp_md_ctx_st*)> context_;

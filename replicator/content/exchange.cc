@@ -66,7 +66,7 @@ class Window {
   }
 
   size_t min_, max_, bytes_;
-  std::deque<int64_t> delays_;  // of the last acknowledged pieces
+  std::deque<int64_t> delays_;  // the delays of the last acknowledged pieces
   // The shortest delays of two minutes. The shorter one counts as that of the quiet link.
   int64_t last_minute_us_ = INT64_MAX, this_minute_us_ = INT64_MAX, minute_ends_us_ = 0;
   // Delays of the pieces that were sent since the window was last reduced or restored.
@@ -552,7 +552,7 @@ struct Exchange::Impl {
 
   const ExchangeOptions options_;
   int64_t now_us_ = 0;
-  Actions actions_;                    // of this step
+  Actions actions_;                    // what this step has decided so far
   std::map<std::string, Peer> peers_;  // linked ones
   uint64_t rate_ = 0;
   int64_t free_at_us_ = 0;  // the rate limit allows no piece before this time

@@ -74,7 +74,7 @@ struct Stored {  // these chunks have become durable here, in whatever way
 struct Fetch {
   std::string log;
   std::vector<Digest> digests;
-  std::vector<std::string> sources;  // are asked in this order
+  std::vector<std::string> sources;  // the nodes to ask, in this order
 };
 // Ensured answers this when at least `need` of the log's mirrors hold all of these chunks.
 struct Ensure {
@@ -110,11 +110,11 @@ struct Look {  // Which of these chunks are held here? Looked answers it.
   std::string log;
   std::vector<Digest> digests;
 };
-struct Load {  // Loaded answers it.
+struct Load {  // Read this chunk. Loaded answers it.
   std::string peer;
   ChunkId id;
 };
-struct Save {  // Saved answers it. The content has been checked against the digest.
+struct Save {  // Store this chunk, which matches its digest. Saved answers it.
   ChunkId id;
   SharedChunk chunk;
 };
@@ -134,7 +134,7 @@ using Actions = std::vector<Action>;
 
 struct ExchangeOptions {
   size_t window_min = size_t{1} << 10;  // the smallest limit for bytes in flight on a link
-  size_t window_max = size_t{1} << 20;  // the largest limit
+  size_t window_max = size_t{1} << 20;  // the largest limit for bytes in flight on a link
   size_t wanted_max = 16'384;           // chunks that may be expected from one peer in all
 };
 
@@ -142,8 +142,8 @@ struct ExchangeCounters {
   uint64_t sent_bytes = 0;  // the bytes of all pieces that were sent
   uint64_t sent_chunks = 0;
   uint64_t received_bytes = 0;
-  uint64_t received_chunks = 0;  // complete, and equal to their digest
-  uint64_t bad_chunks = 0;       // complete, but different from their digest
+  uint64_t received_chunks = 0;  // chunks that arrived whole and match their digest
+  uint64_t bad_chunks = 0;       // chunks that arrived whole but do not match their digest
   uint64_t wanted = 0;           // chunks that are expected now
 };
 

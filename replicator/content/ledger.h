@@ -33,14 +33,14 @@ namespace kembar {
 
 // The documents of one log at this node, at one moment.
 struct DocumentsHere {
-  uint64_t checked_to = 0;  // covers records up to this index; 0: no record
+  uint64_t checked_to = 0;  // records up to this index were checked; 0: none
   std::shared_ptr<const std::set<uint64_t>> missing;      // indices of documents that are not whole
   bool operator==(const DocumentsHere&) const = default;  // compares the pointers
 };
 
 // What a node says about its documents of one log.
 struct Holding {
-  uint64_t known_to = 0;          // covers records up to this index; 0: no record
+  uint64_t known_to = 0;          // the statement covers records up to this index; 0: none
   uint64_t epoch = 0;             // the epoch of record known_to
   std::vector<uint64_t> missing;  // indices of documents that are not whole there, ascending
 
@@ -66,16 +66,16 @@ Result<LedgerPosition> DecodeLedgerPosition(std::string_view bytes);
 inline constexpr Digest kUnreadableRecord{};
 
 struct DocumentChunks {
-  uint64_t index = 0;  // of the document's record
+  uint64_t index = 0;  // the index of the document's record
   std::vector<Digest> chunks;
 };
 
 struct LedgerStep {
   bool cut = false;         // goes back to `position` and forgets what came after it
-  LedgerPosition position;  // after this step
+  LedgerPosition position;  // the ledger's position after this step
   std::vector<DocumentChunks> documents;
 
-  std::vector<Digest> Chunks() const;  // of all its documents
+  std::vector<Digest> Chunks() const;  // returns the chunks of all its documents
 };
 
 // Returns the step for the records that follow `at`. `root` is the log's Merkle root after them. A
@@ -123,10 +123,10 @@ class Ledger {
   void Release(uint64_t document);  // one of its chunks is no longer missing
 
   LedgerPosition position_;
-  std::map<Digest, Chunk> chunks_;        // the missing ones
+  std::map<Digest, Chunk> chunks_;        // the chunks that are missing
   std::map<uint64_t, size_t> documents_;  // record → how many of its chunks are missing
   Digest next_{};                         // where NextMissing continues
-  mutable std::shared_ptr<const std::set<uint64_t>> shown_;  // null: must be made from documents_
+  mutable std::shared_ptr<const std::set<uint64_t>> shown_;  // caches documents_; null: outdated
   Told told_;
 };
 

@@ -47,7 +47,7 @@ struct NotHeld {  // the answer to a Request that cannot be served
   std::string log;
   std::vector<Digest> digests;
 };
-struct Held {  // these are durable at the sender
+struct Held {  // these chunks are durable at the sender
   std::string log;
   std::vector<Digest> digests;
 };

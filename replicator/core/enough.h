@@ -24,9 +24,9 @@ struct Witness {
   std::string name;
   uint64_t directory = 0;      // the identity of its data directory
   uint64_t durable_index = 0;  // 0: it holds nothing
-  uint64_t seen_epoch = 0;     // see HardState
+  uint64_t seen_epoch = 0;     // the highest epoch whose primary has spoken to it; see HardState
   EpochHistory history;        // the epochs of the records that it holds
-  ControlState control;        // of the last epoch in `history`
+  ControlState control;        // the state of the last epoch in `history`
   std::string alarm;           // why its log is stopped; empty: it is not
 };
 

@@ -59,7 +59,7 @@ struct ReadDone {
 struct Tick {};
 // Tells the replica whether there is room for more records of this log.
 struct DiskSpace {
-  std::string refused;  // why not; empty: there is room
+  std::string refused;  // why new records are refused; empty: there is room
 };
 
 // Orders of an operator. Each is answered by a Reply with the same ticket.
@@ -138,7 +138,7 @@ struct ReadAndSend {
   uint64_t first_index = 0;
   uint64_t last_index = 0;
   size_t bytes_max = 0;
-  Entries header;  // batch is null: to be filled in
+  Entries header;  // its batch is null until the records have been read
 };
 struct FenceAnswer {
   uint64_t promised_epoch = 0;
@@ -156,8 +156,8 @@ struct Reply {
   // append: set if the position was already used. It is the request, which the caller compares with
   // the batch that the log holds at that position (FindBatch in items.h).
   std::shared_ptr<const AppendRequest> repeated;
-  uint32_t sites = 0;        // append: how many sites hold it durably now
-  uint64_t quarantined = 0;  // repair: how many records
+  uint32_t sites = 0;        // for an append: how many sites hold it durably now
+  uint64_t quarantined = 0;  // for a repair: how many records went to quarantine
   std::optional<FenceAnswer> fence;
 };
 using Action = std::variant<Persist, Send, ReadAndSend, Reply>;

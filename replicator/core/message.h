@@ -25,7 +25,7 @@ struct Heartbeat {
   std::string primary;
   std::string primary_address;
   std::string log_uuid;
-  uint64_t seq = 0;  // grows with each one, and the answer repeats it; 0: asks for a promise
+  uint64_t seq = 0;  // counts heartbeats, and the answer repeats it; 0: asks for a promise
   uint64_t last_index = 0;
   uint64_t commit_index = 0;
   // "Do you hold the same records up to here?" The answer is Position::probe_match.
@@ -36,11 +36,11 @@ struct Heartbeat {
 // Mirror to primary, in answer to a Heartbeat or to Entries that do not continue its log.
 struct Position {
   uint64_t epoch = 0;           // the epoch that the mirror now follows
-  uint64_t seq = 0;             // of the Heartbeat that this answers; 0: it answers none
+  uint64_t seq = 0;             // the seq of the Heartbeat that this answers; 0: it answers none
   uint64_t directory = 0;       // identity of the sender's data directory
-  std::string log_uuid;         // empty: holds nothing yet
-  EpochHistory history;         // see above
-  uint64_t received_index = 0;  // received, perhaps not yet durable
+  std::string log_uuid;         // empty: the mirror holds no record yet
+  EpochHistory history;         // the mirror's epochs; not always sent, see the top of this file
+  uint64_t received_index = 0;  // the last record that was received; it may not be durable yet
   uint64_t durable_index = 0;
   Digest durable_root{};
   uint64_t commit_index = 0;
@@ -54,7 +54,7 @@ struct Entries {
   std::string primary;
   std::string log_uuid;
   SharedBatch batch;     // never null, never empty
-  EpochHistory history;  // see above
+  EpochHistory history;  // the primary's epochs; not always sent, see the top of this file
   uint64_t commit_index = 0;
   bool catch_up = false;  // read back from disk; links send these last. Not sent to the peer
   // The code that limits the memory for records puts a claim here, and counts them until the last
@@ -82,7 +82,7 @@ struct Refusal {
   Why why = Why::kFenced;
   uint64_t promised_epoch = 0;
   std::string promised_to;
-  uint64_t index = 0;  // kDiverged: the first index that differs, as far as known
+  uint64_t index = 0;  // for kDiverged: the first index that differs, as far as known
   std::string text;
 };
 

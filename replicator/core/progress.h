@@ -27,9 +27,9 @@ class Progress {
 
   // What the primary knows at the moment of a change.
   struct Moment {
-    int64_t now_ms = 0;       // monotonic
+    int64_t now_ms = 0;       // the time by the monotonic clock
     uint64_t next_seq = 1;    // the number that the next heartbeat will have
-    uint64_t last_index = 0;  // of the primary's log
+    uint64_t last_index = 0;  // the last index of the primary's log
   };
 
   // `heartbeat_ms`: the shortest interval at which a peer's requests for missing records are
@@ -132,8 +132,8 @@ class Progress {
   // Sent and not acknowledged, oldest first. Invariants: match_ < last_index < next_, ascending;
   // empty unless replicating.
   std::deque<Inflight> inflight_;
-  size_t inflight_bytes_ = 0;  // Invariant: the sum over inflight_
-  bool reading_ = false;       // Invariant: only while replicating
+  size_t inflight_bytes_ = 0;  // Invariant: the sum of the bytes in inflight_
+  bool reading_ = false;       // a disk read is running. Invariant: only while replicating
 
   Beat beat_;  // `next_` and `match_` when the last heartbeat left
   uint64_t probe_index_ = 0;
@@ -143,7 +143,7 @@ class Progress {
   uint64_t differs_at_ = 0;
 
   int64_t progress_ms_ = 0;        // when match_ last grew or sending began
-  int64_t resend_ms_ = 0;          // doubles after each resend without progress
+  int64_t resend_ms_ = 0;          // the wait before a resend; doubles while nothing progresses
   int64_t asked_ms_ = -1'000'000;  // when we last served a request for missing records
   int64_t in_sync_ms_ = -1;
   // When match_ reaches target_index_, the peer holds all that the primary had at target_ms_.

@@ -42,7 +42,7 @@ class PumpOwner {
 // The result of a ReadAndSend: the message with the records, unless the read failed.
 struct PeerRead {
   ReadDone done;
-  Entries entries;  // batch is null after a failure
+  Entries entries;  // its batch is null after a failure
 };
 PeerRead ReadForPeer(const Store& store, const std::string& log, ReadAndSend order);
 
@@ -83,7 +83,7 @@ class Pump {
     std::string log;
     Replica replica;
     bool touched = false;                               // stepped in this turn
-    std::multimap<int64_t, Slot*>::iterator tick = {};  // in ticks_
+    std::multimap<int64_t, Slot*>::iterator tick = {};  // this slot's entry in ticks_
     uint64_t shown_commit = 0;
     Invariants invariants;
   };

@@ -45,9 +45,9 @@ struct PeerStatus {
   std::string address;
   bool member = false;  // its acknowledgements count
   bool connected = false;
-  uint64_t durable_index = 0;  // as last acknowledged, root verified
+  uint64_t durable_index = 0;  // what it last acknowledged, with a verified root
   uint64_t commit_index = 0;
-  int64_t in_sync_ms_ago = -1;  // since it was last in sync; -1: never with this primary
+  int64_t in_sync_ms_ago = -1;  // the time since it was last in sync; -1: never with this primary
   int64_t contact_ms_ago = -1;
   // Bytes that the peer does not hold yet. This is exact for records that are still in memory here.
   // For older ones it is estimated from the average record written or read since this node started.
@@ -66,9 +66,9 @@ struct ReplicaStatus {
   uint64_t durable_index = 0;
   uint64_t commit_index = 0;
   Digest durable_root{};
-  uint64_t primary_last_index = 0;  // mirror: as the primary last said
+  uint64_t primary_last_index = 0;  // at a mirror: the last index that the primary stated
   int64_t primary_contact_ms_ago = -1;
-  int64_t in_sync_ms_ago = -1;  // mirror: since it was last in sync with the primary
+  int64_t in_sync_ms_ago = -1;  // at a mirror: the time since it was last in sync
   ControlState control;
   uint64_t control_index = 0;
   EpochHistory history;
@@ -76,7 +76,7 @@ struct ReplicaStatus {
   bool paused = false;
   size_t source_names = 0;  // how many sources have appended to the log
   std::string trouble;
-  std::vector<PeerStatus> peers;  // primary only
+  std::vector<PeerStatus> peers;  // empty at a mirror
 };
 
 struct ReplicaOptions {
@@ -127,14 +127,14 @@ class Replica {
 
   // The work that is done when a write becomes durable.
   struct PendingWrite {
-    uint64_t last_index = 0;  // of its batch; 0: it holds none
+    uint64_t last_index = 0;  // the last index of the write's batch; 0: it has no batch
     Digest root{};
-    uint64_t ack_epoch = 0;       // mirror: acknowledge to the primary of this epoch; 0: do not
-    bool reloads = false;         // holds a truncation
-    uint64_t promised_epoch = 0;  // the promise that is durable with it
+    uint64_t ack_epoch = 0;  // a mirror acknowledges to the primary of this epoch; 0: to nobody
+    bool reloads = false;    // the write contains a truncation
+    uint64_t promised_epoch = 0;  // the promise that becomes durable with this write
     std::optional<Reply> reply;
     std::optional<Event> again;   // step this event (once more) when durable
-    std::shared_ptr<void> claim;  // see Entries::claim
+    std::shared_ptr<void> claim;  // counts the records' memory; see Entries::claim
   };
 
   // One other node of the log, as the primary sees it.
@@ -143,9 +143,9 @@ class Replica {
     bool connected = false;
     uint64_t directory = 0;    // the identity of its data directory, as it last said
     bool contradicts = false;  // it has committed records that differ from ours
-    uint64_t commit = 0;       // as the peer last said
+    uint64_t commit = 0;       // the commit index that the peer last stated
     int64_t contact_ms = -1;
-    int64_t fenced_ms = -1;  // since when it refuses us for a promise to a later epoch
+    int64_t fenced_ms = -1;  // since when it refuses us because it promised a later epoch
     std::string trouble;
     Progress progress;
   };
@@ -163,7 +163,7 @@ class Replica {
     std::map<std::string, Peer> peers;
     std::multimap<uint64_t, Waiter> waiters;  // by the index that must be committed
     size_t waiting_bytes = 0;
-    FrameBatch turn;                       // appended since the last CloseTurn, which sets its root
+    FrameBatch turn;  // the frames since the last CloseTurn, which sets the root
     std::vector<merkle::Node> turn_nodes;  // the nodes of the tree that these frames complete
     // The latest batches. They are sent to mirrors without reading the disk.
     std::deque<SharedBatch> tail;
@@ -224,7 +224,7 @@ class Replica {
   uint64_t HeldByQuorum() const;
   bool Counts(const Peer& peer) const;
   bool Contradicted() const;
-  bool InSync(const Peer& peer, Now now) const;  // it holds all that we have, and is linked
+  bool InSync(const Peer& peer, Now now) const;  // the peer is linked and holds all we have
   uint32_t MirrorsInSync(Now now) const;
   LogState PrimaryState(Now now) const;
 
@@ -304,12 +304,12 @@ class Replica {
   const Store* const store_;
   const uint64_t directory_;  // identity of this node's data directory
 
-  Now now_;          // of the current Step or Flush
-  Actions actions_;  // of this turn
+  Now now_;          // the time of the current Step or Flush
+  Actions actions_;  // what this turn has decided so far
 
   // Derived from the records; replaced by Reload.
   uint64_t last_index_ = 0;   // the last record in memory; it may not be durable yet
-  int64_t last_time_us_ = 0;  // of record last_index_
+  int64_t last_time_us_ = 0;  // the time of record last_index_
   uint64_t last_batch_end_ = 0;
   merkle::Frontier frontier_;
   EpochHistory history_;
@@ -320,18 +320,18 @@ class Replica {
 
   // What is durable, and what is on its way there.
   HardState hard_;
-  HardState hard_written_;  // as last handed to a Persist
+  HardState hard_written_;  // the state that was last handed to a Persist
   int64_t hard_written_ms_ = 0;
   uint64_t durable_promise_ = 0;  // the epoch of the promise that is on disk
   uint64_t durable_index_ = 0;
   Digest durable_root_{};
   uint64_t commit_index_ = 0;
-  std::deque<uint64_t> batch_ends_;   // beyond commit_index_, as far as known
+  std::deque<uint64_t> batch_ends_;   // the known ends of batches after commit_index_
   std::deque<PendingWrite> pending_;  // Persists not yet reported, oldest first
-  bool recovering_ = false;           // between a truncation and its Persisted
+  bool recovering_ = false;  // a truncation was ordered, and its Persisted has not come yet
 
   // The node's situation.
-  bool resume_ = true;           // has just started; see Resume
+  bool resume_ = true;           // the replica has just started, and must still call Resume
   Status stopped_;               // not OK: a write has failed, and this replica does nothing more
   std::string no_room_;          // why new records are refused; empty: there is room
   std::set<std::string> links_;  // the nodes that are connected
@@ -341,7 +341,7 @@ class Replica {
 
   std::optional<Primary> primary_;  // empty: this node is a mirror
   std::optional<Asking> asking_;
-  Following following_;  // mirror only
+  Following following_;  // used only while this node is a mirror
 };
 
 }  // namespace kembar

@@ -30,13 +30,13 @@ enum class SendKind : uint8_t {
   kSmall,         // never dropped
   kHeartbeat,     // small; dropped when very many small messages wait
   kChunkAnswer,   // small; dropped when too many bytes of them wait: a peer may ask without reading
-  kEntries,       // live
+  kEntries,       // Entries that were just appended
   kCatchUp,       // Entries that were read back from disk
   kChunkContent,  // pieces and offers of documents
 };
 
 struct SendLimits {
-  size_t entries_bytes = size_t{256} << 20;  // one message always fits
+  size_t entries_bytes = size_t{256} << 20;  // the limit for waiting Entries; one always fits
   size_t small_messages = 100'000;
   size_t answer_bytes = size_t{4} << 20;
   size_t contents = 256;
@@ -48,8 +48,8 @@ class SendQueue {
   struct Item {
     SendKind kind = SendKind::kSmall;
     std::string log;
-    size_t bytes = 0;          // of Entries and of answers about chunks
-    uint64_t first_index = 0;  // of Entries
+    size_t bytes = 0;          // the size; set only for Entries and for answers about chunks
+    uint64_t first_index = 0;  // set only for Entries
     T what;
   };
 

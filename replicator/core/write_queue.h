@@ -38,7 +38,7 @@ class WriteQueue {
 struct WriteResult {
   std::string log;
   Status status;
-  std::optional<Recovered> recovered;  // after a truncation
+  std::optional<Recovered> recovered;  // set only after a truncation
 };
 
 // To be called when Store::Write(group) has returned `status`, and before the next one. Recovers

@@ -36,8 +36,8 @@ struct NodeFact {
   uint64_t commit_index = 0;
   uint64_t promised_epoch = 0;
   std::string promised_to;
-  int64_t contact_ms_ago = -1;  // since the primary last spoke to it; -1: not since it started
-  int64_t in_sync_ms_ago = -1;  // since it last held everything that the primary held
+  int64_t contact_ms_ago = -1;  // the time since it heard the primary; -1: not since it started
+  int64_t in_sync_ms_ago = -1;  // the time since it last held everything that the primary held
   Witness held;
   DocumentsHeld documents;
 };
@@ -75,12 +75,12 @@ struct Request {
 
 struct Plan {
   std::string old_primary;
-  uint64_t old_epoch = 0;             // its epoch, as far as the nodes that answer know
+  uint64_t old_epoch = 0;             // the old primary's epoch, as far as the answering nodes know
   uint64_t epoch = 0;                 // the first epoch to propose
   std::vector<std::string> to_fence;  // the nodes that answer, without the candidate
   Config config;                      // the membership to promote the candidate with
   Completeness outlook;               // what the promises will show if nothing changes meanwhile
-  bool old_primary_answers = false;   // it answers, and still calls itself primary
+  bool old_primary_answers = false;   // the old primary answers, and still calls itself primary
   bool candidate_stopped = false;     // an alarm has stopped the log at the candidate
   // The old primary stops taking records first, and the candidate catches up with it.
   bool drains = false;

@@ -46,7 +46,7 @@ struct Confirm {
 };
 struct Confirmed {
   bool yes = false;
-  std::vector<std::string> account;  // as it was shown; it is kept in the log
+  std::vector<std::string> account;  // the account that the operator saw; it is kept in the log
 };
 
 // Pause the primary's appends for `for_ms`; 0: resume them. Answer: Paused.
@@ -94,10 +94,10 @@ struct ProposerResult {
   Status status;  // kFenced: another operator's failover has won
   uint64_t epoch = 0;
   uint64_t from_index = 0;
-  bool lossless = false;           // proven; nothing had to be accepted
-  std::string word;                // what the operator gave his word for, because it is not proven
-  bool acknowledging = false;      // false: the new primary has not yet acknowledged anything
-  std::string better;              // refused, because this node holds more than the candidate
+  bool lossless = false;       // it is proven that nothing was lost
+  std::string word;            // what the operator gave his word for, because it is not proven
+  bool acknowledging = false;  // false: the new primary has not yet acknowledged anything
+  std::string better;  // the node that holds more than the candidate, if that was the refusal
   std::vector<std::string> notes;  // what else the operator should know
 };
 
@@ -112,7 +112,7 @@ class Proposer {
   // The answer must be the one that belongs to the last action.
   std::optional<Action> Step(const Answer& answer, int64_t now_ms);
 
-  const Plan& plan() const { return plan_; }  // from the first Confirm on
+  const Plan& plan() const { return plan_; }  // valid from the first Confirm on
   const ProposerResult& result() const { return result_; }
 
  private:
@@ -154,7 +154,7 @@ class Proposer {
   const int64_t timeout_ms_;
   int64_t now_ms_ = 0;
   Handler next_ = nullptr;
-  int64_t wait_ms_ = 0;         // see Backoff
+  int64_t wait_ms_ = 0;         // the last pause that Backoff returned
   int64_t deadline_ms_ = 0;     // when everything after the confirmation must have ended
   int64_t phase_until_ms_ = 0;  // when the current wait ends
 

@@ -25,8 +25,8 @@ namespace kembar {
 struct SourceSeen {
   std::string source;         // "postgres/epns", "documents/file_prod"
   uint64_t index = 0;         // the record that says when it last made progress
-  int64_t time_us = 0;        // when that was appended, by its primary's clock
-  int64_t silent_ms = 0;      // how long ago that was
+  int64_t time_us = 0;        // when that record was appended, by its primary's clock
+  int64_t silent_ms = 0;      // the time since it last made progress
   std::vector<Alarm> alarms;  // the alarms that the capture has reported
   bool retired = false;       // an operator retired it, and it has made no progress since
 };
@@ -77,7 +77,7 @@ struct NodeFacts {
   int64_t certificate_s = INT64_MAX;  // seconds until this node's certificate expires
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
   uint64_t disk_free_bytes = 0;
-  uint64_t disk_reserve_bytes = 0;  // below it, records are refused
+  uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
   bool disk_full = false;           // records are refused
   int64_t disk_full_us = 0;         // when the disk will be full; 0: not known
   // Contents of documents are refused; they need more free space than records.

@@ -112,7 +112,7 @@ enum class Condition : uint8_t {
 };
 
 struct ConditionInfo {
-  std::string_view id;  // for programs: "no-primary"
+  std::string_view id;  // the name for programs, such as "no-primary"
   Words sentence;       // each "{}" in it stands for a value of the alarm
   Words advice;
   Condition condition;
@@ -132,7 +132,7 @@ struct Alarm {
   std::vector<std::string> values = {};  // names and numbers that replace each "{}" of the sentence
   std::string log = {};                  // empty: the alarm concerns a whole node
   std::string source = {};               // the capture that reported it; empty: a node raises it
-  int64_t since_us = 0;                  // when that began; 0: unknown
+  int64_t since_us = 0;                  // when the alarm began; 0: unknown
   // Names the occasion of an alarm that lasts until a person of that site has acknowledged it
   // (AcknowledgedItem in replicator/schema/items.h). Empty: the alarm ends with its cause.
   std::string key = {};

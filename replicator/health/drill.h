@@ -22,7 +22,7 @@ struct Drill {
   std::string site = {};  // the node from which everything was restored
   int64_t time_us = 0;    // when it began; 0: there was no drill
   DrillResult result = DrillResult::kPassed;
-  double seconds = 0;                      // until everything was restored and checked
+  double seconds = 0;                      // how long it took to restore and check everything
   double age_seconds = 0;                  // how old the restored moment was
   uint64_t as_of = 0;                      // the record up to which it restored
   uint64_t rows = 0;                       // rows that were restored and compared with the log

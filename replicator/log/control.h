@@ -42,14 +42,14 @@ const Node* FindNode(const std::vector<Node>& nodes, std::string_view name) {
 
 struct Config {
   std::vector<Member> members;   // the primary and the mirrors that count
-  std::vector<Member> left_out;  // copy the log, and become members when they hold everything
+  std::vector<Member> left_out;  // they copy the log, and become members when they are in sync
   uint32_t sync_mirrors = 1;     // how many mirrors an acknowledgement should wait for
   Mode mode = Mode::kMaxProtection;
   uint32_t solo_after_ms = 30'000;  // max-availability: how long without a mirror before solo
 
   std::vector<Member> Nodes() const;  // the members, then the left-out nodes
   bool HasMember(std::string_view name) const { return FindNode(members, name) != nullptr; }
-  const Member* Find(std::string_view name) const;  // among members and left_out; null if absent
+  const Member* Find(std::string_view name) const;  // searches Nodes(); null if absent
   // How many mirrors must hold a record before it is acknowledged.
   uint32_t RequiredMirrors() const;
   // How many mirrors protect the log. Unlike RequiredMirrors, it is not 0 in max-performance.

@@ -76,7 +76,7 @@ std::string EpochText(uint64_t epoch);
 struct EpochEntry {
   uint64_t epoch = 0;
   uint64_t first_index = 0;  // index of its first record
-  bool lossy = false;        // see ControlState::lossy
+  bool lossy = false;        // the epoch began with an accepted loss; see ControlState::lossy
   bool word = false;         // it began without a proof: see ControlState::word and lossy
   bool operator==(const EpochEntry&) const = default;
 };

@@ -21,7 +21,7 @@ namespace kembar {
 
 // The place in a log up to which a fold has come.
 struct Applied {
-  uint64_t index = 0;  // of the last record that was applied
+  uint64_t index = 0;  // the index of the last record that was applied
   Digest root{};       // the log's Merkle root there, which tells whether it is still the same log
   bool operator==(const Applied&) const = default;
 };

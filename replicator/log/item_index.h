@@ -45,7 +45,7 @@ inline bool IsItem(RecordKind kind) {
 // What a record says about its package is indexed too, as versions of items with these names. So
 // the newest title of a package is found without reading older versions. Other items have no such
 // names.
-inline constexpr char kStatement = '\1';  // their first character
+inline constexpr char kStatement = '\1';  // the first character of these names
 inline constexpr std::string_view kTitleItem = "\1title";
 inline constexpr std::string_view kValueItem = "\1value";
 inline constexpr std::string_view kUnitItem = "\1unit";
@@ -68,7 +68,7 @@ struct ItemRange {
   // The visitor gets only `package`, `item`, `index`, `time_us`, `kind` and `refers`, which is much
   // faster. The rest may be left out.
   bool brief = false;
-  bool statements = false;  // also kTitleItem, kValueItem and kUnitItem
+  bool statements = false;  // also visit kTitleItem, kValueItem and kUnitItem
 };
 // What a visitor wants to see next. kWhole: the same version again, with all fields.
 enum class Visit : uint8_t { kNext, kNextItem, kNextPackage, kStop, kWhole };

@@ -63,7 +63,7 @@ struct BasicRecord {
   // The items of the documents that this row refers to, which its package needs. They are a part of
   // the record, so that they change and are deleted together with the row.
   std::vector<Text> documents = {};
-  Text payload;  // opaque bytes
+  Text payload;  // bytes that the log does not interpret
 };
 using Record = BasicRecord<std::string>;
 std::string EncodeRecord(const Record& record);

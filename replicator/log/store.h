@@ -52,7 +52,7 @@ struct HardState {
 struct Truncation {
   uint64_t after = 0;
   std::string origin;   // which node and epoch the records came from, and why they were moved
-  int64_t time_us = 0;  // wall clock
+  int64_t time_us = 0;  // when the records were moved, by the wall clock
   uint64_t acknowledged_to = 0;  // records up to here had been committed (a lossy failover)
 };
 
@@ -61,7 +61,7 @@ struct Truncation {
 struct LogWrite {
   std::string log;
   std::optional<Truncation> truncate;
-  SharedBatch batch;                // null: none. It must continue the log (CHECKed)
+  SharedBatch batch;                // null: no records. It must continue the log (CHECKed)
   std::vector<merkle::Node> nodes;  // tree nodes that `batch` completes
   std::optional<HardState> hard;
   bool remove = false;
@@ -71,12 +71,12 @@ struct LogWrite {
 struct Recovered {
   HardState hard;
   uint64_t last_index = 0;
-  int64_t last_time_us = 0;     // of the last record; 0 for an empty log
+  int64_t last_time_us = 0;     // the time of the last record; 0 for an empty log
   uint64_t last_batch_end = 0;  // last index whose record ends its batch; 0 for an empty log
   merkle::Frontier frontier;
   EpochHistory history;
   std::string log_uuid;  // empty for an empty log
-  ControlState control;  // of the last epoch
+  ControlState control;  // the state of the last epoch
   uint64_t control_index = 0;
   // For each source its last position and the last index of that batch.
   std::map<std::string, std::pair<uint64_t, uint64_t>> positions;

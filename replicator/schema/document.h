@@ -17,11 +17,11 @@
 namespace kembar {
 
 struct Document {
-  std::string path;  // of the file, a plain path (percent.h), not encoded
+  std::string path;  // the file's path, plain and not percent-encoded (percent.h)
   uint64_t size = 0;
   uint32_t mode = 0;     // permission bits, 07777
-  int64_t mtime_ns = 0;  // since 1970 UTC
-  Digest sha256{};       // of the whole file
+  int64_t mtime_ns = 0;  // when the file was modified, since 1970 UTC
+  Digest sha256{};       // the hash of the whole file
   std::vector<Digest> chunks;
   std::string source;  // the source that recorded it, "documents/NAME"; may be empty
   bool operator==(const Document&) const = default;

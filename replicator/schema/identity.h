@@ -13,16 +13,16 @@
 namespace kembar {
 
 inline constexpr std::string_view kIdentityScheme = "spiffe://";
-inline constexpr size_t kIdentityPartBytesMax = 200;  // of an institution, and of a name
+inline constexpr size_t kIdentityPartBytesMax = 200;  // limits `institution` and `name`
 
 struct Identity {
   enum class Kind : uint8_t { kNode, kAgent, kPerson };
 
   std::string institution;  // "tebo.go.id"
   Kind kind = Kind::kPerson;
-  std::string name;  // of a node: as in its configuration
+  std::string name;  // a node has the same name as in its configuration
 
-  std::string ToString() const;  // the URI
+  std::string ToString() const;  // returns the identity as a URI
   bool operator==(const Identity&) const = default;
 };
 

@@ -40,7 +40,7 @@ inline constexpr char kRowPrefix[] = "row/";
 inline constexpr char kTablePrefix[] = "table/";
 inline constexpr char kSequencePrefix[] = "sequence/";
 inline constexpr char kLargeObjectPrefix[] = "large-object/";
-inline constexpr char kPayloadPartPrefix[] = "payload-part/";  // tools/capture/row.h
+inline constexpr char kPayloadPartPrefix[] = "payload-part/";  // see tools/capture/row.h
 inline constexpr char kSchemaPrefix[] = "schema/";
 inline constexpr char kPreDataItem[] = "schema/pre-data";
 inline constexpr char kPostDataItem[] = "schema/post-data";
@@ -59,7 +59,7 @@ inline constexpr char kDrillPrefix[] = "drill/";
 // The source of a person's appends with kembarctl: this prefix and the person's name. A node that
 // knows people by their certificates lets nobody append under another name.
 inline constexpr char kPersonSource[] = "kembarctl/";
-inline constexpr char kAcknowledgedPrefix[] = "acknowledged/";  // then NODE/Alarm::key
+inline constexpr char kAcknowledgedPrefix[] = "acknowledged/";  // NODE/Alarm::key follows
 // Files (the encoded path follows, see percent.h), and manual procurement:
 inline constexpr char kDocumentPrefix[] = "document/";
 inline constexpr char kManualPrefix[] = "manual/";
@@ -96,7 +96,7 @@ enum class ItemKind : uint8_t {
 
 struct ItemName {
   ItemKind kind = ItemKind::kOther;
-  TableName table;  // rows, tables, sequences
+  TableName table;  // set only for rows, tables and sequences
   std::string key;  // what follows the prefix; for rows: what follows the table
 };
 // Accepts any text. A name that has none of the known forms is kOther.
@@ -110,7 +110,7 @@ std::optional<std::vector<std::string>> RowKeyValues(std::string_view key);
 
 // "row/S.T/~SHA256/N" in a table without key. N counts equal rows from 1.
 struct KeylessKey {
-  Digest digest{};  // of the row's payload
+  Digest digest{};  // the hash of the row's payload
   uint64_t n = 0;
 };
 std::string KeylessRowItem(const TableName& table, const Digest& payload_sha256, uint64_t n);

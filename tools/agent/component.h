@@ -22,11 +22,11 @@
 namespace kembar::agent {
 
 struct Report {
-  std::string component;  // "source postgres/epns_prod"
+  std::string component;  // its name, such as "source postgres/epns_prod"
   std::string state;
   std::vector<Alarm> alarms;  // the worst first
   // Only a capture sets the following fields. The reporter writes them into the log.
-  std::string source = {};  // "postgres/epns_prod"
+  std::string source = {};  // the source's name, such as "postgres/epns_prod"
   int64_t progress_us = 0;  // when it last made progress; 0: it has not yet
   int64_t every_s = 0;      // how often it makes progress when all is well
 };

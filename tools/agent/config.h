@@ -23,7 +23,7 @@
 namespace kembar::agent {
 
 struct PostgresConfig {
-  std::string name;  // SOURCE is "postgres/NAME"
+  std::string name;  // the source is called "postgres/NAME"
   std::string dsn;
   std::string slot;
   std::string publication = "kembar";
@@ -54,7 +54,7 @@ struct PostgresConfig {
 
 struct DocumentsConfig {
   documents::SourceOptions options;
-  std::string mapping_file;  // empty: that of [postgres], if there is one
+  std::string mapping_file;  // empty: the mapping of [postgres], if there is one
   capture::Mapping mapping;  // the contents of mapping_file
   bool operator==(const DocumentsConfig&) const = default;
 };
@@ -81,7 +81,7 @@ struct DocumentsSinkConfig : StandbyConfig {
 
 struct AgentConfig {
   std::string name;
-  std::vector<std::string> nodes;  // HOST:PORT each
+  std::vector<std::string> nodes;  // each is HOST:PORT
   std::string log;                 // empty: the only log of the nodes
   std::string http;                // HOST:PORT; empty: off
   std::string log_level = "info";

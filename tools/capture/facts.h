@@ -24,7 +24,7 @@ Result<Lsn> ParseLsn(std::string_view text);
 
 struct Column {
   std::string name;
-  std::string type;        // format_type(): "character varying(120)"
+  std::string type;        // as format_type() prints it: "character varying(120)"
   bool generated = false;  // a generated column is never in a row's payload
   bool operator==(const Column&) const = default;
 };
@@ -32,7 +32,7 @@ struct Column {
 // What a reader must know of a table to write its rows. The full DDL is in schema/pre-data.
 struct TableShape {
   TableName name;
-  TableName root;  // of a partition: the topmost partitioned table; otherwise `name`
+  TableName root;  // for a partition, the topmost partitioned table; otherwise `name`
   std::vector<Column> columns;
   std::vector<std::string> key;  // primary key, in key order; empty: none
   // A fingerprint of how the server stores the rows. It changes after DDL that may change rows
@@ -53,8 +53,8 @@ Result<TableShape> DecodeTable(std::string_view payload);
 
 // The payload of the last record of each batch. It says which transaction the batch belongs to.
 struct Marker {
-  Lsn lsn = 0;               // end of the commit record; of a reconciliation: of its snapshot
-  uint32_t xid = 0;          // 0: a reconciliation
+  Lsn lsn = 0;       // where the commit record ends; for a reconciliation, the LSN of its snapshot
+  uint32_t xid = 0;  // the transaction's id; 0: a reconciliation
   int64_t committed_us = 0;  // the server's commit time, microseconds since 1970 UTC; 0: unknown
   uint64_t changes = 0;      // how many changes of this transaction are in the log so far
   uint64_t part = 1;         // the number of this batch in its transaction, from 1
@@ -65,7 +65,7 @@ std::string EncodeMarker(const Marker& marker);
 Result<Marker> DecodeMarker(std::string_view payload);
 
 struct SequenceState {
-  std::string last_value;  // decimal
+  std::string last_value;  // a decimal number
   bool is_called = false;
   bool operator==(const SequenceState&) const = default;
 };

@@ -30,21 +30,21 @@ struct PackageTable {
   std::string prefix;  // such as "paket/"; the package's name is the prefix and the row's key
   // These are names of columns. Each may be empty.
   std::string title;
-  std::string value;  // it holds a decimal
+  std::string value;  // this column holds a decimal
   std::string category;
-  std::string unit;  // see UnitTable
+  std::string unit;  // this column names the work unit; see UnitTable
 };
 struct MemberTable {
   TableName table;
   std::string column;
   TableName parent;
-  std::string unit;  // column, may be empty; see UnitTable
+  std::string unit;  // the column that names the work unit (see UnitTable); may be empty
 };
 // The table with the names of work units. A `unit` column holds the key of a row here, and that
 // row's `name` is shown. Without this table or that row, the column's own value is shown.
 struct UnitTable {
   TableName table;
-  std::string name;  // column
+  std::string name;  // the column that holds a unit's name
 };
 
 // Assigns documents to packages by their path (docs/documents.md, "Mapping").
@@ -109,7 +109,7 @@ class Mapping {
 // The package of one row, and its details. All texts are UTF-8, whatever the row contains.
 struct Placement {
   std::string package = kNoPackage;
-  std::string title = {};  // of the package's own row, at most 1,024 bytes, cut at a character
+  std::string title = {};  // set for the package's own row; cut at a character to 1,024 bytes
   std::string unit = {};   // the work unit's name, with the same limit
   std::string value = {};  // an exact decimal; empty if the column does not hold one
   std::vector<std::string> documents = {};  // the items that the row refers to
@@ -141,9 +141,9 @@ class PackageIndex {
   std::string UnitOf(ValueView value) const;
 
   const Mapping* const mapping_;
-  std::map<TableName, std::set<TableName>> partitions_;    // root -> those with other names
+  std::map<TableName, std::set<TableName>> partitions_;    // root table -> its partitions
   std::unordered_map<std::string, std::string> packages_;  // item -> package
-  std::unordered_map<std::string, std::string> units_;     // item -> name
+  std::unordered_map<std::string, std::string> units_;     // item -> the work unit's name
 };
 
 }  // namespace kembar::capture

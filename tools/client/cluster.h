@@ -31,7 +31,7 @@ struct NodeView {
   bool reachable = false;
   Status error;  // why it is not reachable
   v1::StatusResponse status;
-  std::string institution = {};  // as its certificate says; empty without one
+  std::string institution = {};  // the institution that its certificate names; empty: none
 
   // Names the node in messages: by its name, or else by its address.
   const std::string& label() const { return name.empty() ? address : name; }
@@ -77,7 +77,7 @@ class Cluster {
  private:
   const std::vector<std::string> seeds_;
   const std::shared_ptr<ChannelPool> channels_;
-  std::optional<std::string> only_;  // unset: the nodes of all logs
+  std::optional<std::string> only_;  // the only log to look for; unset: all logs
   std::vector<NodeView> nodes_;
 };
 

@@ -24,7 +24,7 @@ inline constexpr char kExtraInLog[] = "extra";      // in the log, not in the di
 inline constexpr char kCannotBeRead[] = "cannot be read";
 
 struct AuditReport {
-  int64_t time_us = 0;     // when it began, since 1970 UTC
+  int64_t time_us = 0;     // when the audit began, since 1970 UTC
   uint64_t files = 0;      // files that were compared
   uint64_t unsettled = 0;  // files that were changing, so that they could not be compared
   std::vector<Trouble> troubles;
@@ -73,7 +73,7 @@ class Auditor {
   int64_t due_ns_ = 0;
   std::optional<AuditReport> running_;
   std::string next_;                     // the first file that was not read to its end
-  std::optional<ContentReader> reader_;  // reads this file; unset: reading has not begun
+  std::optional<ContentReader> reader_;  // reads the file next_; unset: reading has not begun
   AuditReport last_;                     // the last result, without repaired troubles
   bool unwritten_ = false;               // last_ is not in the log yet
 };

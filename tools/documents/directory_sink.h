@@ -29,7 +29,7 @@ namespace kembar::documents {
 struct Standing {
   uint64_t index = 0;    // every record up to here was applied
   uint64_t waiting = 0;  // files that still differ from the log
-  std::string owner;     // "LOG documents/NAME"
+  std::string owner;     // who has claimed it: "LOG documents/NAME"
   bool operator==(const Standing&) const = default;
 };
 
@@ -67,7 +67,7 @@ struct DirectorySinkOptions {
 
 struct DirectorySinkStatus : client::StandbyStatus {
   uint64_t files = 0;    // how many files the source has in the log
-  uint64_t pending = 0;  // how many of them must still be written
+  uint64_t pending = 0;  // how many of these files must still be written
   uint64_t held = 0;     // deletions that wait for an operator's confirmation
   uint64_t written = 0;  // files that this process wrote
   uint64_t bytes = 0;    // the size of these files

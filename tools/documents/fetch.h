@@ -40,7 +40,7 @@ struct Trouble {
 
 // Selects the documents that ListDocuments returns.
 struct Listing {
-  std::vector<std::string> packages = {};  // empty: all. "-": documents without a package
+  std::vector<std::string> packages = {};  // empty: all packages; "-": documents without a package
   std::string source = {};  // only documents of this source or without one; empty: all
   std::stop_token stop = {};
 };
@@ -108,7 +108,7 @@ struct RestoreReport {
   uint64_t files = 0;            // files that were written
   uint64_t bytes = 0;            // the size of these files
   uint64_t skipped = 0;          // files that were already there
-  std::vector<Trouble> missing;  // no node could deliver them
+  std::vector<Trouble> missing;  // files that no node could deliver
   std::vector<Trouble> refused;  // a different file exists there, or the name is not possible
 };
 

@@ -104,8 +104,8 @@ class Candidates {
  private:
   struct Entry {
     Settling settling;
-    bool last = false;                            // it was put back
-    std::list<std::string>::iterator place = {};  // in order_, when it is ready
+    bool last = false;  // PutBack was called for it, so it waits behind the others
+    std::list<std::string>::iterator place = {};  // its place in order_, once it is ready
   };
 
   const int64_t settle_ns_;

@@ -30,7 +30,7 @@ namespace kembar::documents {
 
 // The section [documents] of the agent's configuration.
 struct SourceOptions {
-  std::string name;  // SOURCE is "documents/NAME"
+  std::string name;  // the source is called "documents/NAME"
   std::string dir;
   int64_t settle_ms = 2'000;
   int64_t reconcile_every_s = 600;
@@ -39,7 +39,7 @@ struct SourceOptions {
   uint64_t upload_limit = 0;         // bytes a second; 0: no limit
   DeletionLimit mass_delete;
   int64_t audit_every_s = 86'400;             // 0: only when asked for
-  uint64_t audit_limit = uint64_t{32} << 20;  // bytes a second that it reads; 0: no limit
+  uint64_t audit_limit = uint64_t{32} << 20;  // bytes a second that an audit reads; 0: no limit
 
   std::string Source() const { return std::string(kDocumentsSources) + name; }
   bool operator==(const SourceOptions&) const = default;
@@ -66,15 +66,15 @@ struct SourceStatus {
   uint64_t reconciliations = 0;
   uint64_t events_lost = 0;
   // Microseconds since 1970 UTC; 0: never.
-  int64_t started_us = 0;  // always set
+  int64_t started_us = 0;
   int64_t reconciled_us = 0;
   int64_t caught_up_us = 0;  // at this time, no change was waiting
   int64_t canary_us = 0;     // when the newest canary of the log was written
   // Audits by this process.
   bool auditing = false;           // an audit is running
-  int64_t audit_us = 0;            // when the last one began
-  uint64_t audit_differences = 0;  // files that the last one found wrong, and that still are
-  uint64_t audit_unsettled = 0;    // files that changed during the last one
+  int64_t audit_us = 0;            // when the last audit began
+  uint64_t audit_differences = 0;  // files that the last audit found wrong, and that still are
+  uint64_t audit_unsettled = 0;    // files that changed during the last audit
   uint64_t audit_repaired = 0;     // files that were recorded again after an audit
 };
 

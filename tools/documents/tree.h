@@ -55,7 +55,7 @@ struct TreeScan {
   uint64_t symlinks = 0;
   std::set<std::string> linked;  // symbolic links to directories
   uint64_t special = 0;
-  std::vector<std::string> unreadable;  // files and directories
+  std::vector<std::string> unreadable;  // files and directories that cannot be read
   std::set<std::string> mounts;         // directories where a file system is mounted
 };
 
@@ -111,9 +111,9 @@ class ContentReader {
   const FileFacts& facts() const { return facts_; }
 
  private:
-  FileFacts facts_;  // when it was opened
+  FileFacts facts_;  // the facts of the file when it was opened
   const Result<Fd> fd_;
-  uint64_t size_ = 0;  // read so far
+  uint64_t size_ = 0;  // bytes that were read so far
   Hasher whole_;
 };
 

@@ -23,7 +23,7 @@
 namespace kembar::documents {
 
 struct UploadOptions {
-  client::Millis timeout = client::Millis(30'000);  // for one call, with its retries
+  client::Millis timeout = client::Millis(30'000);  // the limit for one call, with its retries
   uint64_t bytes_per_s = 0;                         // 0: no limit
 };
 
@@ -58,11 +58,11 @@ class Uploader {
   client::PrimaryFollower* const follower_;
   const UploadOptions options_;
   const std::stop_token stop_;
-  std::deque<std::pair<std::string, std::string>> window_;  // digest and bytes
+  std::deque<std::pair<std::string, std::string>> window_;  // each chunk's digest and bytes
   size_t window_bytes_ = 0;
-  std::set<std::string> given_;  // the digests since the last Ensure
+  std::set<std::string> given_;  // the digests of the chunks that were added since the last Ensure
   UploadTotals totals_;
-  std::chrono::steady_clock::time_point free_at_;  // the rate limit allows the next call then
+  std::chrono::steady_clock::time_point free_at_;  // when the rate limit allows the next call
 };
 
 }  // namespace kembar::documents

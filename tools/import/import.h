@@ -44,20 +44,20 @@ struct Draft {
   std::string value;    // the package's value in rupiah, such as "999995334.78"; or empty
   std::string unit;     // the work unit that buys; or empty
   std::vector<std::string> attachments;  // files beside the imported one that belong to the row
-  uint64_t row = 0;                      // its number in the file; rejected rows count, too
+  uint64_t row = 0;                      // the row's number in the file; rejected rows count, too
 };
 
 struct Reject {
   uint64_t row = 0;
-  std::string reason;  // one line; names the byte or the key
+  std::string reason;  // one line of text, which names the byte or the key
 };
 
 struct ImportFile {
   std::string path;
-  std::string sha256_hex;  // of the file's bytes
+  std::string sha256_hex;  // the hash of the file's bytes
   std::vector<Draft> drafts;
   std::vector<Reject> rejected;
-  uint64_t rows = 0;  // drafts and rejected together
+  uint64_t rows = 0;  // the number of drafts and rejected rows together
 };
 
 enum class Format { kRup, kOcds, kIsb, kManual };

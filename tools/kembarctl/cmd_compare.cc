@@ -142,7 +142,7 @@ FileState StateOf(const std::set<FileState>& files) {
 }
 
 Json FindingsJson(const std::vector<FileFinding>& findings) {
-  std::map<std::string, std::set<FileState>> states;  // of the files of each package
+  std::map<std::string, std::set<FileState>> states;  // package -> its files' states
   std::map<std::string, Json> files;                  // those that are not identical
   Json json = {{"identical", 0},
                {"differing", Json::array()},

@@ -165,7 +165,7 @@ Status AppendCopy(Context* context, const CopyPlan& plan, LogCopy* copy, uint64_
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
   documents::Uploader uploader(follower, {.timeout = context->timeout()}, /*stop=*/{});
   std::unique_ptr<client::Appender> appender;
-  std::string source;  // of the appender
+  std::string source;  // the source whose records the appender takes
   std::vector<v1::Draft> batch;
   const auto take = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView view, ViewRecord(frame));

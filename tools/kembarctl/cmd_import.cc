@@ -78,7 +78,7 @@ Result<std::string> Describe(const import::ImportFile& file, const import::Draft
 
 struct ImportOptions {
   import::Format format = import::Format::kRup;
-  std::string name;  // of the format
+  std::string name;  // the format's name
   std::vector<std::string> files;
   bool manual() const { return format == import::Format::kManual; }
 };

@@ -96,11 +96,11 @@ void DescribeAttachments(import::ImportFile* file);
 
 // Chooses the packages that `package list` and `package find` show. An empty field matches all.
 struct PackageFilter {
-  std::vector<std::string> states;  // as in PackageStateText
+  std::vector<std::string> states;  // names of states, as PackageStateText returns them
   std::string min_value;            // an exact decimal
   std::string unit;                 // a part of the work unit's name
-  std::string text;                 // a part of its code, title or unit
-  std::set<std::string> packages;   // only these
+  std::string text;                 // a part of the package's code, title or unit
+  std::set<std::string> packages;   // only packages with these names
 };
 
 // A package without a known value or unit does not match a filter for it.
@@ -117,7 +117,7 @@ Status UseSavedSites(const std::string& path, Globals* globals, bool drill = fal
 // A query for the restored database, and its expected result.
 struct DrillCheck {
   std::string sql;
-  std::string expect;  // as psql -At prints it
+  std::string expect;  // the expected result, as psql -At prints it
   std::string log;     // the log that the check applies to; empty: every log
 };
 struct DrillConfig {
@@ -155,8 +155,8 @@ std::string CompareText(const Json& json);
 // Chooses records in quarantine.
 struct QuarantineOptions {
   std::string node;     // empty: all nodes
-  uint64_t id = 0;      // 0: all
-  std::string package;  // empty: all
+  uint64_t id = 0;      // 0: all quarantines
+  std::string package;  // empty: all packages
 };
 // Returns the output of `quarantine export`.
 Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& options);

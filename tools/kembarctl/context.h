@@ -33,7 +33,7 @@ inline constexpr int kExitUsage = 2;
 struct Globals {
   std::string node;    // HOST:PORT[,HOST:PORT…]
   std::string here;    // the node of this server; empty: not known
-  std::string log;     // empty: the only one
+  std::string log;     // empty: the nodes' only log
   std::string output;  // "table", "json", or empty: the command's default
   bool yes = false;
   double timeout_s = 30;
@@ -84,7 +84,7 @@ class Context {
                                                           client::Appender::AckFn on_ack);
 
   client::Millis timeout() const;
-  client::Deadline deadline() const { return client::Deadline::After(timeout()); }  // from now on
+  client::Deadline deadline() const { return client::Deadline::After(timeout()); }
   // Returns the text of --reason, or else `usual`.
   std::string ReasonOr(const std::string& usual) const {
     return selected.reason.empty() ? usual : selected.reason;

@@ -45,7 +45,7 @@ Status CompletePackages(Context* context);
 
 struct DocumentsOfMoment {
   std::shared_ptr<client::NodeStubs> node;           // the node that was asked
-  std::vector<documents::PlacedDocument> documents;  // those that exist, then `referenced`
+  std::vector<documents::PlacedDocument> documents;  // existing ones, then those of `referenced`
   documents::Referenced referenced;
   std::vector<documents::Trouble> unreadable;
 };

@@ -57,7 +57,7 @@ class CopyPlan {
   struct Newest {
     Digest identity{};
     int64_t time_us = 0;
-    uint64_t known_to = 0;  // the log lacks what follows this record of the copy
+    uint64_t known_to = 0;  // the log lacks the item's versions after this index of the copy
     bool copied = false;
   };
   std::map<std::pair<std::string, std::string>, Newest> items_;

@@ -73,7 +73,7 @@ class LogCopy {
   std::string end_path_;
   uint64_t end_records_ = 0;                  // the number of records that LOG.end states
   std::string end_root_;                      // the Merkle root that LOG.end states
-  Digest root_at_end_ = merkle::EmptyRoot();  // of the first `end_records_` records
+  Digest root_at_end_ = merkle::EmptyRoot();  // the root of the first end_records_ records
   File records_;
   File chunks_;
   merkle::Frontier tree_;

@@ -36,7 +36,7 @@ struct NodeRow {
   std::optional<uint64_t> lag_records;
   std::optional<uint64_t> lag_bytes;  // reported by the primary
   std::optional<double> lag_seconds;
-  std::optional<int64_t> last_contact_us;  // with any other node of the log
+  std::optional<int64_t> last_contact_us;  // its last contact with any other node of the log
   // The site holds all data of its sources up to this time. It is the oldest of these times: when
   // the site last held the whole log, and when each capture last made progress.
   std::optional<int64_t> data_to_us;
@@ -45,12 +45,12 @@ struct NodeRow {
   std::string version;
   uint64_t quarantines = 0;
 
-  bool answers() const { return reachable || linked; }  // to us or to another node
+  bool answers() const { return reachable || linked; }  // it answers us or another node
 };
 
 // An alarm, with all nodes that raise it. `nodes` is empty if kembarctl itself raised it.
 struct AlarmRow {
-  std::string id;  // of the condition
+  std::string id;  // the id of the condition
   Severity severity = Severity::kUnknown;
   std::string text;  // in English
   std::vector<std::string> nodes;
@@ -81,7 +81,7 @@ struct LogView {
   v1::LogState state = v1::LOG_STATE_NO_PRIMARY;
   uint64_t last_index = 0;
   uint64_t commit_index = 0;
-  v1::Config config;  // the latest that a node knows; it has no members if no node knows it
+  v1::Config config;  // the latest that any node knows; without members if none knows it
   std::vector<NodeRow> nodes;
   // The captures that feed the log, sorted by name. Each has the newest report of any node, with
   // the longest silence.

@@ -22,8 +22,8 @@
 #include "replicator/schema/items.h"
 #include "tools/capture/row.h"
 
-struct pg_conn;    // of libpq
-struct pg_result;  // of libpq
+struct pg_conn;    // libpq defines it
+struct pg_result;  // libpq defines it
 
 namespace kembar::postgres {
 

@@ -59,8 +59,8 @@ struct ChangeMessage {
   Kind kind = Kind::kInsert;
   std::vector<uint32_t> relations;  // only a truncate may have several
   OldRow old_row = OldRow::kNone;
-  Tuple before;  // of an update or a delete
-  Tuple row;     // of an insert or an update
+  Tuple before;  // the old row of an update or a delete
+  Tuple row;     // the new row of an insert or an update
 };
 // The server itself sends this, not the plugin. It has sent every commit before `end`.
 struct KeepaliveMessage {

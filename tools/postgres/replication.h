@@ -18,7 +18,7 @@
 namespace kembar::postgres {
 
 struct SystemIdentity {
-  std::string system_identifier;  // of the cluster, decimal
+  std::string system_identifier;  // identifies the database cluster; a decimal number
   uint32_t timeline = 0;
   Lsn flushed = 0;
   std::string database;
@@ -26,7 +26,7 @@ struct SystemIdentity {
 
 struct CreatedSlot {
   Lsn consistent_point = 0;  // the snapshot has all commits that begin before this LSN
-  std::string snapshot;      // its name; it is valid until this connection is used again
+  std::string snapshot;      // the snapshot's name; valid until this connection is used again
 };
 
 class ReplicationStream : private Connection {

@@ -15,7 +15,7 @@ namespace kembar::postgres {
 
 struct Statement {
   std::string_view comments;  // all text between the previous statement and this one
-  std::string_view sql;       // with its ';'
+  std::string_view sql;       // the statement's text, with its ';'
   // The words outside comments, in upper case. A string or a quoted name becomes "'".
   std::vector<std::string> words;
   std::vector<std::string> outer_words;  // the words that are not inside brackets

@@ -72,7 +72,7 @@ enum class RowState : uint8_t { kDiffers, kMissing, kExtra };
 struct RowFinding {
   RowState state = RowState::kDiffers;
   TableName table;
-  std::string key;                   // as in the item's name
+  std::string key;                   // the row's key, as in the item's name
   std::vector<std::string> columns;  // the columns that differ, for kDiffers
 };
 
@@ -80,7 +80,7 @@ struct PackageFinding {
   std::string package;
   std::string title, value;
   std::string category;          // set for missing packages if the mapping has a category column
-  std::vector<RowFinding> rows;  // only the first of rows_total
+  std::vector<RowFinding> rows;  // the first few rows of rows_total
   uint64_t rows_total = 0;
 };
 
@@ -100,8 +100,8 @@ struct TableFinding {
 struct CompareReport {
   Boundary boundary;
   uint64_t identical = 0;                 // the number of equal packages, without "-"
-  std::vector<PackageFinding> differing;  // some rows differ or are missing
-  std::vector<PackageFinding> missing;    // the database has none of their rows
+  std::vector<PackageFinding> differing;  // packages of which some rows differ or are missing
+  std::vector<PackageFinding> missing;    // packages of which the database has no row
   std::vector<PackageFinding> extra;      // rows that the log does not know, by package
   std::vector<TableFinding> tables;
   std::vector<TableName> tables_not_in_log;  // in the same schemas; not counted as a difference

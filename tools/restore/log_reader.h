@@ -40,8 +40,8 @@ struct Version {
 using OnProgress = std::function<void(uint64_t done, uint64_t total)>;
 
 struct ItemQuery {
-  std::string package;        // only this package; empty: all
-  std::string item_prefix;    // empty: all
+  std::string package;        // only this package; empty: all packages
+  std::string item_prefix;    // empty: all items
   v1::AsOf as_of;             // unset: now
   uint32_t versions_max = 1;  // how many versions of each item, the newest first
   bool with_payload = false;

@@ -19,7 +19,7 @@ namespace kembar::restore {
 struct RepairOptions {
   std::string dsn;
   v1::AsOf as_of;
-  std::string source;  // empty: the newest
+  std::string source;  // empty: the newest source
   std::vector<std::string> packages;
   std::set<TableName> tables;  // used instead of packages; their rows must fit into memory
   bool overwrite = false;
@@ -28,7 +28,7 @@ struct RepairOptions {
 struct RowNote {
   std::string package;
   TableName table;
-  std::string key;                   // as in the item's name
+  std::string key;                   // the row's key, as in the item's name
   std::vector<std::string> columns;  // the columns that differ
 };
 struct TableRepair {

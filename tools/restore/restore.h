@@ -18,7 +18,7 @@ namespace kembar::restore {
 struct RestoreOptions {
   std::string dsn;
   v1::AsOf as_of;
-  std::string source;         // empty: the newest
+  std::string source;         // empty: the newest source
   bool roles = false;         // also creates roles, and sets owners and privileges
   bool trust_schema = false;  // allows a role that CheckRole refuses
   OnRefused on_refused;
@@ -32,7 +32,7 @@ struct Restored {
   RowCounts rows;
   uint64_t sequences = 0;
   uint64_t large_objects = 0;
-  std::set<TableName> incomplete;  // see Captured
+  std::set<TableName> incomplete;  // tables that the agent had not read completely
 };
 
 // Restores into an empty database. After any failure, the database is unchanged.

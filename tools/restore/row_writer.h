@@ -51,7 +51,7 @@ class RowWriter {
     std::vector<std::string> columns;  // the columns of the collected rows
     std::vector<std::string> keys;     // these columns as JSON keys, for AppendCopyLine
     std::string data;                  // the collected rows
-    uint64_t rows = 0;                 // their number
+    uint64_t rows = 0;                 // how many rows were collected
   };
 
   Result<std::string> Fit(const TableName& name, std::string_view payload, Table* table);

@@ -51,7 +51,7 @@ Status DropCaptured(postgres::Connection* connection, const Captured& before,
 
 struct PromoteOptions {
   std::string dsn;
-  std::string source;              // empty: the newest
+  std::string source;              // empty: the newest source
   client::Millis timeout{60'000};  // how long the standby may take to catch up
   bool accept_behind = false;      // promote it even if it is still behind after that time
   bool trust_schema = false;       // allows a role that CheckRole refuses

@@ -358,7 +358,7 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
 // Moves the descendants of a row that has left the package `from`. The moves stay in one batch,
 // because a session that resumed in the middle would not know that more rows must move.
 Status Capturer::MoveDescendants(const std::string& from) {
-  std::map<std::string, std::string> payloads;  // of the rows that are still in that package
+  std::map<std::string, std::string> payloads;  // the rows that are still in that package
   RETURN_IF_ERROR(host_->List({.package = from, .item_prefix = kRowPrefix, .with_payload = true},
                               [&payloads](restore::Version version) {
                                 payloads[version.item] = std::move(version.payload);

@@ -38,7 +38,7 @@ v1::Draft MarkerDraft(const std::string& source, const Marker& marker);
 // The records of one atomic append. The last draft is the marker.
 struct Batch {
   std::vector<v1::Draft> drafts;
-  size_t bytes = 0;  // of the drafts' items and payloads
+  size_t bytes = 0;  // the size of the drafts' items and payloads
   Marker marker;
   bool canary = false;  // the batch contains the canary row
 };
@@ -93,7 +93,7 @@ class BatchWriter {
 struct CaptureCounts {
   uint64_t transactions = 0;
   uint64_t rows = 0;
-  std::map<TableName, uint64_t> unmapped;  // rows put into "-"; empty without a mapping
+  std::map<TableName, uint64_t> unmapped;  // how many rows went to "-"; empty without a mapping
   uint64_t incomplete = 0;  // changes that needed a row which the log lacked; repaired later
 };
 
@@ -168,7 +168,7 @@ class Capturer {
   Marker& current_ = batches_->open.marker;
   bool skipping_ = false;
   uint64_t changes_ = 0;       // how many changes the server has sent
-  uint64_t skip_changes_ = 0;  // how many of them the log has already
+  uint64_t skip_changes_ = 0;  // how many of these changes the log has already
 };
 
 }  // namespace kembar::agent

@@ -23,8 +23,8 @@ using capture::Lsn;
 // Lists the tables to capture, and those that cannot be captured.
 struct Inventory {
   std::map<TableName, postgres::TableInfo> captured;
-  std::map<TableName, std::string> refused;  // with the reason; the log keeps their old rows
-  std::vector<TableName> without_identity;   // refused: no key, no REPLICA IDENTITY FULL
+  std::map<TableName, std::string> refused;  // each with the reason; the log keeps its old rows
+  std::vector<TableName> without_identity;   // refused: no key and no REPLICA IDENTITY FULL
   std::vector<TableName> unlogged;
   // The tables in the publication. The text changes when the table is removed and added again, or
   // when the publication is altered. It is empty if not all rows and columns are published.
@@ -47,7 +47,7 @@ struct SlotState {
   Lsn written = 0;  // the server has written WAL up to here
   uint64_t retained_bytes = 0;
   bool synchronous = false;                 // commits wait for this agent
-  std::optional<uint64_t> disk_free_bytes;  // for WAL; only if the server is on this machine
+  std::optional<uint64_t> disk_free_bytes;  // free space for WAL; unset if the server is remote
 };
 
 // One ordinary connection. Its commits never wait for a synchronous standby, which may be this

@@ -19,8 +19,8 @@
 namespace kembar::agent {
 
 struct LogStanding {
-  uint64_t position = 0;  // of the source's last batch
-  Marker marker;          // of that batch; its LSN is 0 if this source has written nothing yet
+  uint64_t position = 0;  // the position of the source's last batch
+  Marker marker;  // the marker of that batch; its LSN is 0 if this source has written nothing yet
 };
 
 // The client does not repeat a failed call. The session ends, and the next one begins.
@@ -73,7 +73,7 @@ class LogClient {
   client::Cluster cluster_;
   client::PrimaryFollower follower_;
   uint64_t as_of_ = 0;     // 0: not known, so reads show the newest state
-  uint64_t position_ = 0;  // of the last Append; 0: there was none
+  uint64_t position_ = 0;  // the position of the last Append; 0: there was none
 };
 
 // Lets other threads wake a thread that waits in poll.
@@ -122,8 +122,8 @@ class LogWriter {
     size_t waiting = 0;  // batches that are not acknowledged
     size_t waiting_bytes = 0;
     // The following fields describe what was acknowledged; 0: nothing yet.
-    Lsn boundary = 0;       // of the last marker with `last`
-    uint64_t index = 0;     // of the last record
+    Lsn boundary = 0;       // the LSN of the last marker that ends a transaction
+    uint64_t index = 0;     // the index of the last record
     int64_t canary_us = 0;  // when the last canary was acknowledged
 
     bool HasRoom() const;
@@ -142,7 +142,7 @@ class LogWriter {
   // Only thread_ uses these three.
   client::Cluster cluster_;
   client::Appender appender_;
-  std::deque<Batch> sent_;  // not acknowledged; the appender has their drafts
+  std::deque<Batch> sent_;  // batches that are not acknowledged; the appender has their drafts
 
   mutable Mutex mutex_;
   std::vector<Batch> collected_ GUARDED_BY(mutex_);

@@ -25,19 +25,19 @@ namespace kembar::agent {
 struct TableDifference {
   TableName table;
   Status failure;          // the table could not be read completely, and must be read again later
-  uint64_t rows = 0;       // in the database
-  uint64_t missing = 0;    // in the database, not in the log
-  uint64_t extra = 0;      // in the log, not in the database
-  uint64_t differing = 0;  // in content or package
-  std::set<std::string> packages;  // the first few that have differences
+  uint64_t rows = 0;       // how many rows the database has
+  uint64_t missing = 0;    // rows that are in the database, but not in the log
+  uint64_t extra = 0;      // rows that are in the log, but not in the database
+  uint64_t differing = 0;  // rows whose content or package differs
+  std::set<std::string> packages;  // the first few packages that have differences
 
   uint64_t differences() const { return missing + extra + differing; }
 };
 
 struct Reconciliation {
-  postgres::Connection* snapshot;  // in a transaction that uses the snapshot
-  Lsn lsn;                         // of the snapshot
-  const Inventory* inventory;      // as the snapshot shows it
+  postgres::Connection* snapshot;  // a connection whose transaction uses the snapshot
+  Lsn lsn;                         // the LSN of the snapshot
+  const Inventory* inventory;      // the tables as the snapshot shows them
   const Touches* touches;          // the stream's changes since the snapshot was requested
   LogClient* log;
   BatchWriter* batches;
@@ -46,7 +46,7 @@ struct Reconciliation {
   // Rows with details of their package are written again even if they are equal, because a new
   // mapping may give other details.
   bool rewrite_packages;
-  std::function<Status()> tick;  // it is called for each row, to keep the stream alive
+  std::function<Status()> tick;  // called for each row, to keep the stream alive
 };
 
 // Reconciles the tables, parents before their children, and returns the differences of those that

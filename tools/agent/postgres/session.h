@@ -149,8 +149,8 @@ class Session : private CaptureHost {
   // False until the log is complete at some LSN. Earlier changes are copied, not streamed.
   bool complete_ = false;
   bool rewrite_packages_ = false;  // the mapping has changed, so all rows are checked
-  Lsn covered_ = 0;                // everything that was committed before has been handled
-  Lsn confirmed_ = 0;              // last reported to the server
+  Lsn covered_ = 0;                // everything that was committed before this LSN has been handled
+  Lsn confirmed_ = 0;              // the LSN that was last reported to the server
   bool reply_wanted_ = false;
   Clock::time_point feedback_at_;
   Clock::time_point advanced_at_;
@@ -159,13 +159,13 @@ class Session : private CaptureHost {
   std::unique_ptr<Snapshot> snapshot_;
   Clock::time_point say_at_;          // when to report next why a new slot must wait
   Clock::time_point snapshot_after_;  // after a failure, no snapshot is taken before this
-  uint64_t copy_steps_ = 0;           // of the snapshot in use
+  uint64_t copy_steps_ = 0;           // how far the copy from the current snapshot has come
   bool audit_follows_up_ = false;     // the last audit found differences, so it is repeated once
   std::map<TableName, Failure> failures_;
   int dump_failures_ = 0;         // consecutive failures of pg_dump
   SchemaDump schema_dump_;        // a dump that runs between snapshots
   bool schema_outdated_ = false;  // the log has a newer schema than schema_dump_
-  std::map<TableName, TableName> refused_sequences_;  // see postgres::Sequences
+  std::map<TableName, TableName> refused_sequences_;  // unreadable sequence -> its table, or itself
   std::vector<std::string> refused_objects_;          // large objects that the role may not read
 
   // The first check of the schema and the first audit are a whole period after the start, because

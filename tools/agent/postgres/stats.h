@@ -29,8 +29,8 @@ struct SourceStats {
 
   // Times are microseconds since 1970 UTC; 0: never.
   int64_t started_us = 0;
-  int64_t progress_us = 0;       // the lag last shrank, or the log was in sync
-  int64_t failing_since_us = 0;  // the first failure after progress_us
+  int64_t progress_us = 0;       // when the lag last shrank, or the log was last in sync
+  int64_t failing_since_us = 0;  // when it first failed after progress_us
   int64_t caught_up_us = 0;      // the log has all that the server had written at this time
   bool canary_on = false;
   std::string canary_why_off;
@@ -38,7 +38,7 @@ struct SourceStats {
   int64_t canary_us = 0;
   int64_t server_seen_us = 0;
 
-  SlotState slot;  // as of server_seen_us
+  SlotState slot;  // the slot's state at server_seen_us
   uint64_t lag_bytes = 0;
 
   CaptureCounts counts;
@@ -47,12 +47,12 @@ struct SourceStats {
   uint64_t reconciliations = 0;
 
   int64_t audit_us = 0;
-  uint64_t audit_differences = 0;  // of the last audit
+  uint64_t audit_differences = 0;  // differences that the last audit found
   uint64_t audit_repaired = 0;     // rows that all audits have repaired
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
-  std::string schema_trouble;                        // why the schema is not captured; empty: it is
-  std::string waits_for;                             // open transactions that delay a copy
+  std::string schema_trouble;  // why the schema is not captured; empty: it is captured
+  std::string waits_for;       // open transactions that delay a copy
 
   // The highest LSN that the capture has reached. Repeating earlier work is not progress.
   uint64_t reached_lsn = 0;
