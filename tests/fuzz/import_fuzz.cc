@@ -16,15 +16,15 @@
 
 namespace {
 
-using kembar::import::Draft;
 using kembar::import::Format;
 using kembar::import::ImportFile;
+using kembar::import::RowDraft;
 
 void CheckPieces(const ImportFile& file, std::string_view bytes) {
   CHECK(file.rows == file.drafts.size() + file.rejected.size());
   size_t from = 0;
   uint64_t row = 0;
-  for (const Draft& draft : file.drafts) {
+  for (const RowDraft& draft : file.drafts) {
     CHECK(draft.row > row && draft.row <= file.rows);
     row = draft.row;
     CHECK(!draft.package.empty() && !draft.item.empty());
@@ -36,7 +36,7 @@ void CheckPieces(const ImportFile& file, std::string_view bytes) {
 
 void CheckReadsTheSame(Format format, const ImportFile& file) {
   std::string bytes = format == Format::kOcds ? "{\"releases\":[" : "[";
-  for (const Draft& draft : file.drafts) {
+  for (const RowDraft& draft : file.drafts) {
     if (&draft != &file.drafts.front()) bytes += ",";
     bytes += draft.payload;
   }
@@ -53,7 +53,7 @@ void CheckReadsTheSame(Format format, const ImportFile& file) {
 }
 
 // What a log takes, and nothing that is elsewhere on the machine.
-void CheckManualDraft(const Draft& draft) {
+void CheckManualDraft(const RowDraft& draft) {
   for (const std::string* name : {&draft.package, &draft.title, &draft.unit}) {
     CHECK(!name->empty() && name->size() <= kembar::kNameBytesMax);
   }
@@ -77,7 +77,7 @@ std::string WriteManual(const ImportFile& file, char separator) {
   };
   for (const std::string_view column : kColumns) add(std::string(column));
   out += "attachments\n";
-  for (const Draft& draft : file.drafts) {
+  for (const RowDraft& draft : file.drafts) {
     nlohmann::json fields = nlohmann::json::parse(draft.payload);
     fields["package"] = draft.package;
     for (const std::string_view column : kColumns) add(fields[std::string(column)]);
@@ -92,7 +92,7 @@ std::string WriteManual(const ImportFile& file, char separator) {
 }
 
 void CheckManual(const ImportFile& file) {
-  for (const Draft& draft : file.drafts) CheckManualDraft(draft);
+  for (const RowDraft& draft : file.drafts) CheckManualDraft(draft);
   for (const char separator : {',', ';'}) {
     const auto again =
         kembar::import::ParseImport(Format::kManual, "again", WriteManual(file, separator));

@@ -61,7 +61,7 @@ Result<Claim> Claim::Lock(const Tree& tree) {
   const ssize_t size = pread(claim.fd_.get(), text.data(), text.size(), 0);
   if (size < 0) return ClaimFailed("read");
   std::istringstream line(text.substr(0, std::min(text.find('\n'), static_cast<size_t>(size))));
-  Standing standing;
+  ClaimStanding standing;
   line >> standing.index >> standing.waiting >> std::ws;
   // A line that a power cut has damaged is read as the claim of a sink that has just started.
   if (std::getline(line, standing.owner)) claim.standing_ = standing;
@@ -83,7 +83,7 @@ Result<Claim> Claim::Make(const Tree& tree, const std::string& owner) {
   return claim;
 }
 
-Status Claim::Write(const Standing& standing) {
+Status Claim::Write(const ClaimStanding& standing) {
   if (standing == standing_) return {};
   const std::string line = std::to_string(standing.index) + " " + std::to_string(standing.waiting) +
                            " " + standing.owner + "\n";
@@ -94,12 +94,12 @@ Status Claim::Write(const Standing& standing) {
   return {};
 }
 
-Result<Standing> TakeOver(const std::string& dir, uint64_t newest, client::Millis timeout,
-                          bool accept_behind) {
+Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::Millis timeout,
+                               bool accept_behind) {
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
   const client::Deadline deadline = client::Deadline::After(timeout);
   client::Backoff backoff{client::Millis(100), client::Millis(1'000)};
-  Standing standing;
+  ClaimStanding standing;
   for (bool late = false; !late; backoff.Wait(deadline)) {
     late = deadline.expired();
     const Result<Claim> claim = Claim::Lock(tree);

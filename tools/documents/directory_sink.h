@@ -26,11 +26,11 @@
 namespace kembar::documents {
 
 // The contents of a directory's claim (see Claim).
-struct Standing {
+struct ClaimStanding {
   uint64_t index = 0;    // every record up to here was applied
   uint64_t waiting = 0;  // files that still differ from the log
   std::string owner;     // who has claimed it: "LOG documents/NAME"
-  bool operator==(const Standing&) const = default;
+  bool operator==(const ClaimStanding&) const = default;
 };
 
 // The file .kembar-sink, which marks a directory as the warm standby of a log. The sink locks it
@@ -44,20 +44,20 @@ class Claim {
   // Claims a directory, which must hold no files (kExists).
   static Result<Claim> Make(const Tree& tree, const std::string& owner);
 
-  const Standing& standing() const { return standing_; }
+  const ClaimStanding& standing() const { return standing_; }
   // Does not sync, so a power cut may undo this write. Then the sink checks some files again.
-  Status Write(const Standing& standing);
+  Status Write(const ClaimStanding& standing);
 
  private:
   Fd fd_;
-  Standing standing_;
+  ClaimStanding standing_;
 };
 
 // Waits until a standby directory has every record up to `newest`, and then takes it away from the
 // sink. Returns the state of its claim. kPrecondition: it is still behind after `timeout`, and
 // `accept_behind` is false.
-Result<Standing> TakeOver(const std::string& dir, uint64_t newest, client::Millis timeout,
-                          bool accept_behind);
+Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::Millis timeout,
+                               bool accept_behind);
 
 struct DirectorySinkOptions {
   std::string dir;

@@ -140,7 +140,7 @@ Result<Slices> FindRows(std::string_view bytes, bool ocds) {
 
 // ---- From a row to a draft ---------------------------------------------------------------------
 
-Status CheckLimits(const Draft& draft) {
+Status CheckLimits(const RowDraft& draft) {
   auto too_long = [](std::string_view what, size_t bytes_max) {
     return Status(Code::kInvalid,
                   std::string(what) + " is longer than " + std::to_string(bytes_max) + " bytes");
@@ -205,7 +205,7 @@ Result<ImportFile> ParseImport(Format format, const std::string& name, std::stri
   }
   ASSIGN_OR_RETURN(const Slices rows, FindRows(bytes, format == Format::kOcds).Prepend(name));
   for (const std::string_view row : rows) {
-    Draft draft{.payload = std::string(row), .row = ++file.rows};
+    RowDraft draft{.payload = std::string(row), .row = ++file.rows};
     Status status = MapRow(format, static_cast<size_t>(row.data() - bytes.data()), &draft);
     if (status.ok()) status = CheckLimits(draft);
     if (status.ok()) {

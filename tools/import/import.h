@@ -36,7 +36,7 @@
 
 namespace kembar::import {
 
-struct Draft {
+struct RowDraft {
   std::string package;  // "rup/352749", an ocid, "tender/10011868000"; "-": no package
   std::string item;     // name inside the package; the same for the same row key in every file
   std::string payload;  // the row's exact bytes
@@ -55,7 +55,7 @@ struct Reject {
 struct ImportFile {
   std::string path;
   std::string sha256_hex;  // the hash of the file's bytes
-  std::vector<Draft> drafts;
+  std::vector<RowDraft> drafts;
   std::vector<Reject> rejected;
   uint64_t rows = 0;  // the number of drafts and rejected rows together
 };

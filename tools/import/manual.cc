@@ -136,7 +136,7 @@ Result<Fields> ReadFields(const CsvRow& row, const Header& header, char separato
   return fields;
 }
 
-Result<Draft> ToDraft(const CsvRow& row, const Header& header, char separator) {
+Result<RowDraft> ToDraft(const CsvRow& row, const Header& header, char separator) {
   ASSIGN_OR_RETURN(Fields fields, ReadFields(row, header, separator));
   // The amount and the date get their standard forms.
   const std::string amount = std::exchange(fields["value"], ReadAmount(fields["value"]));
@@ -151,12 +151,12 @@ Result<Draft> ToDraft(const CsvRow& row, const Header& header, char separator) {
         "contract_date",
         "\"" + Tidy(day, 60) + "\" is not a date such as 2026-11-24, 24-11-2026 or 24/11/2026");
   }
-  Draft draft{.package = fields["package"],
-              .item = ManualItem(fields["contract_number"]),
-              .title = fields["title"],
-              .value = fields["value"],
-              .unit = fields["unit"],
-              .row = row.number};
+  RowDraft draft{.package = fields["package"],
+                 .item = ManualItem(fields["contract_number"]),
+                 .title = fields["title"],
+                 .value = fields["value"],
+                 .unit = fields["unit"],
+                 .row = row.number};
   std::istringstream attachments(fields["attachments"]);
   for (std::string path; std::getline(attachments, path, ';');) {
     if (path = Trim(path); !path.empty()) draft.attachments.push_back(path);
@@ -260,7 +260,7 @@ Status ReadManual(std::string_view bytes, ImportFile* file) {
   for (const CsvRow& row : rows) {
     if (row.number == 1 || row.blank()) continue;
     ++file->rows;
-    Result<Draft> draft = ToDraft(row, header, separator);
+    Result<RowDraft> draft = ToDraft(row, header, separator);
     if (draft.ok()) {
       const auto [at, fresh] = seen.try_emplace({draft->package, draft->item}, file->drafts.size());
       if (fresh || file->drafts[at->second].payload == draft->payload) {

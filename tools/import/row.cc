@@ -176,7 +176,7 @@ Result<std::string> RupiahAmount(const Row& row, const std::string& path) {
   return Status(Code::kInvalid, "amount \"" + Tidy(text, 40) + "\" is not a number");
 }
 
-Status MapRup(const Row& row, Draft* draft) {
+Status MapRup(const Row& row, RowDraft* draft) {
   ASSIGN_OR_RETURN(std::string id, ReadCode(row, "/id"));
   draft->package = "rup/" + id;
   draft->item = "rup";
@@ -186,7 +186,7 @@ Status MapRup(const Row& row, Draft* draft) {
   return Status::Ok();
 }
 
-Status MapOcds(const Row& row, Draft* draft) {
+Status MapOcds(const Row& row, RowDraft* draft) {
   ASSIGN_OR_RETURN(draft->package, ReadIdentifier(row, "/ocid", false));
   ASSIGN_OR_RETURN(std::string id, ReadIdentifier(row, "/id", true));
   for (std::string_view taken : {"rup/", "tender/", "nontender/"}) {
@@ -273,7 +273,7 @@ Result<std::string> ItemName(const Dataset& dataset, const Row& row) {
   return Tidy(item, kItemBytesMax) + "|" + ToHex(Sha256({item})).substr(0, 16);
 }
 
-Status MapIsb(const Row& row, Draft* draft) {
+Status MapIsb(const Row& row, RowDraft* draft) {
   bool tender = row.IsGiven("/kd_tender");
   bool nontender = row.IsGiven("/kd_nontender");
   if (tender && nontender) return {Code::kInvalid, "has both kd_tender and kd_nontender"};
@@ -308,7 +308,7 @@ Status MapIsb(const Row& row, Draft* draft) {
 
 }  // namespace
 
-Status MapRow(Format format, size_t offset, Draft* draft) {
+Status MapRow(Format format, size_t offset, RowDraft* draft) {
   Row row;
   RETURN_IF_ERROR(row.Parse(draft->payload, offset));
   if (format == Format::kRup) return MapRup(row, draft);

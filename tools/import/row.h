@@ -14,7 +14,7 @@ namespace kembar::import {
 
 // Reads the row in `draft->payload`, and sets package, item, title, value and unit. `offset` is the
 // row's place in its file, for messages. kInvalid: the row is rejected, and the message says why.
-Status MapRow(Format format, size_t offset, Draft* draft);
+Status MapRow(Format format, size_t offset, RowDraft* draft);
 
 // Replaces white space and control characters by single spaces and removes them at both ends. Cuts
 // the text to `bytes_max` between two characters and adds an ellipsis. `utf8` must be valid.

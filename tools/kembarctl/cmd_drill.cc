@@ -175,7 +175,7 @@ class Driller {
     RETURN_IF_ERROR(MakeDatabase(source, captured));
     moment_us_ = std::min(moment_us_, boundary.time_us);
     const std::string dsn = scratch_->Dsn(kOwner, source);
-    const auto on_refused = [this](const restore::Refused& refused) {
+    const auto on_refused = [this](const restore::RefusedPart& refused) {
       AddTrouble((refused.not_valid ? "rows violate " : refused.object.type + " ") +
                  refused.object.name + ": " + refused.reason);
       return Status();
@@ -345,7 +345,7 @@ Result<Answer> RunDrillRun(Context* context, const DrillOptions& options) {
 Result<Answer> RunDrillList(Context* context) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   std::map<uint64_t, Json, std::greater<>> drills;  // by index, the newest first
-  const restore::ItemQuery query{.package = kNoPackage,
+  const restore::ListQuery query{.package = kNoPackage,
                                  .item_prefix = kDrillPrefix,
                                  .versions_max = restore::kAllVersions,
                                  .with_payload = true};
@@ -364,7 +364,7 @@ Result<int64_t> FirstMoment(client::Cluster* cluster, const client::NodeView& no
                             const v1::LogStatus& status) {
   restore::LogReader log(cluster->Stubs(node.address), status.log());
   int64_t first_us = 0;
-  const restore::ItemQuery query{
+  const restore::ListQuery query{
       .package = kNoPackage, .item_prefix = kPostDataItem, .versions_max = restore::kAllVersions};
   RETURN_IF_ERROR(log.List(query, [&first_us](const restore::Version& version) {
     first_us = first_us == 0 ? version.time_us : std::min(first_us, version.time_us);

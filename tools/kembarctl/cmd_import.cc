@@ -22,7 +22,7 @@ namespace {
 // Reads the attachment `name` of a row. The imported file comes from somebody else, and an
 // attachment stays in the log for ever. So only files beside the imported file are read, and no
 // symbolic link is followed.
-Result<Document> ReadAttachment(const std::string& folder, const import::Draft& row,
+Result<Document> ReadAttachment(const std::string& folder, const import::RowDraft& row,
                                 const std::string& name, const documents::ChunkFn& each) {
   const std::optional<std::string> file = capture::CleanPath(name, "");
   if (!file || name.starts_with('/')) {
@@ -50,7 +50,7 @@ Result<Document> ReadAttachment(const std::string& folder, const import::Draft& 
 
 // Returns the row's payload with a description of its attachments. Passes their contents to `each`,
 // and adds their records to `drafts` (may be null).
-Result<std::string> Describe(const import::ImportFile& file, const import::Draft& row,
+Result<std::string> Describe(const import::ImportFile& file, const import::RowDraft& row,
                              const documents::ChunkFn& each, std::vector<v1::Draft>* drafts) {
   const std::string parent = std::filesystem::path(file.path).parent_path();
   const std::string folder = parent.empty() ? "." : parent;
@@ -118,7 +118,7 @@ Result<KnownVersions> AskKnown(Context* context, bool manual,
   std::set<std::string> packages;
   for (const import::ImportFile& file : files) {
     request.set_versions_max(std::max(request.versions_max(), VersionsNeeded(file)));
-    for (const import::Draft& draft : file.drafts) packages.insert(manual ? draft.package : "");
+    for (const import::RowDraft& draft : file.drafts) packages.insert(manual ? draft.package : "");
   }
   KnownVersions known;
   for (const std::string& package : packages) {
@@ -145,7 +145,7 @@ bool IsKnownOtherwise(const KnownVersions& known, const std::string& package) {
   return false;
 }
 
-v1::Draft ToDraft(const import::Draft& row, bool manual, const KnownVersions& known) {
+v1::Draft ToDraft(const import::RowDraft& row, bool manual, const KnownVersions& known) {
   v1::Draft draft =
       client::MakeDraft(v1::RECORD_KIND_PUT, row.package, row.item,
                         manual ? WithRecorder(row.payload, Context::Actor()) : row.payload);
@@ -167,7 +167,7 @@ Status AppendFile(Context* context, const ImportOptions& options, const import::
   ASSIGN_OR_RETURN(const auto appender,
                    context->StartAppender(ImportSource(options.name, file), count));
   for (const size_t i : PlanImport(file, appender->last_position(), known)) {
-    const import::Draft& row = file.drafts[i];
+    const import::RowDraft& row = file.drafts[i];
     std::vector<v1::Draft> drafts;
     if (!row.attachments.empty()) {
       ASSIGN_OR_RETURN(const std::string payload, Describe(file, row, upload, &drafts));
@@ -324,8 +324,8 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
 
 void DescribeAttachments(import::ImportFile* file) {
   std::string described = file->sha256_hex;
-  std::vector<import::Draft> good;
-  for (import::Draft& row : file->drafts) {
+  std::vector<import::RowDraft> good;
+  for (import::RowDraft& row : file->drafts) {
     Result<std::string> payload = Describe(*file, row, nullptr, nullptr);
     if (!payload.ok()) {
       file->rejected.push_back({row.row, "column \"attachments\": " + payload.status().message()});

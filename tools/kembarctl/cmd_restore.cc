@@ -38,7 +38,7 @@ class LeftOut {
   explicit LeftOut(const TargetOptions& options)
       : path_(options.left_out), strict_(options.strict) {}
 
-  Status operator()(const restore::Refused& refused) {
+  Status operator()(const restore::RefusedPart& refused) {
     const std::string what = refused.object.type + " " + refused.object.name;
     if (strict_) {
       return {Code::kPrecondition, what + ": " + refused.reason,
@@ -296,7 +296,7 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
 
 Result<Json> PromoteDirectory(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
-  ASSIGN_OR_RETURN(const documents::Standing standing,
+  ASSIGN_OR_RETURN(const documents::ClaimStanding standing,
                    documents::TakeOver(options.dir, node->Log(context->log())->commit_index(),
                                        context->timeout(), options.accept_behind));
   return Json{{"dir", options.dir}, {"index", standing.index}, {"incomplete", standing.waiting}};

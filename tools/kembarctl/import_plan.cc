@@ -33,7 +33,7 @@ std::vector<size_t> PlanImport(const import::ImportFile& file, uint64_t done_pos
   std::map<std::pair<std::string, std::string>, std::pair<std::vector<Digest>, std::vector<size_t>>>
       rows;
   for (size_t i = 0; i < file.drafts.size(); ++i) {
-    const import::Draft& draft = file.drafts[i];
+    const import::RowDraft& draft = file.drafts[i];
     if (draft.row <= done_position) continue;
     auto& [digests, places] = rows[{draft.package, draft.item}];
     const Digest digest = Sha256({draft.payload});
@@ -56,7 +56,7 @@ std::vector<size_t> PlanImport(const import::ImportFile& file, uint64_t done_pos
 uint32_t VersionsNeeded(const import::ImportFile& file) {
   std::map<std::pair<std::string_view, std::string_view>, uint32_t> counts;
   uint32_t most = 1;
-  for (const import::Draft& draft : file.drafts) {
+  for (const import::RowDraft& draft : file.drafts) {
     most = std::max(most, ++counts[{draft.package, draft.item}]);
   }
   return most;
@@ -65,7 +65,7 @@ uint32_t VersionsNeeded(const import::ImportFile& file) {
 std::string CommonPackagePrefix(const std::vector<import::ImportFile>& files) {
   std::optional<std::string_view> prefix;
   for (const import::ImportFile& file : files) {
-    for (const import::Draft& draft : file.drafts) {
+    for (const import::RowDraft& draft : file.drafts) {
       if (!prefix) prefix = draft.package;
       while (!draft.package.starts_with(*prefix)) prefix->remove_suffix(1);
     }

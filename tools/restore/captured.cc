@@ -10,7 +10,7 @@ namespace {
 
 // Returns the newest SQL that the capture itself has appended. Skips versions of other sources.
 Result<std::string> ReadSql(LogReader* log, const char* item, const Boundary& boundary) {
-  ItemQuery query{
+  ListQuery query{
       .package = kNoPackage, .item_prefix = item, .in_log_order = true, .deleted = true};
   Version newest{.index = boundary.index + 1};
   while (newest.index > 1 && newest.source != boundary.source) {
@@ -26,7 +26,7 @@ Result<std::string> ReadSql(LogReader* log, const char* item, const Boundary& bo
 }  // namespace
 
 Result<std::vector<Version>> ReadItems(LogReader* log, const char* prefix, const v1::AsOf& as_of) {
-  const ItemQuery query{
+  const ListQuery query{
       .package = kNoPackage, .item_prefix = prefix, .as_of = as_of, .with_payload = true};
   std::vector<Version> items;
   RETURN_IF_ERROR(log->List(query, [&items](Version version) {
@@ -60,7 +60,7 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
 }
 
 Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, capture::Lsn lsn) {
-  const ItemQuery newest_first{.package = kNoPackage,
+  const ListQuery newest_first{.package = kNoPackage,
                                .item_prefix = TransactionItem(source, true),
                                .versions_max = kAllVersions,
                                .with_payload = true};

@@ -129,7 +129,7 @@ class Comparer {
   // Reads all current rows of the log, named as in ReadDatabase. `name` is the name in the log.
   Status ReadLog(bool with_payload,
                  const std::function<Status(const Version&, const ItemName&)>& each) const {
-    const ItemQuery query{.item_prefix = kRowPrefix,
+    const ListQuery query{.item_prefix = kRowPrefix,
                           .as_of = AtIndex(captured_.boundary.index),
                           .in_log_order = with_payload};
     return log_->List(query, [&](Version version) -> Status {

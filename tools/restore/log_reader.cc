@@ -51,7 +51,7 @@ v1::AsOf AtIndex(uint64_t index) {
   return as_of;
 }
 
-Status LogReader::List(const ItemQuery& query, const EachVersion& each) {
+Status LogReader::List(const ListQuery& query, const EachVersion& each) {
   auto request = client::ItemsRequest(log_, query.as_of, query.package, query.item_prefix);
   request.set_versions_max(query.versions_max);
   request.set_with_payload(query.with_payload);

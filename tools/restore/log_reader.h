@@ -39,7 +39,7 @@ struct Version {
 // Reports progress in records or rows. `total` is an estimate; 0: it is not known yet.
 using OnProgress = std::function<void(uint64_t done, uint64_t total)>;
 
-struct ItemQuery {
+struct ListQuery {
   std::string package;        // only this package; empty: all packages
   std::string item_prefix;    // empty: all items
   v1::AsOf as_of;             // unset: now
@@ -62,7 +62,7 @@ class LogReader {
 
   // An error from `each` ends the listing, and is returned. Tests replace this method.
   using EachVersion = std::function<Status(Version)>;
-  virtual Status List(const ItemQuery& query, const EachVersion& each);
+  virtual Status List(const ListQuery& query, const EachVersion& each);
   // Reads one item with its payload. nullopt: it did not exist at `as_of`, or was deleted.
   Result<std::optional<Version>> Get(const std::string& package, const std::string& item,
                                      const v1::AsOf& as_of);

@@ -102,10 +102,10 @@ SchemaObject FromHeader(std::string_view line) {
 }
 
 // Runs the SQL with Try. Forbidden SQL is reported like a refusal by the server.
-Result<std::optional<Refused>> TrySchemaSql(postgres::Connection* connection,
-                                            const std::string& sql) {
+Result<std::optional<RefusedPart>> TrySchemaSql(postgres::Connection* connection,
+                                                const std::string& sql) {
   if (const Status allowed = CheckSchemaSql(sql); !allowed.ok()) {
-    return std::optional(Refused{.reason = allowed.message()});
+    return std::optional(RefusedPart{.reason = allowed.message()});
   }
   return Try(connection, [&]() -> Status {
     for (const Statement& statement : postgres::SplitStatements(sql)) {
@@ -182,12 +182,12 @@ SchemaText SplitSchema(std::string_view dump) {
   return text;
 }
 
-Result<std::optional<Refused>> Try(postgres::Connection* connection,
-                                   const std::function<Status()>& work) {
+Result<std::optional<RefusedPart>> Try(postgres::Connection* connection,
+                                       const std::function<Status()>& work) {
   RETURN_IF_ERROR(connection->Execute("SAVEPOINT kembar"));
-  std::optional<Refused> refused;
+  std::optional<RefusedPart> refused;
   if (const Status done = work(); !done.ok()) {
-    refused = Refused{.reason = done.message(), .sqlstate = connection->sqlstate()};
+    refused = RefusedPart{.reason = done.message(), .sqlstate = connection->sqlstate()};
     // These errors are not the statement's fault: the connection was lost, another transaction
     // conflicts, resources are exhausted, an operator intervened, or the server's disk failed.
     const bool ends_all = Contains({"", "08", "40", "53", "57"}, refused->sqlstate.substr(0, 2));
@@ -204,7 +204,7 @@ Status MakeObjects(postgres::Connection* connection, const std::vector<SchemaObj
   constexpr std::string_view kRoleExists = "42710";
   constexpr std::string_view kNotSupported = "0A000";
   for (const SchemaObject& object : objects) {
-    ASSIGN_OR_RETURN(std::optional<Refused> refused, TrySchemaSql(connection, object.sql));
+    ASSIGN_OR_RETURN(std::optional<RefusedPart> refused, TrySchemaSql(connection, object.sql));
     // A newer pg_dump writes settings that an older server neither knows nor needs.
     if (!refused || object.type.empty() || refused->sqlstate == kSchemaExists) continue;
     if (object.type == "ROLE" && refused->sqlstate == kRoleExists) continue;

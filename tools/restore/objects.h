@@ -48,10 +48,10 @@ struct SchemaText {
 };
 SchemaText SplitSchema(std::string_view dump);
 
-// The type of a Refused that stands for rows of a table.
+// The type of a RefusedPart that stands for rows of a table.
 inline constexpr char kRowsType[] = "ROWS";
 
-struct Refused {
+struct RefusedPart {
   SchemaObject object;
   std::string reason;
   std::string sqlstate;
@@ -60,13 +60,13 @@ struct Refused {
   std::string What() const { return object.type + " " + object.name; }
 };
 // An error from this callback ends the work.
-using OnRefused = std::function<Status(const Refused&)>;
+using OnRefused = std::function<Status(const RefusedPart&)>;
 
 // Runs `work`. When the server refuses what it does, only that is undone, and the refusal is
 // returned without an object. An error is returned when the transaction cannot go on: a full disk,
 // a server that stops, a lost connection.
-Result<std::optional<Refused>> Try(postgres::Connection* connection,
-                                   const std::function<Status()>& work);
+Result<std::optional<RefusedPart>> Try(postgres::Connection* connection,
+                                       const std::function<Status()>& work);
 
 // Creates each object separately. A constraint that the rows violate becomes NOT VALID.
 Status MakeObjects(postgres::Connection* connection, const std::vector<SchemaObject>& objects,

@@ -13,7 +13,7 @@ namespace {
 
 // Adds the rows that `query` selects. If `only` is set, adds only these items. False: none was
 // found.
-Result<bool> AddHistories(LogReader* log, uint64_t index, ItemQuery query,
+Result<bool> AddHistories(LogReader* log, uint64_t index, ListQuery query,
                           const std::set<std::string>* only, RowHistories* rows) {
   if (query.item_prefix.empty()) query.item_prefix = kRowPrefix;
   query.as_of = AtIndex(index);
@@ -273,7 +273,7 @@ class Repairer {
       ASSIGN_OR_RETURN(plan_.emplace_back(), Decode(version));
       return {};
     };
-    ItemQuery query{.as_of = AtIndex(report_.boundary.index), .in_log_order = true};
+    ListQuery query{.as_of = AtIndex(report_.boundary.index), .in_log_order = true};
     for (const auto& [name, table] : captured_.tables) {
       if (wanted.empty() || !is_parent(table)) continue;
       for (const std::string& prefix : PrefixesOf(table, key.parent_columns, wanted)) {

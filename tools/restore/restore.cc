@@ -15,7 +15,7 @@ Result<RowCounts> WriteAllRows(postgres::Connection* connection, LogReader* log,
     return IsOwn(table.shape.name) && !captured.tables.contains(table.shape.name);
   });
   RowWriter writer(connection, tables, captured, on_refused);
-  const ItemQuery query{.item_prefix = kRowPrefix,
+  const ListQuery query{.item_prefix = kRowPrefix,
                         .as_of = AtIndex(captured.boundary.index),
                         .in_log_order = true,
                         .progress = progress};
@@ -72,7 +72,7 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
   const SchemaText after = SplitSchema(captured.post_data);
   if (options.roles) RETURN_IF_ERROR(make(before.roles));
   std::vector<SchemaObject> again;
-  RETURN_IF_ERROR(MakeObjects(connection, before.objects, [&again](const Refused& refused) {
+  RETURN_IF_ERROR(MakeObjects(connection, before.objects, [&again](const RefusedPart& refused) {
     again.push_back(refused.object);
     return Status::Ok();
   }));

@@ -44,7 +44,7 @@ class Sink::Applier {
       : connection_(connection),
         log_(log),
         captured_(std::move(captured)),
-        writer_(connection, tables, captured_, [this](const Refused& refused) {
+        writer_(connection, tables, captured_, [this](const RefusedPart& refused) {
           refused_ = refused.sqlstate;
           return Status(Code::kInvalid, "rows of " + refused.object.name + ": " + refused.reason);
         }) {
@@ -148,7 +148,7 @@ class Sink::Applier {
     RETURN_IF_ERROR(Flush());
     for (const SchemaObject& object : gone) RETURN_IF_ERROR(connection_->Execute(object.drop));
     bool made = true;
-    const auto note = [&made](const Refused& refused) {
+    const auto note = [&made](const RefusedPart& refused) {
       made = made && refused.not_valid;
       return Status::Ok();
     };
@@ -319,7 +319,7 @@ class Sink::Session {
     captured.sequences.merge(sequences.readable);
     const Boundary boundary = captured.boundary;
     applier_.emplace(connection_.get(), log_.get(), std::move(captured), tables);
-    ASSIGN_OR_RETURN(const std::vector<Refused> left_out, ReadLeftOut(connection_.get()));
+    ASSIGN_OR_RETURN(const std::vector<RefusedPart> left_out, ReadLeftOut(connection_.get()));
     facts_.refused = left_out.size();
     facts_.why_refused = left_out.empty() ? "" : left_out[0].What() + ": " + left_out[0].reason;
     change_.reset();
@@ -340,9 +340,9 @@ class Sink::Session {
                              " as of index " + std::to_string(captured.boundary.index));
     RETURN_IF_ERROR(before == nullptr ? connection_->Execute("BEGIN") : EnsureTransaction());
     if (before != nullptr) RETURN_IF_ERROR(DropCaptured(connection_.get(), *before, captured));
-    std::vector<Refused> left_out;
+    std::vector<RefusedPart> left_out;
     std::set<std::string> tables;  // whose rows were refused
-    const OnRefused note = [&](Refused refused) {
+    const OnRefused note = [&](RefusedPart refused) {
       sink_->on_note(false, refused.What() +
                                 (refused.not_valid ? " is NOT VALID: " : " is left out: ") +
                                 refused.reason);

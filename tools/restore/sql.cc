@@ -147,7 +147,7 @@ Status WriteLargeObject(postgres::Connection* connection, const Version& part) {
 
 Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, LogReader* log, uint64_t index,
                                    const std::string& only) {
-  const ItemQuery query{.package = kNoPackage,
+  const ListQuery query{.package = kNoPackage,
                         .item_prefix = kLargeObjectPrefix + only,
                         .as_of = AtIndex(index),
                         .with_payload = true};

@@ -119,7 +119,7 @@ Status CommitAt(postgres::Connection* connection, const Boundary& boundary) {
   return connection->Execute("COMMIT").Prepend("commit");
 }
 
-Status MakeSinkTables(postgres::Connection* connection, const std::vector<Refused>& left_out) {
+Status MakeSinkTables(postgres::Connection* connection, const std::vector<RefusedPart>& left_out) {
   RETURN_IF_ERROR(connection->Execute(
       "CREATE SCHEMA IF NOT EXISTS kembar; CREATE TABLE IF NOT EXISTS kembar.sink_position"
       " (source text PRIMARY KEY, log_index bigint NOT NULL, lsn text NOT NULL,"
@@ -136,8 +136,8 @@ Status MakeSinkTables(postgres::Connection* connection, const std::vector<Refuse
   return {};
 }
 
-Result<std::vector<Refused>> ReadLeftOut(postgres::Connection* connection) {
-  std::vector<Refused> left_out;
+Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection) {
+  std::vector<RefusedPart> left_out;
   ASSIGN_OR_RETURN(const postgres::Rows rows,
                    connection->Query(
                        "SELECT type, name, sql, reason FROM kembar.sink_left_out ORDER BY number"));
@@ -178,7 +178,7 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   ASSIGN_OR_RETURN(const uint64_t index, StandbyIndex(connection.get(), newest.source));
   ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, AtIndex(index), newest.source));
   Promoted promoted{.boundary = captured.boundary};
-  ASSIGN_OR_RETURN(const std::vector<Refused> left_out, ReadLeftOut(connection.get()));
+  ASSIGN_OR_RETURN(const std::vector<RefusedPart> left_out, ReadLeftOut(connection.get()));
   // The sink ends when it does not find its position, and no sink starts here again.
   RETURN_IF_ERROR(connection->Execute("DROP TABLE kembar.sink_position, kembar.sink_left_out"));
   RETURN_IF_ERROR(FindNames(connection.get()));
@@ -188,7 +188,7 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   const SchemaText before = SplitSchema(captured.pre_data);
   const SchemaText after = SplitSchema(captured.post_data);
   RETURN_IF_ERROR(MakeObjects(connection.get(), before.roles, options.on_refused));
-  for (const Refused& part : left_out) {
+  for (const RefusedPart& part : left_out) {
     // Rows are not tried again: the log has them.
     const bool rows = part.object.type == kRowsType;
     RETURN_IF_ERROR(rows ? options.on_refused(part)

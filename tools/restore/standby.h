@@ -41,8 +41,8 @@ Status BeginAt(postgres::Connection* connection, const std::string& source,
 Status CommitAt(postgres::Connection* connection, const Boundary& boundary);
 
 // Creates the sink's tables if necessary, and saves what the server refused during a filling.
-Status MakeSinkTables(postgres::Connection* connection, const std::vector<Refused>& left_out);
-Result<std::vector<Refused>> ReadLeftOut(postgres::Connection* connection);
+Status MakeSinkTables(postgres::Connection* connection, const std::vector<RefusedPart>& left_out);
+Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection);
 
 // Drops the captured schemas of both `before` and `after`, inside the caller's transaction.
 // Extensions stay, because only a superuser may create some of them.

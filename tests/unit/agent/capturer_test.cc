@@ -75,7 +75,7 @@ class FakeHost : public CaptureHost {
                      }));
     return std::optional<std::string>(std::move(whole));
   }
-  Status List(restore::ItemQuery query, const restore::LogReader::EachVersion& each) override {
+  Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) override {
     const auto before = held;
     for (const auto& [id, payload] : before) {
       const size_t blank = id.find(' ');

@@ -89,7 +89,7 @@ class ClaimTest : public ::testing::Test {
     EXPECT_TRUE(tree.ok());
     return *std::move(tree);
   }
-  Result<Standing> Take(uint64_t newest, bool accept_behind = false) const {
+  Result<ClaimStanding> Take(uint64_t newest, bool accept_behind = false) const {
     return TakeOver(dir_.string(), newest, client::Millis(1), accept_behind);
   }
 
@@ -108,7 +108,7 @@ TEST_F(ClaimTest, SaysHowFarTheDirectoryIs) {
   const Result<Claim> again = Claim::Lock(Open());
   ASSERT_TRUE(again.ok()) << again.status().ToString();
   EXPECT_EQ(again->standing(),
-            (Standing{.index = 9, .waiting = 2, .owner = "tebo documents/epns"}));
+            (ClaimStanding{.index = 9, .waiting = 2, .owner = "tebo documents/epns"}));
 }
 
 TEST_F(ClaimTest, IsNotMadeWhereSomebodyHasFiles) {

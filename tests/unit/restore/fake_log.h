@@ -25,7 +25,7 @@ class FakeLog : public LogReader {
     return Add(package, item, "", true);
   }
 
-  Status List(const ItemQuery& query, const EachVersion& each) override {
+  Status List(const ListQuery& query, const EachVersion& each) override {
     ++lists;
     std::vector<Version> found;
     for (const Version& version : records_) {

@@ -37,7 +37,7 @@ class RealData : public ::testing::Test {
     EXPECT_EQ(file->rejected.size(), 0U) << name;
     EXPECT_EQ(file->rows, file->drafts.size());
     ExpectWhole(path, *file);
-    for (const Draft& draft : file->drafts) {
+    for (const RowDraft& draft : file->drafts) {
       kembar::Draft record{RecordKind::kPut, draft.package, draft.item,   draft.title,
                            draft.value,      draft.unit,    draft.payload};
       EXPECT_TRUE(ValidateDraft(record).ok()) << ValidateDraft(record).ToString();
@@ -53,7 +53,7 @@ class RealData : public ::testing::Test {
     const std::string whole = bytes.str();
     size_t array = whole.find('[');
     std::string built = whole.substr(0, array + 1);
-    for (const Draft& draft : file.drafts) {
+    for (const RowDraft& draft : file.drafts) {
       if (draft.row > 1) built += ",";
       built += draft.payload;
     }
@@ -65,7 +65,7 @@ class RealData : public ::testing::Test {
 
   static size_t Items(const ImportFile& file) {
     std::set<std::pair<std::string, std::string>> items;
-    for (const Draft& draft : file.drafts) items.insert({draft.package, draft.item});
+    for (const RowDraft& draft : file.drafts) items.insert({draft.package, draft.item});
     return items.size();
   }
 
@@ -82,7 +82,7 @@ TEST_F(RealData, RupIsWholeAndHas6436Packages) {
   EXPECT_EQ(packages_.size(), 6436U);
 
   std::map<std::string, std::set<std::string>> contents;
-  for (const Draft& draft : last.drafts) contents[draft.package].insert(draft.payload);
+  for (const RowDraft& draft : last.drafts) contents[draft.package].insert(draft.payload);
   auto differing = std::count_if(contents.begin(), contents.end(),
                                  [](const auto& entry) { return entry.second.size() > 1; });
   EXPECT_EQ(differing, 26);
@@ -94,7 +94,7 @@ TEST_F(RealData, OcdsHas2000Packages) {
     ImportFile file =
         Read(Format::kOcds, "ocds-kota-bandung/release-package-" + std::string(n) + ".json");
     rows += file.rows;
-    for (const Draft& draft : file.drafts) EXPECT_NE(draft.title, "") << draft.package;
+    for (const RowDraft& draft : file.drafts) EXPECT_NE(draft.title, "") << draft.package;
   }
   EXPECT_EQ(rows, 2000U);
   EXPECT_EQ(packages_.size(), 2000U);
@@ -124,7 +124,7 @@ TEST_F(RealData, IsbRowsAreAllTakenWithKeysOfTheirOwn) {
         Read(Format::kIsb, "isb-kab-bandung-2025/" + std::string(expected.name) + ".json");
     EXPECT_EQ(file.rows, expected.rows);
     EXPECT_EQ(Items(file), expected.items);
-    for (const Draft& draft : file.drafts) EXPECT_FALSE(draft.item.starts_with("lain/"));
+    for (const RowDraft& draft : file.drafts) EXPECT_FALSE(draft.item.starts_with("lain/"));
     rows += file.rows;
   }
   EXPECT_EQ(rows, 14629U);
@@ -135,7 +135,7 @@ TEST_F(RealData, IsbAnnouncementsStateSenExactly) {
   ImportFile file = Read(Format::kIsb, "isb-kab-bandung-2025/SPSE-TenderPengumuman.json");
   EXPECT_EQ(packages_.size(), 92U);
   int with_sen = 0;
-  for (const Draft& draft : file.drafts) {
+  for (const RowDraft& draft : file.drafts) {
     EXPECT_NE(draft.title, "");
     with_sen += draft.value.find('.') != std::string::npos ? 1 : 0;
     EXPECT_NE(draft.payload.find("\"hps\":" + draft.value + ","), std::string::npos);

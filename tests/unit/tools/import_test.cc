@@ -72,7 +72,7 @@ std::string RejectReason(Format format, const std::string& row) {
 TEST(ImportRup, MapsARow) {
   ImportFile file = Parse(Format::kRup, "[" + RupRow("352749") + "]");
   ASSERT_EQ(file.drafts.size(), 1U);
-  const Draft& draft = file.drafts[0];
+  const RowDraft& draft = file.drafts[0];
   EXPECT_EQ(draft.package, "rup/352749");
   EXPECT_EQ(draft.item, "rup");
   EXPECT_EQ(draft.payload, RupRow("352749"));
@@ -350,14 +350,14 @@ TEST(ImportOcds, OddReleasesAreRejected) {
 
 // --- ISB ---
 
-Draft Isb(const std::string& fields) {
+RowDraft Isb(const std::string& fields) {
   ImportFile file = Parse(Format::kIsb, "[{\"tahun_anggaran\":2025," + fields + "}]");
   EXPECT_EQ(file.rejected.size(), 0U) << fields << ": " << file.rejected.at(0).reason;
-  return file.drafts.empty() ? Draft{} : file.drafts[0];
+  return file.drafts.empty() ? RowDraft{} : file.drafts[0];
 }
 
 TEST(ImportIsb, MapsStagesWithNullNames) {
-  Draft draft = Isb(R"("kd_tender":10011868000,"kd_tahapan":18843,"nama_tahapan":null)");
+  RowDraft draft = Isb(R"("kd_tender":10011868000,"kd_tahapan":18843,"nama_tahapan":null)");
   EXPECT_EQ(draft.package, "tender/10011868000");
   EXPECT_EQ(draft.item, "jadwal/18843");
   EXPECT_EQ(draft.title, "");
@@ -365,7 +365,7 @@ TEST(ImportIsb, MapsStagesWithNullNames) {
 }
 
 TEST(ImportIsb, AnnouncementsStateTitleAndValue) {
-  Draft draft = Isb(
+  RowDraft draft = Isb(
       R"("kd_tender":1,"nama_paket":"Belanja  <b>X</b>\r\n","pagu":1000000000,"hps":999995334.78,)"
       R"("tgl_pengumuman_tender":"2025-02-11 10:00:00")");
   EXPECT_EQ(draft.item, "pengumuman");
@@ -385,8 +385,8 @@ TEST(ImportIsb, AddendaAndPaymentsAreItemsOfTheirOwn) {
   EXPECT_EQ(
       Isb(R"("kd_nontender":2,"no_sppbj":"1","no_kontrak":"000.4/405","versi_addendum":1)").item,
       "kontrak/000.4/405|addendum 1");
-  Draft draft = Isb(R"("kd_nontender":2,"no_kontrak":"k","no_bast":"a|b","no_bap":null,)"
-                    R"("tgl_bap":"2025-03-17T00:00:00.000000Z")");
+  RowDraft draft = Isb(R"("kd_nontender":2,"no_kontrak":"k","no_bast":"a|b","no_bap":null,)"
+                       R"("tgl_bap":"2025-03-17T00:00:00.000000Z")");
   EXPECT_EQ(draft.item, "bapbast/a%7cb|?|2025-03-17");
   EXPECT_EQ(draft.title, "");
   std::string number(900, 'n');
@@ -397,7 +397,7 @@ TEST(ImportIsb, AddendaAndPaymentsAreItemsOfTheirOwn) {
 }
 
 TEST(ImportIsb, UnknownRowsKeepAKeyByContentOrAreRejected) {
-  Draft draft = Isb(R"("kd_tender":7,"baru":1)");
+  RowDraft draft = Isb(R"("kd_tender":7,"baru":1)");
   EXPECT_EQ(draft.package, "tender/7");
   EXPECT_EQ(draft.item.size(), std::string("lain/").size() + 16);
   EXPECT_EQ(draft.item, Isb(R"("kd_tender":7,"baru":1)").item);

@@ -93,7 +93,7 @@ TEST(Manual, ReadsARow) {
             "paket/7,\"Rehab \"\"SDN 1\"\", tahap 2\",Dinas Pendidikan,\"Rp 199.999.999,50\",PL,"
             "CV A,027/SPK,05-08-2019,123/LKPP,\"ba.pdf; spk.pdf\"\n");
   ASSERT_EQ(file.drafts.size(), 1U);
-  const Draft& row = file.drafts[0];
+  const RowDraft& row = file.drafts[0];
   EXPECT_EQ(row.row, 2U);
   EXPECT_EQ(row.package, "paket/7");
   EXPECT_EQ(row.item, "manual/027%2FSPK");

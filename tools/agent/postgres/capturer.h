@@ -53,7 +53,7 @@ class CaptureHost {
   virtual Result<std::optional<std::string>> CurrentPayload(const std::string& package,
                                                             const std::string& item) = 0;
   // Lists the items as they are after all emitted batches. `each` may emit more batches.
-  virtual Status List(restore::ItemQuery query, const restore::LogReader::EachVersion& each) = 0;
+  virtual Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) = 0;
   // Returns the table as the catalog shows it now; nullopt: it is not visible there.
   virtual Result<std::optional<TableShape>> VisibleShape(uint32_t oid) = 0;
 };

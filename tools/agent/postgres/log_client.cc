@@ -111,7 +111,7 @@ Result<std::optional<std::string>> LogClient::Get(const std::string& package,
   return payload;
 }
 
-Status LogClient::List(restore::ItemQuery query, const restore::LogReader::EachVersion& each) {
+Status LogClient::List(restore::ListQuery query, const restore::LogReader::EachVersion& each) {
   return Read([&](restore::LogReader* log, const v1::AsOf& as_of) {
     query.as_of = as_of;
     return log->List(query, each);

@@ -56,7 +56,7 @@ class LogClient {
   // Returns the item's payload; nullopt: the item does not exist or is deleted.
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
   // Like restore::LogReader::List, but ignores `query.as_of`.
-  Status List(restore::ItemQuery query, const restore::LogReader::EachVersion& each);
+  Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each);
   // Reads the tables, sequences, SQL and mapping. Call it after Fence.
   Result<restore::Captured> ReadCaptured();
   // kInvalid: the log holds another database whose capture is not retired. That is not allowed,

@@ -155,7 +155,7 @@ Result<std::optional<std::string>> Session::CurrentPayload(const std::string& pa
   return log_.Get(package, item);
 }
 
-Status Session::List(restore::ItemQuery query, const restore::LogReader::EachVersion& each) {
+Status Session::List(restore::ListQuery query, const restore::LogReader::EachVersion& each) {
   RETURN_IF_ERROR(WaitIdle());
   return log_.List(std::move(query), [&](restore::Version version) {
     RETURN_IF_ERROR(Tick());

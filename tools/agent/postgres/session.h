@@ -99,7 +99,7 @@ class Session : private CaptureHost {
   Status Emit(Batch batch) override;
   Result<std::optional<std::string>> CurrentPayload(const std::string& package,
                                                     const std::string& item) override;
-  Status List(restore::ItemQuery query, const restore::LogReader::EachVersion& each) override;
+  Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) override;
   Result<std::optional<TableShape>> VisibleShape(uint32_t oid) override;
 
   // session_snapshot.cc
