@@ -18,6 +18,7 @@
 #include "node/view/hooks.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/status.h"
+#include "replicator/core/replica.h"
 #include "replicator/health/disk_space.h"
 
 namespace kembar {
@@ -43,8 +44,8 @@ struct NodeConfig {
   std::vector<LogShare> shares;        // quotas and reserves of logs on the disk
   std::vector<HookConfig> hooks;
 
-  int64_t heartbeat_ms = 200;
-  int64_t silence_ms = 2'000;
+  int64_t heartbeat_ms = kDefaultHeartbeatMs;
+  int64_t silence_ms = kDefaultSilenceMs;
   int64_t append_wait_ms = 30'000;
   int64_t source_silence_s = 1'800;
   int64_t stop_ms = 3'000;

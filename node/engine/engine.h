@@ -33,8 +33,8 @@ struct EngineOptions {
   std::function<bool(const std::string& log, const std::string& peer)> accept_log;
   size_t logs_per_peer_max = 1'000;  // how many logs of one primary this node may mirror
   size_t sources_max = 10'000;       // how many sources may append to one log
-  int64_t heartbeat_ms = 200;
-  int64_t silence_ms = 2'000;
+  int64_t heartbeat_ms = kDefaultHeartbeatMs;
+  int64_t silence_ms = kDefaultSilenceMs;
   size_t queue_max = 65'536;  // limit of waiting events; then appends get kUnavailable
   // The loop on which the engine runs; null: it starts its own. The owner must stop this loop after
   // the engine, and before the engine is destroyed.

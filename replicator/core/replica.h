@@ -79,12 +79,15 @@ struct ReplicaStatus {
   std::vector<PeerStatus> peers;  // empty at a mirror
 };
 
+inline constexpr int64_t kDefaultHeartbeatMs = 200;
+inline constexpr int64_t kDefaultSilenceMs = 2'000;
+
 struct ReplicaOptions {
   std::string log;
   std::string self;     // this node's name
   std::string address;  // where clients reach this node; sent to mirrors
-  int64_t heartbeat_ms = 200;
-  int64_t silence_ms = 2'000;  // after this time without contact, a peer counts as gone
+  int64_t heartbeat_ms = kDefaultHeartbeatMs;
+  int64_t silence_ms = kDefaultSilenceMs;  // a peer that is silent this long counts as gone
   size_t batch_bytes_max = kBatchFullBytes;
   size_t window_bytes = size_t{8} << 20;        // how much a peer may have unacknowledged
   size_t tail_bytes = size_t{16} << 20;         // how much of the log stays in memory
