@@ -1,3 +1,4 @@
+# SPDX-License-Identifier: Apache-2.0
 # Alert rules for Prometheus: name this file in `rule_files`. The jobs that scrape Kembar's nodes and
 # agents must have names that begin with "kembar". Nodes and agents judge their own state, so most
 # rules only pass their alarms on.

@@ -1,3 +1,4 @@
+# SPDX-License-Identifier: Apache-2.0
 # Run by tests/e2e/monitoring_test.py: promtool test rules alerts_test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 10s

@@ -1,3 +1,4 @@
+-- SPDX-License-Identifier: Apache-2.0
 -- All kinds of columns and names that a PostgreSQL database may have: one schema has unusual names, the other all
 -- types. jenis.isi(n) inserts a batch of rows with the number n. The test calls it before the capture begins (first
 -- copy) and while it runs (stream).

@@ -1,3 +1,4 @@
+-- SPDX-License-Identifier: Apache-2.0
 -- A database like SPSE's epns_prod for tests. It has the publicly known names of tables and columns; we have
 -- chosen the relations and types. Keys are numeric, as in SPSE, and ids end in the LPSE's three digits.
 CREATE SCHEMA ekontrak;

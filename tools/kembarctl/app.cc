@@ -111,7 +111,8 @@ int Show(const CLI::App& app, const Context& context, const Result<Answer>& answ
 // The script is made from the command line's definition, so it always fits this version. Names of
 // logs, sites, packages and sources come from the nodes.
 
-constexpr char kHead[] = R"bash(# Made by `kembarctl completion bash`.
+constexpr char kHead[] = R"bash(# SPDX-License-Identifier: Apache-2.0
+# Made by `kembarctl completion bash`.
 # Prints the values of a key in what a command answers. It asks the nodes that this line names.
 _kembarctl_values() {
   local key="$1" option given=()
