@@ -118,7 +118,7 @@ Status FromProto(const v1::ControlState& in, ControlState* out) {
   out->actor = in.actor();
   out->approved_by = in.approved_by();
   out->known = in.known();
-  out->word = in.word();
+  out->assurance = in.assurance();
   RETURN_IF_ERROR(FromProto(in.config(), &out->config).Prepend("config"));
   return ValidateControl(*out);
 }
@@ -132,7 +132,7 @@ void ToProto(const ControlState& in, v1::ControlState* out) {
   out->set_actor(in.actor);
   out->set_approved_by(in.approved_by);
   out->set_known(in.known);
-  out->set_word(in.word);
+  out->set_assurance(in.assurance);
 }
 
 void ToProto(const std::string& log, const ReplicaStatus& in, v1::LogStatus* out) {
@@ -177,14 +177,14 @@ void ToProto(const EpochHistory& in, HistoryField* out) {
     to->set_epoch(entry.epoch);
     to->set_first_index(entry.first_index);
     to->set_lossy(entry.lossy);
-    to->set_word(entry.word);
+    to->set_unproven(entry.unproven);
   }
 }
 
 Status FromProto(const HistoryField& in, EpochHistory* out) {
   std::vector<EpochEntry> entries;
   for (const v1::EpochEntry& entry : in) {
-    entries.push_back({entry.epoch(), entry.first_index(), entry.lossy(), entry.word()});
+    entries.push_back({entry.epoch(), entry.first_index(), entry.lossy(), entry.unproven()});
   }
   if (!EpochHistory::WellFormed(entries)) {
     return {Code::kInvalid, "history: epochs or indices do not grow"};

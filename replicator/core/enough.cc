@@ -17,7 +17,7 @@ std::string Held(const Witness& node) {
          EpochText(node.history.LastEpoch());
 }
 
-// Adds the doubts that an operator's word cannot remove.
+// Adds the doubts that an operator's assurance cannot remove.
 void JudgeHistory(const Witness& node, const Witness& best, const std::vector<Witness>& promises,
                   std::vector<std::string>* doubts) {
   // The epoch that this node has seen never began if its candidate is among the witnesses,
@@ -40,7 +40,7 @@ void JudgeHistory(const Witness& node, const Witness& best, const std::vector<Wi
   const uint64_t common =
       EpochHistory::CommonIndex(node.history, node.durable_index, best.history, best.durable_index);
   if (common < node.durable_index &&
-      (node.history.WordAfter(common) || best.history.WordAfter(common))) {
+      (node.history.UnprovenAfter(common) || best.history.UnprovenAfter(common))) {
     doubts->push_back("the logs of " + node.name + " and " + best.name + " parted after record " +
                       std::to_string(common) +
                       ", and one of the two went on alone: both may have acknowledged records");

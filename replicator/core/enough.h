@@ -35,7 +35,7 @@ struct Judgement {
   std::string better;               // a node that holds more than the candidate; empty: none does
   bool guest = false;               // the candidate is not one of the members that count
   // If this is not empty, the only doubt is whether one of these silent nodes continued alone. An
-  // operator may give his word that they did not, and will not until the nodes are linked again.
+  // operator may give an assurance that they did not, and will not until they are linked again.
   std::vector<std::string> silent;
 };
 

@@ -284,7 +284,7 @@ class Replica {
   void OnEntries(const std::string& from, const Entries& entries);
   void AppendEntries(const std::string& from, const Entries& entries);
   void Truncate(uint64_t after, const std::string& origin, PendingWrite then);
-  uint64_t MayBeAcknowledged(bool word) const;
+  uint64_t MayBeAcknowledged(bool unproven) const;
   void RaiseAlarm(const std::string& text, uint64_t first_differing);
   Position MakePosition(uint64_t seq) const;
   Ack MakeAck() const;

@@ -80,7 +80,7 @@ void Replica::SyncPeers() {
 PromoteRequest Replica::NextOwnEpoch(std::string reason, std::string actor) const {
   PromoteRequest order{.epoch = hard_.promised_epoch + 1, .state = control_};
   order.state.lossy = false;
-  order.state.word.clear();
+  order.state.assurance.clear();
   order.state.known.clear();
   order.state.approved_by.clear();
   order.state.actor = std::move(actor);
@@ -178,7 +178,7 @@ void Replica::ReviewMembership() {
   const int64_t alone_ms = now_.mono_ms - primary_->enough_mirrors_ms;
   if (alone_ms < control_.config.solo_after_ms) return;
   PromoteRequest order = NextOwnEpoch("no mirror for " + std::to_string(alone_ms) + " ms");
-  order.state.word = "max-availability lets the primary go on alone";
+  order.state.assurance = "max-availability lets the primary go on alone";
   Config& config = order.state.config;
   for (Member& member : std::exchange(config.members, {})) {
     (member.name == options_.self ? config.members : config.left_out).push_back(std::move(member));

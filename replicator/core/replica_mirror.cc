@@ -173,7 +173,7 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
       return Tell(from, MakePosition(0));
     }
     const std::string primary = entries.primary + " epoch " + EpochText(entries.epoch);
-    const uint64_t kept = MayBeAcknowledged(entries.history.WordAfter(common));
+    const uint64_t kept = MayBeAcknowledged(entries.history.UnprovenAfter(common));
     if (common < kept) {
       return RaiseAlarm("primary " + primary + " lacks committed records " +
                             std::to_string(common + 1) + " to " + std::to_string(kept) +
@@ -248,12 +248,12 @@ void Replica::Truncate(uint64_t after, const std::string& origin, PendingWrite t
 
 // A primary that needs no mirror has acknowledged everything that it holds. Any other primary may
 // have done so too, and forgotten it in a restart: its commit index is a lower bound. That matters
-// if the log that replaces ours relies on an operator's `word` and not on a proof. Only an order
-// that is given at this node (OnRepair) removes such records.
-uint64_t Replica::MayBeAcknowledged(bool word) const {
+// if the log that replaces ours is `unproven`, such as after an operator's assurance. Only an
+// order that is given at this node (OnRepair) removes such records.
+uint64_t Replica::MayBeAcknowledged(bool unproven) const {
   const bool was_primary = BegunBy(history_.LastEpoch(), directory_);
   const bool alone = control_.config.RequiredMirrors() == 0;
-  return was_primary && (alone || word) ? last_batch_end_ : commit_index_;
+  return was_primary && (alone || unproven) ? last_batch_end_ : commit_index_;
 }
 
 void Replica::RaiseAlarm(const std::string& text, uint64_t first_differing) {

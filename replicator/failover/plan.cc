@@ -226,7 +226,7 @@ Config NextConfig(const Config& latest, const Request& request) {
   return next;
 }
 
-std::string WordOf(const Request& request, const Completeness& proof) {
+std::string AssuranceOf(const Request& request, const Completeness& proof) {
   const auto named = [&](const std::string& name) { return request.without.contains(name); };
   if (proof.silent.empty() || proof.doubts.size() != 1) return "";
   if (!std::ranges::all_of(proof.silent, named)) return "";
@@ -292,10 +292,10 @@ std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const 
       lines.push_back("  provided that nobody has let " + plan.old_primary + " go on without " +
                       request.to + " since they last met (failover --without)");
     }
-  } else if (const std::string word = WordOf(request, plan.outlook); !word.empty()) {
+  } else if (const std::string assurance = AssuranceOf(request, plan.outlook); !assurance.empty()) {
     lines.push_back("complete ON YOUR WORD: " + held +
                     ", which is everything that was acknowledged, if it is true that");
-    lines.push_back("  " + word + ",");
+    lines.push_back("  " + assurance + ",");
     lines.push_back("  and that the disk of " + request.to + " is not an old copy or a snapshot");
   } else {
     lines.push_back("NOT provably complete: " + held + ", and");

@@ -63,7 +63,7 @@ const NodeFact* MostAdvanced(const std::vector<NodeFact>& nodes);
 // What the operator asks for.
 struct Request {
   std::string to;  // the node that becomes primary
-  // Lost nodes, which are left out from now on. The operator gives his word that they have not gone
+  // Lost nodes, which are left out from now on. The operator assures that they have not gone
   // on without the others, and will not.
   std::set<std::string> without = {};
   bool accept_loss = false;  // go on although acknowledged records may be missing
@@ -97,9 +97,9 @@ Config NextConfig(const Config& latest, const Request& request);
 // answers has promised, seen or holds records of.
 uint64_t FirstFreeEpoch(const std::vector<NodeFact>& nodes, const std::string& candidate);
 
-// The statement for which the operator gives his word with `--without`, because the nodes cannot
-// prove it. Empty if no word is needed, or if there are doubts that a word cannot remove.
-std::string WordOf(const Request& request, const Completeness& proof);
+// The assurance that the operator gives with `--without`, because the nodes cannot prove it. Empty
+// if none is needed, or if there are doubts that an assurance cannot remove.
+std::string AssuranceOf(const Request& request, const Completeness& proof);
 
 // The account: a line for each node, then what is proven and what is in doubt.
 std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const Request& request,

@@ -127,7 +127,7 @@ bool Proposer::AwaitsDocuments(const Completeness& proof) const {
 
 // A loss that is possible needs the operator's consent.
 Status Proposer::CheckLoss(const Completeness& proof) {
-  if (proof.proven() || request_.accept_loss || !WordOf(request_, proof).empty()) return {};
+  if (proof.proven() || request_.accept_loss || !AssuranceOf(request_, proof).empty()) return {};
   result_.better = proof.better;
   std::string why = "not provably complete: " + proof.doubts.front();
   if (fenced_) {
@@ -298,7 +298,7 @@ Proposer::Next Proposer::OnPromises() {
     state_.actor = request_.actor;
     state_.known.clear();
     state_.lossy = false;
-    state_.word.clear();
+    state_.assurance.clear();
     return Do(Promote{candidate_, epoch_, state_}, &Proposer::OnPromoted);
   }
   const bool overtaken = EpochNumber(latest->held.history.LastEpoch()) > EpochNumber(old_epoch_);
@@ -308,7 +308,7 @@ Proposer::Next Proposer::OnPromises() {
   if (AwaitsDocuments(proof)) return AskCandidate(Backoff(100));
   if (Status status = CheckLoss(proof); !status.ok()) return Fail(std::move(status));
   result_.lossless = proof.proven();
-  result_.word = WordOf(request_, proof);
+  result_.assurance = AssuranceOf(request_, proof);
   state_ = NextState(*latest, proof);
   return Do(Promote{candidate_, epoch_, state_}, &Proposer::OnPromoted);
 }
@@ -333,8 +333,8 @@ ControlState Proposer::NextState(const NodeFact& latest, const Completeness& pro
   ControlState state = latest.held.control;
   state.primary = request_.to;
   state.config = NextConfig(state.config, request_);
-  state.word = WordOf(request_, proof);
-  state.lossy = !proof.records_proven && state.word.empty();
+  state.assurance = AssuranceOf(request_, proof);
+  state.lossy = !proof.records_proven && state.assurance.empty();
   for (Member& member : state.config.members) {
     const NodeFact* node = FindNode(promises_, member.name);
     // Where a loss is accepted, new disks may count at once.

@@ -95,7 +95,7 @@ struct ProposerResult {
   uint64_t epoch = 0;
   uint64_t from_index = 0;
   bool lossless = false;       // it is proven that nothing was lost
-  std::string word;            // what the operator gave his word for, because it is not proven
+  std::string assurance;       // what the operator vouched for, because it is not proven
   bool acknowledging = false;  // false: the new primary has not yet acknowledged anything
   std::string better;  // the node that holds more than the candidate, if that was the refusal
   std::vector<std::string> notes;  // what else the operator should know

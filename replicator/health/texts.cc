@@ -126,7 +126,7 @@ constexpr Words kTexts[] = {
     {"Name, office and signature:", "Nama, jabatan, dan tanda tangan:"},
     {"{} is the primary site since {}: {}", "{} menjadi situs utama sejak {}: {}"},
     {"By: {}", "Oleh: {}"},
-    {"On his word: {}", "Menurut pernyataannya: {}"},
+    {"Assurance given: {}", "Menurut pernyataannya: {}"},
     // Sites, sources and packages.
     {"Log {}, {}", "Log {}, {}"},
     {"Kembar at {}", "Kembar di {}"},

@@ -26,7 +26,7 @@ void ForFields(State& state, const Each& each) {
   each("mode", state.config.mode);
   each("solo_after_ms", state.config.solo_after_ms);
   each("lossy", state.lossy);
-  each("word", state.word);
+  each("word", state.assurance);
   each("reason", state.reason);
   each("actor", state.actor);
   each("approved_by", state.approved_by);
@@ -179,7 +179,7 @@ Status ValidateConfig(const Config& config) {
 
 Status ValidateControl(const ControlState& state) {
   RETURN_IF_ERROR(ValidateConfig(state.config).Prepend("config"));
-  for (const std::string* text : {&state.log_uuid, &state.primary, &state.word, &state.reason,
+  for (const std::string* text : {&state.log_uuid, &state.primary, &state.assurance, &state.reason,
                                   &state.actor, &state.approved_by, &state.known}) {
     if (text->size() <= kControlTextBytesMax) continue;
     return {Code::kInvalid,
@@ -189,7 +189,7 @@ Status ValidateControl(const ControlState& state) {
 }
 
 EpochEntry EntryOf(uint64_t epoch, uint64_t first_index, const ControlState& state) {
-  return {epoch, first_index, state.lossy, state.lossy || !state.word.empty()};
+  return {epoch, first_index, state.lossy, state.lossy || !state.assurance.empty()};
 }
 
 std::string EncodeControl(const ControlState& state) {

@@ -69,9 +69,9 @@ struct ControlState {
   std::string primary;
   Config config;
   bool lossy = false;  // the operator accepted that acknowledged records might be missing here
-  // The statement that could not be proven, and for which `actor` gave his word: that silent nodes
-  // did not continue alone. Empty: no word was needed.
-  std::string word;
+  // What `actor` has vouched for, because the nodes could not prove it: that silent nodes did not
+  // continue alone. Empty: no assurance was needed. Its key in the payload is `word`.
+  std::string assurance;
   std::string reason;       // why this was decided, in the operator's or the program's words
   std::string actor;        // who decided it: operator and host, or "automatic"
   std::string approved_by;  // the second person who agreed to a loss; empty: nobody did

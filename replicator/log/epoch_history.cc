@@ -65,8 +65,8 @@ std::vector<EpochEntry> EpochHistory::LatestLosses() const {
   return losses;
 }
 
-bool EpochHistory::WordAfter(uint64_t index) const {
-  return std::ranges::any_of(FirstAfter(entries_, index), entries_.end(), &EpochEntry::word);
+bool EpochHistory::UnprovenAfter(uint64_t index) const {
+  return std::ranges::any_of(FirstAfter(entries_, index), entries_.end(), &EpochEntry::unproven);
 }
 
 uint64_t EpochHistory::CommonIndex(const EpochHistory& a, uint64_t a_last, const EpochHistory& b,

@@ -77,7 +77,7 @@ struct EpochEntry {
   uint64_t epoch = 0;
   uint64_t first_index = 0;  // index of its first record
   bool lossy = false;        // the epoch began with an accepted loss; see ControlState::lossy
-  bool word = false;         // it began without a proof: see ControlState::word and lossy
+  bool unproven = false;     // it began with an assurance or an accepted loss; see ControlState
   bool operator==(const EpochEntry&) const = default;
 };
 
@@ -92,9 +92,9 @@ class EpochHistory {
   // 0 for an index before the first epoch.
   uint64_t EpochOf(uint64_t index) const;
   const std::vector<EpochEntry>& entries() const { return entries_; }
-  // Whether an epoch that begins after `index` was entered with accepted loss, or on a word.
+  // Whether an epoch that begins after `index` is `lossy`, or is `unproven`.
   bool LossyAfter(uint64_t index) const;
-  bool WordAfter(uint64_t index) const;
+  bool UnprovenAfter(uint64_t index) const;
   // The last few epochs that were entered with accepted loss, the oldest first. Only these raise
   // alarms: a lying primary could write millions, and each costs every status a read of the disk.
   std::vector<EpochEntry> LatestLosses() const;

@@ -49,7 +49,7 @@ Witness Model::MakeWitness(const State& s, int site, const Proposal::Testimony& 
   for (uint8_t at = StartOf(s, told.holds); at != 0; at = StartOf(s, s.records[at].before)) {
     history.push_back({.epoch = RealEpoch(s.records[at].epoch),
                        .first_index = LengthOf(s, at),
-                       .word = (s.records[at].flags & Record::kWord) != 0});
+                       .unproven = (s.records[at].flags & Record::kAssured) != 0});
   }
   std::reverse(history.begin(), history.end());
   witness.history = EpochHistory(std::move(history));
@@ -69,7 +69,7 @@ Model::Judgement Model::Judge(const State& s, const Testimonies& promises, int c
     for (uint8_t at = told.holds; at != 0; at = s.records[at].before) {
       const Record& record = s.records[at];
       key = Mix(key, static_cast<uint64_t>(record.epoch) << 16 |
-                         static_cast<uint64_t>(record.flags & (Record::kBegins | Record::kWord))
+                         static_cast<uint64_t>(record.flags & (Record::kBegins | Record::kAssured))
                              << 8 |
                          record.config);
     }
@@ -129,11 +129,11 @@ void Model::Check(const State& s) {
   }
 }
 
-// When every site answers, and nobody ever gave his word, one of them can reign, proven.
+// When every site answers, and nobody ever gave his assurance, one of them can reign, proven.
 void Model::CheckAllTogether(const State& s) {
   if (setting_.bounds.new_disks + setting_.bounds.old_disks > 0) return;
   for (uint8_t i = 1; i < s.count; ++i) {
-    if ((s.records[i].flags & Record::kWord) != 0) return;
+    if ((s.records[i].flags & Record::kAssured) != 0) return;
   }
   Testimonies all;
   for (int site = 0; site < setting_.sites; ++site) {

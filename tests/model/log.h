@@ -43,12 +43,12 @@ inline uint8_t Common(const State& s, uint8_t a, uint8_t b) {
   return a;
 }
 
-// Whether one of the two went on, from where they part, on somebody's word.
+// Whether one of the two went on, from where they part, on somebody's assurance.
 inline bool MayPart(const State& s, uint8_t a, uint8_t b) {
   const uint8_t common = Common(s, a, b);
   for (uint8_t log : {a, b}) {
     for (; log != common; log = s.records[log].before) {
-      if ((s.records[log].flags & (Record::kWord | Record::kLater)) != 0) return true;
+      if ((s.records[log].flags & (Record::kAssured | Record::kLater)) != 0) return true;
     }
   }
   return false;
@@ -67,7 +67,7 @@ inline bool IsAhead(const State& s, uint8_t a, uint8_t b) {
 }
 
 // Finds the last acknowledged record of this log. It skips records that another site acknowledged
-// only later, on a false word, because the site that holds this log cannot know of that.
+// only later, on a false assurance, because the site that holds this log cannot know of that.
 inline uint8_t LastCommitted(const State& s, uint8_t log) {
   constexpr int kHow = Record::kCommitted | Record::kLater;
   while (log != 0 && (s.records[log].flags & kHow) != Record::kCommitted) {

@@ -152,7 +152,7 @@ struct Case {
   bool long_only = false;
 };
 
-// Beside these bounds, the operators' words may be false, and messages may be late for ever.
+// Beside these bounds, the operators' assurances may be false, and messages may be late for ever.
 const std::vector<Case>& Cases() {
   using B = Bounds;
   constexpr Mode kAlone = Mode::kMaxPerformance;
@@ -163,8 +163,8 @@ const std::vector<Case>& Cases() {
        {.bounds = B{.crashes = 1, .failovers = 2, .changes = 1, .new_disks = 1}}},
       {"two sites, an old disk",
        {.bounds = B{.records = 2, .crashes = 1, .failovers = 1, .old_disks = 1}}},
-      {"two sites, false words",
-       {.bounds = B{.crashes = 1, .failovers = 3, .changes = 1, .words = 2}}},
+      {"two sites, false assurances",
+       {.bounds = B{.crashes = 1, .failovers = 3, .changes = 1, .assurances = 2}}},
       {"two sites, solo",
        {.mode = kSolo, .bounds = B{.records = 1, .crashes = 1, .failovers = 1, .changes = 1}}},
       {"two sites, max-performance",
@@ -174,13 +174,13 @@ const std::vector<Case>& Cases() {
        {.sites = 3, .sync_mirrors = 2, .bounds = B{.crashes = 1, .failovers = 2, .changes = 1}}},
       {"three sites, a new disk",
        {.sites = 3, .bounds = B{.crashes = 1, .failovers = 1, .changes = 1, .new_disks = 1}}},
-      {"three sites, false words",
-       {.sites = 3, .bounds = B{.failovers = 2, .changes = 1, .words = 2}}},
+      {"three sites, false assurances",
+       {.sites = 3, .bounds = B{.failovers = 2, .changes = 1, .assurances = 2}}},
       {"two sites, longer",
        {.bounds = B{.records = 1, .crashes = 1, .failovers = 2, .changes = 2, .new_disks = 1}},
        true},
-      {"two sites, false words, longer",
-       {.bounds = B{.records = 1, .crashes = 1, .failovers = 3, .changes = 1, .words = 2}},
+      {"two sites, false assurances, longer",
+       {.bounds = B{.records = 1, .crashes = 1, .failovers = 3, .changes = 1, .assurances = 2}},
        true},
       {"three sites, longer",
        {.sites = 3, .bounds = B{.records = 1, .crashes = 1, .failovers = 2, .changes = 1}},
@@ -204,15 +204,16 @@ const std::vector<Case>& Defects() {
         .bounds = B{.crashes = 1, .failovers = 1, .new_disks = 1},
         .without = Rule::kVotesByDirectory}},
       {"a new disk begins old epochs",
-       {.bounds = B{.crashes = 1, .failovers = 2, .changes = 1, .new_disks = 1, .words = 1},
+       {.bounds = B{.crashes = 1, .failovers = 2, .changes = 1, .new_disks = 1, .assurances = 1},
         .without = Rule::kEpochsByDirectory}},
       {"who counts changes unasked",
        {.bounds = B{.crashes = 1, .failovers = 1, .changes = 1},
         .without = Rule::kAskBeforeChange}},
       {"a restart asks nobody",
        {.bounds = B{.records = 1, .old_disks = 1}, .without = Rule::kAskAfterRestart}},
-      {"words are not written",
-       {.bounds = B{.crashes = 1, .failovers = 2, .words = 1}, .without = Rule::kWriteWords}},
+      {"assurances are not written",
+       {.bounds = B{.crashes = 1, .failovers = 2, .assurances = 1},
+        .without = Rule::kWriteAssurances}},
   };
   return defects;
 }

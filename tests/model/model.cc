@@ -96,18 +96,18 @@ void Model::Next(const State& s, std::vector<Step>* steps) {
 
 // ---- A primary ---------------------------------------------------------------------------------
 
-void Model::Begin(State* s, int site, Epoch epoch, uint8_t config, bool word) {
+void Model::Begin(State* s, int site, Epoch epoch, uint8_t config, bool assurance) {
   for (int i = 1; i < s->count; ++i) {
     if ((s->records[i].flags & Record::kBegins) != 0 && s->records[i].epoch == epoch) {
       broken_ = "an epoch begins twice";
     }
   }
   Site& node = s->sites[site];
-  const bool says = word && setting_.without != Rule::kWriteWords;
+  const bool says = assurance && setting_.without != Rule::kWriteAssurances;
   const auto others = static_cast<uint8_t>(config & ~(3 << 2 * site));
   s->records[s->count] = {
       .before = node.last,
-      .flags = static_cast<uint8_t>(Record::kBegins | (says ? Record::kWord : 0)),
+      .flags = static_cast<uint8_t>(Record::kBegins | (says ? Record::kAssured : 0)),
       .config = static_cast<uint8_t>(others | Vote(*s, site)),
       .epoch = epoch};
   node.durable = node.last;
@@ -184,11 +184,11 @@ void Model::Commit(State* s, int site, uint8_t record) {
       broken_ = "two histories are acknowledged";
     }
   }
-  bool word = false;  // what is acknowledged through an epoch on a word stands on that word, too
+  bool assurance = false;  // what is acknowledged through an assured epoch relies on it, too
   for (uint8_t at = record; at != 0; at = s->records[at].before) {
     uint8_t& flags = s->records[at].flags;
-    if (word && (flags & Record::kCommitted) == 0) flags |= Record::kLater;
-    word |= (flags & Record::kWord) != 0;
+    if (assurance && (flags & Record::kCommitted) == 0) flags |= Record::kLater;
+    assurance |= (flags & Record::kAssured) != 0;
     flags |= Record::kCommitted | (mirrored ? Record::kMirrored : 0);
   }
 }
@@ -262,7 +262,7 @@ void Model::LoseDisk(const State& s, int site, std::vector<Step>* steps) {
       const bool held = std::any_of(std::begin(after.sites), std::end(after.sites),
                                     [&](const Site& other) { return Holds(s, other.durable, i); });
       if (held || (flags & Record::kCommitted) == 0) continue;
-      if ((flags & Record::kMirrored) != 0 && s.left.words == setting_.bounds.words) {
+      if ((flags & Record::kMirrored) != 0 && s.left.assurances == setting_.bounds.assurances) {
         broken_ = "one disk is gone, and with it an acknowledged record that a mirror held too";
       }
       flags &= static_cast<uint8_t>(~(Record::kCommitted | Record::kMirrored));
@@ -350,7 +350,7 @@ void Model::DecideFailover(const State& s, const Proposal& proposal, std::vector
     if (IsAhead(s, proposal.told[i].holds, best)) best = proposal.told[i].holds;
   }
   const Judgement judgement = Judge(s, promises, site, /*own=*/false);
-  if (!judgement.enough && (!judgement.by_word || s.left.words == 0)) return;
+  if (!judgement.enough && (!judgement.by_assurance || s.left.assurances == 0)) return;
   for (const auto& [i, told] : promises) {  // not those who have promised something later since
     if (!judgement.enough || s.sites[i].promised != proposal.epoch) continue;
     const uint8_t held = LastCommitted(s, told.holds);
@@ -365,11 +365,11 @@ void Model::DecideFailover(const State& s, const Proposal& proposal, std::vector
   if (config != answering && mirrors >= static_cast<int>(Needed(config))) configs.push_back(config);
   for (const uint8_t next : configs) {
     State after = s;
-    if (!judgement.enough) --after.left.words;
+    if (!judgement.enough) --after.left.assurances;
     Begin(&after, site, proposal.epoch, next, !judgement.enough);
     steps->push_back({after,
                       judgement.enough ? "$a reigns in epoch $e, \"lost: none\""
-                                       : "$a reigns in epoch $e, on somebody's word",
+                                       : "$a reigns in epoch $e, on somebody's assurance",
                       site, site, proposal.epoch});
   }
 }

@@ -30,11 +30,11 @@ constexpr Epoch ShortEpoch(int number, int directory) {
 struct Record {
   enum : uint8_t {
     kBegins = 1,     // the first of its epoch
-    kWord = 2,       // that epoch stands on somebody's word
+    kAssured = 2,    // that epoch stands on somebody's assurance
     kTold = 4,       // durable at its primary: mirrors may hear of it now or at any later time
     kCommitted = 8,  // acknowledged
     kMirrored = 16,  // when it was acknowledged, a mirror held it
-    kLater = 32,     // acknowledged only through a later epoch that stands on a word
+    kLater = 32,     // acknowledged only through a later epoch that stands on an assurance
   };
   uint8_t before = 0;
   uint8_t flags = 0;
@@ -73,7 +73,7 @@ struct Proposal {
 struct Bounds {
   uint8_t records = 0, crashes = 0, failovers = 0, changes = 0;
   uint8_t new_disks = 0, old_disks = 0;  // an old disk: the primary has forgotten its last records
-  uint8_t words = 0;
+  uint8_t assurances = 0;
 };
 
 struct State {
@@ -93,7 +93,7 @@ enum class Rule : uint8_t {
   kEpochsByDirectory,  // a node with a new disk does not begin the epochs of the old one again
   kAskBeforeChange,    // who counts changes only after the mirrors have promised
   kAskAfterRestart,    // a primary that can do nothing without a mirror asks before it goes on
-  kWriteWords,         // what rests on a word says so
+  kWriteAssurances,    // what rests on an assurance says so
 };
 
 struct Setting {
@@ -128,7 +128,7 @@ class Model {
  private:
   struct Judgement {
     bool enough = false;
-    bool by_word = false;  // it would be, if somebody gives his word for the silent
+    bool by_assurance = false;  // it would be, if somebody gives his assurance for the silent
   };
 
   void Reign(const State& s, int site, std::vector<Step>* steps);
@@ -143,7 +143,7 @@ class Model {
   void DecideResume(const State& s, const Proposal& proposal, std::vector<Step>* steps);
 
   void CheckAllTogether(const State& s);
-  void Begin(State* s, int site, Epoch epoch, uint8_t config, bool word);
+  void Begin(State* s, int site, Epoch epoch, uint8_t config, bool assurance);
   void Commit(State* s, int site, uint8_t record);
   uint8_t Committable(const State& s, int site) const;
   bool CanGoOnAlone(const State& s, int site);

@@ -223,7 +223,7 @@ void Chaos::Fill(RunResult* result) {
   result->kind =
       std::to_string(options_.nodes.size()) + " nodes, " + std::to_string(options_.logs.size()) +
       " logs, k=" + std::to_string(options_.sync_mirrors) + ", " +
-      std::string(ModeName(options_.mode)) + (options_.honest ? "" : ", words may be false");
+      std::string(ModeName(options_.mode)) + (options_.honest ? "" : ", assurances may be false");
 }
 
 RunResult RunSeed(uint64_t seed, Trace* trace) {

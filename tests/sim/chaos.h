@@ -19,7 +19,7 @@ struct RunResult {
   uint64_t steps = 0;
   uint64_t acknowledged = 0;
   uint64_t quarantined = 0;
-  uint64_t given_up = 0;  // acknowledged, then lost by somebody's word or consent
+  uint64_t given_up = 0;  // acknowledged, then lost by somebody's assurance or consent
   uint64_t crashes = 0;
   uint64_t wipes = 0;
   uint64_t restores = 0;  // old disks put back

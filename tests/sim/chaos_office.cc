@@ -61,9 +61,9 @@ bool Chaos::IsBusy() const {
 
 // ---- Failover ----------------------------------------------------------------------------------
 
-// Who declares a site lost gives his word that it was not let go on alone, and will not be until
-// the sites have met. In an honest run this is true: the site is down, and the candidate holds
-// everything.
+// Who declares a site lost gives his assurance that it was not let go on alone, and will not be
+// until the sites have met. In an honest run this is true: the site is down, and the candidate
+// holds everything.
 bool Chaos::MayDeclareLost(const OperatorOrder& order, const Names& names) {
   if (names.empty() || names.contains(order.to)) return false;
   if (!options_.honest) return true;
@@ -85,9 +85,9 @@ void Chaos::DeclareLost(OperatorOrder order, const Names& names) {
   if (options_.honest) AwaitEnd(&op, names);
 }
 
-// The lost sites may come back when the tool has ended. If it made nobody primary, no word was
+// The lost sites may come back when the tool has ended. If it made nobody primary, no assurance was
 // given. Otherwise they come one by one: two of them could go on together before they have met the
-// new primary, and then the word would be false.
+// new primary, and then the assurance would be false.
 void Chaos::AwaitEnd(const Operator* op, const Names& lost) {
   world_.After(100 * kMs, [this, op, rest = lost]() mutable {
     const Names& all = op->order().without;

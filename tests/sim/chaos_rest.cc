@@ -120,8 +120,8 @@ void Chaos::CheckEnd() {
 
 // ---- Sites that stay dead ----------------------------------------------------------------------
 
-// Each source appends, and something of it must be acknowledged. (After a false word a source may
-// have much to repeat: it goes back first, and then on.)
+// Each source appends, and something of it must be acknowledged. (After a false assurance a source
+// may have much to repeat: it goes back first, and then on.)
 void Chaos::DemandProgress(const std::string& log, const std::string& why) {
   std::vector<std::pair<const Client*, size_t>> lowest;  // what was acknowledged
   for (auto& client : world_.clients()) {

@@ -26,7 +26,7 @@ Truth::Vertex Truth::Common(Vertex a, Vertex b) const {
 }
 
 // Whether two logs may differ after their last common record: one of them went on from there on
-// somebody's word, or after a disk had forgotten something.
+// somebody's assurance, or after a disk had forgotten something.
 bool Truth::MayPart(Vertex a, Vertex b) const {
   bool parts = false;
   while (a != b) {
@@ -94,7 +94,7 @@ void Truth::Commit(const std::string& node, Vertex vertex) {
     }
     for (; at != 0; at = records_[at].before) fresh.push_back(at);  // to tell the sources again
   }
-  // What is committed through an epoch that stands on a word stands on that word too.
+  // What is committed through an epoch that stands on an assurance stands on that assurance too.
   bool parts = false;
   for (const Vertex next : fresh) {
     if (parts && !records_[next].committed) records_[next].parts = true;
@@ -220,13 +220,13 @@ void Truth::OnNothingLost(uint64_t epoch, const std::set<std::string>& promised)
   const Vertex start = begun_.at(epoch);
   const std::string says = "P5: epoch " + EpochText(epoch) + " began with \"lost: none\"";
   CheckComplete(says, start, INT64_MAX);
-  // Nobody's word excuses the loss of what was on the table. (An old disk may begin an epoch
+  // Nobody's assurance excuses the loss of what was on the table. (An old disk may begin an epoch
   // again.)
   if (!honest_ && !saved_.empty()) return;
   for (const std::string& node : promised) {
     const auto found = promised_.find({epoch, node});
     Vertex held = found == promised_.end() ? 0 : found->second;
-    // The end of its log may have been committed only later, through an epoch on a false word.
+    // The end of its log may have been committed only later, through an epoch on a false assurance.
     while (held != 0 &&
            (!records_[held].committed || (records_[held].parts && !records_[held].begins))) {
       held = records_[held].before;

@@ -83,7 +83,7 @@ int RunSeeds(const Options& options) {
       "%llu seeds from %llu, %llu failed, %.0f s: %llu steps, %llu batches acknowledged, "
       "%llu crashes, %llu disks wiped, %llu old disks put back, %llu orders carried out, "
       "%llu records quarantined, "
-      "%llu batches given up by somebody's word\n",
+      "%llu batches given up by somebody's assurance\n",
       static_cast<unsigned long long>(options.seeds), static_cast<unsigned long long>(options.base),
       static_cast<unsigned long long>(failed), took.count(),
       static_cast<unsigned long long>(sum.steps), static_cast<unsigned long long>(sum.acknowledged),

@@ -313,7 +313,7 @@ void Operator::CarryOut(const failover::Promote& action) {
   promote_sent_ = true;
   promoted_epoch_ = action.epoch;
   if (action.state.lossy) Say("accepts a loss");
-  if (!action.state.word.empty()) Say("gives the word: " + action.state.word);
+  if (!action.state.assurance.empty()) Say("gives the word: " + action.state.assurance);
   const auto make = [epoch = action.epoch, state = action.state](Ticket ticket) {
     return PromoteRequest{ticket, epoch, state};
   };

@@ -56,7 +56,7 @@ void Truth::LearnStart(const std::string& node, Vertex vertex, const Record& rec
     Fail("P5: the change by " + control->actor + " was refused, and is in force nevertheless");
   }
   std::erase_if(forgetful_, [this](const std::string& name) { return HoldsAllCommitted(name); });
-  const bool parts = control->lossy || !control->word.empty() || !forgetful_.empty();
+  const bool parts = control->lossy || !control->assurance.empty() || !forgetful_.empty();
   records_[vertex].parts = parts && !honest_;
   if (control->lossy && honest_) Fail("a loss was accepted in a run without any");
   const auto [first, is_new] = begun_.try_emplace(record.epoch, vertex);

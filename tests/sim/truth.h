@@ -6,7 +6,7 @@
 //   P1  an acknowledged batch is committed, and durable on as many disks as its epoch demands
 //   P2  an epoch begins once; a promise that was answered is never broken, also across crashes
 //   P3  the committed records are one history. Histories may part only where an epoch stands on
-//       somebody's word, or where a disk forgot what it had made durable
+//       somebody's assurance, or where a disk forgot what it had made durable
 //   P4  a record leaves a disk only into quarantine, and a committed one only by a repair
 //   P5  what a status or an operator's tool says is true: see "Statements"
 //   P6  in a history each source's batches stand once, whole, in order, without gaps
@@ -42,8 +42,8 @@ using SourceBook = std::map<std::string, std::vector<SourceBatch>>;
 
 class Truth {
  public:
-  // `book` and `time` outlive the truth. `honest`: every word that is given in this run is true,
-  // nobody accepts a loss, and no disk forgets what only it holds; so nothing is ever lost.
+  // `book` and `time` outlive the truth. `honest`: every assurance that is given in this run is
+  // true, nobody accepts a loss, and no disk forgets what only it holds; so nothing is ever lost.
   // `slack_us`: how old a node's knowledge may be while it still calls the log protected.
   Truth(std::string log, const SourceBook* book, const Scheduler* time, bool honest,
         int64_t slack_us)

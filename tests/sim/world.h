@@ -30,7 +30,7 @@ struct WorldOptions {
   uint32_t sync_mirrors = 1;
   Mode mode = Mode::kMaxProtection;
   uint32_t solo_after_ms = 5'000;
-  // Every word that an operator gives is true, and nobody accepts a loss (see Truth).
+  // Every assurance that an operator gives is true, and nobody accepts a loss (see Truth).
   bool honest = false;
   bool chance = true;          // false: all delays are fixed and small (scenarios)
   bool trace_messages = true;  // false: only events (scenarios)
@@ -63,7 +63,7 @@ class World {
   Truth& truth(const std::string& log = kLog) { return logs_.at(log)->truth; }
   SourceBook& book(const std::string& log = kLog) { return logs_.at(log)->book; }
   // Nodes that people know not to ask, in an honest run: an old disk was put back there, or
-  // somebody gave his word on them.
+  // somebody gave his assurance on them.
   std::set<std::string>& avoided(const std::string& log = kLog) { return logs_.at(log)->avoided; }
   std::vector<std::unique_ptr<Client>>& clients() { return clients_; }
   std::vector<std::unique_ptr<Operator>>& operators() { return operators_; }

@@ -129,12 +129,12 @@ class FailoverRun {
     for (const std::string& note : result.notes) Note("note: " + note);
     RETURN_IF_ERROR(result.status);
     const std::string lost = result.lossless && result.acknowledging ? "none" : "unknown";
-    const std::string word =
-        result.word.empty() ? lost
-                            : "nothing, on the word of " + request_.actor + " that " + result.word;
+    const std::string assured =
+        "nothing, on the assurance of " + request_.actor + " that " + result.assurance;
     std::string text =
         fmt::format("{} is primary of log {} since record {}, epoch {}, {:.3f} s, lost: {}\n",
-                    request_.to, log_, result.from_index, EpochText(result.epoch), seconds, word);
+                    request_.to, log_, result.from_index, EpochText(result.epoch), seconds,
+                    result.assurance.empty() ? lost : assured);
     return Answer{{{"epoch", EpochNumber(result.epoch)},
                    {"primary", request_.to},
                    {"from_index", result.from_index},

@@ -300,13 +300,13 @@ Result<Answer> DescribeLog(Context* context) {
   status.json["last_change"] = {{"primary", control.primary()},
                                 {"actor", control.actor()},
                                 {"reason", control.reason()},
-                                {"word", control.word()},
+                                {"word", control.assurance()},
                                 {"time", TimeOrNull(time_us)}};
   status.layout = Stack({status.layout,
                          Line("\n{last_change.primary} is the primary site since "
                               "{last_change.time:time}: {last_change.reason}"),
                          If("last_change.actor", Line("By: {last_change.actor}")),
-                         If("last_change.word", Line("On his word: {last_change.word}"))});
+                         If("last_change.word", Line("Assurance given: {last_change.word}"))});
   return status;
 }
 

@@ -18,7 +18,7 @@ ControlState SampleState() {
   state.config.sync_mirrors = 1;
   state.config.mode = Mode::kMaxAvailability;
   state.config.solo_after_ms = 30'000;
-  state.word = "bungo did not go on";
+  state.assurance = "bungo did not go on";
   state.reason = "site lost:\nfire";
   state.actor = "budi@jambi";
   state.approved_by = "dewi@jambi";
@@ -55,7 +55,7 @@ TEST(Control, RoundTripsAnyContent) {
   std::string hostile = "a=b\nlossy=true\r\n\\n\\ \\s\t";
   hostile += std::string("\0\xff", 2);
   state.log_uuid = state.primary = state.reason = state.actor = state.known = hostile;
-  state.word = state.approved_by = hostile;
+  state.assurance = state.approved_by = hostile;
   state.config.members = {{"plain", ""}, {"with space", "x y"}, {"a\\ b", hostile}};
   state.config.left_out = {{hostile, " "}};
   state.config.sync_mirrors = 4'294'967'295;

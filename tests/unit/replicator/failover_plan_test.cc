@@ -106,13 +106,13 @@ TEST(MakePlan, RefusesEmptyNodesAndDoubtsStoppedOnes) {
 
 TEST(MakePlan, NothingToDoWhenTheTargetReigns) {
   EXPECT_FALSE(MakePlan({MakeNode("tebo", kTwo), MakeNode("jambi", kTwo)}, {.to = "tebo"}).ok());
-  // But a dead mirror may be left out that way, on the operator's word.
+  // But a dead mirror may be left out that way, on the operator's assurance.
   const Request request{.to = "tebo", .without = {"jambi"}};
   const auto plan = MakePlan({MakeNode("tebo", kTwo), MakeSilent("jambi")}, request);
   ASSERT_TRUE(plan.ok()) << plan.status().ToString();
   EXPECT_FALSE(plan->outlook.proven());
-  EXPECT_THAT(WordOf(request, plan->outlook), HasSubstr("jambi did not go on without tebo"));
-  EXPECT_EQ(WordOf({.to = "tebo"}, plan->outlook), "");
+  EXPECT_THAT(AssuranceOf(request, plan->outlook), HasSubstr("jambi did not go on without tebo"));
+  EXPECT_EQ(AssuranceOf({.to = "tebo"}, plan->outlook), "");
 }
 
 TEST(MakePlan, APrimaryThatItsMirrorsRefuseMayBeginANewEpoch) {
@@ -233,7 +233,7 @@ TEST(JudgeCompleteness, LogsThatPartedByAWordProveNothing) {
   jambi.held.history = EpochHistory({{kFirstEpoch, 1}, {3 * kFirstEpoch, 95}});
   const auto result = JudgeCompleteness("jambi", {tebo, jambi});
   EXPECT_THAT(result.doubts, Contains(HasSubstr("parted after record 89")));
-  EXPECT_TRUE(result.silent.empty());  // no word can end that
+  EXPECT_TRUE(result.silent.empty());  // no assurance can end that
 }
 
 TEST(JudgeCompleteness, WeakerModesNeedTheOldPrimary) {

@@ -139,14 +139,14 @@ TEST(Proposer, ReplacesALostPrimary) {
 }
 
 // The primary goes on without its mirror: nobody can prove that the mirror was not let go on.
-TEST(Proposer, KeepsWhoseWordAnEpochStandsOn) {
+TEST(Proposer, KeepsTheAssuranceThatAnEpochReliesOn) {
   Nodes nodes({MakeNode("tebo", kPair), MakeSilent("jambi")});
   const ProposerResult result =
       nodes.Run({.to = "tebo", .without = {"jambi"}, .actor = "budi@noc"});
   ASSERT_TRUE(result.status.ok()) << result.status.ToString();
   EXPECT_FALSE(result.lossless);
-  EXPECT_THAT(result.word, HasSubstr("jambi did not go on without tebo"));
-  EXPECT_EQ(nodes.promoted().word, result.word);
+  EXPECT_THAT(result.assurance, HasSubstr("jambi did not go on without tebo"));
+  EXPECT_EQ(nodes.promoted().assurance, result.assurance);
   EXPECT_EQ(nodes.promoted().actor, "budi@noc");
   EXPECT_FALSE(nodes.promoted().lossy);
   EXPECT_THAT(nodes.account(), Contains(HasSubstr("complete ON YOUR WORD")));

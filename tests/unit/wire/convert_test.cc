@@ -61,7 +61,7 @@ TEST(Convert, ConfigAndControl) {
   state.config.members = {{"tebo", "t:1", 1}, {"jambi", "j:1", UINT64_MAX}};
   state.config.left_out = {{"muaro", ""}};
   state.config.mode = Mode::kMaxAvailability;
-  state.word = "w";
+  state.assurance = "w";
   state.lossy = true;
   state.reason = "r";
   state.actor = "a";
