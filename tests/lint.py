@@ -30,8 +30,8 @@ PRODUCT = ("tools", "node", "replicator", "proto/wire")  # the largest first
 # clang-tidy reads each group of folders as one file. A file belongs to the first group that fits.
 TIDY_GROUPS = (["tests/unit"], ["tools"], ["node", "proto/wire"], ["tests"], ["replicator"])
 ENTRIES = ("main", "LLVMFuzzerTestOneInput")  # several files of a group define these
-# GoogleTest's fixtures have protected destructors.
-NOT_IN_TESTS = ["--checks=-cppcoreguidelines-virtual-class-destructor"]
+# The speed of tests' own code does not matter, and GoogleTest's fixtures have protected destructors.
+NOT_IN_TESTS = ["--checks=-performance-*,-cppcoreguidelines-virtual-class-destructor"]
 ANALYZER = ["--checks=-*,clang-analyzer-*,-clang-analyzer-cplusplus.NewDeleteLeaks",
             *(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))]
 

@@ -39,7 +39,7 @@ void FromPeer(std::string_view bytes) {
   CHECK(in.ParseFromString(out.SerializeAsString()));
 }
 
-void Store(RecordKind kind, std::string payload) {
+void Keep(RecordKind kind, std::string payload) {
   const std::string frame = EncodeRecord({.index = 1,
                                           .epoch = kFirstEpoch,
                                           .time_us = 1,
@@ -52,7 +52,7 @@ void StateFromClient(std::string_view bytes) {
   v1::ControlState in;
   ControlState state;
   if (!Parse(bytes, &in) || !FromProto(in, &state).ok()) return;
-  Store(RecordKind::kEpochStart, EncodeControl(state));
+  Keep(RecordKind::kEpochStart, EncodeControl(state));
 }
 
 void AppendFromClient(std::string_view bytes) {
@@ -60,7 +60,7 @@ void AppendFromClient(std::string_view bytes) {
   AppendRequest request;
   if (!Parse(bytes, &in) || !FromProto(&in, &request).ok()) return;
   for (Draft& draft : request.drafts) {
-    if (ValidateDraft(draft).ok()) Store(draft.kind, std::move(draft.payload));
+    if (ValidateDraft(draft).ok()) Keep(draft.kind, std::move(draft.payload));
   }
 }
 

@@ -70,6 +70,7 @@ std::vector<std::string> PrefixesOf(const capture::TableShape& table,
   constexpr size_t kPrefixesMax = 16;
   if (columns != table.key || rows.size() > kPrefixesMax) return {RowPrefix(table.name)};
   std::vector<std::string> items;
+  items.reserve(rows.size());
   for (const RowKey& key : rows) {
     items.push_back(RowItem(table.name, std::vector<std::string_view>(key.begin(), key.end())));
   }
