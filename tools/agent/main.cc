@@ -20,7 +20,7 @@ namespace {
 
 constexpr char kAcceptNewDatabase[] = "--accept-new-database";
 
-class AgentDaemon : public Daemon {
+class AgentDaemon final : public Daemon {
  public:
   ~AgentDaemon() override { (void)Stop(); }
 

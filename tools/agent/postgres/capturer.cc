@@ -218,19 +218,17 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
 // not skipped, because skipped changes may be older than the record.
 Status Capturer::Check(Relation* relation) {
   const RelationMessage& message = relation->message;
-  const auto fits = [&](const TableShape* shape) {
-    return shape != nullptr && restore::PayloadColumns(*shape) == relation->columns &&
-           SameKey(shape->key, message);
+  const auto fits = [&](const TableShape& shape) {
+    return restore::PayloadColumns(shape) == relation->columns && SameKey(shape.key, message);
   };
   const auto recorded = state_->tables.find(message.name);
   const TableShape* known = recorded == state_->tables.end() ? nullptr : &recorded->second;
-  if (fits(known) && !relation->altered) {
+  if (known != nullptr && fits(*known) && !relation->altered) {
     relation->shape = *known;
   } else {
     ASSIGN_OR_RETURN(const std::optional<TableShape> shape, host_->VisibleShape(message.id));
-    const TableShape* visible = shape ? &*shape : nullptr;
-    relation->shape =
-        fits(visible) ? *visible : ShapeFrom(message, visible != nullptr ? visible : known);
+    if (shape) known = &*shape;
+    relation->shape = shape && fits(*shape) ? *shape : ShapeFrom(message, known);
     relation->shape.name = message.name;
     MarkPending(relation->shape);
   }
