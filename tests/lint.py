@@ -13,10 +13,10 @@ Usage: lint.py alone|tidy|analyze BUILD_DIR [JOBS]. BUILD_DIR is a complete buil
 its precompiled headers are used. Prints what was found; exit status 1 if there was anything.
 What passed is not read again while no source file has changed.
 """
-import collections
 import concurrent.futures
 import functools
 import hashlib
+import itertools
 import json
 import os
 import re
@@ -29,6 +29,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PRODUCT = ("tools", "node", "replicator", "proto/wire")  # the largest first
 # clang-tidy reads each group of folders as one file. A file belongs to the first group that fits.
 TIDY_GROUPS = (["tests/unit"], ["tools"], ["node", "proto/wire"], ["tests"], ["replicator"])
+COSTLY = ("<spdlog/", "<nlohmann/json.hpp", "<rocksdb/", "<CLI/", ".grpc.pb.h")  # parts of the names of headers
 ENTRIES = ("main", "LLVMFuzzerTestOneInput")  # several files of a group define these
 # The speed of tests' own code does not matter, and GoogleTest's fixtures have protected destructors.
 NOT_IN_TESTS = ["--checks=-performance-*,-cppcoreguidelines-virtual-class-destructor"]
@@ -44,6 +45,7 @@ def members(path):
         return re.findall(r'^#include "(.*)"$', file.read(), re.M)
 
 
+@functools.cache
 def sources(build):
     """Returns the command that compiles each file of the project, without input and output."""
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as file:
@@ -65,22 +67,60 @@ def included(path):
     return frozenset(names).union(*map(included, own))
 
 
-def compile_alone(build, command, files):
-    """Compiles each of the files, which share a command. The header that costs them most is compiled only once.
-    Only files that include it themselves get it, so it hides no missing #include."""
-    command = [*command, "-w"]
-    users = collections.Counter(name for file in files for name in included(file)
-                                if os.path.exists(os.path.join(ROOT, name)))
-    header = max(sorted(users), key=lambda name: (users[name] - 1) * len(included(os.path.join(ROOT, name))))
+def options_of(build):
+    """The options that name headers, macros and the language, for all files together."""
+    options = {}
+    for command in sources(build).values():
+        for before, word in zip(command, command[1:]):
+            if word.startswith(("-D", "-I", "-std=")):
+                options[word] = None
+            elif before == "-isystem":
+                options[before + word] = None
+    return list(options)
+
+
+def weight(headers):
+    """Estimates how long these headers take to compile."""
+    return len(headers) + 20 * sum(any(library in name for name in headers) for library in COSTLY)
+
+
+def shared_by(files):
+    return frozenset.intersection(*map(included, files))
+
+
+def alike_files(build):
+    """Groups the files of the product that include much the same. Two groups are joined while that saves time."""
+    def saving(files):
+        return (len(files) - 1.5) * weight(shared_by(files)) if len(files) > 1 else 0
+
+    def gain(pair):
+        same_start = len({"-include-pch" in sources(build)[group[0]] for group in pair}) == 1
+        return saving(pair[0] + pair[1]) - saving(pair[0]) - saving(pair[1]) if same_start else 0
+
+    product = tuple(f"{ROOT}/{folder}/" for folder in PRODUCT)
+    groups = [(source,) for source in sorted(sources(build)) if source.startswith(product)]
+    gain = functools.cache(gain)
+    while gain(pair := max(itertools.combinations(groups, 2), key=gain)) > 0:
+        groups = [group for group in groups if group not in pair] + [pair[0] + pair[1]]
+    return sorted(groups, key=len, reverse=True)
+
+
+def compile_alone(build, files):
+    """Compiles each of the files by itself. The headers that all of them include are compiled only once,
+    which hides no missing #include."""
+    command = [*sources(build)[files[0]], *options_of(build), "-w"]
+    common = sorted(shared_by(files))
+    found = []
     with tempfile.TemporaryDirectory() as folder:
-        with open(f"{folder}/shared.h", "w", encoding="utf-8") as file:
-            file.write(f'#include "{header}"\n')
-        found = run([*command, "-fpch-instantiate-templates", "-x", "c++-header", f"{folder}/shared.h", "-o",
-                     f"{folder}/shared.pch"], build)
-        for file in files:
+        if len(files) > 1:
+            with open(f"{folder}/shared.h", "w", encoding="utf-8") as file:
+                file.writelines(f"#include {name if name[0] == '<' else json.dumps(name)}\n" for name in common)
+            found += run([*command, "-fpch-instantiate-templates", "-x", "c++-header", f"{folder}/shared.h", "-o",
+                          f"{folder}/shared.pch"], build)
             # clang takes the last precompiled header. That one refers to the one of gRPC.
-            shared = ["-Xclang", "-include-pch", "-Xclang", f"{folder}/shared.pch"] if header in included(file) else []
-            found += run([*command, *shared, "-fdelayed-template-parsing", "-fsyntax-only", file], build)
+            command += ["-Xclang", "-include-pch", "-Xclang", f"{folder}/shared.pch"]
+        for file in files:
+            found += run([*command, "-fdelayed-template-parsing", "-fsyntax-only", file], build)
     return found
 
 
@@ -99,15 +139,9 @@ def tidy(build, folders, analyze):
             file.writelines(f"#define {entry} {entry}_{number}\n" for entry in ENTRIES)
             file.write(f'#include "{source}"\n')
             file.writelines(f"#undef {entry}\n" for entry in ENTRIES)
-    options = {}  # of all files, each once
-    for command in sources(build).values():
-        for before, word in zip(command, command[1:]):
-            if word.startswith(("-D", "-I", "-std=")):
-                options[word] = None
-            elif before == "-isystem":
-                options[before + word] = None
     checks = ANALYZER if analyze else [] if folders[0] in PRODUCT else NOT_IN_TESTS
-    return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", *checks, together, "--", *options], build)
+    return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", *checks, together, "--",
+                *options_of(build)], build)
 
 
 def run(command, directory):
@@ -149,11 +183,7 @@ def main():
                 return
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         if what == "alone":
-            alike = collections.defaultdict(list)
-            for source, command in sources(build).items():
-                if source.startswith(tuple(f"{ROOT}/{folder}/" for folder in PRODUCT)):
-                    alike[os.path.dirname(source), tuple(command)].append(source)
-            work = [pool.submit(compile_alone, build, command, files) for (_, command), files in alike.items()]
+            work = [pool.submit(compile_alone, build, group) for group in alike_files(build)]
         else:
             groups = [group for group in TIDY_GROUPS if what == "tidy" or group[0] in PRODUCT]
             work = [pool.submit(tidy, build, folders, what == "analyze") for folders in groups]
