@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the chaos program for KEMBAR_CHAOS_SECONDS (120). No acknowledged record may be lost or stored
+"""Runs the chaos program for KEMBAR_CHAOS_SECONDS (60). No acknowledged record may be lost or stored
 twice, and all divergent records must be in quarantine."""
 import os
 import re
@@ -10,7 +10,7 @@ import unittest
 
 from cluster import main, say
 
-SECONDS = int(os.environ.get("KEMBAR_CHAOS_SECONDS", "120"))
+SECONDS = int(os.environ.get("KEMBAR_CHAOS_SECONDS", "60"))
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 

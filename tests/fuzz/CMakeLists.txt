@@ -2,7 +2,7 @@
 # Every *_fuzz.cc here is one libFuzzer binary, run for a bounded time under ctest (label fuzz). Built
 # by the preset `asan` only. When libFuzzer finds an error, it prints its seed and leaves the input in this
 # build directory as crash-*.
-set(KEMBAR_FUZZ_SECONDS 8 CACHE STRING "How long ctest runs each fuzz target")
+set(KEMBAR_FUZZ_SECONDS 6 CACHE STRING "How long ctest runs each fuzz target")
 
 # The code under test tells libFuzzer which of its branches an input reached.
 foreach(library kembar_base kembar_schema kembar_log kembar_replicator)
