@@ -357,6 +357,9 @@ class Cluster:
             status = self.status()
             if not status or status["state"] != "protected":
                 return None
+            # Just after a restart, the primary has not resumed yet, and the state is what a mirror remembers.
+            if not any(n["role"] == "primary" for n in status["nodes"]):
+                return None
             nodes = [n for n in status["nodes"] if n["name"] in self.nodes]
             last = status["last_index"]
             same = all(n["durable_index"] == n["commit_index"] == last for n in nodes)

@@ -102,8 +102,7 @@ class PageTest(ClusterTest):
         return f"/package?log={cluster.log}&package={urllib.parse.quote(package, safe='')}"
 
     def test_every_state(self):
-        # Chromium can keep a node from running for a second. The node must not count as silent then.
-        cluster = self.start_cluster("tebo", "jambi", usual_times=True, limits="silence_ms = 6000")
+        cluster = self.start_cluster("tebo", "jambi")
         tebo, jambi = cluster
         cluster.ctl("import", "rup", self.sample("--packages", "6"))
         for source in ("postgres/epns_prod", "documents/file_prod"):  # as their agents do
