@@ -99,7 +99,8 @@ class DrillTest(PgTest, DocumentsCase):
         killed.send_signal(signal.SIGKILL)
         killed.wait()
         wait_for("everything to be gone", lambda: not os.listdir(self.scratch), 60)
-        self.assertFalse(os.path.exists(f"/proc/{postmaster}"))
+        # The server deletes its pid file before it ends, and init removes the process later still.
+        wait_for("its server to be gone", lambda: not os.path.exists(f"/proc/{postmaster}"))
 
     def break_constraint(self):
         """As a careless repair does: the foreign key is not looked at."""
