@@ -168,7 +168,7 @@ Status BlobStore::CountAll() {
   RETURN_IF_ERROR(sizes.status());
   PrefixScan aside(*db_, Family::kAside, "");
   for (aside.SeekToFirst(); aside.Valid(); aside.Next()) ++stats_.aside;
-  // Chunks that were set aside are only evidence. So the node starts even if it cannot read them.
+  // The node keeps damaged chunks only for people to examine. It can start without reading them.
   if (aside.status().code() == Code::kCorrupt) return {};
   return aside.status();
 }

@@ -100,8 +100,8 @@ struct TableFinding {
 struct CompareReport {
   Boundary boundary;
   uint64_t identical = 0;                 // the number of equal packages, without "-"
-  std::vector<PackageFinding> differing;  // packages of which some rows differ or are missing
-  std::vector<PackageFinding> missing;    // packages of which the database has no row
+  std::vector<PackageFinding> differing;  // some of the package's rows differ or are missing
+  std::vector<PackageFinding> missing;    // the database has none of the package's rows
   std::vector<PackageFinding> extra;      // rows that the log does not know, by package
   std::vector<TableFinding> tables;
   std::vector<TableName> tables_not_in_log;  // in the same schemas; not counted as a difference
