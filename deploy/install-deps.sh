@@ -15,7 +15,7 @@ build_packages=(
 )
 package_packages=(debhelper help2man)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime haproxy postgresql-15
-  prometheus chromium)
+  prometheus chromium flake8 mypy shellcheck)
 
 packages=("${build_packages[@]}")
 case ${1:-build} in
