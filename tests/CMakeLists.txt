@@ -1,8 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every *_test.cc of a folder is compiled in, so that none can be forgotten. ctest labels: unit, sim,
-# e2e, fuzz.
+# e2e, fuzz; and long, for the second tier.
 find_package(GTest REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+# Puts these tests into the second tier (tests/run.sh --long).
+function(kembar_long)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS long)
+  set_property(TEST ${ARGN} PROPERTY TIMEOUT 1800)
+endfunction()
 
 # Tests are optimised less than what they test: they are half of all there is to compile.
 set(test_optimisation -O1)
@@ -78,7 +84,10 @@ if(KEMBAR_GRPC)
 
   add_test(NAME structure COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py
            ${PROJECT_SOURCE_DIR})
-  set_tests_properties(structure PROPERTIES LABELS unit)
+  foreach(name tally lint_scripts)
+    add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py -v)
+  endforeach()
+  set_tests_properties(structure tally lint_scripts PROPERTIES LABELS unit)
 
   add_subdirectory(e2e)
 

@@ -9,8 +9,8 @@
 clang-tidy spends much of its time on the headers of libraries. So it reads many files together
 (TIDY_GROUPS), and the names in their anonymous namespaces must differ.
 
-Usage: lint.py alone|tidy|analyze BUILD_DIR [JOBS]. BUILD_DIR is a complete build by clang, because
-its precompiled headers are used. Prints what was found; exit status 1 if there was anything.
+Usage: lint.py alone|tidy|analyze BUILD_DIR [JOBS]. BUILD_DIR is a build by clang with at least the target
+kembar_grpc_pch, because its generated and precompiled headers are used. Prints what was found; exit status 1 if there was anything.
 What passed is not read again while no source file has changed.
 """
 import concurrent.futures

@@ -5,18 +5,27 @@ set -euo pipefail
 
 usage() {
   cat <<'TEXT'
-Usage: tests/run.sh [-L LABEL...]
+Usage: tests/run.sh [--long] [-L LABEL...]
 
-Without -L all of them run. Labels:
+The tests have two tiers. --long runs the second one only: what is slow or needs more than Debian's packages.
+Without -L, all labels of the tier run.
+
+Labels of the first tier:
   unit       one file's contract each, under AddressSanitizer and UBSan, and the structure of the tree
   sim        the protocol under faults, from seeds
   e2e        real processes: killed, paused, cut off, out of disk space
-  sanitizer  a short sim and e2e under AddressSanitizer and UBSan, and unit under ThreadSanitizer
+  sanitizer  a short sim and e2e under AddressSanitizer and UBSan
   fuzz       decoders and importers fed with any bytes, for a bounded time
-  lint       clang-format and clang-tidy
-  alone      each file compiled by itself, because a build of several at once hides a missing #include
+  lint       clang-format and clang-tidy; flake8, mypy and shellcheck
 
-The last line is "N passed, N failed"; the exit code is 0 only if none failed and some ran.
+Labels of the second tier:
+  sim        planted bugs must be found, and all states of a small model are checked
+  e2e        other versions of Kembar and PostgreSQL, the benchmarks, and the tests with faults at full length
+  sanitizer  unit under ThreadSanitizer
+  alone      each file compiled by itself, because a build of several at once hides a missing #include;
+             -L alone also works without --long
+
+The last line is "N passed, N failed, N skipped"; the exit code is 0 only if none failed and some passed.
 Environment: KEMBAR_BUILD_ROOT (default: the repository), KEMBAR_JOBS (default: all processors).
 TEXT
 }
@@ -25,29 +34,42 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$repository"
 root=${KEMBAR_BUILD_ROOT:-$repository}
 jobs=${KEMBAR_JOBS:-$(nproc)}
-all_labels=(unit sim e2e sanitizer fuzz lint alone)
-passed=0
-failed=0
-what_failed=""  # repeated at the end, because the output is long
+first_labels=(unit sim e2e sanitizer fuzz lint)
+long_labels=(sim e2e sanitizer alone)
+long=false
+results=()  # the arguments of tests/tally.py
 
 parse_options() {
+  local label known
   labels=()
   while [ $# -gt 0 ]; do
     case $1 in
       --help | -h) usage; exit 0 ;;
+      --long) long=true; shift ;;
       -L)
         shift
-        [ $# -gt 0 ] || { echo "error: -L needs a label (hint: see tests/run.sh --help)" >&2; exit 2; }
+        if [ $# -eq 0 ] || [ "${1#-}" != "$1" ]; then
+          echo "error: -L needs a label (hint: see tests/run.sh --help)" >&2
+          exit 2
+        fi
         while [ $# -gt 0 ] && [ "${1#-}" = "$1" ]; do
-          [[ " ${all_labels[*]} " == *" $1 "* ]] ||
-            { echo "error: unknown label '$1' (hint: one of ${all_labels[*]})" >&2; exit 2; }
           labels+=("$1")
           shift
         done ;;
       *) echo "error: unknown option '$1' (hint: see tests/run.sh --help)" >&2; exit 2 ;;
     esac
   done
-  [ ${#labels[@]} -gt 0 ] || labels=("${all_labels[@]}")
+  if $long; then
+    known=("${long_labels[@]}")
+    [ ${#labels[@]} -gt 0 ] || labels=("${long_labels[@]}")
+  else
+    known=("${first_labels[@]}" alone)
+    [ ${#labels[@]} -gt 0 ] || labels=("${first_labels[@]}")
+  fi
+  for label in "${labels[@]}"; do
+    [[ " ${known[*]} " == *" $label "* ]] ||
+      { echo "error: unknown label '$label' in this tier (hint: one of ${known[*]})" >&2; exit 2; }
+  done
 }
 
 wants() { [[ " ${labels[*]} " == *" $1 "* ]]; }
@@ -64,10 +86,10 @@ count_check() {  # name, command...
   local name=$1
   shift
   if "$@"; then
-    passed=$((passed + 1))
+    results+=(--passed "$name")
   else
     echo "FAILED: $name"
-    failed=$((failed + 1))
+    results+=(--failed "$name")
   fi
 }
 
@@ -84,20 +106,24 @@ work_ahead() {
   local idle=(nice -n 19)
   if chrt --idle 0 true 2>/dev/null; then idle=(chrt --idle 0); fi
   set -m  # a process group of its own, so that all of it can be stopped
+  ahead_build() {  # preset, target
+    in_turn "$root/build-$1" "${idle[@]}" cmake --preset "$1" -B "$root/build-$1" &&
+      in_turn "$root/build-$1" "${idle[@]}" cmake --build "$root/build-$1" -j "$jobs" --target "$2"
+  }
+  ahead_lint() { in_turn "$root/build-asan" "${idle[@]}" tests/lint.py "$1" "$root/build-asan" "$jobs"; }
   {
-    for preset in asan tsan; do
-      in_turn "$root/build-$preset" "${idle[@]}" cmake --preset "$preset" -B "$root/build-$preset" &&
-        in_turn "$root/build-$preset" "${idle[@]}" cmake --build "$root/build-$preset" -j "$jobs"
-    done
-    for check in tidy alone; do
-      in_turn "$root/build-asan" "${idle[@]}" tests/lint.py "$check" "$root/build-asan" "$jobs"
-    done
+    set +e
+    if $long; then
+      wants sanitizer && ahead_build tsan all
+      wants alone && ahead_build asan kembar_grpc_pch && ahead_lint alone
+    elif wants unit; then
+      ahead_build asan all && wants lint && ahead_lint tidy
+    fi
   } >/dev/null 2>&1 &
   ahead=$!
   set +m
 }
 stop_ahead() { [ -z "$ahead" ] || kill -- "-$ahead" 2>/dev/null || true; }
-trap stop_ahead EXIT
 
 # Configures and builds a preset; a failure counts as one and leaves the rest to run.
 build() {  # preset, directory, target...
@@ -109,55 +135,34 @@ build() {  # preset, directory, target...
     return 0
   grep -E 'error:|FAILED|CMake Error' "$log" | head -n 40 || tail -n 40 "$log"
   echo "FAILED: build of preset $preset (see $log)"
-  failed=$((failed + 1))
+  results+=(--failed "build of preset $preset (see $log)")
   return 1
 }
 
-# Runs ctest and adds what it counted. At most $jobs tests at once, unless the arguments say more.
+# Runs ctest and keeps its report. At most $jobs at once, unless the arguments say more.
 run_ctest() {  # directory, ctest arguments...
-  local dir=$1 report=$1/ctest-report.xml counts why
-  shift
-  rm -f "$report"
-  ctest --test-dir "$dir" -j "$jobs" --output-on-failure --output-junit "$report" "$@" || true
-  { read -r counts; why=$(cat); } < <(python3 - "$report" <<'PY'
-import sys
-import xml.etree.ElementTree as tree
-try:
-    suite = tree.parse(sys.argv[1]).getroot()
-except (OSError, tree.ParseError):
-    print("0 1")  # ctest itself failed
-    sys.exit()
-number = {key: int(suite.get(key, 0)) for key in ("tests", "failures", "skipped", "disabled")}
-# A test that could not run counts as failed.
-bad = number["failures"] + number["skipped"] + number["disabled"]
-print(number["tests"] - bad, bad)
-for test in suite.iter("testcase"):
-    if test.get("status") != "run":
-        lines = (test.findtext("system-out") or "").splitlines()
-        told = [n for n, line in enumerate(lines) if line.endswith(": Failure")]  # by GoogleTest
-        first, last = (told[0], told[0] + 12) if told else (-20, None)
-        print("FAILED: " + test.get("name"), *lines[first:last], sep="\n  ")
-PY
-  )
-  passed=$((passed + ${counts% *}))
-  failed=$((failed + ${counts#* }))
-  [ -z "$why" ] || what_failed+="$why"$'\n'
+  local report=$reports/${#results[@]}.xml
+  # The report must hold all output of a test that passed, because skipped cases are named there.
+  ctest --test-dir "$1" -j "$jobs" --output-on-failure --output-junit "$report" \
+    --test-output-size-passed 10000000 --test-output-size-failed 10000000 "${@:2}" || true
+  results+=(--report "$report")
 }
 
 # What is shipped is tested as a whole; its parts are tested under the sanitizers.
 run_release() {
-  local wanted=() label
-  for label in sim e2e; do
-    if wants "$label"; then wanted+=("$label"); fi
-  done
+  local wanted=() targets=() tier=(-LE '^long$')
+  if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
+  if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-load); fi
   [ ${#wanted[@]} -gt 0 ] || return 0
-  title "release: ${wanted[*]}"
-  build release "$root/build" kembard kembarctl kembar-agent kembar-load kembar-peer-load kembar-sim kembar-mutants \
-    kembar-model || return 0
-  if wants e2e && wants unit; then
-    work_ahead
+  if $long; then
+    tier=(-L '^long$')
+    if wants sim; then targets+=(kembar-mutants kembar-model); fi
+    if wants e2e; then targets+=(kembar-bench); fi
   fi
-  run_ctest "$root/build" -L "^($(IFS='|'; echo "${wanted[*]}"))\$"
+  title "release: ${wanted[*]}"
+  build release "$root/build" "${targets[@]}" || return 0
+  if wants e2e; then work_ahead; fi
+  run_ctest "$root/build" -L "^($(IFS='|'; echo "${wanted[*]}"))\$" "${tier[@]}"
 }
 
 # e2e under sanitizers is for what the nodes do, not for volume: fewer rounds, more patience.
@@ -187,28 +192,33 @@ run_format() {
 }
 
 # `tidy` or `alone`, as tests/lint.py has them.
-run_lint() {
+run_lint() {  # check, the target that it needs
   title "lint: $1"
-  build asan "$root/build-asan" all || return 0
+  build asan "$root/build-asan" "$2" || return 0
   count_check "$1" in_turn "$root/build-asan" tests/lint.py "$1" "$root/build-asan" "$jobs"
 }
 
 main() {
   parse_options "$@"
+  reports=$(mktemp -d)
+  trap 'stop_ahead; rm -rf "$reports"' EXIT
   title "installing what is missing"
   deploy/install-deps.sh test
   run_release
-  if wants unit || wants fuzz || wants sanitizer; then run_address_sanitizer; fi
-  if wants sanitizer; then run_thread_sanitizer; fi
-  if wants lint; then
-    count_check clang-format run_format
-    run_lint tidy
+  if $long; then
+    if wants sanitizer; then run_thread_sanitizer; fi
+  elif wants unit || wants fuzz || wants sanitizer; then
+    run_address_sanitizer
   fi
-  if wants alone; then run_lint alone; fi
+  if wants lint; then
+    title "lint: formatting and scripts"
+    count_check clang-format run_format
+    count_check "flake8, mypy and shellcheck" python3 -B tests/lint_scripts.py .
+    run_lint tidy all
+  fi
+  if wants alone; then run_lint alone kembar_grpc_pch; fi
   title "done"
-  printf '%s' "$what_failed"
-  echo "$passed passed, $failed failed"
-  [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
+  python3 -B tests/tally.py "${results[@]}"
 }
 
 main "$@"

@@ -1,20 +1,49 @@
 # SPDX-License-Identifier: Apache-2.0
-# End-to-end tests: real kembard processes, driven by kembarctl. Every *_test.py here is one ctest
-# test of label e2e. They wait more than they compute, so two run at a time: one of the lane "postgres", and one of the
-# others. The lanes have their own ports.
-file(GLOB E2E_TESTS CONFIGURE_DEPENDS *_test.py)
-foreach(script ${E2E_TESTS})
-  get_filename_component(name ${script} NAME_WE)
+# End-to-end tests: real kembard processes, driven by kembarctl. Every *_test.py of the folders e2e, office and
+# formats is one ctest test of label e2e. The label `long` puts a test into the second tier (tests/run.sh --long).
+
+# These belong to the second tier, and so does every *_long_test.py.
+set(long_tests bench_test haproxy_test pg_schemas_test pg_versions_test reload_test)
+
+# These guard against the loss of data, so they run in both tiers: in the first with this setting, and in the second
+# at their full length, as NAME_full.
+set(short_chaos_test KEMBAR_CHAOS_SECONDS=20)
+set(short_documents_sink_test KEMBAR_KILLS=10)
+set(short_documents_test KEMBAR_DOCUMENTS_KILLS=4)
+set(short_kill_primary_test KEMBAR_ROUNDS=5)
+set(short_pg_chaos_test KEMBAR_ROUNDS=6)  # each kind of fault once
+set(short_pg_compare_test KEMBAR_PACKAGES=400)
+set(short_pg_roundtrip_test KEMBAR_PACKAGES=120)
+set(short_pg_snapshot_test KEMBAR_ROUNDS=2)
+
+# The tests wait more than they compute, so two run at a time: one of the lane "postgres", and one of the others.
+# The lanes have their own ports. Further arguments are more environment.
+function(kembar_e2e name script)
   set(lane nodes)
   set(first_port 15000)
-  if(name MATCHES "^pg_")
+  if(name MATCHES "^(e2e_pg|office)_")
     set(lane postgres)
     set(first_port 23000)
   endif()
-  add_test(NAME e2e_${name} COMMAND ${Python3_EXECUTABLE} -B ${script})
-  set_tests_properties(e2e_${name} PROPERTIES
-    LABELS e2e TIMEOUT 600 RESOURCE_LOCK e2e_${lane}
-    ENVIRONMENT "KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};KEMBAR_FIRST_PORT=${first_port}")
+  set(environment KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} KEMBAR_FIRST_PORT=${first_port}
+    PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} ${ARGN})
+  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${script} -v)  # -v prints why a case is skipped
+  set_tests_properties(${name} PROPERTIES LABELS e2e TIMEOUT 600 RESOURCE_LOCK e2e_${lane} ENVIRONMENT "${environment}")
+endfunction()
+
+foreach(folder e2e office formats)
+  file(GLOB scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.py)
+  foreach(script ${scripts})
+    get_filename_component(name ${script} NAME_WE)
+    if(name MATCHES "_long_test$" OR name IN_LIST long_tests)
+      kembar_e2e(${folder}_${name} ${script})
+      kembar_long(${folder}_${name})
+    elseif(DEFINED short_${name} AND NOT KEMBAR_SANITIZE)  # under sanitizers, tests/run.sh sets the rounds
+      kembar_e2e(${folder}_${name} ${script} ${short_${name}})
+      kembar_e2e(${folder}_${name}_full ${script})
+      kembar_long(${folder}_${name}_full)
+    else()
+      kembar_e2e(${folder}_${name} ${script})
+    endif()
+  endforeach()
 endforeach()
-# KEMBAR_CHAOS_SECONDS can make this test much longer.
-set_tests_properties(e2e_chaos_test PROPERTIES TIMEOUT 3600)

@@ -28,7 +28,8 @@ if(NOT KEMBAR_SANITIZE)
   target_compile_options(kembar-mutants PRIVATE -w)
   target_link_options(kembar-mutants PRIVATE -Wl,--allow-multiple-definition)
   add_test(NAME sim_mutants COMMAND kembar-mutants 3000 ${SIM_SCENARIOS})
-  set_tests_properties(sim_mutants PROPERTIES LABELS sim TIMEOUT 600)
+  set_tests_properties(sim_mutants PROPERTIES LABELS sim)
+  kembar_long(sim_mutants)
 endif()
 
 add_test(NAME sim_seeds COMMAND kembar-sim --seeds 600 --base 1)
@@ -43,3 +44,4 @@ add_test(NAME sim_documents_mutants COMMAND kembar-sim --documents-mutants 200)
 set_tests_properties(sim_seeds sim_scenarios sim_determinism sim_documents
                      sim_documents_mutants
                      PROPERTIES LABELS sim TIMEOUT 600)
+kembar_long(sim_documents_mutants)

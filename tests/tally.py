@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Prints the end of a run of tests/run.sh: what was skipped and why, what failed, and the counts.
+
+A test of ctest is a program with many cases. The program counts as one that passed or failed. Each case that it
+skipped counts as one that was skipped, and a program that skipped all its cases has not passed.
+The exit status is 0 only if none failed and some passed.
+"""
+import argparse
+import dataclasses
+import re
+import sys
+from xml.etree import ElementTree
+
+
+@dataclasses.dataclass
+class Tally:
+    passed: int = 0
+    failed: list[str] = dataclasses.field(default_factory=list)
+    skipped: list[str] = dataclasses.field(default_factory=list)
+
+
+def skipped_cases(output: str) -> list[str]:
+    """One reason for each case that unittest or GoogleTest says it has skipped."""
+    count = 0
+    reasons: list[str] = []
+    for summary, reason in (
+        (r"^(?:OK|FAILED) \(.*\bskipped=(\d+)", r"\bskipped ['\"](.*)['\"]$"),
+        (r"^\[  SKIPPED \] (\d+) tests?\b", r": Skipped\n(.*)"),
+    ):
+        # The last summary is that of the program itself. An earlier one is of a program that it has started.
+        if counts := re.findall(summary, output, re.M):
+            count += int(counts[-1])
+            reasons += re.findall(reason, output, re.M)
+    return [reason or "no reason is given" for reason in (reasons + [""] * count)[:count]]
+
+
+def some_case_passed(output: str) -> bool:
+    return bool(re.search(r"(^|\.\.\. )ok$|^\[  PASSED  \] [1-9]", output, re.M))
+
+
+def why_failed(output: str) -> list[str]:
+    """GoogleTest's first complaint, or else the last lines."""
+    lines = output.splitlines()
+    complaints = [number for number, line in enumerate(lines) if line.endswith(": Failure")]
+    return lines[complaints[0]:complaints[0] + 12] if complaints else lines[-20:]
+
+
+def add_report(tally: Tally, path: str) -> None:
+    """Adds a report of `ctest --output-junit`."""
+    try:
+        tests = list(ElementTree.parse(path).iter("testcase"))
+    except (OSError, ElementTree.ParseError) as error:
+        tally.failed.append(f"ctest wrote no report: {error}")
+        return
+    if not tests:
+        tally.failed.append("ctest found no test where some were expected")
+    for test in tests:
+        name, output = test.get("name", ""), test.findtext("system-out", "")
+        skipped = skipped_cases(output)
+        tally.skipped += [f"{name}: {reason}" for reason in skipped]
+        if test.get("status") != "run":  # also a program that is missing or disabled
+            tally.failed.append("\n  ".join([name, *why_failed(output)]))
+        elif not skipped or some_case_passed(output):
+            tally.passed += 1
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--report", action="append", default=[], metavar="FILE", help="a report of ctest")
+    parser.add_argument("--passed", action="append", default=[], metavar="NAME", help="another check that passed")
+    parser.add_argument("--failed", action="append", default=[], metavar="NAME", help="another check that failed")
+    options = parser.parse_args()
+    tally = Tally(passed=len(options.passed), failed=options.failed)
+    for path in options.report:
+        add_report(tally, path)
+    for text in tally.skipped:
+        print(f"SKIPPED: {text}")
+    for text in tally.failed:
+        print(f"FAILED: {text}")
+    print(f"{tally.passed} passed, {len(tally.failed)} failed, {len(tally.skipped)} skipped")
+    return 0 if tally.passed and not tally.failed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs tests/run.sh in a tiny project with real ctest, unittest and GoogleTest. Checks which tests each tier runs,
+and how they are counted."""
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TESTS = pathlib.Path(__file__).resolve().parent
+
+PRESETS = """{"version": 6, "configurePresets": [
+  {"name": "release", "generator": "Ninja"}, {"name": "asan", "generator": "Ninja"}]}"""
+
+PROJECT = """
+cmake_minimum_required(VERSION 3.25)
+project(tiny NONE)
+enable_testing()
+set(Python3_EXECUTABLE "%(python)s")
+%(kembar_long)s
+foreach(target kembard kembarctl kembar-agent kembar-load kembar-bench kembar-sim kembar-mutants kembar-model)
+  add_custom_target(${target})
+endforeach()
+add_subdirectory(tests/e2e)
+add_test(NAME google COMMAND ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=-*Fails)
+add_test(NAME google_fails COMMAND ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=*Fails)
+add_test(NAME missing COMMAND ${PROJECT_SOURCE_DIR}/missing)
+set_tests_properties(google google_fails missing PROPERTIES LABELS sim)
+kembar_long(google_fails missing)
+"""
+
+GOOGLE = """
+#include <gtest/gtest.h>
+TEST(Disk, Passes) {}
+TEST(Disk, Skips) { GTEST_SKIP() << "may not mount"; }
+TEST(Disk, Fails) { EXPECT_EQ(1, 2) << "the sum is wrong"; }
+"""
+
+HEAD = "import os, unittest, harness\nclass Case(unittest.TestCase):\n"
+PASSES = "    def test_passes(self): print('noise ' * 1000, flush=True)\n"
+SKIPS = "    def test_skips(self): print('noise', flush=True); self.skipTest(\"root's right is missing\")\n"
+ALL_SKIP = "    @classmethod\n    def setUpClass(cls): raise unittest.SkipTest('no server')\n" + PASSES
+ROUNDS = "    def test_rounds(self): self.skipTest('rounds ' + os.environ.get('KEMBAR_ROUNDS', 'all'))\n"
+SCRIPTS = {
+    "e2e/some_test.py": PASSES + SKIPS,
+    "e2e/none_test.py": ALL_SKIP,
+    "e2e/kill_primary_test.py": PASSES + ROUNDS,
+    "e2e/bench_test.py": PASSES,
+    "e2e/slow_long_test.py": PASSES,
+    "office/plain_test.py": PASSES,
+    "office/slow_long_test.py": PASSES,
+    "formats/plain_test.py": PASSES,
+    "formats/slow_long_test.py": SKIPS + "    def test_fails(self): self.fail('a row is lost')\n",
+}
+
+
+class Run(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cmake = (TESTS / "CMakeLists.txt").read_text()
+        kembar_long = "function(kembar_long)" + cmake.split("function(kembar_long)")[1].split("\n\n")[0]
+        files = {
+            "CMakePresets.json": PRESETS,
+            "CMakeLists.txt": PROJECT % {"python": sys.executable, "kembar_long": kembar_long},
+            "google.cc": GOOGLE,
+            "deploy/install-deps.sh": "#!/bin/sh\n",
+            "tests/e2e/harness.py": "",
+            **{f"tests/{name}": f"{HEAD}{cases}unittest.main()\n" for name, cases in SCRIPTS.items()},
+        }
+        for name, text in files.items():
+            (cls.root / name).parent.mkdir(parents=True, exist_ok=True)
+            (cls.root / name).write_text(text)
+        (cls.root / "deploy/install-deps.sh").chmod(0o755)
+        for name in ("run.sh", "tally.py", "e2e/CMakeLists.txt"):
+            shutil.copy(TESTS / name, cls.root / "tests" / name)
+        subprocess.run(["g++", "google.cc", "-o", "google", "-lgtest_main", "-lgtest"], cwd=cls.root, check=True)
+
+    def check(self, arguments, code, last_line, *texts):
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("KEMBAR_")}
+        done = subprocess.run([self.root / "tests/run.sh", *arguments.split()], stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, env=environment, check=False)
+        self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (code, last_line), done.stdout)
+        for text in texts:
+            self.assertIn(text, done.stdout.split("=== done")[-1])
+
+    def test_skipped_cases_are_counted_with_their_reasons(self):
+        self.check("-L e2e sim", 0, "5 passed, 0 failed, 4 skipped",
+                   "SKIPPED: e2e_some_test: root's right is missing\n", "SKIPPED: e2e_none_test: no server\n",
+                   "SKIPPED: google: may not mount\n", "SKIPPED: e2e_kill_primary_test: rounds 5\n")
+
+    def test_long_runs_the_second_tier_only(self):
+        self.check("--long -L e2e", 1, "4 passed, 1 failed, 2 skipped", "FAILED: formats_slow_long_test\n",
+                   "a row is lost", "SKIPPED: e2e_kill_primary_test_full: rounds all\n")
+
+    def test_a_missing_program_has_failed(self):
+        self.check("-L sim --long", 1, "0 passed, 2 failed, 0 skipped", "FAILED: missing", "the sum is wrong")
+
+    def test_a_failed_build_is_counted(self):
+        self.check("--long -L alone", 1, "0 passed, 1 failed, 0 skipped", "FAILED: build of preset asan")
+
+    def test_a_label_without_tests_has_failed(self):
+        self.check("-L fuzz", 1, "0 passed, 1 failed, 0 skipped", "FAILED: ctest")
+
+    def test_wrong_labels_are_refused(self):
+        self.check("--long -L unit", 2,
+                   "error: unknown label 'unit' in this tier (hint: one of sim e2e sanitizer alone)")
+        self.check("-L --long", 2, "error: -L needs a label (hint: see tests/run.sh --help)")
+
+
+if __name__ == "__main__":
+    unittest.main()
