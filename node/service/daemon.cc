@@ -49,6 +49,7 @@ struct CommandLine {
   bool check = false;
   bool json = false;
   std::set<std::string> options;
+  const DaemonJob* job = nullptr;
 };
 
 // systemd names the journal's device and inode, because a child may have another standard error.
@@ -81,6 +82,12 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
   for (const auto& [name, help] : info.options) {
     app.add_flag_callback(
         name, [line, name = name] { line->options.insert(name); }, help);
+  }
+  for (const DaemonJob& job : info.jobs) {
+    CLI::Option* const flag = app.add_flag_callback(
+        job.option, [line, &job] { line->job = &job; }, job.help);
+    flag->excludes(check);
+    for (const auto& option : info.options) flag->excludes(option.first);
   }
   try {
     app.parse(argc, argv);
@@ -260,6 +267,11 @@ int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon) {
   if (line.print) {
     std::fputs(ConfigText(daemon->Tables()).c_str(), stdout);
     return 0;
+  }
+  if (line.job != nullptr) {
+    StartLogging(info.name, daemon->LogLevel());
+    const Status done = line.job->run(line.config);
+    return done.ok() ? 0 : Fail(done.ToString(), kExitFailed);
   }
   // The signals are blocked before the first thread starts. All threads inherit that, so only
   // sigwait receives the signals.

@@ -6,6 +6,7 @@
 // With status 1 and 2 the last line on standard error says why.
 #pragma once
 
+#include <functional>
 #include <set>
 #include <string>
 #include <utility>
@@ -50,11 +51,19 @@ class Daemon {
   virtual Status Stop() = 0;
 };
 
+// An option that makes the program do one job and end, instead of starting its work.
+struct DaemonJob {
+  std::string option;  // such as "--migrate"
+  std::string help;
+  std::function<Status(const std::string& file)> run;  // the configuration is loaded before
+};
+
 struct DaemonInfo {
   std::string name;  // the program's name, such as "kembard"
   std::string about;
   // Options without a value, with their help. They are added to those that every daemon has.
   std::vector<std::pair<std::string, std::string>> options;
+  std::vector<DaemonJob> jobs = {};
 };
 
 // Runs the program from its command line to its end, and returns the exit status.
