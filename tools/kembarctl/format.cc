@@ -14,6 +14,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/conditions.h"
 
@@ -29,14 +30,6 @@ size_t GlyphWidth(char32_t code) {
   static const bool unicode = std::setlocale(LC_CTYPE, "C.UTF-8") != nullptr;
   const int width = unicode ? wcwidth(static_cast<wchar_t>(code)) : 1;
   return width < 0 ? 1 : static_cast<size_t>(width);
-}
-
-bool IsHarmful(char32_t code) {
-  const auto within = [code](char32_t first, char32_t last) {
-    return code >= first && code <= last;
-  };
-  return IsControlCharacter(code) || within(0x200e, 0x200f) || within(0x2028, 0x202e) ||
-         within(0x2066, 0x2069) || code == 0xfeff;
 }
 
 // Cuts `text` to at most `width` columns. If it is cut, it ends with an ellipsis.
@@ -142,21 +135,7 @@ size_t DisplayWidth(std::string_view text) {
   return width;
 }
 
-std::string Printable(std::string_view text) {
-  std::string out;
-  while (!text.empty()) {
-    const Utf8Character glyph = FirstCharacter(text);
-    if (glyph.code == '\n' || glyph.code == '\r' || glyph.code == '\t') {
-      out += ' ';
-    } else if (!glyph.valid || IsHarmful(glyph.code)) {
-      out += "\ufffd";
-    } else {
-      out += text.substr(0, glyph.bytes);
-    }
-    text.remove_prefix(glyph.bytes);
-  }
-  return out;
-}
+std::string Printable(std::string_view text) { return PlainLine(text); }
 
 size_t TerminalWidth() {
   winsize size{};

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/base/escape.h"
+
+#include <algorithm>
+
+#include "replicator/base/utf8.h"
+
+namespace kembar {
+namespace {
+
+bool IsHarmfulCharacter(const Utf8Character& character) {
+  const auto within = [code = character.code](char32_t first, char32_t last) {
+    return code >= first && code <= last;
+  };
+  return !character.valid || IsControlCharacter(character.code) || within(0x061c, 0x061c) ||
+         within(0x200e, 0x200f) || within(0x2028, 0x202e) || within(0x2066, 0x2069) ||
+         within(0xfeff, 0xfeff);
+}
+
+bool IsAsciiLetterOrDigit(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+// The form $'…' of bash, with octal escapes. The apostrophe is octal too, so a shell that lacks
+// this form still reads one quoted word and runs nothing.
+std::string DollarQuoted(std::string_view text) {
+  std::string word = "$'";
+  while (!text.empty()) {
+    const Utf8Character character = FirstCharacter(text);
+    const bool octal =
+        IsHarmfulCharacter(character) || character.code == '\'' || character.code == '\\';
+    for (const char c : text.substr(0, character.bytes)) {
+      if (!octal) {
+        word += c;
+        continue;
+      }
+      const int byte = static_cast<unsigned char>(c);
+      word += '\\';
+      for (const int shift : {6, 3, 0}) word += static_cast<char>('0' + ((byte >> shift) & 7));
+    }
+    text.remove_prefix(character.bytes);
+  }
+  return word + "'";
+}
+
+}  // namespace
+
+std::string PlainLine(std::string_view text) {
+  std::string line;
+  while (!text.empty()) {
+    const Utf8Character character = FirstCharacter(text);
+    if (character.code == '\n' || character.code == '\r' || character.code == '\t') {
+      line += ' ';
+    } else {
+      line += IsHarmfulCharacter(character) ? "\ufffd" : text.substr(0, character.bytes);
+    }
+    text.remove_prefix(character.bytes);
+  }
+  return line;
+}
+
+std::string ChatLine(std::string_view text) {
+  const std::string plain = PlainLine(text);
+  std::string line;
+  for (size_t i = 0; i < plain.size(); ++i) {
+    const bool word_follows = i + 1 < plain.size() && plain[i + 1] != ' ';
+    // Chats share no escape, so the sign is replaced by its wide form, which looks the same.
+    if (plain[i] == '@' && word_follows) {
+      line += "\uff20";
+    } else if (plain[i] == '<' && word_follows) {
+      line += "\uff1c";
+    } else {
+      if (plain[i] == '(' && line.ends_with(']')) line += ' ';
+      line += plain[i];
+    }
+  }
+  return line;
+}
+
+std::string SqlComment(std::string_view text) { return "-- " + PlainLine(text); }
+
+std::string ShellWord(std::string_view text) {
+  const auto is_plain = [](char c) {
+    return IsAsciiLetterOrDigit(c) || std::string_view("-_./:,=+@%").find(c) != std::string::npos;
+  };
+  if (!text.empty() && std::all_of(text.begin(), text.end(), is_plain)) return std::string(text);
+  if (PlainLine(text) != text) return DollarQuoted(text);
+  std::string word = "'";
+  for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return word + "'";
+}
+
+std::string MarkdownText(std::string_view text) {
+  std::string line = PlainLine(text);
+  line.erase(0, line.find_first_not_of(' '));  // four spaces would begin a code block
+  const size_t digits = line.find_first_not_of("0123456789");
+  std::string escaped;
+  for (size_t i = 0; i < line.size(); ++i) {
+    const char c = line[i];
+    const bool ends_word = i + 1 == line.size() || line[i + 1] == ' ';
+    const bool begins_list = (i == 0 && (c == '-' || c == '+' || c == '=')) ||
+                             (i > 0 && i == digits && (c == '.' || c == ')') && ends_word);
+    if (begins_list || std::string_view("\\`*_[]<>&|~#$").find(c) != std::string::npos) {
+      escaped += '\\';
+    }
+    escaped += c;
+  }
+  return escaped;
+}
+
+std::string MarkdownBlock(std::string_view text) {
+  std::string body;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find('\n'), text.size());
+    body += PlainLine(text.substr(0, end)) + "\n";
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  size_t longest = 2;
+  size_t run = 0;
+  for (const char c : body) {
+    run = c == '`' ? run + 1 : 0;
+    longest = std::max(longest, run);
+  }
+  const std::string fence(longest + 1, '`');
+  return fence + "\n" + body + fence + "\n";
+}
+
+}  // namespace kembar
