@@ -68,9 +68,20 @@ void LinkStream::Open() {
   OnTimer();
 }
 
+// The peer's pings wait behind a large message, so the bytes of that message count in their place.
+void LinkStream::ListenToLine() {
+  if (!line_) line_.emplace(dialled() ? dial_context_.peer() : context.peer());
+  const int64_t ping_ms = links_->options_.ping_ms;
+  if (SilenceMs() >= ping_ms && line_->HasReceived()) heard_ms_ = MonoMs();
+  if (SilenceMs() < ping_ms) line_->Mark();
+}
+
 void LinkStream::OnTimer() {
+  if (was_link()) ListenToLine();
   if (reading_ && SilenceMs() > links_->options_.silence_ms) {
-    return Close({Code::kTimeout, "nothing heard for " + std::to_string(SilenceMs()) + " ms"});
+    Close({Code::kTimeout, "nothing heard for " + std::to_string(SilenceMs()) + " ms"});
+    if (line_) line_->Break();
+    return;
   }
   Send({}, Ping{.wall_us = WallUs(), .ahead_us = peer_ahead_us_});
   const std::chrono::milliseconds pause(links_->options_.ping_ms);
@@ -94,7 +105,8 @@ void LinkStream::FinishWhenIdle() {
   if (writing_ || (dialled() && reading_) || std::exchange(finishing_, true)) return;
   void* const tag = Then([this](bool) {
     // The peer's reason replaces ours, unless this node has cancelled the call.
-    if (!received_.ok() && received_.error_code() != grpc::StatusCode::CANCELLED) {
+    if (!received_.ok() && received_.error_code() != grpc::StatusCode::CANCELLED &&
+        why_.code() != Code::kTimeout) {
       Code code = FromGrpc(received_, dial_context_).code();
       if (received_.error_code() == grpc::StatusCode::UNAUTHENTICATED) code = Code::kDenied;
       // An older node sends only gRPC's code, which is the same for these two.

@@ -18,6 +18,7 @@
 
 #include "node/rpc/links.h"
 #include "node/service/clock.h"
+#include "proto/wire/tcp_line.h"
 #include "replicator/core/send_queue.h"
 
 namespace kembar {
@@ -57,6 +58,7 @@ class LinkStream final : public Call {
 
   void Open();
   void OnTimer();
+  void ListenToLine();
   void FinishWhenIdle();
 
   void SayHello();
@@ -78,6 +80,7 @@ class LinkStream final : public Call {
   std::string peer_;
   std::optional<v1::LinkHello> hello_;
   int64_t opened_ms_ = 0, heard_ms_ = 0;
+  std::optional<TcpLine> line_;  // set at the first ping of a link
   // How far each clock is at least ahead of the other, according to the last ping.
   int64_t peer_ahead_us_ = 0, own_ahead_us_ = 0;
 

@@ -124,8 +124,8 @@ void Links::OnEnd(const Stream& stream, const Status& why) {
   if (found == peers_.end()) return;
   auto& [name, peer] = *found;
   if (peer.dialling == stream) peer.dialling.reset();
-  // Only a new connection shows certificates that were renewed.
-  if (why.code() == Code::kDenied) peer.channel.reset();
+  // Only a new connection shows certificates that were renewed. A silent one may be dead.
+  if (why.code() == Code::kDenied || why.code() == Code::kTimeout) peer.channel.reset();
   if (peer.link == stream) {
     SetLink(name, nullptr);
     if (stream->AgeMs() >= kSettledMs) peer.backoff_ms = kBackoffMinMs;
@@ -294,7 +294,7 @@ void Links::ScheduleDial(Peer* peer, int64_t delay_ms) {
     peer->dial_scheduled = false;
     const std::string& address = peer->config.address;
     if (stopping_ || !peer->listed || address.empty() || peer->link || peer->dialling) return;
-    if (!peer->channel) peer->channel = Connect(address, /*is_link=*/true);
+    if (!peer->channel) peer->channel = Connect(address);
     peer->dialling = std::make_shared<LinkStream>(server_, this);
     streams_.insert(peer->dialling);
     peer->dialling->Dial(peer->config.name, peer->channel);

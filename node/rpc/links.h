@@ -7,8 +7,8 @@
 // the same node dials again, the new stream replaces its old one. A node dials only while it has no
 // link.
 //
-// A dead link is noticed by HTTP/2 pings (3 s + 3 s) and by the links' own pings. Each node sends
-// one every second, and gives a peer up after 5 s of silence.
+// Each node sends a ping every second, and gives a peer up after 5 s of silence. A peer is not
+// silent while the bytes of a large message arrive.
 //
 // A peer is recognised by the identity of its data directory. If a younger directory comes under a
 // known name (a replaced disk), it replaces the older one. An older directory that comes back is

@@ -25,9 +25,9 @@ constexpr int kMessageBytes = static_cast<int>(kMessageBytesMax);
 constexpr int kWindowBytes = 8 << 20;
 constexpr int kKeepaliveMs = 3'000;  // a ping is sent after this time without data
 // The connection ends if a ping is not answered within this time. A busy client, such as a restore
-// that waits for its database, reads nothing and answers no ping meanwhile.
+// that waits for its database, reads nothing and answers no ping meanwhile. On a slow line, a ping
+// waits behind the data that was sent before it.
 constexpr int kPatienceMs = 30'000;
-constexpr int kLinkPatienceMs = 3'000;  // a node always reads its links
 constexpr int kPingIntervalMinMs = 500;
 constexpr int kReconnectMinMs = 50;
 constexpr int kReconnectMaxMs = 500;  // so that a restarted node is found again quickly
@@ -171,10 +171,9 @@ std::function<void(int fd)> TakeConnections(
   };
 }
 
-std::shared_ptr<grpc::Channel> Connect(const std::string& address, bool is_link) {
+std::shared_ptr<grpc::Channel> Connect(const std::string& address) {
   grpc::ChannelArguments arguments;
   SetCommon([&arguments](const char* name, int value) { arguments.SetInt(name, value); });
-  if (is_link) arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kLinkPatienceMs);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectMinMs);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectMaxMs);
   // In spite of its name, gRPC uses this as the time that one attempt may take.

@@ -2,8 +2,8 @@
 // connection.h — sets up both ends of every gRPC connection in Kembar: between nodes, and from
 // tools to nodes. The two ends must agree on message sizes, HTTP/2 windows and keepalive.
 //
-// A node that has dialled another one notices within six seconds that it is gone. All others notice
-// it within 33 seconds, because they may be busy. A caller that cannot wait sets a deadline.
+// Each end notices within 33 seconds that the other one is gone. That is long, because the other
+// one may be busy. A caller that cannot wait sets a deadline, and a link has pings of its own.
 //
 // Each streamed answer ends with a trailer that says how many messages it had. A client that has
 // read fewer gets kCorrupt in place of OK: gRPC itself says nothing when a message could not be
@@ -36,7 +36,6 @@ std::function<void(int fd)> TakeConnections(
     size_t buffer_bytes);
 
 // A channel to the server at `address`. It connects at its first use, and again after a failure.
-// `is_link`: it carries a link between nodes.
-std::shared_ptr<grpc::Channel> Connect(const std::string& address, bool is_link = false);
+std::shared_ptr<grpc::Channel> Connect(const std::string& address);
 
 }  // namespace kembar

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "proto/wire/limits.h"
+#include "proto/wire/tcp_line.h"
 #include "replicator/base/check.h"
 
 namespace kembar::client {
@@ -13,6 +14,8 @@ namespace {
 
 // Small batches are sent together, in messages of at most this size.
 constexpr size_t kSharedMessageBytes = size_t{128} << 10;
+// While an acknowledgement is late, the appender looks this often whether its data still leaves.
+constexpr Millis kLookAtLineEvery{250};
 
 }  // namespace
 
@@ -102,7 +105,12 @@ Status Appender::Step(const Deadline& deadline) {
       return {};
     }
   }
-  const bool handled = completions_.Poll(std::min(deadline.when(), give_up.when()));
+  const Deadline look = pending_.empty() ? give_up : give_up.Within(kLookAtLineEvery);
+  const bool handled = completions_.Poll(std::min(deadline.when(), look.when()));
+  if (!handled && look.expired() && stream_ && TcpLine(stream_->context.peer()).IsSending()) {
+    waited_ = {};  // a large batch is still on its way over a slow line
+    return {};
+  }
   if (handled || pending_.empty() || !give_up.expired()) return {};
   Cancel();
   return last_trouble_.ok() ? follower_.WhyNotAcknowledged(options_.timeout) : last_trouble_;

@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A record arrives however long it needs on the line, and a line that dies in the middle of it is noticed."""
+import os
+from concurrent.futures import ThreadPoolExecutor
+
+from cluster import ClusterTest, free_port, main, wait_for
+from proxy import Proxy
+
+BYTES_PER_S = 125_000
+RECORD_BYTES = 1 << 20  # 8 s on the line; a link may be silent for 5 s
+
+
+class SlowLineTest(ClusterTest):
+    def slow_line_to(self, node):
+        line = Proxy(free_port(), node.address)
+        self.addCleanup(line.stop)
+        line.forward.bytes_per_s = line.backward.bytes_per_s = BYTES_PER_S
+        return line
+
+    def linked(self, dialler, dialled):
+        cluster = self.make_cluster("tebo", "jambi")
+        line = self.slow_line_to(cluster[dialled])
+        cluster[dialler].write_config([(dialled, line.address)])
+        cluster[dialled].write_config([(dialler, "")])
+        cluster.start()
+        cluster.create_log("tebo")
+        return cluster, line
+
+    def append(self, cluster, size=RECORD_BYTES):
+        scan = self.path(f"scan{free_port()}", os.urandom(size))
+        cluster.ctl("--timeout", 50, "append", "--package", "paket/1", "--item", "scan", "--file", scan)
+
+    def breaks(self, node):
+        return [line for line in node.log_tail(1_000).splitlines() if "link_down" in line]
+
+    def test_a_large_record_arrives_whoever_has_dialled(self):
+        pairs = [self.linked("tebo", "jambi"), self.linked("jambi", "tebo")]
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self.append, [cluster for cluster, _ in pairs]))
+        for cluster, line in pairs:
+            self.append(cluster, 100)
+            self.assertEqual([why for node in cluster for why in self.breaks(node) if "replaced" not in why], [])
+            self.assertLess(line.forward.bytes + line.backward.bytes, 1.5 * RECORD_BYTES, "it was sent twice")
+
+    def test_a_line_that_dies_within_a_record_is_noticed_and_heals(self):
+        cluster, line = self.linked("tebo", "jambi")
+        with ThreadPoolExecutor() as pool:
+            # So much does not fit into the sender's buffers, so its write never ends.
+            appended = pool.submit(self.append, cluster, 8 * RECORD_BYTES)
+            wait_for("a part of the record to arrive", lambda: line.forward.bytes > RECORD_BYTES / 8)
+            line.forward.hold()
+            line.backward.hold()
+            for node in cluster:
+                why = wait_for(f"{node.name} to give the link up", lambda: self.breaks(node), 15)
+                self.assertIn("nothing heard", why[0])
+            line.forward.bytes_per_s = 0
+            line.heal()
+            appended.result()
+
+    def test_a_client_waits_while_its_batch_is_on_the_line(self):
+        source = self.start_cluster("tebo", "jambi")
+        self.append(source, RECORD_BYTES * 3 // 4)
+        copy = self.path("copy")
+        source.ctl("export", "--to", copy)
+        target = self.start_cluster("tebo", "jambi")
+        line = self.slow_line_to(target["tebo"])
+        line.backward.bytes_per_s = 0
+        target["tebo"].address = line.address
+        target.ctl("--timeout", 3, "import", "export", copy, node="tebo")
+        self.assertGreater(line.forward.bytes, RECORD_BYTES * 3 // 4)
+        self.assertEqual([package["package"] for package in target.packages(at="jambi")], ["paket/1"])
+
+
+if __name__ == "__main__":
+    main()
