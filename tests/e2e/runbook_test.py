@@ -85,13 +85,9 @@ class RunbookTest(documents_pair_test.DocumentsPairTest, notify_test.NotifyTest)
 
         before = self.lose_tebo()
         self.server = self.start_server("jambi")
-        told = ""
         for commands in steps:
             for command in commands:
-                number = re.search(r"restore documents .*--as-of (\d+)", told)
-                if number:  # step 3 has printed it
-                    command = re.sub(r"(?<=--as-of )\d+", number[1], command)
-                told = self.type(command)
+                self.type(command)
         self.assertEqual(self.server.checksum(DATABASE), before)
         self.uploads = self.home + UPLOADS.removeprefix("/home")
         self.assertEqual(set(self.check_pair(DATABASE, self.uploads)), set(self.uploaded.values()))

@@ -93,6 +93,21 @@ Json ColumnJson(const std::pair<const std::pair<TableName, std::string>, uint64_
   return {{"table", column.first.Display()}, {"column", column.second}, {"rows", rows}};
 }
 
+// Says how to restore the documents that fit the database. Returns their --as-of; null: the newest.
+Json NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as_of,
+                   const restore::Boundary& boundary) {
+  Result<uint64_t> index = IndexOfDocuments(log, as_of, boundary);
+  if (!index.ok()) {  // the database is restored already, so the command must not fail
+    Note("warning: the documents cannot be listed: " + index.status().message());
+    index = boundary.index;
+  }
+  if (context->globals.output != "json") {
+    Note("documents of that moment: kembarctl restore documents --to DIR" +
+         (*index == 0 ? "" : " --as-of " + std::to_string(*index)));
+  }
+  return OrNull(*index != 0, *index);
+}
+
 Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                                const v1::AsOf& as_of) {
   const int64_t start_ns = MonoNs();
@@ -130,10 +145,7 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                "yet at that moment")),
        Each("not_valid", Line("warning: rows violate {name}: it is restored as NOT VALID"))});
   Note(warnings(answer.json));
-  if (context->globals.output != "json") {
-    Note("documents of that moment: kembarctl restore documents --to DIR --as-of " +
-         std::to_string(restored.boundary.index));
-  }
+  answer.json["documents_as_of"] = NameDocuments(context, log.get(), as_of, restored.boundary);
   return answer;
 }
 
@@ -248,6 +260,22 @@ Layout ShowDocuments() {
                                       "recorded later, or deleted before"))});
 }
 
+// Returns how many documents are too new for --as-of; null: that is not known.
+Json WarnOfNewer(Context* context, const DocumentsOfMoment& found) {
+  const Result<uint64_t> newer = CountNewerDocuments(context, found);
+  if (!newer.ok()) {
+    Note("warning: the newer documents cannot be counted: " + newer.status().message());
+    return nullptr;
+  }
+  if (*newer > 0) {
+    Note("warning: " + FormatCount(*newer) + " newer documents are left out");
+    Note(
+        "A file is recorded some seconds after its row. Without --as-of, you get the newest "
+        "files.");
+  }
+  return *newer;
+}
+
 Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context));
@@ -260,6 +288,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                       .WithHint("run the same command again: it continues where it stopped"));
   report->missing.insert(report->missing.end(), found.unreadable.begin(), found.unreadable.end());
   if (!report->refused.empty()) Note("--overwrite replaces files that differ");
+  const Json newer = WarnOfNewer(context, found);
   return Answer{{{"files", report->files},
                  {"bytes", report->bytes},
                  {"skipped", report->skipped},
@@ -267,6 +296,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"refused", TroublesJson(report->refused)},
                  {"referenced", found.referenced.documents.size()},
                  {"dangling", TroublesJson(found.referenced.dangling)},
+                 {"newer", newer},
                  {"seconds", SecondsSince(start_ns)}},
                 ShowDocuments(),
                 report->missing.empty() && report->refused.empty() ? kExitOk : kExitFailed};

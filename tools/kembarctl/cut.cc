@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <set>
 
 #include "replicator/base/decimal.h"
 #include "replicator/log/record.h"
@@ -176,6 +177,43 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context) {
   found.documents.insert(found.documents.end(), found.referenced.documents.begin(),
                          found.referenced.documents.end());
   return found;
+}
+
+Result<uint64_t> IndexOfDocuments(restore::LogReader* log, const v1::AsOf& as_of,
+                                  const restore::Boundary& boundary) {
+  if (as_of.at_case() == v1::AsOf::AT_NOT_SET) return uint64_t{0};
+  uint64_t index = boundary.index;
+  const restore::ListQuery query{.item_prefix = kDocumentPrefix, .as_of = as_of};
+  RETURN_IF_ERROR(log->List(query, [&index](const restore::Version& version) {
+    index = std::max(index, version.index);
+    return Status::Ok();
+  }));
+  return index;
+}
+
+Result<uint64_t> CountNewerDocuments(Context* context, const DocumentsOfMoment& found) {
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  uint64_t newer = 0;
+  if (as_of.at_case() == v1::AsOf::AT_NOT_SET) return newer;
+  std::set<uint64_t> taken;
+  for (const auto& placed : found.referenced.documents) taken.insert(placed.index);
+  const auto count = [&](const restore::Version& version) {
+    const bool later =
+        as_of.has_index() ? version.index > as_of.index() : version.time_us > as_of.time_us();
+    if (later && !taken.contains(version.index) &&
+        !documents::IsOwnFile(ParseItem(version.item).key)) {
+      ++newer;
+    }
+    return Status::Ok();
+  };
+  restore::LogReader log(found.node, context->log());
+  const std::vector<std::string>& named = context->selected.packages;
+  std::set<std::string> packages(named.begin(), named.end());
+  if (packages.empty()) packages.emplace();
+  for (const std::string& package : packages) {
+    RETURN_IF_ERROR(log.List({.package = package, .item_prefix = kDocumentPrefix}, count));
+  }
+  return newer;
 }
 
 std::string JsonPath(const std::string& path) {

@@ -52,6 +52,15 @@ struct DocumentsOfMoment {
 // Lists the documents of the packages that --package names, at the moment of --as-of.
 Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context);
 
+// Returns the --as-of with which the documents fit a database that was restored as of `as_of`, and
+// so up to `boundary`. 0: the newest documents. A file is recorded some seconds after its row, so
+// the boundary itself may be too early.
+Result<uint64_t> IndexOfDocuments(restore::LogReader* log, const v1::AsOf& as_of,
+                                  const restore::Boundary& boundary);
+// Counts the documents of the log's newest state that were recorded after the moment of `found`,
+// and that it does not have. Looks only at the packages that --package names.
+Result<uint64_t> CountNewerDocuments(Context* context, const DocumentsOfMoment& found);
+
 // Encodes a document's path for JSON. For an unreadable record, `path` may not be a real path.
 std::string JsonPath(const std::string& path);
 
