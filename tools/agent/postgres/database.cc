@@ -4,6 +4,7 @@
 #include <spdlog/spdlog.h>
 #include <sys/statvfs.h>
 
+#include "tools/agent/postgres/publish.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -40,6 +41,14 @@ std::string WhyRefused(const postgres::TableInfo& table) {
 }
 
 }  // namespace
+
+std::vector<postgres::TableInfo> Inventory::Unpublished() const {
+  std::vector<postgres::TableInfo> tables;
+  for (const auto& [name, table] : captured) {
+    if (table.shape.storage.empty()) tables.push_back(table);
+  }
+  return tables;
+}
 
 std::string NamesText(const std::vector<TableName>& tables) {
   std::vector<std::string> names;
@@ -182,22 +191,19 @@ Status Database::PublishTables(Inventory* inventory) {
     if (!version.empty() && inventory->captured.contains(table)) continue;
     RETURN_IF_ERROR(connection_->Execute(alter + " DROP TABLE ONLY " + QuoteTable(table)));
   }
-  std::vector<TableName> tables;
-  for (const auto& [table, info] : inventory->captured) {
-    if (info.shape.storage.empty()) tables.push_back(table);  // it is not published yet
-  }
+  const std::vector<postgres::TableInfo> tables = inventory->Unpublished();
+  if (tables.empty()) return {};
   // Add all tables at once. If that fails, add them one by one: one may belong to another role.
-  const auto only = [](const TableName& table) { return "ONLY " + QuoteTable(table); };
-  const std::string add = alter + " ADD TABLE ";
-  if (tables.empty() || connection_->Execute(add + restore::CommaList(tables, only)).ok()) {
-    return {};
+  std::map<TableName, std::string> refused;
+  if (!PublishNow(connection(), config_, tables).ok()) {
+    for (const postgres::TableInfo& table : tables) {
+      const Status status = PublishNow(connection(), config_, {table});
+      if (status.ok() || status.code() == Code::kUnavailable) continue;
+      refused[table.shape.name] = status.message();
+    }
   }
-  for (const TableName& table : tables) {
-    Status status = connection_->Execute(add + only(table));
-    if (status.ok()) continue;
-    if (connection_->sqlstate().empty()) return status;  // the connection is gone
-    inventory->Refuse(table, status.message());
-  }
+  ASSIGN_OR_RETURN(*inventory, ReadInventory(connection(), config_));
+  for (const auto& [table, why] : refused) inventory->Refuse(table, why);
   return {};
 }
 

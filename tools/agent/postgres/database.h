@@ -34,6 +34,8 @@ struct Inventory {
   bool Has(const TableName& table) const {
     return captured.contains(table) || refused.contains(table);
   }
+  // The tables to capture that the publication does not have yet.
+  std::vector<postgres::TableInfo> Unpublished() const;
   void Refuse(const TableName& table, const std::string& why) {
     refused[table] = why;
     captured.erase(table);
@@ -67,8 +69,8 @@ class Database {
   // Otherwise, wrong options give kInvalid, because the publication may belong to somebody else.
   Status PreparePublication(bool ours);
   // Lists the tables, and sets REPLICA IDENTITY FULL where it is needed and allowed. Then makes our
-  // publication have exactly the captured ones. A table that the server does not publish is marked
-  // as refused.
+  // publication have exactly the captured ones. A table that the server refuses to publish is
+  // marked as refused. One that is in use stays unpublished.
   Result<Inventory> PrepareTables();
   // Creates the schema and the table of the canary. Fails if the role lacks the rights.
   Status PrepareCanary();

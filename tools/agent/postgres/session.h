@@ -124,6 +124,7 @@ class Session : private CaptureHost {
   Status Canary();
   Status Sequences();
   Status CheckSchema();
+  Status PublishBusyTables();
   std::vector<TableShape> Changed() const;
   Status TakeSchema();
   std::vector<v1::Draft> NewSchema(const Result<postgres::SchemaTexts>& dump);
@@ -162,6 +163,8 @@ class Session : private CaptureHost {
   uint64_t copy_steps_ = 0;           // how far the copy from the current snapshot has come
   bool audit_follows_up_ = false;     // the last audit found differences, so it is repeated once
   std::map<TableName, Failure> failures_;
+  std::future<Result<bool>> publishing_;  // an attempt to publish tables that are in use
+  size_t publish_attempts_ = 0;
   int dump_failures_ = 0;         // consecutive failures of pg_dump
   SchemaDump schema_dump_;        // a dump that runs between snapshots
   bool schema_outdated_ = false;  // the log has a newer schema than schema_dump_
@@ -171,6 +174,7 @@ class Session : private CaptureHost {
   // The first check of the schema and the first audit are a whole period after the start, because
   // the start has just compared everything.
   Period poll_{2};
+  Period publish_{3};
   Period canary_{postgres_.canary_every_s};
   Period sequences_{postgres_.sequences_every_s};
   Period large_objects_{postgres_.large_objects_every_s};

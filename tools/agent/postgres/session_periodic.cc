@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/schema/limits.h"
+#include "tools/agent/postgres/publish.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/restore/sql.h"
 
@@ -26,6 +27,7 @@ Status Session::Periodic() {
   if (!writer_->progress().HasRoom()) return {};
   RETURN_IF_ERROR(when_due(&sequences_, &Session::Sequences));
   if (IsDone(schema_dump_)) RETURN_IF_ERROR(TakeSchema());
+  RETURN_IF_ERROR(PublishBusyTables());
   if (schema_.Due() && !schema_dump_.valid()) {
     schema_.done = Clock::now();
     RETURN_IF_ERROR(CheckSchema());
@@ -75,6 +77,9 @@ void Session::ListNotCaptured() {
   };
   for (const auto& [table, failure] : failures_) {
     add(table.Display(), failure.why.message(), failure.why.code() == Code::kUnavailable);
+  }
+  for (const postgres::TableInfo& table : inventory_.Unpublished()) {
+    add(table.shape.name.Display(), "an open transaction keeps it out of the publication", true);
   }
   for (const TableName& table : state_.pending) add(table.Display(), "it is not copied yet", true);
   for (const auto& [table, why] : inventory_.refused) add(table.Display(), why, false);
@@ -143,6 +148,26 @@ Status Session::CheckSchema() {
     spdlog::info("source={} the schema changed: {} tables are reconciled", source_, tables);
   }
   return batches_.Flush();
+}
+
+// Tries again and again to publish the tables that were in use at the last check of the schema.
+Status Session::PublishBusyTables() {
+  if (publishing_.valid()) {
+    if (publishing_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return {};
+    const Result<bool> changed = publishing_.get();
+    publish_.done = Clock::now();
+    if (!changed.ok()) spdlog::warn("source={} {}", source_, changed.status().ToString());
+    return changed.ok() && *changed ? CheckSchema() : Status::Ok();
+  }
+  if (!publish_.Due()) return {};
+  publish_.done = Clock::now();
+  std::vector<postgres::TableInfo> tables = inventory_.Unpublished();
+  if (tables.empty()) return {};
+  // An attempt ends at the first table that stays in use, so each begins with another one.
+  const auto first = static_cast<ptrdiff_t>(publish_attempts_++ % tables.size());
+  std::rotate(tables.begin(), tables.begin() + first, tables.end());
+  publishing_ = BeginPublishing(database_.Options("publish"), postgres_, std::move(tables));
+  return {};
 }
 
 // Lists the tables in which the log differs from `inventory_`, with their recorded shape if any.

@@ -137,10 +137,13 @@ void Session::LeaveOut(const TableName& table, const Status& why) {
                table.Display(), failure.pause.count(), why.ToString());
 }
 
-// Returns the tables that must be reconciled, except those that have just failed.
+// Returns the tables that must be reconciled, except those that have just failed. A table that is
+// not published yet waits, too, because its copy would be outdated at once.
 std::set<TableName> Session::DueTables() const {
   std::set<TableName> due = state_.pending;
   std::erase_if(due, [this](const TableName& table) {
+    const auto found = inventory_.captured.find(table);
+    if (found != inventory_.captured.end() && found->second.shape.storage.empty()) return true;
     const auto failure = failures_.find(table);
     return failure != failures_.end() && Clock::now() < failure->second.retry_at;
   });

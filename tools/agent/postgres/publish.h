@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// publish.h — adds tables to the agent's publication, so that the stream really sends them.
+//
+// An old server never sends a table if a transaction that wrote to it was open while it joined the
+// publication. There a table joins only at a moment at which nobody writes to it.
+//
+// Thread-safety: functions use the given connection, on its thread.
+#pragma once
+
+#include <future>
+#include <vector>
+
+#include "tools/agent/config.h"
+#include "tools/postgres/catalog.h"
+
+namespace kembar::agent {
+
+// Whether a server of this version, such as 110005, has that defect.
+bool LosesTablesInUse(int version);
+
+// Adds all of `tables`, or none. It does not wait for writers. kUnavailable: a table is in use, or
+// the connection is lost.
+Status PublishNow(postgres::Connection* connection, const PostgresConfig& config,
+                  const std::vector<postgres::TableInfo>& tables);
+
+// Adds one table after the other, and waits a moment for the writers of each. New writers of that
+// table wait as long. It stops at the first table that stays in use. The result is true if the
+// tables should be listed again, because one has joined or has failed for another reason.
+//
+// It has a thread and a connection of its own, because a writer's commit may be waiting for the
+// stream. The destructor of the result waits for the thread.
+std::future<Result<bool>> BeginPublishing(const postgres::ConnectOptions& options,
+                                          const PostgresConfig& config,
+                                          std::vector<postgres::TableInfo> tables);
+
+}  // namespace kembar::agent
