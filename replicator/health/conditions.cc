@@ -231,8 +231,8 @@ constexpr ConditionInfo kTable[] = {
         {"{} cannot be asked, because its certificate has ended or is not trusted here",
          "{} tidak dapat ditanyai, karena sertifikatnya sudah berakhir atau tidak dipercaya di "
          "sini"},
-        {"renew it there, or trust its authority here: deploy/certificates.sh",
-         "perbarui di sana, atau percayai otoritasnya di sini: deploy/certificates.sh"}),
+        {"renew it there, or trust its authority here: kembar-certificates",
+         "perbarui di sana, atau percayai otoritasnya di sini: kembar-certificates"}),
     Row(kNeededNodeSilent, "needed-node-silent", kCritical, 0,
         {"{} does not answer, and is needed", "{} tidak menjawab, padahal diperlukan"},
         kCallThatSite),

@@ -2,6 +2,7 @@
 // dump_schema.cc — DumpSchema of catalog.h: runs pg_dump as a child process.
 #include <libpq-fe.h>
 
+#include "node/service/host.h"
 #include "node/service/program.h"
 #include "replicator/base/utf8.h"
 #include "tools/postgres/catalog.h"
@@ -62,7 +63,7 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
     const size_t from = at + kServerVersion.size();
     const std::string major = why.substr(from, why.find_first_of(".; ", from) - from);
     return {Code::kInvalid, "the installed pg_dump is too old: " + why.substr(at),
-            "install the package postgresql-client-" + major + " beside the agent"};
+            "beside the agent: " + HostSystem().InstallPostgresClient(Number<int>(major))};
   }
   std::string hint;
   if (says("permission denied")) hint = "the agent's role must be able to read every table";
@@ -130,7 +131,8 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
     ASSIGN_OR_RETURN(const Value exported, connection->QueryValue("SELECT pg_export_snapshot()"));
     snapshot = Text(exported);
   }
-  Program dump{.words = {"pg_dump", "--schema-only", "--no-publications", "--no-subscriptions",
+  const std::string pg_dump = HostSystem().PostgresProgram("pg_dump");
+  Program dump{.words = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
                          "--no-tablespaces", "--encoding=UTF8", "--no-password",
                          "--lock-wait-timeout=1000", "--snapshot=" + snapshot},
                .environment = {"LC_ALL=C"}};  // we match its English messages

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "node/service/host.h"
 #include "node/service/program.h"
 #include "tools/postgres/connection.h"
 
@@ -16,8 +17,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr char kServers[] = "/usr/lib/postgresql";
-
 // $1: the directory, $2: the server's programs or nothing, $3: the superuser. The script prints
 // "ready" or an error, and waits for the end of its input. By then, its output may be closed.
 constexpr char kShell[] = R"sh(
@@ -25,8 +24,10 @@ trap '' HUP INT TERM PIPE
 cd "$1" || exit
 as=
 if [ "$(id -u)" = 0 ] && [ -n "$2" ]; then as='runuser -u postgres --'; chown postgres .; fi
+create() { $as "$2/initdb" -D server -U "$3" --auth=trust --encoding=UTF8 --locale="$4" --no-sync; }
 start() {
-  $as "$2/initdb" -D server -U "$3" --auth=trust --encoding=UTF8 --locale=C.UTF-8 --no-sync &&
+  # Old systems have no C.UTF-8. C sorts in the same order.
+  { create "$@" C.UTF-8 >/dev/null 2>&1 || create "$@" C; } &&
   $as "$2/pg_ctl" -D server -w -t 300 start -o "-c listen_addresses= -c port=5432 -k '$1' \
 -c fsync=off -c full_page_writes=off -c wal_level=minimal -c max_wal_senders=0"
 }
@@ -47,18 +48,11 @@ Status SystemError(const std::string& doing) {
 }  // namespace
 
 Result<std::string> FindServerPrograms() {
-  std::string found;
-  int newest = 0;
-  std::error_code error;
-  for (const fs::directory_entry& entry : fs::directory_iterator(kServers, error)) {
-    const int version = Number<int>(entry.path().filename().string());
-    if (version <= newest || !fs::exists(entry.path() / "bin/initdb", error)) continue;
-    newest = version;
-    found = (entry.path() / "bin").string();
-  }
+  const HostSystem host;
+  std::string found = host.PostgresFolder("initdb");
   if (!found.empty()) return found;
   return Status(Code::kNotFound, "PostgreSQL's server is not installed here",
-                "apt install postgresql, at least as new as the source's");
+                host.InstallPostgresServer() + ", at least as new as the source's");
 }
 
 Result<std::unique_ptr<Scratch>> Scratch::Make(const std::string& parent,

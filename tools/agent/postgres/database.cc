@@ -4,6 +4,7 @@
 #include <spdlog/spdlog.h>
 #include <sys/statvfs.h>
 
+#include "node/service/host.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/restore/sql.h"
 
@@ -83,7 +84,8 @@ Status Database::Connect() {
   if (row[0] != "logical") {
     return Status(Code::kInvalid, where + ": wal_level is " + Text(row[0]) + ", not logical",
                   "sudo -u postgres psql -c \"ALTER SYSTEM SET wal_level = logical\" && "
-                  "sudo systemctl restart postgresql");
+                  "sudo systemctl restart " +
+                      HostSystem().PostgresService(connection_->server_version() / 10000));
   }
   if (row[1] != "t") {
     return Status(
