@@ -4,13 +4,20 @@
 set -euo pipefail
 umask 077
 
+# How this script is typed: installed, it is kembar-certificates.
+self=$0
+[ "${0##*/}" != kembar-certificates ] || self=kembar-certificates
+# The portable package brings its own openssl, because that of an old system is too old.
+program=$(dirname "$(readlink -f "$0")")/../libexec/kembar/openssl
+[ -x "$program" ] || program=openssl
+
 usage() {
-  cat <<'TEXT'
-Usage: deploy/certificates.sh site INSTITUTION KIND/NAME...     all that a site needs
-       deploy/certificates.sh trust FILE                        the authority of the other site
-       deploy/certificates.sh revoke FILE                       one certificate whose key was stolen
-       deploy/certificates.sh authority INSTITUTION
-       deploy/certificates.sh node|agent|person INSTITUTION NAME [DAYS]
+  cat <<TEXT
+Usage: $self site INSTITUTION KIND/NAME...     all that a site needs
+       $self trust FILE                        the authority of the other site
+       $self revoke FILE                       one certificate whose key was stolen
+       $self authority INSTITUTION
+       $self node|agent|person INSTITUTION NAME [DAYS]
 
 INSTITUTION is a domain name, such as tebo.go.id. Files are made in the current directory:
   authority.pem, authority.key    keep the key offline; give authority.pem to the other institution
@@ -18,8 +25,8 @@ INSTITUTION is a domain name, such as tebo.go.id. Files are made in the current 
   KIND-NAME.pem                   key and certificate in one file, for that machine or person alone
 
 Example:
-  deploy/certificates.sh site tebo.go.id node/tebo agent/spse person/siti
-  deploy/certificates.sh trust jambi.pem                        # their authority.pem
+  $self site tebo.go.id node/tebo agent/spse person/siti
+  $self trust jambi.pem                        # their authority.pem
 
 The section [tls] of a node or an agent:
   certificate = "node-tebo.pem"
@@ -32,46 +39,62 @@ TEXT
 
 fail() { echo "error: $*" >&2; exit 1; }
 
+# Runs openssl, without the system's configuration. What it says on standard error is shown only if it fails.
+ssl() {
+  local said
+  { said=$(OPENSSL_CONF=/dev/null "$program" "$@" 2>&1 >&3); } 3>&1 || fail "openssl $1 failed: $said"
+}
+
+# Makes a key and, by the options, a request or a certificate.
+new_key() {
+  ssl req -config <(printf '[req]\ndistinguished_name=name\n[name]\n') -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "$@"
+}
+
+names_in() {  # file
+  ssl x509 -in "$1" -noout -ext subjectAltName
+}
+
 make_authority() {  # institution
   [ ! -e authority.key ] || fail "authority.key is there already (hint: one authority is enough)"
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 3650 -subj "/O=$1/CN=$1 authority" \
+  new_key -x509 -days 3650 -subj "/O=$1/CN=$1 authority" -addext "subjectKeyIdentifier=hash" \
     -addext "subjectAltName=URI:spiffe://$1" -addext "basicConstraints=critical,CA:TRUE,pathlen:0" \
-    -addext "keyUsage=critical,keyCertSign,cRLSign" -keyout authority.key -out authority.pem 2>/dev/null
+    -addext "keyUsage=critical,keyCertSign,cRLSign" -keyout authority.key.new -out authority.pem
+  mv authority.key.new authority.key  # with it, the authority counts as made
   cat authority.pem >>authorities.pem
   chmod 644 authority.pem authorities.pem
   echo "made authority.pem for $1"
 }
 
 trust() {  # file
-  openssl x509 -in "$1" -noout -ext subjectAltName 2>/dev/null | grep -q "URI:spiffe://[^/]*$" ||
+  names_in "$1" | grep "URI:spiffe://[^/]*$" >/dev/null ||
     fail "$1 is not the authority.pem of an institution"
-  openssl x509 -in "$1" >>authorities.pem
-  echo "authorities.pem now also trusts $(openssl x509 -in "$1" -noout -subject -nameopt sep_comma_plus)"
-  echo "Compare this by telephone: $(openssl x509 -in "$1" -noout -fingerprint -sha256)"
+  ssl x509 -in "$1" >>authorities.pem
+  echo "authorities.pem now also trusts $(ssl x509 -in "$1" -noout -subject -nameopt sep_comma_plus)"
+  echo "Compare this by telephone: $(ssl x509 -in "$1" -noout -fingerprint -sha256)"
 }
 
 revoke() {  # file
   local name serial
-  name=$(openssl x509 -in "$1" -noout -ext subjectAltName 2>/dev/null | grep -o "spiffe://[^/]*/[^, ]*") ||
+  name=$(names_in "$1" | grep -o "spiffe://[^/]*/[^, ]*") ||
     fail "$1 is not the certificate of a node, an agent or a person"
-  serial=$(openssl x509 -in "$1" -noout -serial)
+  serial=$(ssl x509 -in "$1" -noout -serial)
   [ -w authorities.pem ] || fail "authorities.pem is not here (hint: do it as root in /etc/kembar)"
   echo "Add this line to authorities.pem on every other machine, too:" >&2
   echo "revoked $name ${serial#serial=}" | tee -a authorities.pem
 }
 
 make_certificate() {  # kind, institution, name, days (optional)
-  [ -r authority.key ] || fail "authority.key is not here (hint: deploy/certificates.sh authority $2)"
-  local file=$1-$3.pem names="URI:spiffe://$2/$1/$3" days=365 new
+  [ -r authority.key ] || fail "authority.key is not here (hint: $self authority $2)"
+  local file=$1-$3.pem names="URI:spiffe://$2/$1/$3" days=365
   [ "$1" != person ] || days=90
   days=${4:-$days}
   [ "$1" != node ] || names+=",DNS:node.kembar"
   new=$(mktemp -d)
-  openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj "/O=$2/CN=$3" \
-    -keyout "$new/key" -out "$new/request" 2>/dev/null
-  openssl x509 -req -in "$new/request" -CA authority.pem -CAkey authority.key -days "$days" -out "$new/certificate" \
+  trap 'rm -rf "$new"' EXIT
+  new_key -new -subj "/O=$2/CN=$3" -keyout "$new/key" -out "$new/request"
+  ssl x509 -req -in "$new/request" -CA authority.pem -CAkey authority.key -days "$days" -out "$new/certificate" \
     -extfile <(printf '%s\n' "subjectAltName=$names" "basicConstraints=critical,CA:FALSE" \
-      "keyUsage=critical,digitalSignature" "extendedKeyUsage=serverAuth,clientAuth") 2>/dev/null
+      "keyUsage=critical,digitalSignature" "extendedKeyUsage=serverAuth,clientAuth")
   cat "$new/key" "$new/certificate" >"$file.new"
   rm -r "$new"
   # Whoever reads the old one, such as a service, must be able to read the new one.
