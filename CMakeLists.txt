@@ -113,11 +113,6 @@ else()
 endif()
 add_subdirectory(tests)
 
-# `cmake --install build` installs the programs and the samples. The Debian packages also have the services.
 if(KEMBAR_GRPC)
-  include(GNUInstallDirs)
-  install(TARGETS kembard kembarctl kembar-agent RUNTIME)
-  install(PROGRAMS deploy/notify/kembar_notify.py TYPE BIN RENAME kembar-notify)
-  install(DIRECTORY deploy/config/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
-  install(FILES deploy/completion/kembarctl DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
+  add_subdirectory(deploy)  # what `cmake --install build` installs
 endif()

@@ -13,7 +13,7 @@ build_packages=(
   libtomlplusplus-dev nlohmann-json3-dev prometheus-cpp-dev libsystemd-dev
   libgoogle-perftools-dev libpq-dev postgresql-client-15 libgtest-dev libgmock-dev
 )
-package_packages=(debhelper help2man)
+package_packages=(debhelper help2man openssl patchelf rpm)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime haproxy postgresql-15
   prometheus chromium flake8 mypy shellcheck)
 

@@ -1,123 +1,54 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The Debian packages: two machines are installed from them and joined as docs/install.md says, and
-come to "protected"; an upgrade, a removal and a purge keep the tender data.
+"""The packages. Two machines are installed from Debian's three and joined as docs/install.md says, and come to
+"protected"; an upgrade, a removal and a purge keep the tender data. The three portable ones have the same content, set
+themselves up, and have units that systemd 219 can read.
 
-Each machine is a copy-on-write view of this one's disk, with network, processes and package database
-of its own. Nothing of this machine is changed. The test must run as root.
+Each machine is a view of this one (machine.py). portable_long_test.py tries other systems.
 """
 import glob
 import os
 import shlex
-import signal
-import subprocess
 import tempfile
 import unittest
 
-from cluster import BIN, SOURCE, die_with_parent, run, tail_of, wait_for
+from cluster import SOURCE, run, wait_for
+from machine import ADDRESSES, Machine, connect, make_packages
 
-ADDRESSES = {"tebo": "10.1.0.5", "jambi": "10.2.0.5"}
-INSTITUTIONS = {"tebo": "tebo.go.id", "jambi": "jambi.go.id"}
-CODE = "7KQP-2MXD-9RTE"
-SERVICES = ["kembard.service", "kembar-agent.service", "kembar-notify.service", "kembar-drill.service"]
-# `systemd-analyze security` calls this 2.0; the worst is 10.
-EXPOSURE_MAX = "20"
-
-MACHINE = r"""
-set -e
-mount -t tmpfs none "$1"
-mkdir "$1/upper" "$1/work" "$1/root"
-mount -t overlay none -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$1/root"
-mount --rbind /dev "$1/root/dev"
-mount -t proc none "$1/root/proc"
-mount -t tmpfs none "$1/root/run"
-mount --bind "$2" "$1/root/mnt"
-mount -t tmpfs none "$1/root$3"  # a server has no source tree
-rm -f "$1/root/var/lib/man-db/auto-update"
-ip link set lo up
-echo ready
-exec cat
-"""
-
-
-class Machine:
-    """A Debian machine that ends with this object."""
-
-    def __init__(self, name, folder, packages):
-        self.name, self.root = name, os.path.join(folder, "root")
-        os.makedirs(folder)
-        self.holder = subprocess.Popen(
-            ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
-             "bash", "-c", MACHINE, "-", folder, packages, SOURCE],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent)
-        assert self.holder.stdout.readline() == "ready\n", "no machine could be made (as root?)"
-        with open(f"/proc/{self.holder.pid}/task/{self.holder.pid}/children", encoding="ascii") as pids:
-            self.pid = pids.read().strip()
-        self.service, self.log_path = None, os.path.join(folder, "kembard.log")
-
-    def _inside(self, command):
-        return ["nsenter", "--target", self.pid, "--mount", "--net", "--pid",
-                "chroot", self.root, *command]
-
-    def try_shell(self, script):
-        return run(*self._inside(["bash", "-ec", script]),
-                   seconds=120, env={"DEBIAN_FRONTEND": "noninteractive"})
-
-    def shell(self, script):
-        done = self.try_shell(script)
-        assert done.code == 0, f"{self.name}: {done}"
-        return done.out
-
-    def start_init(self, *options):
-        """`kembarctl init` without a terminal; it may wait for the other site."""
-        return subprocess.Popen(
-            self._inside(["kembarctl", "init", "--code", CODE, "--site", self.name, "--institution",
-                          INSTITUTIONS[self.name], "--address", ADDRESSES[self.name], *options]),
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            preexec_fn=die_with_parent)
-
-    def start_kembard(self):
-        """As systemd would: the command and the user of the unit."""
-        unit = self.shell("cat /lib/systemd/system/kembard.service")
-        setting = dict(line.split("=", 1) for line in unit.split("\n") if "=" in line)
-        with open(self.log_path, "ab") as log:
-            self.service = subprocess.Popen(
-                self._inside(["setpriv", f"--reuid={setting['User']}", f"--regid={setting['User']}",
-                              "--clear-groups", *shlex.split(setting["ExecStart"])]),
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
-
-    def stop_kembard(self):
-        self.shell("kill $(pidof kembard)")
-        assert self.service.wait(timeout=60) == 0, tail_of(self.log_path, 20)
-
-    def end(self):
-        self.holder.send_signal(signal.SIGKILL)
-        self.holder.communicate()
-        if self.service:
-            self.service.wait()
+SERVICES = ["kembard.service", "kembar-agent.service", "kembar-guard.service", "kembar-notify.service",
+            "kembar-drill.service"]
+ENABLED = "kembard kembar-agent kembar-guard.timer kembar-notify.timer kembar-drill.timer"
+# The directives that our units may use. Each is in src/core/load-fragment-gperf.gperf.m4 of CentOS 7's systemd 219
+# (github.com/redhat-plumbers/systemd-rhel7). Look there before you add one.
+SYSTEMD_219 = {
+    "Unit": "Description Documentation Wants After ConditionPathExists",
+    "Service": "Type User ExecStart ExecReload StandardOutput StandardError Restart RestartSec WatchdogSec"
+               " TimeoutStartSec TimeoutStopSec LimitNOFILE Nice IOSchedulingClass UMask PrivateTmp ProtectSystem"
+               " ProtectHome InaccessibleDirectories CapabilityBoundingSet AmbientCapabilities",
+    "Timer": "OnCalendar AccuracySec RandomizedDelaySec Persistent",
+    "Install": "WantedBy"}
+# Values that it ignores or misreads. Prefixes of commands other than - and @ came later, too.
+NOT_IN_219 = r"=(infinity|strict|tmpfs)$|^Exec\w+=[+!:]"
+# `systemd-analyze security` calls these 2.0 and 2.2; the worst is 10. Agent and guard may read every file.
+EXPOSURE_MAX = dict.fromkeys(SERVICES, 20) | {"kembar-agent.service": 22, "kembar-guard.service": 22}
 
 
 class PackageTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        folder = tempfile.TemporaryDirectory(prefix="kembar-packages-")
+        cls.addClassCleanup(folder.cleanup)
+        cls.packages = folder.name
+        make_packages(cls.packages, "debian tar deb rpm")
+
     def setUp(self):
         folder = tempfile.TemporaryDirectory(prefix="kembar-package-")
         self.addCleanup(folder.cleanup)
-        self.packages = os.path.join(folder.name, "packages")
-        built = run(os.path.join(SOURCE, "deploy", "package.sh"), self.packages, seconds=300,
-                    env={"KEMBAR_BIN": os.path.abspath(BIN), "DPKG_DEB_COMPRESSOR_TYPE": "none"})
-        self.assertEqual(built.code, 0, str(built))
         self.machines = []
         for name in ADDRESSES:
             self.machines.append(Machine(name, os.path.join(folder.name, name), self.packages))
             self.addCleanup(self.machines[-1].end)
-        self.connect(*self.machines)
-
-    def connect(self, one, other):
-        linked = run("nsenter", "--target", one.pid, "--net", "ip", "link", "add", "line", "type",
-                     "veth", "peer", "name", "line", "netns", other.pid)
-        self.assertEqual(linked.code, 0, str(linked))
-        for here, there in ((one, other), (other, one)):
-            here.shell(f"ip address add {ADDRESSES[here.name]} peer {ADDRESSES[there.name]} dev line"
-                       " && ip link set line up")
+        connect(*self.machines)
 
     def join(self):
         """Here people would type the code. Without systemd, the test starts the nodes."""
@@ -146,6 +77,8 @@ class PackageTest(unittest.TestCase):
         os.mkdir(os.path.join(self.packages, "newer"))
         for package in glob.glob(os.path.join(self.packages, "*.deb")):
             name = os.path.basename(package).split("_")[0]
+            if name == "kembar-portable":
+                continue
             done = run("bash", "-ec", f"""
                 cd {shlex.quote(self.packages)}
                 dpkg-deb -R {shlex.quote(package)} unpacked
@@ -154,30 +87,29 @@ class PackageTest(unittest.TestCase):
                 rm -r unpacked""")
             self.assertEqual(done.code, 0, str(done))
 
-    def wait_protected(self, machine):
-        wait_for("the log to be protected", lambda: '"state":"protected"' in machine.try_shell(
-            "kembarctl --output json status").out.replace(" ", ""), 60)
-
-    def check_installed(self, machine):
-        version = machine.shell("dpkg-query -W -f '${Version}' kembar-node")
+    def check_installed(self, machine, package):
+        version = machine.shell("dpkg-query -W -f '${Version}' " + package)
         self.assertEqual(machine.shell("kembard --version"), f"kembard {version.split('-')[0]}\n")
         self.assertEqual(machine.shell("stat -c '%U %a' /var/lib/kembar"), "kembar 700\n")
         machine.shell("man --where kembard kembar-agent kembar-notify kembarctl")
         machine.shell("source /usr/share/bash-completion/completions/kembarctl"
                       " && complete -p kembarctl")
-        machine.shell("systemctl is-enabled kembard kembar-agent kembar-notify.timer kembar-drill.timer")
+        self.assertEqual(machine.shell(f"systemctl is-enabled {ENABLED}").split(), ["enabled"] * 5)
+        machine.shell("test -f /usr/share/doc/kembar-node/examples/notify.toml")
+        self.assertNotIn("postgresql ", machine.shell("dpkg-query -W -f '${Depends} ${Recommends} ' " + package))
         for service in SERVICES:
-            machine.shell(f"systemd-analyze security --offline=yes --threshold={EXPOSURE_MAX}"
+            machine.shell(f"systemd-analyze security --offline=yes --threshold={EXPOSURE_MAX[service]}"
                           f" /lib/systemd/system/{service}")
             machine.shell(f"systemd-analyze verify /lib/systemd/system/{service}")
 
     def test_installed_upgraded_removed_and_purged(self):
         tebo, jambi = self.machines
-        for machine in self.machines:
-            machine.shell("dpkg -i /mnt/*.deb")
+        tebo.shell("dpkg -i /mnt/*.deb")  # Debian's packages come before the portable one
+        self.assertEqual(tebo.shell("readlink -f $(command -v kembard)"), "/usr/bin/kembard\n")
+        jambi.shell("dpkg -i /mnt/kembar-{node,agent,tools}_*.deb")
         self.join()
-        self.check_installed(tebo)
-        self.wait_protected(tebo)
+        self.check_installed(tebo, "kembar-node")
+        tebo.wait_protected()
         for machine in self.machines:
             self.assertIn("Safe: ", machine.shell("kembarctl doctor"))
         # A person's certificate that ends is noticed before no command works any more.
@@ -195,7 +127,7 @@ class PackageTest(unittest.TestCase):
         both = f"export KEMBAR_NODE={ADDRESSES['jambi']}:7401,{ADDRESSES['tebo']}:7401; "
         for machine, to in ((tebo, "jambi"), (jambi, "tebo")):
             machine.shell(f"{both} kembarctl verify; kembarctl quarantine list; kembarctl --yes switchover --to {to}")
-            self.wait_protected(machine)
+            machine.wait_protected()
 
         # As the timer's service does it. What the log holds of databases, drill_test.py tries.
         drill = "setpriv --reuid=kembar --regid=kembar --clear-groups kembarctl --output json drill run"
@@ -207,7 +139,7 @@ class PackageTest(unittest.TestCase):
             machine.stop_kembard()  # prerm does it where systemd runs
             machine.shell("dpkg -i /mnt/newer/*.deb")
             machine.start_kembard()
-        self.wait_protected(jambi)
+        jambi.wait_protected()
         self.assertIn("tender/1", jambi.shell("kembarctl package list --at jambi"))
 
         jambi.stop_kembard()
@@ -220,8 +152,52 @@ class PackageTest(unittest.TestCase):
         jambi.shell("dpkg -i /mnt/newer/*.deb"
                     " && cp /root/{kembard,kembarctl,access}.toml /etc/kembar")
         jambi.start_kembard()
-        self.wait_protected(tebo)
+        tebo.wait_protected()
         self.assertIn("tender/1", jambi.shell("kembarctl package list --at jambi"))
+
+    def test_the_portable_packages_have_the_same_content_with_licences(self):
+        tebo = self.machines[0]
+        tebo.shell("mkdir /t /d /r && tar -xf /mnt/kembar-portable-*.tar.gz -C /t && dpkg -x /mnt/*portable*.deb /d"
+                   " && cat /mnt/*.rpm | rpm2archive -n - | tar -x -C /r && diff -r /t /d && diff -r /t /r")
+        self.assertIn("glibc=2.", tebo.shell("cat /t/opt/kembar/share/licenses/README"))
+        tebo.shell("cd /t/opt/kembar/share/licenses && ls {libc6,openssl,libpq5}/copyright common-licenses/LGPL-2.1")
+        self.assertNotRegex(tebo.shell("rpm -qp --requires --provides /mnt/*.rpm"), r"\.so|python|Zstd")
+
+    def test_the_portable_deb_sets_itself_up_and_leaves_the_data(self):
+        tebo = self.machines[0]
+        tebo.shell("dpkg -i /mnt/kembar-portable_*.deb")
+        self.check_installed(tebo, "kembar-portable")
+        # An upgrade enables nothing that the administrator has disabled.
+        tebo.shell("systemctl disable kembar-drill.timer && dpkg -i /mnt/kembar-portable_*.deb")
+        self.assertEqual(tebo.try_shell("systemctl is-enabled kembar-drill.timer").out, "disabled\n")
+        # The system's openssl is not used, and an error of ours is shown.
+        tebo.shell("rm /usr/bin/openssl && cd /etc/kembar && kembar-certificates site tebo.go.id node/tebo")
+        wrong = tebo.try_shell("cd /etc/kembar && kembar-certificates node tebo.go.id tebo soon")
+        self.assertEqual(wrong.code, 1)
+        self.assertRegex(wrong.err, "error: openssl x509 failed: .*soon")
+        tebo.shell("touch /var/lib/kembar/kept && dpkg --purge kembar-portable")
+        tebo.shell("test -f /var/lib/kembar/kept && test -f /etc/kembar/node-tebo.pem")
+        self.assertEqual(tebo.shell("find /opt /usr/bin /usr/share/doc /usr/share/man/man[18] /usr/lib/systemd/system"
+                                    " /etc/systemd -maxdepth 3 -name 'kembar*'"), "")
+
+    def test_an_old_systemd_gets_only_what_it_knows(self):
+        tebo = self.machines[0]
+        tebo.shell("mv /usr/bin/systemctl /usr/bin/systemctl.new && cat >/usr/bin/systemctl <<'END'\n#!/bin/sh\n"
+                   'if [ "$1" = --version ]; then echo systemd 219; else exec systemctl.new "$@"; fi\nEND\n'
+                   "chmod +x /usr/bin/systemctl && tar -xf /mnt/kembar-portable-*.tar.gz -C /")
+        self.assertIn("kembarctl init", tebo.shell("/opt/kembar/bin/kembar-setup"))
+        units = tebo.shell("find /usr/lib/systemd/system/kembar* -type f").split()
+        self.assertEqual(len(units), len(glob.glob(os.path.join(SOURCE, "deploy", "systemd", "kembar*"))), units)
+        for unit in units:
+            for line in tebo.shell(f"grep -v -e '^#' -e '^$' {unit}").splitlines():
+                if line.startswith("["):
+                    known = SYSTEMD_219[line.strip("[]")].split()
+                    continue
+                self.assertIn(line.split("=")[0], known, unit)
+                self.assertNotRegex(line, NOT_IN_219, unit)
+        agent = tebo.shell("cat /usr/lib/systemd/system/kembar-agent.service")
+        self.assertIn("\nAmbientCapabilities=CAP_DAC_READ_SEARCH CAP_LEASE\n", agent)
+        self.assertIn("\nExecStart=/opt/kembar/bin/kembar-agent ", agent)
 
 
 if __name__ == "__main__":

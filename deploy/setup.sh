@@ -1,0 +1,115 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# kembar-setup: connects an installed tree, such as /opt/kembar, with the system. It can be run again at any time.
+set -eu
+umask 022
+PATH=$PATH:/usr/sbin:/sbin
+
+usage() {
+  cat <<'TEXT'
+Usage: kembar-setup [--remove]
+
+Creates the user kembar and its folders, puts the commands on the PATH, and installs the services.
+Run it as root after you have unpacked the tar file, also at each upgrade. The .rpm and the .deb run it by themselves.
+
+  --remove    stop the services, and take them and the commands away; the configuration and the data stay
+TEXT
+}
+
+prefix=$(dirname "$(dirname "$(readlink -f "$0")")")
+units=/usr/lib/systemd/system
+hardening_from=247 # the version of systemd; see sandbox.conf
+
+fail() { echo "error: $*" >&2; exit 1; }
+has() { command -v "$1" >/dev/null; }
+systemd_runs() { [ -d /run/systemd/system ]; }
+
+# The files of the tree that get a link at the same place below /usr.
+linked() {
+  (cd "$prefix" && ls -d bin/kembar* share/doc/kembar-* share/bash-completion/completions/kembarctl)
+  [ ! -d "$prefix/share/man" ] || (cd "$prefix" && ls share/man/man?/kembar*)
+}
+
+# The units that start by themselves. Each service waits until it has a configuration file.
+wanted() { (cd "$prefix/lib/systemd/system" && grep -l '^WantedBy=' kembar*); }
+
+make_user() {
+  if ! id kembar >/dev/null 2>&1; then
+    has useradd || fail "useradd is not installed (hint: create the system user kembar, then run $0 again)"
+    useradd --system --user-group --home-dir /var/lib/kembar --shell "$(command -v nologin || echo /bin/false)" \
+      --comment Kembar kembar
+  fi
+  mkdir -p /etc/kembar /var/lib/kembar
+  chown kembar:kembar /var/lib/kembar
+  chmod 700 /var/lib/kembar
+}
+
+make_links() {
+  for file in $(linked); do
+    if [ -e "/usr/$file" ] && [ ! -L "/usr/$file" ]; then continue; fi
+    mkdir -p "$(dirname "/usr/$file")"
+    ln -sfn "$prefix/$file" "/usr/$file"
+  done
+}
+
+install_units() {
+  version=$(systemctl --version | sed -n '1s/^systemd \([0-9]*\).*/\1/p')
+  new=
+  for unit in $(wanted); do [ -e "$units/$unit" ] || new="$new $unit"; done
+  mkdir -p "$units"
+  cp "$prefix"/lib/systemd/system/kembar* "$units"
+  for folder in "$prefix"/share/kembar/hardening/*; do
+    rm -rf "${units:?}/${folder##*/}"
+    [ "${version:-0}" -lt "$hardening_from" ] || cp -r "$folder" "$units"
+  done
+  # What the administrator has disabled stays so at an upgrade.
+  for unit in $new; do systemctl --quiet enable "$unit"; done
+  systemd_runs || return 0
+  systemctl daemon-reload
+  for unit in $(wanted); do
+    case "$new " in *" $unit "*) action=restart ;; *) action=try-restart ;; esac
+    systemctl "$action" "$unit" || echo "warning: $unit did not start (hint: journalctl -u $unit)" >&2
+  done
+}
+
+remove() {
+  for path in "$prefix"/lib/systemd/system/kembar*; do
+    unit=${path##*/}
+    [ -e "$units/$unit" ] || continue
+    ! systemd_runs || systemctl stop "$unit"
+    ! grep -q '^WantedBy=' "$path" || systemctl --quiet disable "$unit"
+    rm -rf "${units:?}/$unit" "${units:?}/$unit.d"
+  done
+  ! systemd_runs || systemctl daemon-reload
+  for file in $(linked); do [ "$(readlink "/usr/$file")" != "$prefix/$file" ] || rm "/usr/$file"; done
+  echo "The configuration stays in /etc/kembar, and the tender data in /var/lib/kembar."
+  [ -e /etc/kembar/agent.toml ] || return 0
+  echo "If this agent recorded a database and will not come back, free its disk there, with psql:"
+  echo "  SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name LIKE 'kembar%';"
+  echo "Then, in the database itself, or some of its migrations may fail:"
+  echo "  DROP PUBLICATION kembar;"
+}
+
+case "$*" in
+  --help | -h) usage; exit 0 ;;
+  "" | --remove) ;;
+  *) usage >&2; exit 2 ;;
+esac
+[ "$(id -u)" = 0 ] || fail "only root may do this (hint: sudo $0 $*)"
+[ "$prefix" != /usr ] || fail "this tree is the system's own (hint: install into /usr/local or /opt/kembar)"
+# The commands and units of Debian's three packages have the same names. They are never touched.
+for program in kembard kembar-agent kembarctl; do
+  if [ -f "/usr/bin/$program" ] && [ ! -L "/usr/bin/$program" ]; then
+    echo "$prefix is not in use, because /usr/bin/$program belongs to another package of Kembar."
+    [ $# -gt 0 ] || echo "To use it: apt remove kembar-node kembar-agent kembar-tools && $prefix/bin/kembar-setup"
+    exit 0
+  fi
+done
+if [ $# -gt 0 ]; then
+  remove
+  exit 0
+fi
+make_user
+make_links
+if has systemctl; then install_units; else echo "This system has no systemd, so no service was installed."; fi
+[ -e /etc/kembar/kembard.toml ] || [ -e /etc/kembar/agent.toml ] || echo "Kembar is installed. Next: kembarctl init"
