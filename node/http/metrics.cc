@@ -67,6 +67,11 @@ void AddEngine(const MetricGroup& m, const Engine::Stats& s) {
   m.Counter("refused_appends_total", "Appends refused.", s.refused_appends);
   m.Counter("write_group_logs_total", "Logs in synced writes, summed up.", s.write_group_logs);
   m.Counter("catch_up_bytes_total", "Bytes sent to peers that catch up.", s.catch_up_bytes);
+  const auto& writes = s.write_seconds.histogram;
+  m.Counter("acknowledged_batches_total", "Appends acknowledged to clients.",
+            s.append_seconds.histogram.sample_count);
+  m.Counter("write_groups_total", "Synced writes of the store.", writes.sample_count);
+  m.page->Counter("kembar_write_seconds_total", "Time spent in synced writes.", writes.sample_sum);
   m.page->Histogram("kembar_append_seconds", "Time to acknowledge an append.", s.append_seconds);
   m.page->Histogram("kembar_write_seconds", "Time of a synced write.", s.write_seconds);
 }
@@ -93,6 +98,13 @@ void AddExchange(const MetricGroup& m, const blob::ExchangeCounters& s) {
   m.Counter("exchange_bad_chunks_total", "Chunks that did not match their name.", s.bad_chunks);
 }
 
+// A mirror that lacks the first record of the newest epoch cannot prove that it holds all that it
+// has acknowledged (docs/protocol.md, rule 9). Returns the primary's last index then, and else 0.
+uint64_t MustReach(const ReplicaStatus& s) {
+  const bool unproven = s.role == Role::kMirror && s.hard.seen_epoch > s.history.LastEpoch();
+  return unproven ? s.primary_last_index : 0;
+}
+
 void AddReplica(const MetricGroup& m, const ReplicaStatus& s) {
   using enum LogState;
   for (const Role role : {Role::kPrimary, Role::kMirror}) {
@@ -113,6 +125,11 @@ void AddReplica(const MetricGroup& m, const ReplicaStatus& s) {
   m.Gauge("last_index", "Last record appended or received here.", s.last_index);
   m.Gauge("durable_index", "Last record synced to disk here.", s.durable_index);
   m.Gauge("commit_index", "Last record known to be committed.", s.commit_index);
+  m.Gauge("must_reach_index", "Above the durable index, this node may lack what it acknowledged.",
+          MustReach(s));
+  m.Gauge("solo", "Whether the primary has left out its mirrors, as max-availability allows.",
+          config.mode == Mode::kMaxAvailability && config.members.size() == 1 &&
+              !config.left_out.empty());
   m.Gauge("sync_mirrors", "Mirrors that an acknowledgement should wait for.", config.sync_mirrors);
   m.Gauge("paused", "Whether appends are paused (switchover).", s.paused);
   if (s.role != Role::kMirror) return;

@@ -181,6 +181,11 @@ class DocumentsPairTest(PgTest, DocumentsCase):
         self.assertFalse(cut["whole"])
         self.assertEqual(cut["missing_documents"], 1)
         self.assertIn("paket/3", cut["missing"])
+        last = [each["index"] for each in self.cluster.ctl_json("cut", "list", "--last", "3")]
+        markers = [r["index"] for r in self.cluster.records()
+                   if r["item"].startswith("transaction/") and r["index"] <= last[0]]
+        self.assertGreaterEqual(last[0], cut["index"])
+        self.assertEqual(last, markers[:-4:-1])
         done = self.cluster.ctl("--yes", "restore", "postgres", "--dsn", self.server.create_database("potong"),
                                 "--as-of", "cut", seconds=120)
         taken = int(re.search(r"--as-of (\d+)", done.err).group(1))

@@ -66,10 +66,12 @@ class MirrorStopped(ClusterTest):
         self.assertEqual(done.code, 0, str(done))
         self.assertEqual(done.json()["sites"], 1)
         self.assertEqual(cluster.status()["state"], "solo")
+        wait_for("the metric to say solo", lambda: cluster["tebo"].metric("kembar_log_solo") == 1)
         check = cluster.try_ctl("check")
         self.assertEqual(check.code, 2, str(check))
         cluster["jambi"].start()
         cluster.wait_level()
+        wait_for("solo to end", lambda: [node.metric("kembar_log_solo") for node in cluster] == [0, 0])
         say("alone after 1 s: acknowledged at 1 site, state solo, check CRITICAL; protected again after")
 
 

@@ -3,6 +3,7 @@
 """Old primaries that come back after a pause or a cut line, and two operators who act at the same time.
 No primary may acknowledge after it was replaced. Records that only it held go to quarantine and can be
 appended again, once."""
+import json
 import os
 import random
 import threading
@@ -92,6 +93,12 @@ class Rejoin(ProxiedTest):
         shown = cluster.ctl_json("quarantine", "show", *which)
         self.assertEqual([(r["package"], r["position"]) for r in shown],
                          [("test/1", 2), ("test/1", 3), ("test/1", 4)])
+        self.assertEqual([r["payload"] for r in shown], ["content 2", "content 3", "content 4"])
+        export = ["quarantine", "export", *which, "--file", self.path("kept.jsonl")]
+        self.assertEqual(cluster.ctl(*export).out, "")
+        self.assert_one_line_error(cluster.try_ctl(*export, "--package", "other/1"), "kept.jsonl", "exists", code=1)
+        with open(self.path("kept.jsonl"), encoding="utf-8") as kept:
+            self.assertEqual([json.loads(line) for line in kept], shown)
         # The source has written a newer version of one item. The old record would undo it.
         newer = cluster.append("item-3", "newer 3", "--source", SOURCE, "--position", "5")
         self.assertEqual(newer.code, 0, str(newer))

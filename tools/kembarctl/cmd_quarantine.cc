@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_quarantine.cc — `quarantine list|show|export|resubmit`: records that a failover left behind.
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <set>
 
+#include "node/service/fd.h"
 #include "replicator/base/digest.h"
 #include "replicator/schema/items.h"
+#include "tools/documents/tree.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/log_copy.h"
 
 namespace kembar::ctl {
 namespace {
@@ -143,7 +149,6 @@ Result<Json> RecordsInQuarantine(Context* context, const QuarantineOptions& opti
 
 Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {
   ASSIGN_OR_RETURN(Json list, RecordsInQuarantine(context, options));
-  for (Json& record : list) record.erase(record.contains("payload") ? "payload" : "payload_base64");
   return Answer{std::move(list),
                 Rows("NODE {node} | ID {quarantine} | RECORD {index} | TIME {time:time} | "
                      "KIND {kind} | PACKAGE {package} | ITEM {item}")};
@@ -151,7 +156,19 @@ Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& opti
 
 Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& options) {
   ASSIGN_OR_RETURN(const std::string lines, QuarantineLines(context, options));
-  Print(lines);
+  if (options.file.empty()) {
+    Print(lines);
+    return Answer{};
+  }
+  // The name is taken first, so that no earlier export is replaced.
+  if (!Fd(open(options.file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)).ok()) {
+    return documents::SystemError("create " + options.file).WithHint("--file needs a new file");
+  }
+  if (const Status written = WriteSynced(options.file, lines); !written.ok()) {
+    unlink(options.file.c_str());
+    return written;
+  }
+  Note(std::to_string(std::ranges::count(lines, '\n')) + " records exported");
   return Answer{};
 }
 
@@ -240,8 +257,8 @@ Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& o
 
 void AddQuarantineCommands(CommandLine* line) {
   line->Add("quarantine", "Records that a failover removed from a log and kept");
-  const auto add = [line, o = std::make_shared<QuarantineOptions>()](const std::string& name,
-                                                                     const char* about, auto run) {
+  const auto o = std::make_shared<QuarantineOptions>();
+  const auto add = [line, o](const std::string& name, const char* about, auto run) {
     line->Add("quarantine " + name, about, run, o)
         .Option("--of", &o->node, "The node that keeps them (default: all)")
         .Option("--id", &o->id, "The quarantine's number there (default: all)")
@@ -250,6 +267,7 @@ void AddQuarantineCommands(CommandLine* line) {
   add("list", "List the quarantines, and how much of them is in the log again", RunQuarantineList);
   add("show", "List the records, with package and origin", RunQuarantineShow);
   add("export", "Print the records with their contents, as JSON lines", RunQuarantineExport);
+  line->Option("--file", &o->file, "A new file to write to (default: standard output)");
   add("resubmit", "Append the records again, once, unless the log has newer data", RunResubmit);
 }
 

@@ -357,8 +357,9 @@ Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
 
 // ---- cut list ----------------------------------------------------------------------------------
 
-Result<Answer> RunCutList(Context* context) {
-  ASSIGN_OR_RETURN(const std::vector<Cut> cuts, FindCuts(context));
+Result<Answer> RunCutList(Context* context, const uint64_t& last) {
+  ASSIGN_OR_RETURN(const std::vector<Cut> cuts,
+                   last == 0 ? FindCuts(context) : NewestCuts(context, last));
   Json list = ListOf(cuts, [](const Cut& cut) -> Json {
     return {{"index", cut.boundary.index},
             {"time", JsonTime(cut.boundary.time_us)},
@@ -417,8 +418,11 @@ void AddRestoreCommands(CommandLine* line) {
       .Option("--left-out", &o->left_out, "The file for the SQL of what the server refuses")
       .Shared({"--source", "--at"});
   line->Add("cut", "Moments to which rows and documents can be restored");
+  const auto last = std::make_shared<uint64_t>();
   line->Add("cut list", "List the moments that --as-of cut checks for missing documents",
-            RunCutList)
+            RunCutList, last)
+      .Option("--last", last.get(), "List so many of the newest moments instead",
+              {.min = 1, .max = 1'000})
       .Shared({"--source", "--at"});
 }
 

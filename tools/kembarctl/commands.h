@@ -157,6 +157,7 @@ struct QuarantineOptions {
   std::string node;     // empty: all nodes
   uint64_t id = 0;      // 0: all quarantines
   std::string package;  // empty: all packages
+  std::string file;     // where `export` writes; empty: standard output
 };
 // Returns the output of `quarantine export`.
 Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& options);

@@ -97,6 +97,19 @@ Result<std::vector<Cut>> FindCuts(Context* context) {
   return cuts;
 }
 
+Result<std::vector<Cut>> NewestCuts(Context* context, uint64_t count) {
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  std::vector<Cut> cuts;
+  for (v1::AsOf as_of; cuts.size() < count;) {
+    const auto boundary = restore::FindBoundary(log.get(), as_of, context->selected.source);
+    if (boundary.status().code() == Code::kNotFound) break;
+    RETURN_IF_ERROR(boundary.status());
+    RETURN_IF_ERROR(Examine(log.get(), *boundary, &cuts));
+    as_of = restore::AtIndex(boundary->index - 1);  // never 0: record 1 begins an epoch
+  }
+  return cuts;
+}
+
 Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us) {
   v1::AsOf as_of;
   if (text.empty()) return as_of;

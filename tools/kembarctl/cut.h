@@ -31,6 +31,8 @@ struct Cut {
 // Searches for the newest whole cut. Returns all cuts that it checked, newest first. None is whole
 // if documents are missing since the first boundary.
 Result<std::vector<Cut>> FindCuts(Context* context);
+// Checks the newest `count` cuts, and returns them, newest first. None if nothing is captured.
+Result<std::vector<Cut>> NewestCuts(Context* context, uint64_t count);
 
 // Reads an index, or a time as ParseTime reads it or FormatMoment prints it. A date means the end
 // of that day, and an empty text means now. A time without a date is on the day of `now_us`.

@@ -76,6 +76,28 @@ TEST(Metrics, DescribeANodeWithoutLogs) {
   EXPECT_TRUE(Has(text, "kembar_healthy 1"));
 }
 
+TEST(Metrics, CountAppendsAndWrites) {
+  NodeSnapshot snapshot = Node();
+  snapshot.stats.append_seconds.histogram.sample_count = 7;
+  const std::string text = RenderMetrics(snapshot);
+  EXPECT_TRUE(Has(text, "kembar_acknowledged_batches_total 7")) << text;
+  EXPECT_TRUE(Has(text, "kembar_write_groups_total 3"));
+  EXPECT_TRUE(Has(text, "kembar_write_seconds_total 2.5"));
+}
+
+TEST(Metrics, NameTheIndexThatAMirrorWithAnOldDiskMustReach) {
+  ReplicaStatus mirror = Mirror();
+  mirror.history.Append({.epoch = kFirstEpoch, .first_index = 1});
+  mirror.hard.seen_epoch = kFirstEpoch;
+  NodeSnapshot snapshot = Node();
+  snapshot.logs["behind"] = {mirror};
+  mirror.hard.seen_epoch = kFirstEpoch + 1;
+  snapshot.logs["old"] = {mirror};
+  const std::string text = RenderMetrics(snapshot);
+  EXPECT_TRUE(Has(text, "kembar_log_must_reach_index{log=\"behind\"} 0")) << text;
+  EXPECT_TRUE(Has(text, "kembar_log_must_reach_index{log=\"old\"} 100"));
+}
+
 TEST(Metrics, CountPackagesByState) {
   NodeSnapshot snapshot = Node();
   snapshot.logs["tebo"].packages = {.as_of = 90, .complete = 7, .incomplete = 2, .at_risk = 1};
