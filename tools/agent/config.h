@@ -40,6 +40,7 @@ struct PostgresConfig {
   int64_t schema_check_every_s = 60;
   int64_t large_objects_every_s = 3'600;
   int64_t audit_every_s = 86'400;
+  bool audit_repair = true;
 
   uint64_t retained_wal_warn_bytes = uint64_t{4} << 30;
   uint64_t retained_wal_critical_bytes = uint64_t{16} << 30;
@@ -54,8 +55,9 @@ struct PostgresConfig {
 
 struct DocumentsConfig {
   documents::SourceOptions options;
-  std::string mapping_file;  // empty: the mapping of [postgres], if there is one
-  capture::Mapping mapping;  // the contents of mapping_file
+  std::string mapping_file;         // empty: the mapping of [postgres], if there is one
+  capture::Mapping mapping;         // the contents of mapping_file
+  int64_t references_every_s = 60;  // has no effect, but older files may set it
   bool operator==(const DocumentsConfig&) const = default;
 };
 

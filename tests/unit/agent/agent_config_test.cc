@@ -56,6 +56,17 @@ TEST(AgentConfig, ErrorsNameTheLineAndTheKey) {
   EXPECT_NE(Error("[agent\n").find("a.toml:1: not TOML"), std::string::npos);
 }
 
+TEST(AgentConfig, TakesTheKeysOfTheFirstRelease) {
+  const std::string text =
+      std::string(kSmall) + "audit_repair = false\n[documents]\nname = \"a\"\ndir = \"/a\"\n";
+  const Result<AgentConfig> config = ParseConfig(text + "references_every_s = 1\n", "a.toml");
+  ASSERT_TRUE(config.ok()) << config.status().ToString();
+  EXPECT_FALSE(config->postgres->audit_repair);
+  EXPECT_TRUE(ParseConfig(kSmall, "a.toml")->postgres->audit_repair);
+  EXPECT_NE(Error(text + "references_every_s = 0\n").find("documents.references_every_s"),
+            std::string::npos);
+}
+
 constexpr char kSink[] =
     "[agent]\nname = \"siaga\"\nnodes = [\"127.0.0.1:7401\"]\n"
     "[sink]\ndsn = \"host=/tmp password=secret dbname=x\"\n";

@@ -235,6 +235,10 @@ void LogWriter::OnAck(const v1::AppendResponse& response) {
   progress_.waiting_bytes -= done.bytes;
   progress_.index = response.index();
   if (done.marker.last) progress_.boundary = done.marker.lsn;
+  if (done.marker.last && done.marker.committed_us != 0) {
+    progress_.committed_us = done.marker.committed_us;
+  }
+  ++progress_.batches;
   if (done.canary) progress_.canary_us = WallUs();
   lock.Unlock();
   wakeup_->Wake();

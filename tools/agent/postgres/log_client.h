@@ -122,9 +122,11 @@ class LogWriter {
     size_t waiting = 0;  // batches that are not acknowledged
     size_t waiting_bytes = 0;
     // The following fields describe what was acknowledged; 0: nothing yet.
-    Lsn boundary = 0;       // the LSN of the last marker that ends a transaction
-    uint64_t index = 0;     // the index of the last record
-    int64_t canary_us = 0;  // when the last canary was acknowledged
+    Lsn boundary = 0;          // the LSN of the last marker that ends a transaction
+    uint64_t index = 0;        // the index of the last record
+    int64_t canary_us = 0;     // when the last canary was acknowledged
+    int64_t committed_us = 0;  // the commit time of the last whole transaction
+    uint64_t batches = 0;      // how many batches
 
     bool HasRoom() const;
   };

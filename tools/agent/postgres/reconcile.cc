@@ -17,7 +17,7 @@ constexpr size_t kPackagesNamedMax = 20;
 class TableReconciler {
  public:
   TableReconciler(const Reconciliation& job, const TableName& table)
-      : job_(job), difference_{.table = table} {}
+      : job_(job), repairs_(!job.unrepaired->contains(table)), difference_{.table = table} {}
 
   // `table` is null if the database no longer has it. An error stops all tables.
   Result<TableDifference> Run(const postgres::TableInfo* table) {
@@ -26,7 +26,7 @@ class TableReconciler {
       if (table != nullptr) RETURN_IF_ERROR(ReadDatabase(*table));
       if (difference_.failure.ok()) RETURN_IF_ERROR(DeleteExtraRows());
     }
-    if (table != nullptr && table->shape.key.empty()) CountKeyless();
+    if (repairs_ && table != nullptr && table->shape.key.empty()) CountKeyless();
     return difference_;
   }
 
@@ -56,7 +56,10 @@ class TableReconciler {
       RETURN_IF_ERROR(job_.tick());
       if ((++rows > kKnownMax && slices_ == 1) || !InSlice(row.item)) return {};
       if (known_.try_emplace(row.item, Known{row.package, row.sha256}).second) return {};
-      return Delete(row.item, row.package);  // the row exists in two packages
+      // The row exists in two packages.
+      if (repairs_) return Delete(row.item, row.package);
+      Count(&difference_.extra, row.package);
+      return {};
     };
     RETURN_IF_ERROR(job_.log->List({.item_prefix = RowPrefix(difference_.table)}, take));
     if (slices_ > 1 || rows <= kKnownMax) return {};
@@ -106,12 +109,13 @@ class TableReconciler {
     // A row whose parent was deleted stays in its package.
     if (same && place.package == kNoPackage) place.package = known.mapped().package;
     const bool moved = known && known.mapped().package != place.package;
-    job_.state->packages.Set(item, place.package);
+    if (repairs_) job_.state->packages.Set(item, place.package);
     if (!same || moved) {
       Count(known ? &difference_.differing : &difference_.missing, place.package);
     } else if (!job_.rewrite_packages || !job_.mapping->States(table.root)) {
       return {};
     }
+    if (!repairs_) return {};
     job_.state->wide.Forget(item);
     if (moved) RETURN_IF_ERROR(Delete(item, known.mapped().package));
     return job_.batches->AddChange(PutDraft(item, std::move(row.payload), place));
@@ -123,6 +127,7 @@ class TableReconciler {
       if (IsNewerInLog(item)) continue;
       Count(&difference_.extra, known.package);
       RETURN_IF_ERROR(job_.tick());
+      if (!repairs_) continue;
       RETURN_IF_ERROR(Delete(item, known.package));
       job_.state->packages.Set(item, kNoPackage);
       job_.state->wide.Forget(item);
@@ -142,6 +147,7 @@ class TableReconciler {
   }
 
   const Reconciliation& job_;
+  const bool repairs_;
   TableDifference difference_;
   uint64_t slices_ = 1;  // number of passes; rows are divided by the hash of their names
   uint64_t slice_ = 0;   // the current pass

@@ -46,7 +46,8 @@ struct Reconciliation {
   // Rows with details of their package are written again even if they are equal, because a new
   // mapping may give other details.
   bool rewrite_packages;
-  std::function<Status()> tick;  // called for each row, to keep the stream alive
+  const std::set<TableName>* unrepaired;  // their differences are counted, but not corrected
+  std::function<Status()> tick;           // called for each row, to keep the stream alive
 };
 
 // Reconciles the tables, parents before their children, and returns the differences of those that

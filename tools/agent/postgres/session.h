@@ -112,13 +112,16 @@ class Session : private CaptureHost {
   std::set<TableName> DueTables() const;
   Status UseSnapshot();
   Status CopyTick();
-  Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables);
+  Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
+                       const std::set<TableName>& unrepaired);
   void LeaveOut(const TableName& table, const Status& why);
-  Status PutAudit(const std::vector<TableDifference>& differences, uint64_t found);
+  Status PutAudit(const std::vector<TableDifference>& differences, uint64_t found,
+                  uint64_t repaired);
 
   // session_periodic.cc
   Status Periodic();
   Status PollServer();
+  LogWriter::Progress CountAcknowledged();
   void ListNotCaptured();
   void SetCanary(const Status& status);
   Status Canary();
@@ -136,6 +139,7 @@ class Session : private CaptureHost {
   const PostgresConfig& postgres_ = *context_->config.postgres;
   const std::string source_ = postgres_.Source();
   SourceStats& stats_ = context_->stats;
+  const uint64_t earlier_batches_ = stats_.batches;  // those of earlier sessions
 
   Database database_{postgres_};
   std::unique_ptr<postgres::ReplicationStream> stream_;

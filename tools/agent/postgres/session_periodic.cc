@@ -37,6 +37,15 @@ Status Session::Periodic() {
   return when_due(&large_objects_, &Session::LargeObjects);
 }
 
+// Takes what the log has acknowledged into the statistics, and returns it.
+LogWriter::Progress Session::CountAcknowledged() {
+  LogWriter::Progress log = writer_->progress();
+  if (log.canary_us != 0) stats_.canary_us = log.canary_us;
+  if (log.committed_us != 0) stats_.committed_us = log.committed_us;
+  stats_.batches = earlier_batches_ + log.batches;
+  return log;
+}
+
 // Measures how far the log is behind the server, and publishes all statistics.
 Status Session::PollServer() {
   ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
@@ -45,8 +54,7 @@ Status Session::PollServer() {
   const int64_t now_us = WallUs();
   stats_.slot = *slot;
   stats_.server_seen_us = now_us;
-  const LogWriter::Progress log = writer_->progress();
-  if (log.canary_us != 0) stats_.canary_us = log.canary_us;
+  const LogWriter::Progress log = CountAcknowledged();
 
   // When no batch is in flight, everything before `covered_` is in the log.
   const Lsn safe = log.waiting == 0 ? std::max(covered_, confirmed_) : confirmed_;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iterator>
 #include <nlohmann/json.hpp>
 
 #include "node/service/clock.h"
@@ -164,15 +165,20 @@ Status Session::UseSnapshot() {
   inventory_ = std::move(inventory);
   // The transaction has the snapshot now. Drop the temporary slot, because it keeps WAL.
   snapshot_->connection.reset();
-  if (!snapshot_->audit && !rewrite_packages_ && complete_) {
+  const bool copies_all = rewrite_packages_ || !complete_;
+  if (!copies_all) {
     // The log gets the snapshot's SQL, so it also needs the rows of every table that has changed.
     for (const TableShape& table : Changed()) state_.pending.insert(table.name);
-    return WriteSnapshot(connection.get(), DueTables());
+    if (!snapshot_->audit) return WriteSnapshot(connection.get(), DueTables(), {});
   }
   std::set<TableName> all = state_.pending;
   for (const auto& [name, table] : inventory_.captured) all.insert(name);
   for (const auto& [name, table] : state_.tables) all.insert(name);
-  return WriteSnapshot(connection.get(), all);
+  std::set<TableName> unrepaired;
+  if (!copies_all && !postgres_.audit_repair) {
+    std::ranges::set_difference(all, state_.pending, std::inserter(unrepaired, unrepaired.end()));
+  }
+  return WriteSnapshot(connection.get(), all, unrepaired);
 }
 
 // After an interruption, a copy first compares rows that are already in the log. So it counts as
@@ -187,8 +193,10 @@ Status Session::CopyTick() {
   return copy_steps_ % 256 == 0 ? Tick() : Status::Ok();
 }
 
-// Writes one transaction that makes the schema and these tables equal to the snapshot.
-Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables) {
+// Writes one transaction that makes the schema and these tables equal to the snapshot. Those that
+// are also in `unrepaired` are only compared.
+Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
+                              const std::set<TableName>& unrepaired) {
   const auto begun = Clock::now();
   const Lsn snapshot_lsn = snapshot_->slot->consistent_point;
   batches_.in_transaction = true;
@@ -208,16 +216,19 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                            .state = &state_,
                            .mapping = &postgres_.mapping,
                            .rewrite_packages = rewrite_packages_,
+                           .unrepaired = &unrepaired,
                            .tick = [this] { return CopyTick(); }};
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
   std::erase_if(failures_,
                 [this](const auto& entry) { return !state_.pending.contains(entry.first); });
   uint64_t rows = 0;
   uint64_t changed = 0;
+  uint64_t repaired = 0;
   for (const TableDifference& difference : differences) {
     if (difference.failure.ok()) {
       rows += difference.rows;
       changed += difference.differences();
+      if (!unrepaired.contains(difference.table)) repaired += difference.differences();
     } else {
       LeaveOut(difference.table, difference.failure);
     }
@@ -226,7 +237,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
     RETURN_IF_ERROR(
         batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.text())));
   }
-  if (snapshot_->audit) RETURN_IF_ERROR(PutAudit(differences, changed));
+  if (snapshot_->audit) RETURN_IF_ERROR(PutAudit(differences, changed, repaired));
   RETURN_IF_ERROR(batches_.End(true));
   capturer_.Recheck();
   complete_ = true;
@@ -235,15 +246,17 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                capture::FormatLsn(batches_.ended.lsn),
                std::chrono::duration_cast<milliseconds>(Clock::now() - begun).count());
   ++stats_.reconciliations;
+  stats_.reconciled_rows += repaired;
   stats_.state = "streaming";
   stats_.copy_steps = copy_steps_ = 0;
   context_->Publish();
   return {};
 }
 
-// An audit is a reconciliation that also records its result, so the log is corrected at once. If it
-// found differences, a second audit follows, so that the newest record shows the corrected state.
-Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64_t found) {
+// An audit is a reconciliation that also records its result. If it has corrected the log, a second
+// audit follows, so that the newest record shows the corrected state.
+Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64_t found,
+                         uint64_t repaired) {
   for (const TableDifference& difference : differences) {
     if (difference.differences() == 0) continue;
     spdlog::error("source={} audit: {} missing={} extra={} differing={} of {}", source_,
@@ -251,11 +264,11 @@ Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64
                   difference.differing, difference.rows);
   }
   spdlog::info("source={} audit tables={} differing={}", source_, differences.size(), found);
-  audit_follows_up_ = found > 0 && !audit_follows_up_;
+  audit_follows_up_ = repaired > 0 && !audit_follows_up_;
   if (audit_follows_up_) context_->audit_wanted = true;
   stats_.audit_us = WallUs();
   stats_.audit_differences = found;
-  stats_.audit_repaired += found;
+  stats_.audit_repaired += repaired;
   ListNotCaptured();
   std::string audit = EncodeAudit(snapshot_->slot->consistent_point, stats_.audit_us, differences,
                                   stats_.not_captured);

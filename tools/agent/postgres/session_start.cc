@@ -94,7 +94,9 @@ Status Session::Run() {
   RETURN_IF_ERROR(PrepareServer(standing.marker));
   RETURN_IF_ERROR(LoadLog());
   RETURN_IF_ERROR(StartStream(standing));
-  return Loop();
+  Status ended = Loop();
+  CountAcknowledged();
+  return ended;
 }
 
 // kInvalid from a check means that the setup is wrong. kInvalid from other steps does not: the
@@ -267,6 +269,9 @@ Status Session::StartStream(const LogStanding& standing) {
   writer_.emplace(log_, standing, &context_->wakeup);
   RETURN_IF_ERROR(stream_->Start(postgres_.slot, postgres_.publication));
   context_->first = {};
+  if (standing.marker.last && standing.marker.committed_us != 0) {
+    stats_.committed_us = standing.marker.committed_us;
+  }
   spdlog::info("source={} streaming from {} log={} position={} packages={}{}", source_,
                capture::FormatLsn(batches_.ended.lsn), log_.log(), standing.position,
                state_.packages.size(), complete_ ? "" : ", after a copy of everything");

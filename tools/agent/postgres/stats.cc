@@ -79,6 +79,9 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
           "Time since all that the server had committed was in the log; +Inf: it never was.",
           s.caught_up_us);
   out.Age("server_age_seconds", "Time since the server last answered.", s.server_seen_us);
+  out.Gauge("committed_timestamp_seconds",
+            "Commit time of the last transaction that is in the log; 0: none.",
+            static_cast<double>(s.committed_us) / 1e6);
   out.Gauge("canary_on", "Whether a canary row is written.", s.canary_on);
   out.Age("canary_age_seconds",
           "Time since a canary last came into the log; +Inf: none is expected.", s.canary_us);
@@ -90,17 +93,22 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
   out.Gauge("audit_differences", "Rows that differed in the last audit.", s.audit_differences);
   out.Counter("rows_total", "Rows written to the log.", s.counts.rows);
   out.Counter("transactions_total", "Transactions written to the log.", s.counts.transactions);
+  out.Counter("batches_total", "Batches that the log acknowledged.", s.batches);
   out.Counter("reconnects_total", "Sessions after the first.", s.reconnects);
   out.Counter("slots_lost_total", "Times that changes were lost and copied again.", s.slots_lost);
   out.Counter("reconciliations_total", "Reconciliations, first copies included.",
               s.reconciliations);
+  out.Counter("reconciled_rows_total", "Rows that reconciliations wrote or deleted.",
+              s.reconciled_rows);
   out.Counter("incomplete_changes_total",
               "Changes whose row was not known; their tables were reconciled.",
               s.counts.incomplete);
   out.Counter("audit_repaired_total", "Rows that audits found and repaired.", s.audit_repaired);
   for (const auto& [table, rows] : s.counts.unmapped) {
-    page->Counter("kembar_agent_unmapped_rows_total", "Rows that belong to no package.", rows,
-                  {{"source", report.source}, {"table", table.Display()}});
+    for (const char* name : {"kembar_agent_unmapped_rows_total", "kembar_agent_unmapped_rows"}) {
+      page->Counter(name, "Rows that belong to no package.", rows,
+                    {{"source", report.source}, {"table", table.Display()}});
+    }
   }
   return report;
 }

@@ -37,6 +37,7 @@ struct SourceStats {
   // When a canary last reached the log, or else when the first was written. 0: none is expected.
   int64_t canary_us = 0;
   int64_t server_seen_us = 0;
+  int64_t committed_us = 0;  // the commit time of the last transaction in the log
 
   SlotState slot;  // the slot's state at server_seen_us
   uint64_t lag_bytes = 0;
@@ -45,6 +46,8 @@ struct SourceStats {
   uint64_t reconnects = 0;
   uint64_t slots_lost = 0;
   uint64_t reconciliations = 0;
+  uint64_t reconciled_rows = 0;  // rows that reconciliations have written or deleted
+  uint64_t batches = 0;          // batches that the log has acknowledged
 
   int64_t audit_us = 0;
   uint64_t audit_differences = 0;  // differences that the last audit found

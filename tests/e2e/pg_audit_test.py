@@ -1,0 +1,63 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""An audit that only reports, and the metrics that count what the agent has written."""
+import signal
+
+from cluster import main, payload_of, say, wait_for
+from pg_case import DATABASE, PUBLICATION, PgTest
+
+SCHEMA = """
+CREATE TABLE paket (id int PRIMARY KEY); INSERT INTO paket VALUES (1);
+CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1), (2, 2);
+"""
+
+
+class Audit(PgTest):
+    def audit(self, agent):
+        """Asks for an audit. Returns how many rows of public.t are (missing, extra, differing)."""
+        before = agent.tail.update().json("audit/postgres/epns")
+        agent.process.send_signal(signal.SIGUSR1)
+        wait_for("the audit", lambda: agent.tail.update().json("audit/postgres/epns") != before, 60)
+        table, = [t for t in agent.tail.json("audit/postgres/epns")["tables"] if t["name"] == "public.t"]
+        return table["missing"], table["extra"], table["differing"]
+
+    def wait_metric(self, agent, name, test):
+        wait_for(f"the metric {name}", lambda: test(agent.metric("kembar_agent_" + name) or 0))
+
+    def check_metrics(self, server, agent):
+        self.wait_metric(agent, "reconciled_rows_total", lambda rows: rows == 3)
+        batches = agent.metric("kembar_agent_batches_total")
+        began = float(server.sql(DATABASE, "SELECT extract(epoch FROM now()); INSERT INTO t VALUES (3, 3)"))
+        self.wait_metric(agent, "committed_timestamp_seconds", lambda time: began <= time < began + 600)
+        self.assertGreater(agent.metric("kembar_agent_batches_total"), batches)
+        for name in ("kembar_agent_unmapped_rows", "kembar_agent_unmapped_rows_total"):
+            self.assertEqual(agent.labelled(name, source="postgres/epns", table="public.t"), 1)
+
+    def test_audit_without_repair(self):
+        server = self.start_server()
+        server.create_database(DATABASE)
+        server.sql(DATABASE, SCHEMA)
+        cluster = self.start_cluster("tebo", "jambi")
+        mapping = self.path("paket.toml", '[[package]]\ntable = "public.paket"\nprefix = "paket/"\n')
+        agent = self.start_agent(cluster, server, mapping=mapping, audit_repair="false")
+        self.wait_captured(agent)
+        self.check_metrics(server, agent)
+        for key in (1, 9):
+            cluster.ctl("append", "--package", "-", "--item", f"row/public.t/{key}", "--file",
+                        self.path("salah.json", f'{{"id":"{key}","v":"99"}}'))
+        server.sql(DATABASE, "INSERT INTO paket VALUES (2)")
+        self.wait_captured(agent)
+        self.assertEqual(self.audit(agent), (0, 1, 1))
+        self.assertEqual(self.audit(agent), (0, 1, 1))
+        newest = {record["item"]: record for record in cluster.records()}
+        self.assertIn(b"99", payload_of(newest["row/public.t/1"]))
+        self.assertIn("found 2 differences", agent.get("/healthz")[1])
+        self.assertEqual(agent.metric("kembar_agent_audit_repaired_total"), 0)
+        server.sql(DATABASE, f"ALTER PUBLICATION {PUBLICATION} DROP TABLE t")
+        self.wait_metric(agent, "reconciled_rows_total", lambda rows: rows == 5)
+        self.assertEqual(self.audit(agent), (0, 0, 0))
+        say("an audit without repair leaves the log as it is, until the table is captured again")
+
+
+if __name__ == "__main__":
+    main()
