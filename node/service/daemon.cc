@@ -3,12 +3,15 @@
 
 #include <grp.h>
 #include <grpc/support/log.h>
+#include <linux/capability.h>
 #include <pthread.h>
 #include <pwd.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
@@ -162,14 +165,26 @@ sigset_t Signals() {
   return signals;
 }
 
+// Gives up all capabilities but CAP_DAC_READ_SEARCH, if the process has that one.
+bool KeepOnlyReading() {
+  __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets = {};
+  if (::syscall(SYS_capget, &header, sets.data()) != 0) return false;
+  const uint32_t kept = sets[0].permitted & (1U << CAP_DAC_READ_SEARCH);
+  sets = {};
+  sets[0].permitted = sets[0].effective = kept;
+  return ::syscall(SYS_capset, &header, sets.data()) == 0;
+}
+
 // Changes from root to the service's user, if that user exists on this system. Otherwise a check
 // could find a file readable that the service cannot read.
-Status BecomeServiceUser() {
+Status BecomeServiceUser(bool reads_all_files) {
   if (::geteuid() != 0) return {};
   const passwd* const user = ::getpwnam(kServiceUser);
   if (user == nullptr) return {};
   if (::initgroups(user->pw_name, user->pw_gid) == 0 && ::setgid(user->pw_gid) == 0 &&
-      ::setuid(user->pw_uid) == 0) {
+      ::prctl(PR_SET_KEEPCAPS, reads_all_files ? 1L : 0L) == 0 && ::setuid(user->pw_uid) == 0 &&
+      (!reads_all_files || KeepOnlyReading())) {
     return {};
   }
   return {Code::kIo,
@@ -202,9 +217,9 @@ std::string ChecksJson(const std::vector<Check>& checks) {
   return list.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
-int RunChecks(const CommandLine& line, Daemon* daemon) {
+int RunChecks(const CommandLine& line, const DaemonInfo& info, Daemon* daemon) {
   setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);  // the checks say what is wrong
-  std::vector<Check> checks = {{"rights", BecomeServiceUser()}};
+  std::vector<Check> checks = {{"rights", BecomeServiceUser(info.reads_all_files)}};
   if (checks.front().result.ok()) checks = {{"configuration", daemon->Load(line.config)}};
   if (checks.front().result.ok()) {
     for (Check& check : daemon->Checks()) checks.push_back(std::move(check));
@@ -260,7 +275,7 @@ int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon) {
   ::umask(077);  // Nobody else on the machine may read what the program writes.
   CommandLine line;
   if (const std::optional<int> done = Parse(argc, argv, info, &line)) return *done;
-  if (line.check) return RunChecks(line, daemon);
+  if (line.check) return RunChecks(line, info, daemon);
   if (const Status loaded = daemon->Load(line.config); !loaded.ok()) {
     return Fail(loaded.ToString(), kExitFailed);
   }

@@ -61,6 +61,7 @@ struct DaemonJob {
 struct DaemonInfo {
   std::string name;  // the program's name, such as "kembard"
   std::string about;
+  bool reads_all_files = false;  // its service has CAP_DAC_READ_SEARCH, so --check keeps that
   // Options without a value, with their help. They are added to those that every daemon has.
   std::vector<std::pair<std::string, std::string>> options;
   std::vector<DaemonJob> jobs = {};
