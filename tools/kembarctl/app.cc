@@ -260,7 +260,8 @@ int Main(int argc, char** argv) {
   const bool drill = PathOf(command) == "kembarctl drill run";
   Status status = UseSavedSites(kSavedSites, &context.globals, drill);
   if (status.ok()) status = UseTls(context.globals.tls);
-  if (!status.ok()) return Fail(app, status, kExitUsage);
+  // Help is needed most when the configuration or the certificate is broken.
+  if (!status.ok() && !app.got_subcommand("support")) return Fail(app, status, kExitUsage);
   const int code = Show(app, context, line.RunOf(command)(&context));
   if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
   PrintError(Status(Code::kIo, "standard output could not be written"));

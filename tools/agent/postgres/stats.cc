@@ -82,6 +82,7 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
   out.Gauge("committed_timestamp_seconds",
             "Commit time of the last transaction that is in the log; 0: none.",
             static_cast<double>(s.committed_us) / 1e6);
+  out.Gauge("copy_rows", "Rows that the running copy has read, in steps of 4,096.", s.copy_steps);
   out.Gauge("canary_on", "Whether a canary row is written.", s.canary_on);
   out.Age("canary_age_seconds",
           "Time since a canary last came into the log; +Inf: none is expected.", s.canary_us);

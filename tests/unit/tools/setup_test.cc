@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+// setup_test.cc — the decisions of `init`, `protect`, `doctor` and `support`.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tools/kembarctl/first_copy.h"
+#include "tools/kembarctl/postgres_plan.h"
+#include "tools/kembarctl/site_files.h"
+#include "tools/kembarctl/support_filter.h"
+
+namespace kembar::ctl {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+// A server as its distribution installs it.
+PostgresFacts NewPostgres(int version) {
+  return {.database = "epns_prod",
+          .version = version,
+          .service = "postgresql-10.service",
+          .wal_level = "replica",
+          .wal_unlimited = version >= 130'000,
+          .free_bytes = uint64_t{40} << 30,
+          .slots_max = 10,
+          .senders_max = 10,
+          .roles_lacking = {"epns", "pg_read_all_stats"},
+          .hba_admits = true};
+}
+
+PostgresFacts PreparedPostgres() {
+  PostgresFacts facts = NewPostgres(100'006);
+  facts.wal_level = "logical";
+  facts.role_exists = facts.role_replicates = facts.role_creates = true;
+  facts.roles_lacking.clear();
+  return facts;
+}
+
+TEST(PostgresPlan, PreparesANewServer) {
+  const PostgresFacts facts = NewPostgres(150'004);
+  const PostgresPlan plan = *PlanPostgres(facts);
+  EXPECT_THAT(plan.rights,
+              ElementsAre("CREATE ROLE kembar LOGIN REPLICATION", "GRANT \"epns\" TO kembar",
+                          "GRANT \"pg_read_all_stats\" TO kembar",
+                          "GRANT CONNECT, CREATE ON DATABASE \"epns_prod\" TO kembar"));
+  EXPECT_THAT(plan.settings, ElementsAre("ALTER SYSTEM SET wal_level = 'logical'",
+                                         "ALTER SYSTEM SET max_slot_wal_keep_size = '20GB'"));
+  EXPECT_TRUE(plan.restart);
+  const std::string text = PlanText(facts, plan);
+  for (const std::string& statement : plan.rights) EXPECT_THAT(text, HasSubstr(statement));
+  for (const std::string& statement : plan.settings) EXPECT_THAT(text, HasSubstr(statement));
+  EXPECT_THAT(text, HasSubstr("systemctl restart postgresql-10.service\nWarning: SPSE has no"));
+}
+
+TEST(PostgresPlan, SetsNoLimitThatTheVersionLacks) {
+  const PostgresFacts facts = NewPostgres(100'006);
+  const PostgresPlan plan = *PlanPostgres(facts);
+  EXPECT_THAT(plan.settings, ElementsAre("ALTER SYSTEM SET wal_level = 'logical'"));
+  EXPECT_THAT(PlanText(facts, plan), HasSubstr("has no limit for the WAL"));
+}
+
+TEST(PostgresPlan, RestartsOnlyForSettingsThatNeedIt) {
+  PostgresFacts facts = PreparedPostgres();
+  EXPECT_TRUE(PlanPostgres(facts)->empty());
+  facts.wal_unlimited = true;
+  facts.free_bytes = uint64_t{600} << 20;
+  facts.hba_admits = facts.role_replicates = false;
+  PostgresPlan plan = *PlanPostgres(facts);
+  EXPECT_THAT(plan.rights, ElementsAre("ALTER ROLE kembar LOGIN REPLICATION"));
+  EXPECT_THAT(plan.settings, ElementsAre("ALTER SYSTEM SET max_slot_wal_keep_size = '300MB'"));
+  EXPECT_EQ(plan.hba_line, "local \"epns_prod\" kembar peer");
+  EXPECT_FALSE(plan.restart);
+  EXPECT_THAT(PlanText(facts, plan), Not(HasSubstr("restart")));
+
+  facts = PreparedPostgres();
+  facts.slots_of_others = 9;
+  facts.senders_max = 0;
+  plan = *PlanPostgres(facts);
+  EXPECT_THAT(plan.settings, ElementsAre("ALTER SYSTEM SET max_replication_slots = '13'",
+                                         "ALTER SYSTEM SET max_wal_senders = '4'"));
+  EXPECT_TRUE(plan.restart);
+  facts.service.clear();
+  EXPECT_THAT(PlanText(facts, plan), HasSubstr("restart PostgreSQL yourself"));
+}
+
+TEST(PostgresPlan, RefusesAStandbyAndAServerThatWouldNotStartAgain) {
+  PostgresFacts facts = NewPostgres(100'006);
+  facts.broken_file = "/data/postgresql.conf:12";
+  EXPECT_THAT(PlanPostgres(facts).status().message(), HasSubstr("/data/postgresql.conf:12"));
+  facts = PreparedPostgres();
+  facts.standby = true;
+  EXPECT_THAT(PlanPostgres(facts).status().message(), HasSubstr("standby"));
+}
+
+TEST(PostgresPlan, FindsTheServiceAndTheDatabase) {
+  EXPECT_EQ(ServiceInCgroups("2:cpu:/\n1:name=systemd:/system.slice/postgresql-10.service\n"),
+            "postgresql-10.service");
+  EXPECT_EQ(ServiceInCgroups("0::/outer.service/system.slice/postgresql@15-main.service\n"),
+            "postgresql@15-main.service");
+  EXPECT_EQ(ServiceInCgroups("0::/user.slice/user-0.slice/session-3.scope\n"), "");
+
+  const std::vector<FoundDatabase> found = {
+      {"epns_latihan", "5432"}, {"epns_prod", "5432"}, {"epns_prod", "5433"}};
+  EXPECT_EQ(ProposedDatabase(found), "epns_prod");
+  EXPECT_EQ(ProposedDatabase({{"lpse", "5432"}}), "lpse");
+  EXPECT_EQ(ProposedDatabase({{"lpse", "5432"}, {"latihan", "5432"}}), "");
+  EXPECT_EQ(ChooseDatabase(found, "epns_latihan")->port, "5432");
+  EXPECT_THAT(ChooseDatabase(found, "epns_prod").status().hint(), HasSubstr("--port 5433"));
+  EXPECT_THAT(ChooseDatabase(found, "epns").status().hint(), HasSubstr("epns_latihan"));
+}
+
+TEST(SiteFiles, TellAnEditedAgentFileFromAnUneditedOne) {
+  const Recorded recorded{"lpse 'tebo'", "/srv/file prod/", "5433"};
+  AgentFile file{.text = "[agent]\n" + SourceSections(recorded, true),
+                 .http = "",
+                 .dsn = "host=/var/run/postgresql port=5433 dbname='lpse \\'tebo\\''",
+                 .documents = recorded.documents};
+  EXPECT_THAT(file.text, HasSubstr("name = \"lpse__tebo_\""));
+  EXPECT_THAT(file.text, HasSubstr("name = \"file_prod\""));
+  EXPECT_EQ(RecordedIfUnedited(file), recorded);
+  file.text += "upload_limit = \"1MiB\"\n";
+  EXPECT_EQ(RecordedIfUnedited(file), std::nullopt);
+}
+
+TEST(ThisServer, KnowsADaemonFromItsCheck) {
+  const std::string agent = "kembar-agent";
+  EXPECT_EQ(ConfigOfDaemon({"/usr/bin/kembar-agent", "--config", "a.toml"}, agent), "a.toml");
+  EXPECT_EQ(ConfigOfDaemon({agent, "--config=a.toml"}, agent), "a.toml");
+  EXPECT_EQ(ConfigOfDaemon({agent, "--config", "a.toml", "--check"}, agent), std::nullopt);
+  EXPECT_EQ(ConfigOfDaemon({agent, "--guard", "--config", "a.toml"}, agent), std::nullopt);
+  EXPECT_EQ(ConfigOfDaemon({"kembard", "--config", "a.toml"}, agent), std::nullopt);
+  EXPECT_EQ(ConfigOfDaemon({}, agent), std::nullopt);
+}
+
+TEST(FirstCopy, IsFinishedOnlyWhenEachSourceHasCaughtUp) {
+  const std::string rows = "# HELP x 1\nkembar_agent_lag_seconds{source=\"postgres/a\"} ";
+  const std::string files = "\nkembar_agent_documents_lag_seconds{source=\"documents/a\"} ";
+  EXPECT_FALSE(ReadCopyState(rows + "+Inf" + files + "0\n", "ok\n").finished());
+  EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + "+Inf\n", "ok\n").finished());
+  EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + "0\n", "ok\n").finished());
+  const CopyState state = ReadCopyState(rows + "0\n", "source a\ncritical: b\n  what to do: c\n");
+  EXPECT_TRUE(state.finished());
+  EXPECT_EQ(state.alarm, "b");
+  EXPECT_EQ(state.advice, "c");
+}
+
+TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {
+  const CopyAmount amount{.rows = 100, .row_bytes = 1'000, .files = 30, .file_bytes = 3'000};
+  CopyState state{.rows_finished = false, .files_finished = false};
+  EXPECT_EQ(CopyProgressText(amount, state, 0, 0), "First copy: 0 %, 0 rows, 0 of 30 files");
+  state.rows = 100;
+  EXPECT_EQ(CopyProgressText(amount, state, 0, 60'000),
+            "First copy: 25 %, 100 rows, 0 of 30 files, about 3 min left");
+  state.files = 15;  // an earlier process of the agent has recorded them
+  EXPECT_DOUBLE_EQ(ShareCopied(amount, state), 0.625);
+  state.new_bytes = 9'000;
+  EXPECT_LT(ShareCopied(amount, state), 1);
+  state.rows_finished = state.files_finished = true;
+  EXPECT_EQ(ShareCopied({}, state), 1);
+}
+
+TEST(SupportFilter, KeepsOnlyTheProgramsOwnWording) {
+  using std::string_literals::operator""s;
+  OwnWording wording;
+  wording.Learn("\x01\x02 jalan desa\0source={} cannot read {}: {}\0Pengadaan Langsung\0"s);
+  EXPECT_EQ(wording.Filter("source=db cannot read /up/jalan desa.pdf: Pengadaan Langsung 950000"),
+            "source=… cannot read …");
+  EXPECT_EQ(wording.Filter("read sandi=rahasia"), "…");
+  EXPECT_EQ(wording.Filter(""), "");
+}
+
+TEST(SupportFilter, KeepsOnlyHarmlessValuesOfAConfiguration) {
+  EXPECT_EQ(FilterConfig("[postgres]\nname = \"epns\"  # help\n"
+                         "dsn = \"postgres://u:sandi@db/epns?sslpassword=kunci\"  # help\n"
+                         "exclude = [\"public.jalan\"]  # help\nnew_key = \"sandi\"  # help\n"
+                         "lag_warn_s = 60  # help\nretained_wal_warn = \"4GiB\"  # help\n"),
+            "[postgres]\nname = \"epns\"\ndsn = \"host=db dbname=epns user=u …\"\nexclude = …\n"
+            "new_key = …\nlag_warn_s = 60\nretained_wal_warn = \"4GiB\"\n");
+}
+
+}  // namespace
+}  // namespace kembar::ctl

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_doctor.cc — `doctor`: says what is wrong with Kembar on this server, and what to type.
+#include <absl/strings/ascii.h>
+
+#include <filesystem>
+
+#include "node/service/host.h"
+#include "node/service/program.h"
+#include "proto/wire/identity.h"
+#include "replicator/health/alarms.h"
+#include "tools/kembarctl/first_copy.h"
+#include "tools/kembarctl/setup.h"
+
+namespace kembar::ctl {
+namespace {
+
+struct DoctorOptions {
+  std::string dir = kConfigDir;
+};
+
+// A daemon that passes all its own checks still protects nothing while it does not run.
+Status CheckRunning(const std::string& program, const std::string& file) {
+  const bool agent = program == "kembar-agent";
+  if (!DaemonRuns(program, file)) {
+    return {Code::kPrecondition,
+            agent ? "the agent does not run, so it records nothing" : "the node does not run",
+            agent && CanProtect().ok() ? "sudo kembarctl protect"
+                                       : "sudo systemctl restart " + program};
+  }
+  if (!agent) return {};
+  ASSIGN_OR_RETURN(const AgentFile config, ReadAgentFile(file));
+  if (config.http.empty()) return {};
+  const Result<CopyState> state = AskAgent(config.http);
+  if (!state.ok()) {
+    return state.status().Prepend("the agent").WithHint("sudo systemctl restart kembar-agent");
+  }
+  if (!state->alarm.empty()) return {Code::kPrecondition, state->alarm, state->advice};
+  if (state->finished()) return {};
+  return {Code::kPrecondition, "the first copy is not finished",
+          "sudo kembarctl protect    (it shows the time that is left)"};
+}
+
+Json CheckJsonOf(const std::string& program, const std::string& what, const Status& result) {
+  Json check = {{"program", program}, {"what", what}, {"ok", result.ok()}};
+  if (!result.ok()) check.update({{"fault", result.message()}, {"hint", result.hint()}});
+  return check;
+}
+
+// Checks the operator's own certificate, because no daemon watches it.
+Status CheckOwnCertificate(const Context& context) {
+  const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());
+  if (alarms.empty()) return {};
+  const Identity& self = *OwnIdentity();
+  return {Code::kPrecondition,
+          context.globals.tls.certificate + " ends in " + alarms.front().values.front() +
+              " days, and then no command works any more",
+          "where the authority is kept: kembar-certificates person " + self.institution + " " +
+              self.name + " 365"};
+}
+
+Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
+  ASSIGN_OR_RETURN(Json checks, CheckDaemons(options.dir));
+  checks.push_back(CheckJsonOf("kembarctl", "certificate", CheckOwnCertificate(*context)));
+  return FaultsOf(checks);
+}
+
+}  // namespace
+
+Result<Json> CheckDaemons(const std::string& dir) {
+  Json checks = Json::array();
+  for (const auto& [program, config] : kDaemons) {
+    const std::string file = dir + "/" + config;
+    std::error_code error;
+    if (!std::filesystem::exists(file, error)) continue;
+    ASSIGN_OR_RETURN(
+        const ProgramEnd ended,
+        RunProgram({{InstalledProgram(program), "--config", file, "--check", "--json"}}));
+    const Json found = Json::parse(ended.output, nullptr, false);
+    if (!found.is_array()) {
+      return Status(Code::kInternal,
+                    std::string(program) + " --check: " + ended.output + ended.errors);
+    }
+    for (const Json& check : found) checks.emplace_back(check)["program"] = program;
+    checks.push_back(CheckJsonOf(program, "running", CheckRunning(program, file)));
+  }
+  if (!checks.empty()) return checks;
+  return Status(Code::kNotFound,
+                "Kembar is not set up on this server: " + dir + " has no kembard.toml",
+                "sudo kembarctl init");
+}
+
+Answer FaultsOf(const Json& checks) {
+  Json faults = Json::array(), notes = Json::array();
+  // `key` is "fault", or "warning" for a risk that a check names although it passes.
+  const auto add = [](const Json& check, const char* key, Json* list) {
+    std::string text = check.value(key, "");
+    text[0] = absl::ascii_toupper(static_cast<unsigned char>(text[0]));
+    list->push_back({{"number", list->size() + 1},
+                     {"program", check["program"]},
+                     {"what", check["what"]},
+                     {key, text},
+                     {"hint", check["hint"]}});
+  };
+  for (const Json& check : checks) {
+    if (check["ok"] != true) add(check, "fault", &faults);
+    if (check.contains("warning")) add(check, "warning", &notes);
+  }
+  const Json json = {{"faults", faults},
+                     {"count", faults.size()},
+                     {"passed", checks.size() - faults.size()},
+                     {"notes", notes}};
+  const Layout hint = If("hint", Line("   {hint}"));
+  const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
+  if (faults.empty())
+    return Answer{json, Stack({Line("Safe: all {passed} checks passed."), noted})};
+  return Answer{json,
+                Stack({Line("Warning: {count} faults, {passed} checks passed."),
+                       Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted,
+                       Line("\nNext: type the commands, then kembarctl doctor")}),
+                kExitFailed};
+}
+
+void AddDoctorCommand(CommandLine* line) {
+  const auto o = std::make_shared<DoctorOptions>();
+  line->Add("doctor", "Test Kembar on this server, and say what to type for each fault", RunDoctor,
+            o)
+      .Option("--dir", &o->dir, "Where the configuration is stored");
+}
+
+}  // namespace kembar::ctl

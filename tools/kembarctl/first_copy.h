@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// first_copy.h — how far the agent of this server is with its first copy, by its own metrics.
+//
+// Pure, except AskAgent and WatchFirstCopy.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "replicator/base/status.h"
+
+namespace kembar::ctl {
+
+// What there is to copy. The numbers of the database are estimates.
+struct CopyAmount {
+  uint64_t rows = 0, row_bytes = 0;
+  uint64_t files = 0, file_bytes = 0;
+};
+
+struct CopyState {
+  // A source that the agent does not have counts as finished.
+  bool rows_finished = true, files_finished = true;
+  uint64_t rows = 0;   // that the running copy has read
+  uint64_t files = 0;  // in the log
+  // Sent by this process of the agent.
+  uint64_t new_files = 0, new_bytes = 0;
+  std::string alarm = {}, advice = {};  // the first critical alarm; empty: there is none
+
+  bool finished() const { return rows_finished && files_finished; }
+};
+
+// Reads the pages /metrics and /healthz of an agent.
+CopyState ReadCopyState(const std::string& metrics, const std::string& health);
+// kUnavailable: no agent answers at this address.
+Result<CopyState> AskAgent(const std::string& http);
+
+// The part of the work that is done, from 0 to 1. It is 1 only when the copy is finished.
+double ShareCopied(const CopyAmount& amount, const CopyState& state);
+// One line with the progress and the time left. `elapsed_ms` ago, the share was `first_share`.
+std::string CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
+                             int64_t elapsed_ms);
+
+// Shows the progress on standard error until the copy is finished. It fails if the agent is gone,
+// or if it has a critical alarm and gets no further.
+Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amount);
+
+}  // namespace kembar::ctl

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// local_postgres.h — looks at the PostgreSQL servers of this machine, and follows a plan there.
+//
+// It connects through their sockets as the system's user postgres, as `sudo -u postgres psql` does.
+// So the caller must be root.
+//
+// Thread-safety: none. The whole process is that user for a moment.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "tools/kembarctl/postgres_plan.h"
+
+namespace kembar::ctl {
+
+// The ports of the servers that have a socket in the usual folder.
+std::vector<std::string> LocalPostgresPorts();
+// The databases of these servers, without those that every server has.
+Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>& ports);
+Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database);
+// Makes the changes, and returns when the server runs with them. If it is interrupted, a new plan
+// has the rest.
+Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
+                  const PostgresPlan& plan);
+
+}  // namespace kembar::ctl

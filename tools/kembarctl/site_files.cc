@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/site_files.h"
+
+#include <absl/strings/ascii.h>
+#include <pwd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+
+#include "node/service/config_file.h"
+#include "node/service/host.h"
+#include "proto/wire/identity.h"
+#include "replicator/base/config_text.h"
+#include "replicator/health/texts.h"
+#include "tools/kembarctl/log_copy.h"
+#include "tools/postgres/connection.h"
+
+namespace kembar::ctl {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr char kMapping[] = "spse-mapping.toml";
+constexpr char kCertificateMaker[] = "kembar-certificates";
+// A person's certificate is valid as long as those of machines, so all are renewed on the same day.
+constexpr char kPersonDays[] = "365";
+
+// Only the service, and root, may read what is written for it.
+Status GiveToService(const std::string& file) {
+  const passwd* const user = ::getpwnam(kServiceUserName);
+  if (user == nullptr || ::geteuid() != 0) return {};
+  if (::chown(file.c_str(), user->pw_uid, user->pw_gid) == 0) return {};
+  return {Code::kIo, "cannot give " + file + " to user kembar"};
+}
+
+Status MakeServiceCertificate(const std::string& kind, const std::string& institution,
+                              const std::string& name) {
+  RETURN_IF_ERROR(RunToEnd({InstalledProgram(kCertificateMaker), kind, institution, name}));
+  return GiveToService(kind + "-" + name + ".pem");
+}
+
+// Gives the other institution the rights that the runbook needs, but only on the log that both
+// sites hold.
+Status WriteAccess(const NewSite& site, const std::string& institution) {
+  const auto entry = [&](const std::string& kind, const std::string& may) {
+    return "[[caller]]\nwho = " + Quoted("spiffe://" + institution + "/" + kind + "/*") +
+           "\nmay = [\"status\", " + may + "]\nlogs = [" + Quoted(site.log) + "]\n";
+  };
+  std::string text = Fill(
+      "# Written by kembarctl init. Who may do what at this site: docs/security.md\n"
+      "# A change counts from the next call on. Nothing has to be restarted.\n#\n"
+      "# Has somebody left, or is a laptop lost? Write that person above all others:\n"
+      "#   [[caller]]\n#   who = \"spiffe://{}/person/agus\"\n#   may = []\n",
+      {site.institution});
+  if (institution != site.institution) {
+    text +=
+        "\n# Your institution decides what the people of the other one may do here. The runbook\n"
+        "# needs these rights: \"administer\" to make the other site the primary one, to repair\n"
+        "# and to verify, \"append\" to add records again, and \"read\" to find a package.\n" +
+        entry("person", R"("read", "append", "administer")") +
+        "\n# Its agents record here when this site is the primary one, and so do its drills.\n" +
+        entry("agent", R"("read", "append")") +
+        "\n# Its node brings and copies this log, and no other.\n" +
+        entry("node", R"("replicate")");
+  }
+  return WriteSynced("access.toml", text);
+}
+
+Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& institution) {
+  return WriteSynced("kembard.toml",
+                     "# Written by kembarctl init. Every key: docs/configuration.md\n"
+                     "[node]\nname = " +
+                         Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
+                         "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
+                         "\ndisk_reserve = \"2GiB\"\n\n[[peer]]\nname = " + Quoted(other.name()) +
+                         "\naddress = " + Quoted(other.address()) + "\ninstitution = " +
+                         Quoted(institution) + "\n\n[mirror]\naccept_logs = [" + Quoted(site.log) +
+                         "]\n\n[tls]\ncertificate = " + Quoted("node-" + site.site + ".pem") +
+                         "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
+}
+
+// Everything but the receivers is filled in. The file counts only when it is called notify.toml.
+Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
+  return WriteSynced(
+      "notify.draft.toml",
+      Fill("# Whom Kembar tells that something is wrong: docs/install.md\n"
+           "site = {}\nnodes = {}\nlogs = [{}]\ncertificate = {}\nauthorities = {}\n\n"
+           "# Enter your own addresses and your mail server.\n"
+           "[[mail]]\nfrom = {}\nto = [{}]\nserver = \"localhost:25\"\n"
+           "# user = \"kembar\"\n# password = \"\"\n\n"
+           "# [[webhook]]\n# name = \"Mattermost\"\n# url = \"https://chat.example/hooks/abc\"\n",
+           {Quoted(site.site), Quoted(site.address + "," + other.address()), Quoted(site.log),
+            Quoted(site.dir + "/node-" + site.site + ".pem"), Quoted(site.dir + "/authorities.pem"),
+            Quoted("kembar@" + site.institution), Quoted("lpse@" + site.institution)}));
+}
+
+// The name of a source has fewer kinds of characters than that of a database or a folder.
+std::string SourceNameOf(std::string name) {
+  constexpr size_t kNameBytesMax = 63;
+  const auto unfit = [](char c) {
+    return !absl::ascii_isalnum(static_cast<unsigned char>(c)) && c != '-' && c != '.';
+  };
+  std::replace_if(name.begin(), name.end(), unfit, '_');
+  return name.substr(0, kNameBytesMax);
+}
+
+std::string AgentSections(const std::string& here, const std::string& there,
+                          const std::string& log) {
+  return "# Written by kembarctl init. Every key: docs/agent.md\n[agent]\nname = \"spse\"\n"
+         "nodes = [" +
+         Quoted(here) + ", " + Quoted(there) + "]\nlog = " + Quoted(log) +
+         "\nhttp = \"127.0.0.1:7490\"\n\n[tls]\ncertificate = \"agent-spse.pem\"\n"
+         "authorities = \"authorities.pem\"\n";
+}
+
+Status WriteAgent(const std::string& first_sections, const Recorded& recorded) {
+  std::error_code error;
+  if (!recorded.database.empty()) {
+    fs::copy_file(InstalledFile(kMapping), kMapping, fs::copy_options::skip_existing, error);
+  }
+  return WriteSynced("agent.toml",
+                     first_sections + SourceSections(recorded, fs::exists(kMapping, error)));
+}
+
+size_t WhereSourcesBegin(const std::string& text) {
+  return std::min({text.find("\n[postgres]"), text.find("\n[documents]"), text.size()});
+}
+
+// The first sections of agent.toml for a server that has only the files of a node.
+Result<std::string> AgentSectionsOfThisSite() {
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile("kembarctl.toml"));
+  ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(text, "kembarctl.toml", {"[sites]"}));
+  const std::string nodes = file.One("sites").Texts()["node"];
+  return AgentSections(nodes.substr(0, nodes.find(',')), nodes.substr(nodes.rfind(',') + 1), "");
+}
+
+}  // namespace
+
+std::string PersonName() {
+  const char* const name = std::getenv("SUDO_USER");
+  return name == nullptr ? "admin" : name;
+}
+
+Status MakeCertificates(const NewSite& site) {
+  // An earlier attempt may have left an authority for another institution.
+  const Result<std::string> before = ReadConfigFile("authority.pem");
+  const Result<std::string> institution = before.ok() ? InstitutionOf(*before) : before.status();
+  std::error_code error;
+  if (institution.ok() && *institution != site.institution) fs::remove("authority.key", error);
+  if (!fs::exists("authority.key")) {
+    RETURN_IF_ERROR(RunToEnd({InstalledProgram(kCertificateMaker), "authority", site.institution}));
+  }
+  RETURN_IF_ERROR(MakeServiceCertificate("node", site.institution, site.site));
+  RETURN_IF_ERROR(RunToEnd({InstalledProgram(kCertificateMaker), "person", site.institution,
+                            PersonName(), kPersonDays}));
+  RETURN_IF_ERROR(MakeServiceCertificate("agent", site.institution, "drill"));
+  if (site.recorded.empty()) return {};
+  return MakeServiceCertificate("agent", site.institution, "spse");
+}
+
+Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other) {
+  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
+  RETURN_IF_ERROR(WriteSynced("authorities.pem", self.authority() + other.authority()));
+  if (!site.recorded.empty()) {
+    RETURN_IF_ERROR(
+        WriteAgent(AgentSections(site.address, other.address(), site.log), site.recorded));
+  }
+  RETURN_IF_ERROR(WriteNotifyDraft(site, other));
+  RETURN_IF_ERROR(WriteAccess(site, institution));
+  RETURN_IF_ERROR(WriteSynced(
+      "kembarctl.toml",
+      "# Written by kembarctl init: what kembarctl uses when no option says otherwise.\n[sites]\n"
+      "node = " +
+          Quoted(site.address + "," + other.address()) + "\nhere = " + Quoted(site.site) +
+          "\ntls-cert = " + Quoted(site.dir + "/person-" + PersonName() + ".pem") +
+          "\ndrill-cert = " + Quoted(site.dir + "/agent-drill.pem") +
+          "\ntls-ca = " + Quoted(site.dir + "/authorities.pem") + "\n"));
+  return WriteNode(site, other, institution);  // last: with this file the server counts as set up
+}
+
+std::string SourceSections(const Recorded& recorded, bool with_mapping) {
+  std::string text;
+  if (!recorded.database.empty()) {
+    const std::string name = SourceNameOf(recorded.database);
+    std::string dsn = std::string("host=") + kSocketDir;
+    if (recorded.port != kUsualPostgresPort) dsn += " port=" + recorded.port;
+    if (name == recorded.database) {
+      dsn += " dbname=" + name;
+    } else {
+      postgres::AppendOption("dbname", recorded.database, &dsn);
+    }
+    text += "\n[postgres]\nname = " + Quoted(name) + "\ndsn = " + Quoted(dsn) +
+            "\nset_replica_identity = true\n" +
+            (with_mapping ? "mapping = " + Quoted(kMapping) + "\n" : "");
+  }
+  if (!recorded.documents.empty()) {
+    const fs::path folder = (fs::path(recorded.documents) / "").parent_path();
+    text += "\n[documents]\nname = " + Quoted(SourceNameOf(folder.filename().string())) +
+            "\ndir = " + Quoted(recorded.documents) + "\n";
+  }
+  return text;
+}
+
+std::optional<Recorded> RecordedIfUnedited(const AgentFile& file) {
+  std::map<std::string, std::string> dsn = KeywordsOf(file.dsn);
+  dsn.emplace("port", kUsualPostgresPort);
+  const Recorded recorded{dsn["dbname"], file.documents, dsn["port"]};
+  const std::string sections = file.text.substr(WhereSourcesBegin(file.text));
+  const bool unedited =
+      sections == SourceSections(recorded, true) || sections == SourceSections(recorded, false);
+  return unedited && !recorded.empty() ? std::optional(recorded) : std::nullopt;
+}
+
+Status ChangeRecorded(const Recorded& recorded) {
+  std::error_code error;
+  if (fs::exists("agent.toml", error)) {
+    ASSIGN_OR_RETURN(const std::string text, ReadConfigFile("agent.toml"));
+    return WriteAgent(text.substr(0, WhereSourcesBegin(text)), recorded);
+  }
+  ASSIGN_OR_RETURN(const std::string sections, AgentSectionsOfThisSite());
+  if (!fs::exists("agent-spse.pem", error)) {
+    ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile("authority.pem"));
+    ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(authority));
+    RETURN_IF_ERROR(MakeServiceCertificate("agent", institution, "spse")
+                        .WithHint("put authority.key back into /etc/kembar, and try again"));
+  }
+  return WriteAgent(sections, recorded);
+}
+
+}  // namespace kembar::ctl

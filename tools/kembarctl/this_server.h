@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+// this_server.h — what is installed, configured and running on the server where kembarctl was
+// typed. The commands that set a server up, test it and describe it share these functions.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/base/status.h"
+
+namespace kembar::ctl {
+
+inline constexpr char kConfigDir[] = "/etc/kembar";
+inline constexpr char kServiceUserName[] = "kembar";
+
+// Runs a program to its end, and returns its output. If it fails, the last line that it wrote is
+// the error.
+Result<std::string> OutputOf(const std::vector<std::string>& arguments);
+inline Status RunToEnd(const std::vector<std::string>& arguments) {
+  return OutputOf(arguments).status();
+}
+bool HasSystemd();
+
+// Whether the words of a process's command line start `program` as a daemon. If so, returns the
+// value of --config. Pure.
+std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
+                                          const std::string& program);
+// Whether a process runs `program` as a daemon with this configuration file.
+bool DaemonRuns(const std::string& program, const std::string& config);
+
+// The keywords of a connection string of libpq, with their values. Empty: it is not well-formed.
+std::map<std::string, std::string> KeywordsOf(const std::string& dsn);
+
+// What the commands need to know of agent.toml. An empty value is not configured.
+struct AgentFile {
+  std::string text;
+  std::string http;
+  std::string dsn;
+  std::string documents;
+};
+Result<AgentFile> ReadAgentFile(const std::string& file);
+
+// Asks a daemon of this server for a page such as "/metrics". kUnavailable: it does not answer.
+Result<std::string> FetchPage(const std::string& address, const std::string& path);
+
+}  // namespace kembar::ctl
