@@ -61,6 +61,7 @@ def parse():
         help="the time from the command to the first append that is acknowledged again")
     failover.add_argument("--to", required=True, help="the node that becomes primary")
     failover.add_argument("--without", action="append", default=[], help="a lost node; may be repeated")
+    failover.add_argument("--kembarctl", help="the program (default: the one beside this)")
     failover.add_argument("--kill-pid", type=int,
                           help="a process to kill when the clock starts: the primary")
 
@@ -73,10 +74,14 @@ def parse():
             command.add_argument(f"--{option}", type=type(value), default=value, help=f"{meaning} ({value})")
         return command
 
-    local("postgres", "what capture costs a PostgreSQL server, beside pg_recvlogical and its own synchronous standby",
-          clients=(16, "pgbench -c"), scale=(10, "pgbench -s"),
-          seconds=(8, "how long each way is measured in each round"),
-          rounds=(2, "how often each way is measured; medians are shown"))
+    postgres = local(
+        "postgres", "what capture costs a PostgreSQL server, beside pg_recvlogical and its own synchronous standby",
+        clients=(16, "pgbench -c"), scale=(10, "pgbench -s"),
+        seconds=(8, "how long each way is measured in each round"),
+        rounds=(2, "how often each way is measured; medians are shown"))
+    postgres.add_argument("--pg-bin", help="the directory of initdb (default: that of the newest server)")
+    postgres.add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
+    postgres.add_argument("--keep", action="store_true", help="keep the directories of the server and the nodes")
     local("restore", "how long a first copy and a restore take, beside pg_dump | pg_restore",
           rows=(1_000_000, "rows of the table"),
           updates=(0, "how often each row is updated while it is captured"))
@@ -133,6 +138,8 @@ def main():
     args, rest = parse()
     if args.command == "append":
         append(args, rest)
+    if getattr(args, "kembar_bin", None):
+        os.environ["KEMBAR_BIN"] = args.kembar_bin
     # import the harness only here, because that takes time
     modules = {"compare": "compare", "hub": "compare", "length": "compare", "catch-up": "transfer",
                "documents": "transfer", "certificates": "compare", "attack": "attack"}

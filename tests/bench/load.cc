@@ -31,21 +31,22 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using Json = nlohmann::ordered_json;
 
-constexpr size_t kConnections = 8;  // that the clients share
-
-std::atomic<bool> g_stop = false;  // a signal came
+std::atomic<bool> g_stop = false;  // a signal came, or an error with --stop-on-error
 
 struct Options {
   std::vector<std::string> nodes;
   std::string log;
   std::string source = "bench";
+  std::string package = "bench/1";
   size_t clients = 16;
-  uint64_t records = 0;  // for each client; 0: no limit
-  size_t batch = 1;      // records in each append
-  double seconds = 0;    // 0: no limit
+  size_t connections = 8;  // that the clients share
+  uint64_t records = 0;    // for each client; 0: no limit
+  size_t batch = 1;        // records in each append
+  double seconds = 0;      // 0: no limit
   size_t size = 1'000;
   bool stream = false;
   bool spread = false;
+  bool stop_on_error = false;
   size_t window = 64;
   double timeout_s = 30;
   std::string acked;
@@ -79,6 +80,7 @@ struct Shared {
   client::Deadline end = client::Deadline::Never();
   std::mutex mutex;
   std::ofstream acked;  // guarded by mutex
+  Status error;         // guarded by mutex; the one that ended the run, with --stop-on-error
 };
 
 class Client {
@@ -98,6 +100,11 @@ class Client {
       const Status status = options_.stream ? RunStream() : RunUnary();
       failed_ |= !status.ok();
       if (status.ok() || Stopped()) continue;
+      if (options_.stop_on_error) {
+        const std::lock_guard lock(shared_->mutex);
+        if (!g_stop.exchange(true)) shared_->error = status;
+        return;
+      }
       ++errors_;
       std::fprintf(stderr, "%s: %s\n", source_.c_str(), status.ToString().c_str());
       backoff.Wait(shared_->end);
@@ -127,7 +134,7 @@ class Client {
     std::vector<v1::Draft> drafts;
     for (size_t i = 0; i < options_.batch; ++i) {
       const uint64_t item = (position * options_.batch + i) % 1'000;
-      drafts.push_back(client::MakeDraft(v1::RECORD_KIND_PUT, "bench/1",
+      drafts.push_back(client::MakeDraft(v1::RECORD_KIND_PUT, options_.package,
                                          source_ + "/" + std::to_string(item), payload));
     }
     return drafts;
@@ -224,7 +231,7 @@ Result<Json> RunClients(const Options& options) {
                                             client::Deadline::After(ToMillis(options.timeout_s))));
     for (const v1::LogStatus& log : node->status.logs()) shared.logs.push_back(log.log());
   }
-  std::vector<std::shared_ptr<client::ChannelPool>> pools(kConnections);
+  std::vector<std::shared_ptr<client::ChannelPool>> pools(std::max<size_t>(options.connections, 1));
   for (auto& pool : pools) pool = std::make_shared<client::ChannelPool>();
   std::deque<Client> clients;
   for (size_t i = 0; i < options.clients; ++i) {
@@ -240,6 +247,7 @@ Result<Json> RunClients(const Options& options) {
   threads.reserve(clients.size());
   for (Client& one : clients) threads.emplace_back([&one] { one.Run(); });
   for (std::thread& thread : threads) thread.join();
+  RETURN_IF_ERROR(shared.error);
   const double seconds = SecondsSince(begun);
 
   std::vector<float> latencies;
@@ -282,6 +290,12 @@ void AddOptions(CLI::App* app, Options* options) {
   app->add_option("--timeout", options->timeout_s, "Give up an append after so many seconds")
       ->capture_default_str();
   app->add_option("--clients", options->clients, "Number of clients")->capture_default_str();
+  app->add_option("--connections", options->connections, "Connections that they share")
+      ->capture_default_str();
+  app->add_option("--package", options->package, "The package that they append to")
+      ->capture_default_str();
+  app->add_flag("--stop-on-error,!--keep-going", options->stop_on_error,
+                "End at the first append that is given up, or repeat it (default)");
   app->add_option("--records", options->records, "Appends of each client");
   app->add_option("--batch", options->batch, "Records in each append")->capture_default_str();
   app->add_option("--seconds", options->seconds, "Stop after so many seconds");

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The measurements `failover`, `postgres`, `restore` and `site-failover` of kembar-bench. Each function gets the options of
 its command and returns the value that --output json prints."""
+import contextlib
 import json
 import os
 import re
@@ -24,7 +25,7 @@ def failover(args):
     where = ["--node", getattr(args, "node", os.environ.get("KEMBAR_NODE", ""))]
     if "log" in args:
         where += ["--log", args.log]
-    command = [program("kembarctl"), *where, "--output", "json", "--yes", "failover", "--to", args.to]
+    command = [args.kembarctl or program("kembarctl"), *where, "--output", "json", "--yes", "failover", "--to", args.to]
     for name in args.without:
         command += ["--without", name]
     with tempfile.NamedTemporaryFile("r", encoding="ascii") as acked:
@@ -97,7 +98,8 @@ class Pgbench:
         self.server.reload()
 
     def with_capture(self):
-        with tempfile.TemporaryDirectory(prefix="kembar-bench-") as folder:
+        with (contextlib.nullcontext(tempfile.mkdtemp(prefix="kembar-bench-")) if self.args.keep
+              else tempfile.TemporaryDirectory(prefix="kembar-bench-")) as folder:
             cluster = Cluster(folder, ("tebo", "jambi"))
             agent = Agent("bench", os.path.join(folder, "agent"))
             try:
@@ -143,7 +145,7 @@ class Pgbench:
         self.drop_slot("file")
 
     def with_standby(self):
-        standby = PgServer("standby")
+        standby = PgServer("standby", programs=self.args.pg_bin)
         try:
             standby.copy_from(self.server)
             standby.start(wait=False)
@@ -163,9 +165,9 @@ class Pgbench:
 
 
 def postgres(args):
-    assert not absent(), absent()
+    assert args.pg_bin or not absent(), absent()
     tempfile.tempdir = args.dir
-    server = PgServer("bench", {"max_wal_size": "4GB", "shared_buffers": "256MB"}).start()
+    server = PgServer("bench", {"max_wal_size": "4GB", "shared_buffers": "256MB"}, args.pg_bin).start()
     try:
         bench = Pgbench(args, server)
         for _ in range(args.rounds):
@@ -174,7 +176,10 @@ def postgres(args):
             bench.with_recvlogical()
             bench.with_standby()
     finally:
-        server.destroy()
+        if args.keep:
+            server.stop()
+        else:
+            server.destroy()
     return {"clients": args.clients, "scale": args.scale, "seconds": args.seconds,
             "figures": bench.figures()}
 

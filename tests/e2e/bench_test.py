@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the measurements of kembar-bench with small sizes and checks their output, not their figures."""
 import json
+import os
 import unittest
 
-from cluster import ClusterTest, main, program, run, say
-from pg_server import absent
+from cluster import BIN, ClusterTest, main, program, run, say
+from pg_server import absent, bin_dir
 
 
 class Bench(ClusterTest):
@@ -14,18 +15,30 @@ class Bench(ClusterTest):
         self.assertEqual(done.code, 0, str(done))
         return json.loads(done.out)
 
+    def test_append(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        append = ["--node", cluster.addresses, "append", "--clients", 2, "--connections", 1, "--records", 3]
+        self.assertEqual(self.bench(*append, "--package", "uji/7", "--keep-going")["records"], 6)
+        self.assertEqual([package["package"] for package in cluster.packages()], ["uji/7"])
+        cluster["jambi"].kill9()
+        done = run(program("kembar-bench"), "--timeout", 1, *append, "--stop-on-error")
+        self.assertEqual((done.code, done.out), (1, ""), str(done))
+        self.assertIn("error: ", done.err)
+
     def test_failover(self):
         cluster = self.start_cluster("tebo", "jambi")
         result = self.bench("--node", cluster.addresses, "failover", "--to", "jambi", "--without", "tebo",
-                            "--kill-pid", cluster["tebo"].process.pid)
+                            "--kill-pid", cluster["tebo"].process.pid, "--kembarctl", program("kembarctl"))
         self.assertEqual((result["primary"], result["kembarctl"]["lost"]), ("jambi", "none"))
         self.assertLess(0, result["first_ack_seconds"])
         say(f"failover: acknowledged again after {result['first_ack_seconds']} s")
 
     @unittest.skipIf(absent(), absent())
     def test_postgres(self):
+        os.chmod(self.folder, 0o755)  # the server runs as postgres where we are root
         result = self.bench("postgres", "--scale", "1", "--clients", "2", "--seconds", "1", "--rounds", "1",
-                            seconds=300)
+                            "--pg-bin", bin_dir(), "--kembar-bin", BIN, "--dir", self.folder, "--keep", seconds=300)
+        self.assertEqual(sorted(name.split("-")[1] for name in os.listdir(self.folder)), ["bench", "pg"])
         self.assertEqual(len(result["figures"]), 5)
         for figure in result["figures"]:
             self.assertLess(0, figure["tps"], figure)
