@@ -152,7 +152,7 @@ run_ctest() {  # directory, ctest arguments...
 run_release() {
   local wanted=() targets=() tier=(-LE '^long$')
   if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
-  if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-load); fi
+  if wants e2e; then wanted+=(e2e); targets+=(node/all tools/all kembar-load); fi
   [ ${#wanted[@]} -gt 0 ] || return 0
   if $long; then
     tier=(-L '^long$')

@@ -21,9 +21,11 @@ project(tiny NONE)
 enable_testing()
 set(Python3_EXECUTABLE "%(python)s")
 %(kembar_long)s
-foreach(target kembard kembarctl kembar-agent kembar-load kembar-bench kembar-sim kembar-mutants kembar-model)
+foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model)
   add_custom_target(${target})
 endforeach()
+add_subdirectory(node)
+add_subdirectory(tools)
 add_subdirectory(tests/e2e)
 add_test(NAME google COMMAND ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=-*Fails)
 add_test(NAME google_fails COMMAND ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=*Fails)
@@ -66,6 +68,8 @@ class Run(unittest.TestCase):
         files = {
             "CMakePresets.json": PRESETS,
             "CMakeLists.txt": PROJECT % {"python": sys.executable, "kembar_long": kembar_long},
+            "node/CMakeLists.txt": "",
+            "tools/CMakeLists.txt": "",
             "google.cc": GOOGLE,
             "deploy/install-deps.sh": "#!/bin/sh\n",
             "tests/e2e/harness.py": "",
