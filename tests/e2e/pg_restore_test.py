@@ -178,6 +178,7 @@ class Restore(PgTest):
 
     def test_sequences(self):
         self.capture(SEQUENCES, sequences_every_s="3600")
+        captured = self.source.sql(DATABASE, "SELECT last_value FROM lama")
         self.source.sql(DATABASE, NUMBERED)
         self.source.sql(DATABASE, "SELECT pg_logical_emit_message(true, 'uji', '')")
         self.source.wait_confirmed("kembar_uji")
@@ -193,6 +194,7 @@ class Restore(PgTest):
         done = self.cluster.try_ctl(*compare)
         self.assertEqual(done.code, 1, str(done))
         self.assertEqual([s["name"] for s in done.json()["sequences_behind"]], ["public.lama"])
+        self.assertEqual(done.json()["sequences_behind"][0]["log"], captured)
         say("five kinds of sequences go on above their columns; compare names the one that was set back")
 
 

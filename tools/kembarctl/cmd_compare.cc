@@ -224,7 +224,10 @@ Json CompareJson(const restore::CompareReport& report, const restore::Thresholds
             {"category", package.category}, {"rows", package.rows_total}, {"whole", true}};
   };
   const auto sequence = [](const restore::LowSequence& low) -> Json {
-    return {{"name", low.name.Display()}, {"needed", low.needed}, {"database", low.database}};
+    return {{"name", low.name.Display()},
+            {"needed", low.needed},
+            {"database", low.database},
+            {"log", low.log}};
   };
   return WithBoundary(report.boundary,
                       {{"identical", report.identical},

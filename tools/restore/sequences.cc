@@ -41,14 +41,14 @@ Result<std::vector<LowSequence>> FindLowSequences(postgres::Connection* connecti
                      connection->QueryValue("SELECT seqincrement < 0 OR seqcycle FROM pg_sequence"
                                             " WHERE seqrelid = to_regclass($1)",
                                             {sequence}));
-    if (!odd) low.push_back({name, state.last_value, ""});
+    if (!odd) low.push_back({name, state.last_value, "", state.last_value});
     if (odd != "f") continue;
     ASSIGN_OR_RETURN(
         const postgres::Value below,
         connection->QueryValue("SELECT last_value FROM " + sequence +
                                    " WHERE (last_value, is_called) < ($1::bigint, $2::bool)",
                                {state.last_value, state.is_called ? "t" : "f"}));
-    if (below) low.push_back({name, state.last_value, *below});
+    if (below) low.push_back({name, state.last_value, *below, state.last_value});
   }
   ASSIGN_OR_RETURN(const auto fed, connection->Query(kFed, {std::to_string(kFreeMargin)}));
   for (const auto& row : fed) {
@@ -59,7 +59,9 @@ Result<std::vector<LowSequence>> FindLowSequences(postgres::Connection* connecti
                           ")) AS m FROM " + Text(row[3]) + " WHERE " + Text(row[4]) +
                           " <= " + row[2].value_or("0") + ") AS x, " + QuoteTable(name) +
                           " WHERE (m, true) > (last_value, is_called)"));
-    if (!below.empty()) low.push_back({name, Text(below[0][0]), Text(below[0][1])});
+    if (below.empty()) continue;
+    const std::string in_log = states.contains(name) ? states.at(name).last_value : "";
+    low.push_back({name, Text(below[0][0]), Text(below[0][1]), in_log});
   }
   return low;
 }

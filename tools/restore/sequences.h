@@ -30,6 +30,7 @@ struct LowSequence {
   TableName name;
   std::string needed;    // the lowest safe value
   std::string database;  // the current value; empty: there is no such sequence
+  std::string log;       // the last value that the log has; empty: it has none
 };
 // Finds sequences that would repeat a number: one that the log has seen, or one in a column. Skips
 // sequences that count down.
