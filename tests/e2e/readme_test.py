@@ -1,0 +1,55 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Types the commands of the README as they are printed, in a network of its own where the README's ports are free.
+The quickstart uses the programs that are built already. tests/run.sh is what runs this test."""
+import glob
+import os
+import re
+import signal
+import subprocess
+
+from cluster import BIN, SOURCE, ClusterTest, die_with_parent, main, run, wait_for
+
+
+def read(*path):
+    with open(os.path.join(*path), encoding="utf-8") as file:
+        return file.read()
+
+
+class Readme(ClusterTest):
+    def test_commands(self):
+        start, test, ask = re.findall(r"^```sh\n(.*?)^```", read(SOURCE, "README.md"), re.M | re.S)
+        self.assertIn(test.strip(), read(SOURCE, ".ci", "run"))
+        root = os.geteuid() == 0
+        network = ["unshare", "--net", *([] if root else ["--map-root-user"])]
+        if (done := run(*network, "ip", "link", "set", "lo", "up")).code != 0:
+            self.skipTest(f"no network namespace can be made here: {done.err.strip()}")
+        os.mkdir(self.path("build"))
+        os.symlink(os.path.abspath(BIN), self.path("build/bin"))
+        os.symlink(os.path.join(SOURCE, "deploy"), self.path("deploy"))
+        environment = {"PATH": os.environ["PATH"], "KEMBAR_BIN": os.path.abspath(BIN)}
+        with open(self.path("terminal"), "wb") as terminal:
+            quickstart = self.enterContext(subprocess.Popen(
+                [*network, "sh", "-c", f"ip link set lo up && exec {start}"], cwd=self.folder, env=environment,
+                stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal, preexec_fn=die_with_parent))
+        self.addCleanup(quickstart.terminate)
+        wait_for("the quickstart to end or to stay",
+                 lambda: quickstart.poll() is not None or "Ctrl-C" in read(self.path("terminal")), 120)
+        self.assertIn("packages before 500, after 500, missing 0", read(self.path("terminal")))
+
+        enter = ["nsenter", f"--target={quickstart.pid}", "--net"]
+        enter += [] if root else ["--user", "--preserve-credentials"]
+        done = run(*enter, "env", "-i", "-C", self.folder, "/bin/sh", "-ec", ask)
+        self.assertEqual(done.code, 0, str(done))
+        self.assertRegex(done.out, r"\ASafe: ")
+        self.assertEqual(len(re.findall(r"^rup/\d+ .* complete$", done.out, re.M)), 500, str(done))
+        quickstart.send_signal(signal.SIGTERM)
+        self.assertEqual(quickstart.wait(60), 128 + signal.SIGTERM)
+
+    def test_every_page_is_in_the_table(self):
+        table = read(SOURCE, "README.md").split("## Documentation")[1]
+        self.assertEqual([page for page in glob.glob("docs/*.md", root_dir=SOURCE) if f"]({page})" not in table], [])
+
+
+if __name__ == "__main__":
+    main()
