@@ -68,6 +68,7 @@ if(KEMBAR_SANITIZE STREQUAL "thread")
 endif()
 kembar_unit(replicator kembar_replicator)
 kembar_unit(schema kembar_replicator)
+kembar_unit(import kembar_import)
 
 if(KEMBAR_GRPC)
   kembar_unit(capture kembar_postgres)

@@ -41,7 +41,7 @@ LAYERS = {
     "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", *WIRE],
     "node/http": ["replicator", "node/service", "node/engine", "node/content", "node/view"],
     "node": ["replicator", "node", *WIRE],
-    "tools/import": RECORDS,
+    "tools/import": [*RECORDS, "replicator/health"],
     "tools/client": [*RECORDS, *WIRE],
     "tools/capture": TOOL,
     "tools/documents": [*TOOL, "tools/client", "tools/capture", *WIRE],

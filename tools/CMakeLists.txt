@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # Programs at the edges. They know proto/, the pure core and node/service; never the rest of a node.
+pkg_check_modules(WORKBOOK REQUIRED IMPORTED_TARGET libzip expat)
 file(GLOB IMPORT_SOURCES CONFIGURE_DEPENDS import/*.cc)
 add_library(kembar_import STATIC ${IMPORT_SOURCES})
-target_link_libraries(kembar_import PUBLIC kembar_replicator nlohmann_json::nlohmann_json)
+target_link_libraries(kembar_import PUBLIC kembar_replicator nlohmann_json::nlohmann_json
+  PRIVATE PkgConfig::WORKBOOK)
 
 # What the log holds of a captured database: names, payloads, mapping. Pure.
 file(GLOB CAPTURE_SOURCES CONFIGURE_DEPENDS capture/*.cc)

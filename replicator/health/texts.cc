@@ -239,8 +239,9 @@ constexpr Words kMessages[] = {
 
 std::string DecimalPoint(Language language) { return language == Language::kEnglish ? "." : ","; }
 
-// Returns the values at the placeholders of `pattern`, or nothing if `text` does not match.
-std::optional<std::vector<std::string>> Match(std::string_view pattern, std::string_view text) {
+}  // namespace
+
+std::optional<std::vector<std::string>> MatchText(std::string_view pattern, std::string_view text) {
   std::vector<std::string> values;
   size_t place = pattern.find("{}");
   if (!text.starts_with(pattern.substr(0, place))) return std::nullopt;
@@ -260,19 +261,18 @@ std::optional<std::vector<std::string>> Match(std::string_view pattern, std::str
   return values;
 }
 
-}  // namespace
-
 std::string Translate(std::string_view english, Language language) {
   if (language == Language::kEnglish) return std::string(english);
   for (const Words& words : kTexts) {
-    const auto values = Match(words.english, english);
+    const auto values = MatchText(words.english, english);
     const auto is_place = [](const std::string& value) {
       return value.starts_with('{') && value.find('}') == value.size() - 1;
     };
     if (values && std::ranges::all_of(*values, is_place)) return Fill(words.indonesian, *values);
   }
   for (const Words& words : kMessages) {
-    if (const auto values = Match(words.english, english)) return Fill(words.indonesian, *values);
+    if (const auto values = MatchText(words.english, english))
+      return Fill(words.indonesian, *values);
   }
   for (const std::string_view between : {"\n", ": ", "; "}) {
     const size_t at = english.find(between);

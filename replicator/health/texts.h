@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,8 @@ struct Words {
 // `english` is a text of the table, or an error, hint or note with values where the table has "{}".
 // The parts of "doing: trouble" are translated one by one. What is not in the table stays English.
 std::string Translate(std::string_view english, Language language);
+// The reverse of Fill: the values at the placeholders of `pattern`; nothing if `text` differs.
+std::optional<std::vector<std::string>> MatchText(std::string_view pattern, std::string_view text);
 // Replaces each "{}" by a value. There must be as many values (CHECKed).
 std::string Fill(std::string_view text, const std::vector<std::string>& values);
 // How many "{}" there are.

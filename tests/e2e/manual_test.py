@@ -89,7 +89,8 @@ class Manual(ClusterTest):
         self.assertEqual({i["item"]: i["versions"] for i in shown["items"]},
                          {"manual/027%2FSPK%2F2019": 2, "manual-entered/027%2FSPK%2F2019": 1})
         again = self.import_(cluster, self.path("manual.csv"))
-        self.assertEqual(again["appended"], 0, "the old file does not undo the correction")
+        self.assertEqual(again["appended"], 1, "the last import counts")
+        self.assertEqual(self.listed(cluster)["027/SPK/2019"]["vendor"], "CV Maju")
         self.check_correction_of_the_package(cluster)
 
     def check_correction_of_the_package(self, cluster):

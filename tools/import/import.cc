@@ -1,224 +1,197 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/import.h"
 
+#include <sys/stat.h>
+
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <memory>
+#include <new>
+#include <nlohmann/json.hpp>
+#include <set>
 
 #include "replicator/base/digest.h"
-#include "replicator/schema/limits.h"
+#include "tools/import/bounds.h"
+#include "tools/import/json_rows.h"
 #include "tools/import/manual.h"
 #include "tools/import/row.h"
+#include "tools/import/table.h"
+#include "tools/import/text.h"
 
 namespace kembar::import {
 namespace {
 
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-constexpr std::string_view kBlanks = " \t\r\n";
-
-// ---- The rows of a JSON file -------------------------------------------------------------------
-//
-// Rows are found without parsing them, because a record holds the exact bytes of its row. Only
-// quotes, brackets and commas count. So a row that the JSON parser refuses does not affect other
-// rows. If a quote or a bracket is missing, it is not certain where the next row begins. Then the
-// whole file is refused. The time is linear in the size of the file.
-
-// Parts of the file. They point into its bytes.
-using Slices = std::vector<std::string_view>;
-
-size_t SkipBlanks(std::string_view bytes, size_t pos) {
-  return std::min(bytes.find_first_not_of(kBlanks, pos), bytes.size());
+void AddMapped(uint64_t number, Result<MappedRow> mapped, ImportFile* file) {
+  ++file->rows;
+  if (!mapped.ok()) return file->rejected.push_back({number, mapped.status().message()});
+  if (!mapped->note.empty()) file->notes.push_back({number, std::move(mapped->note)});
+  mapped->draft.row = number;
+  file->drafts.push_back(std::move(mapped->draft));
 }
 
-// Returns the position of the quote that ends the string which begins at `pos`.
-size_t StringEnd(std::string_view bytes, size_t pos) {
-  for (++pos; pos < bytes.size() && bytes[pos] != '"'; ++pos) {
-    if (bytes[pos] == '\\') ++pos;
+Status OtherFormat(Format own) {
+  constexpr const char* kHolds[] = {"holds procurement plans of SiRUP", "holds releases of OCDS",
+                                    "holds an ISB export of SPSE", "holds contracts made by hand"};
+  return {Code::kInvalid, kHolds[static_cast<size_t>(own)], "use " + ImportCommand(own)};
+}
+
+Status ReadJson(Format format, std::string_view text, ImportFile* file) {
+  ASSIGN_OR_RETURN(const std::vector<JsonRow> rows, FindJsonRows(text, format == Format::kOcds));
+  for (size_t i = 0; i < rows.size() && format != Format::kManual; ++i) {
+    const RowSource source{.offset = static_cast<size_t>(rows[i].bytes.data() - text.data()),
+                           .compiled = rows[i].compiled};
+    AddMapped(i + 1, MapRow(format, rows[i].bytes, source), file);
   }
-  return pos;
-}
-
-// The position of the comma or bracket that ends the part which begins at `pos`.
-size_t PartEnd(std::string_view bytes, size_t pos) {
-  size_t depth = 0;
-  for (; pos < bytes.size(); ++pos) {
-    const char c = bytes[pos];
-    if (c == '"') pos = StringEnd(bytes, pos);
-    if (c == '{' || c == '[') ++depth;
-    if (depth == 0 && (c == ',' || c == '}' || c == ']')) return pos;
-    if (c == '}' || c == ']') --depth;
+  if (!file->drafts.empty()) return {};
+  const std::optional<Format> own = rows.empty() ? std::nullopt : FormatOfRow(rows[0].bytes);
+  if (own && own != format && own != Format::kManual) return OtherFormat(*own);
+  if (format == Format::kManual || own == Format::kManual) {
+    return {Code::kInvalid, "is JSON, but contracts made by hand are read from a table",
+            "save them as .xlsx or CSV, and use " + ImportCommand(Format::kManual)};
   }
-  return bytes.size();
+  if (own || format == Format::kOcds || rows.size() != 1 || text[text.find_first_of("[{")] == '[') {
+    return {};
+  }
+  return {Code::kInvalid, "is a JSON object without rows; it begins with " + Shown(text)};
 }
 
-// The parts of the array or object that opens at *pos, without the blanks around them. Moves *pos
-// behind its end.
-Result<Slices> Parts(std::string_view bytes, size_t* pos) {
-  const size_t open = *pos;
-  Slices parts;
-  size_t begin = SkipBlanks(bytes, open + 1);
-  const bool is_empty = begin < bytes.size() && (bytes[begin] == ']' || bytes[begin] == '}');
-  while (true) {
-    const size_t stop = PartEnd(bytes, begin);
-    if (stop >= bytes.size()) {
-      return Status(Code::kInvalid,
-                    "truncated at byte " + std::to_string(bytes.size()) + ": the " +
-                        (bytes[open] == '[' ? "array" : "object") + " that opens at byte " +
-                        std::to_string(open) + " is never closed",
-                    "fetch or copy the file again; if it is whole, a quote or bracket is missing");
+// The row as a JSON object. It has every named column, because the columns show the dataset.
+Result<std::string> RowAsJson(const Table& table, const SheetRow& row) {
+  RETURN_IF_ERROR(table.CheckShape(row, table.keys.size()));
+  std::string json = "{";
+  for (const Cell& name : table.header.cells) {
+    const std::string& key = table.keys[name.column];
+    const Cell& cell = row.At(name.column);
+    if (key.empty()) continue;
+    RETURN_IF_ERROR(table.CheckCell(cell));
+    json += (json.size() > 1 ? ",\"" : "\"") + key + "\":";
+    json += cell.text.empty()                  ? "null"
+            : cell.kind == Cell::Kind::kNumber ? cell.text
+                                               : nlohmann::json(cell.text).dump();
+  }
+  return json + "}";
+}
+
+Status ReadExportTable(Format format, const Table& table, ImportFile* file) {
+  std::set<std::string> keys;
+  RowSource source{.of_table = true};
+  size_t header_bytes = 0;
+  for (size_t column = 0; column < table.keys.size(); ++column) {
+    const std::string& key = table.keys[column];
+    if (!key.empty() && !keys.insert(key).second) {
+      return table.Wrong(column, "appears twice")
+          .Prepend("row " + std::to_string(table.header.number));
     }
-    const size_t end = bytes.find_last_not_of(kBlanks, stop - 1) + 1;
-    if (!is_empty) parts.push_back(bytes.substr(begin, std::max(begin, end) - begin));
-    *pos = stop + 1;
-    if (bytes[stop] != ',') return parts;
-    begin = SkipBlanks(bytes, *pos);
+    header_bytes += key.size() + 8;
+    if (!IsAmountColumn(key) && key != "tgl_bap") continue;
+    for (const SheetRow& row : table.rows) {
+      const Cell& cell = row.At(column);
+      if (cell.kind != Cell::Kind::kText) continue;
+      key == "tgl_bap" ? source.dates.Learn(cell.text) : source.amounts.Learn(cell.text);
+    }
   }
+  // Each row repeats the header.
+  if (header_bytes * table.rows.size() > kUnpackedBytesMax) return TooLarge(kUnpackedBytesMax);
+  if (const std::string note = source.dates.Note(); !note.empty()) file->notes.push_back({0, note});
+  for (const SheetRow& row : table.rows) {
+    const Result<std::string> json = RowAsJson(table, row);
+    AddMapped(row.number, json.ok() ? MapRow(format, *json, source) : json.status(), file);
+  }
+  return {};
 }
 
-// Adds the elements of the array that is the member `key` of `object`. False: there is no such
-// array.
-Result<bool> AddElements(std::string_view object, const std::string& key, Slices* out) {
-  if (!object.starts_with('{')) return false;
-  size_t pos = 0;
-  ASSIGN_OR_RETURN(const Slices members, Parts(object, &pos));
-  for (const std::string_view member : members) {
-    if (!member.starts_with('"' + key + '"')) continue;
-    pos = member.find_first_not_of(": \t\r\n", key.size() + 2);
-    if (pos == member.npos || member[pos] != '[') continue;
-    ASSIGN_OR_RETURN(const Slices elements, Parts(member, &pos));
-    out->insert(out->end(), elements.begin(), elements.end());
-    return true;
-  }
-  return false;
-}
-
-// Adds the releases of a package. Adds the value itself if it is not a package.
-Status AddReleases(std::string_view value, Slices* rows) {
-  ASSIGN_OR_RETURN(const bool has_releases, AddElements(value, "releases", rows));
-  if (has_releases) return Status::Ok();
-  Slices records;
-  ASSIGN_OR_RETURN(const bool has_records, AddElements(value, "records", &records));
-  if (!has_records) rows->push_back(value);
-  for (const std::string_view record : records) {
-    RETURN_IF_ERROR(AddElements(record, "releases", rows).status());
-    if (!record.starts_with('{')) rows->push_back(record);  // it will be rejected
-  }
-  return Status::Ok();
-}
-
-// Returns the elements of the JSON array in `bytes`. With `ocds`, returns the releases instead; see
-// import.h for the forms that an OCDS file may have.
-Result<Slices> FindRows(std::string_view bytes, bool ocds) {
-  const size_t first = SkipBlanks(bytes, 0);
-  if (first == bytes.size()) return Status(Code::kInvalid, "is empty");
-  size_t pos = first;
-  Slices values;
-  if (bytes[first] == '[') {
-    ASSIGN_OR_RETURN(values, Parts(bytes, &pos));
-  }
-  // A single object, or JSON Lines: one object after the other.
-  while (ocds && bytes[first] == '{' && pos < bytes.size() && bytes[pos] == '{') {
-    const size_t begin = pos;
-    RETURN_IF_ERROR(Parts(bytes, &pos).status());
-    values.push_back(bytes.substr(begin, pos - begin));
-    pos = SkipBlanks(bytes, pos);
-  }
-  pos = SkipBlanks(bytes, pos);
-  if (pos != bytes.size()) {
-    const char* const start = ocds ? "a JSON array or object" : "a JSON array";
-    return Status(Code::kInvalid,
-                  "expected " + std::string(pos == first ? start : "the end of the file") +
-                      " at byte " + std::to_string(pos) + ", found " + Excerpt(bytes, pos),
-                  "rup, ocds and isb are different formats; see kembarctl import --help");
-  }
-  if (!ocds) return values;
-  Slices rows;
-  for (const std::string_view value : values) RETURN_IF_ERROR(AddReleases(value, &rows));
-  return rows;
-}
-
-// ---- From a row to a draft ---------------------------------------------------------------------
-
-Status CheckLimits(const RowDraft& draft) {
-  auto too_long = [](std::string_view what, size_t bytes_max) {
-    return Status(Code::kInvalid,
-                  std::string(what) + " is longer than " + std::to_string(bytes_max) + " bytes");
+Status ReadAsTable(Format format, std::string_view bytes, ImportFile* file) {
+  const auto is_known = [](const std::string& key) {
+    return IsManualColumn(key) || IsExportColumn(key);
   };
-  if (draft.payload.size() > kPayloadBytesMax) return too_long("the row", kPayloadBytesMax);
-  if (draft.package.size() > kNameBytesMax) return too_long("the package's name", kNameBytesMax);
-  if (draft.item.size() > kNameBytesMax) return too_long("the item's name", kNameBytesMax);
-  return Status::Ok();
+  Result<Table> table = ReadTable(bytes, is_known);
+  if (format != Format::kManual && table.status().message().starts_with("has no header")) {
+    return {Code::kInvalid, "is not JSON, and " + table.status().message(),
+            "see kembarctl import --help"};
+  }
+  if (!table.ok() && table.status().hint().empty()) {
+    return table.status().WithHint(format == Format::kManual ? ManualHeaderHint()
+                                                             : "see kembarctl import --help");
+  }
+  RETURN_IF_ERROR(table.status());
+  file->notes = std::move(table->notes);
+  const std::optional<Format> own = FormatOfColumns(
+      [&table](const std::string& key) { return std::ranges::count(table->keys, key) > 0; });
+  const Status header = CheckManualHeader(*table);
+  if (format == Format::kManual && header.ok()) return ReadManual(*table, file);
+  if (own == Format::kOcds || (!own && format == Format::kOcds)) {
+    return {Code::kInvalid, "is a table (CSV or a workbook), but OCDS is read only from JSON",
+            "download the JSON form, and use " + ImportCommand(Format::kOcds)};
+  }
+  if (own && own != format) return OtherFormat(*own);
+  if (format == Format::kManual) return header;
+  if (own) return ReadExportTable(format, *table, file);
+  return {Code::kInvalid, format == Format::kRup ? "has no column kd_rup or id"
+                                                 : "has neither kd_tender nor kd_nontender"};
 }
 
-// Recognises common files that are not UTF-8 text, and says how to convert them.
-Status CheckText(std::string_view bytes) {
-  struct Known {
-    std::string_view begin;
-    const char* what;
-    const char* hint;
-  };
-  static constexpr Known kKnown[] = {
-      {"\xff\xfe", "is UTF-16 text", "save it as UTF-8"},
-      {"\xfe\xff", "is UTF-16 text", "save it as UTF-8"},
-      {"\x1f\x8b", "is packed by gzip", "unpack it with gunzip, and import what comes out"},
-      {"PK\x03\x04", "is a zip archive or an Excel workbook",
-       "unpack it with unzip, or save the workbook as CSV"},
-      {"\x28\xb5\x2f\xfd", "is packed by zstd", "unpack it with unzstd"},
-      {"\xfd"
-       "7zXZ",
-       "is packed by xz", "unpack it with unxz"},
-  };
-  for (const Known& known : kKnown) {
-    if (bytes.starts_with(known.begin)) return {Code::kInvalid, known.what, known.hint};
+Status ReadAnyForm(Format format, std::string_view bytes, ImportFile* file) {
+  if (bytes.size() > kImportBytesMax) return TooLarge(kImportBytesMax);
+  RETURN_IF_ERROR(CheckIsText(bytes));
+  std::string converted;
+  if (IsZipArchive(bytes)) return ReadAsTable(format, bytes, file);
+  ASSIGN_OR_RETURN(const std::string_view text, FromUnicode(bytes, &converted));
+  if (IsJson(text)) return ReadJson(format, text, file);
+  if (Trim(text.substr(0, 100)).starts_with('<')) {
+    return {Code::kInvalid, "is a web page or XML; it begins with " + Shown(text, 24),
+            "if a spreadsheet opens it, save it as .xlsx; otherwise download it again"};
   }
-  return Status::Ok();
+  if (text.starts_with('\0')) return {Code::kInvalid, "is not text"};
+  return ReadAsTable(format, bytes, file);
+}
+
+Status OutOfMemory(const std::string& name) {
+  return PastLimit("does not fit into the memory of this machine").Prepend(name);
 }
 
 }  // namespace
 
 // Do not use C++ streams here: libstdc++ throws when it reads a directory.
-Result<std::string> ReadWholeFile(const std::string& path) {
+Result<std::string> ReadWholeFile(const std::string& path, size_t bytes_max) try {
   const auto cannot_read = [&path] {
     return Status(errno == ENOENT ? Code::kNotFound : Code::kIo,
                   path + ": " + std::strerror(errno));
   };
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
       path == "-" ? stdin : std::fopen(path.c_str(), "rb"), &std::fclose);
-  if (file == nullptr) return cannot_read();
+  struct stat facts = {};
+  if (file == nullptr || ::fstat(::fileno(file.get()), &facts) != 0) return cannot_read();
+  const size_t size = S_ISREG(facts.st_mode) ? static_cast<size_t>(facts.st_size) : 0;
+  if (size > bytes_max) return TooLarge(bytes_max).Prepend(path);
   std::string bytes;
+  bytes.reserve(size);
   char buffer[65536];
   while (const size_t got = std::fread(buffer, 1, sizeof buffer, file.get())) {
+    if (bytes.size() + got > bytes_max) return TooLarge(bytes_max).Prepend(path);
+    // A pipe has no size. Doubling the string up to the limit would need twice the limit.
+    if (bytes.size() + got > std::max(size, bytes_max / 16)) bytes.reserve(bytes_max);
     bytes.append(buffer, got);
   }
   if (std::ferror(file.get()) != 0) return cannot_read();
   return bytes;
+} catch (const std::bad_alloc&) {
+  return OutOfMemory(path);
 }
 
-Result<ImportFile> ParseImport(Format format, const std::string& name, std::string_view bytes) {
-  RETURN_IF_ERROR(CheckText(bytes).Prepend(name));
-  ImportFile file{.path = name, .sha256_hex = ToHex(Sha256({bytes}))};
-  if (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
-  if (format == Format::kManual) {
-    RETURN_IF_ERROR(ReadManual(bytes, &file).Prepend(name));
-    return file;
-  }
-  ASSIGN_OR_RETURN(const Slices rows, FindRows(bytes, format == Format::kOcds).Prepend(name));
-  for (const std::string_view row : rows) {
-    RowDraft draft{.payload = std::string(row), .row = ++file.rows};
-    Status status = MapRow(format, static_cast<size_t>(row.data() - bytes.data()), &draft);
-    if (status.ok()) status = CheckLimits(draft);
-    if (status.ok()) {
-      file.drafts.push_back(std::move(draft));
-    } else {
-      file.rejected.push_back({draft.row, status.message()});
-    }
-  }
+Result<ImportFile> ParseImport(Format format, const std::string& name, std::string_view bytes) try {
+  ImportFile file{.path = name};
+  RETURN_IF_ERROR(ReadAnyForm(format, bytes, &file).Prepend(name));
+  file.sha256_hex = ToHex(Sha256({bytes}));
   return file;
+} catch (const std::bad_alloc&) {
+  return OutOfMemory(name);
 }
 
 Result<ImportFile> ReadImportFile(Format format, const std::string& path) {
-  ASSIGN_OR_RETURN(std::string bytes, ReadWholeFile(path));
+  const size_t bytes_max = format == Format::kManual ? kTableBytesMax : kImportBytesMax;
+  ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(path, bytes_max));
   return ParseImport(format, path, bytes);
 }
 

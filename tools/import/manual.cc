@@ -1,279 +1,331 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/manual.h"
 
-#include <strings.h>
-
 #include <algorithm>
 #include <array>
 #include <map>
 #include <nlohmann/json.hpp>
-#include <sstream>
+#include <optional>
 #include <utility>
 
 #include "replicator/base/decimal.h"
-#include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
-#include "tools/import/row.h"
+#include "tools/import/amount.h"
+#include "tools/import/date.h"
+#include "tools/import/text.h"
 
 namespace kembar::import {
 namespace {
 
-// Length of the line break at `pos`; 0 if there is none. A single CR is not a line break.
-size_t LineEnd(std::string_view bytes, size_t pos) {
-  if (bytes[pos] == '\n') return 1;
-  return bytes.substr(pos, 2) == "\r\n" ? 2 : 0;
-}
-
-// Reads the field at *pos, up to a separator or the end of the row. Returns what is wrong with it.
-std::string_view ReadField(std::string_view bytes, char separator, size_t* pos,
-                           std::string* field) {
-  const bool quoted = bytes.substr(*pos).starts_with('"');
-  while (quoted) {
-    const size_t begin = *pos + 1;  // after the opening quote, or the second one of a pair
-    const size_t quote = bytes.find('"', begin);
-    if (quote == std::string_view::npos) return "a quote that is never closed";
-    field->append(bytes.substr(begin, quote - begin));
-    *pos = quote + 1;
-    if (!bytes.substr(*pos).starts_with('"')) break;
-    field->push_back('"');
-  }
-  for (; *pos < bytes.size(); ++*pos) {
-    const char c = bytes[*pos];
-    if (c == separator || LineEnd(bytes, *pos) > 0) break;
-    if (quoted) return "text between the closing quote and the next separator";
-    if (c == '"') return "a quote inside a field that does not begin with one";
-    if (c == '\r') return "a carriage return without line feed";
-    field->push_back(c);
-  }
-  return {};
-}
-
 constexpr size_t kColumnBytesMax = 4'096;
+constexpr size_t kExactDigitsMax = 15;  // of a number in a spreadsheet
 
 struct Column {
   std::string_view name;
-  bool needed;  // the column must exist, and no row may leave it empty
+  bool needed;              // the column must exist, and no row may leave it empty
+  std::string_view others;  // its other keys, between blanks; an earlier one is preferred
 };
-constexpr std::array<Column, 10> kColumns = {{{"package", true},
-                                              {"title", true},
-                                              {"unit", true},
-                                              {"value", true},
-                                              {"method", true},
-                                              {"vendor", true},
-                                              {"contract_number", true},
-                                              {"contract_date", true},
-                                              {"recommendation_letter", false},
-                                              {"attachments", false}}};
+constexpr std::array<Column, 10> kColumns = {{
+    {"package", true, " kode_paket package_code id_paket kode_tender paket "},
+    {"title", true, " nama_paket nama_pengadaan judul nama_pekerjaan uraian pekerjaan "},
+    {"unit", true, " satuan_kerja nama_satker satker unit_kerja opd nama_opd skpd "},
+    {"value", true, " nilai_kontrak contract_value nilai amount "},
+    {"method", true, " metode_pengadaan metode_pemilihan metode "},
+    {"vendor", true, " nama_penyedia penyedia rekanan supplier "},
+    {"contract_number", true,
+     " contractnumber contract_no nomor_kontrak no_kontrak nomor_spk no_spk "},
+    {"contract_date", true,
+     " contractdate tanggal_kontrak tgl_kontrak tanggal_spk tgl_spk tanggal "},
+    {"recommendation_letter", false,
+     " recommendationletter surat_rekomendasi nomor_surat_rekomendasi rekomendasi "},
+    {"attachments", false, " attachment lampiran "},
+}};
 
-using Header = std::vector<const Column*>;  // the column of each field
-// column -> the text in this row. A missing column is empty.
-using Fields = std::map<std::string_view, std::string>;
-
-std::string Trim(std::string_view text) {
-  const size_t begin = text.find_first_not_of(" \t\r\n");
-  if (begin == std::string_view::npos) return {};
-  return std::string(text.substr(begin, text.find_last_not_of(" \t\r\n") - begin + 1));
+// 0 for the column's own name, more for its other keys, and npos for all else.
+size_t Distance(const Column& column, const std::string& key) {
+  if (key == column.name) return 0;
+  const size_t at = column.others.find(" " + key + " ");
+  return at == std::string::npos ? at : at + 1;
 }
 
-Status BadHeader(const std::string& what) {
-  std::string names;
+// The name of a column -> its place in the table.
+using Places = std::map<std::string_view, size_t>;
+
+Result<Places> FindPlaces(const Table& table) {
+  const auto bad = [&table](const Status& what) {
+    return what.Prepend("row " + std::to_string(table.header.number)).WithHint(ManualHeaderHint());
+  };
+  Places places;
   for (const Column& column : kColumns) {
-    names += (names.empty() ? "" : ",") + std::string(column.name);
-  }
-  return {Code::kInvalid, "row 1: " + what, "the header is " + names};
-}
-
-Result<Header> ReadHeader(const CsvRow& row) {
-  if (!row.broken.empty()) return BadHeader(row.broken);
-  Header columns;
-  for (const std::string& field : row.fields) {
-    const std::string name = Trim(field);
-    const auto* at = std::ranges::find(kColumns, name, &Column::name);
-    if (at == kColumns.end()) return BadHeader("unknown column \"" + Tidy(name, 80) + "\"");
-    if (std::ranges::count(columns, at) > 0) {
-      return BadHeader("column \"" + name + "\" appears twice");
+    const auto best = std::ranges::min_element(
+        table.keys, {}, [&column](const std::string& key) { return Distance(column, key); });
+    const auto place = static_cast<size_t>(best - table.keys.begin());
+    if (Distance(column, *best) == std::string::npos) {
+      if (!column.needed) continue;
+      return bad({Code::kInvalid, "column \"" + std::string(column.name) + "\" is missing"});
     }
-    columns.push_back(at);
+    if (std::ranges::count(table.keys, *best) > 1) return bad(table.Wrong(place, "appears twice"));
+    places[column.name] = place;
   }
-  for (const Column& column : kColumns) {
-    if (column.needed && std::ranges::count(columns, &column) == 0) {
-      return BadHeader("column \"" + std::string(column.name) + "\" is missing");
+  return places;
+}
+
+// Replaces each line break or tab in a cell, and the blanks around it, by `between`.
+std::string JoinLines(std::string_view text, char between) {
+  std::string joined;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find_first_of("\r\n\t"), text.size());
+    const std::string_view line = Trim(text.substr(0, end));
+    if (!line.empty() && !joined.empty()) joined += between;
+    joined += line;
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return joined;
+}
+
+std::vector<std::string> AttachmentsIn(std::string_view text) {
+  std::vector<std::string> names;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find(';'), text.size());
+    const std::string_view name = Trim(text.substr(0, end));
+    const std::string word = Folded(name);
+    if (word.find_first_not_of('-') != word.npos && word != "tidak ada") names.emplace_back(name);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return names;
+}
+
+class ContractReader {
+ public:
+  ContractReader(const Table& table, Places places) : table_(table), places_(std::move(places)) {
+    for (const Column& column : kColumns) {
+      if (column.needed) needed_ = std::max(needed_, places_.at(column.name) + 1);
+    }
+    for (const SheetRow& row : table.rows) {
+      if (!table.CheckShape(row, needed_).ok()) continue;
+      const Cell& value = row.At(places_.at("value"));
+      if (value.kind == Cell::Kind::kText) amounts_.Learn(value.text);
+      dates_.Learn(row.At(places_.at("contract_date")).text);
     }
   }
-  return columns;
-}
 
-Status BadColumn(std::string_view column, const std::string& what) {
-  return {Code::kInvalid, "column \"" + std::string(column) + "\": " + what};
-}
-
-// Reads the texts of a row. Rejects texts that a log would refuse.
-Result<Fields> ReadFields(const CsvRow& row, const Header& header, char separator) {
-  if (!row.broken.empty()) return Status(Code::kInvalid, row.broken);
-  if (row.fields.size() != header.size()) {
-    const bool split = separator == ';' && row.fields.size() > header.size();
-    return Status(Code::kInvalid,
-                  "has " + std::to_string(row.fields.size()) + " fields, the header has " +
-                      std::to_string(header.size()) +
-                      (split ? ": write several attachments in quotes, \"a.pdf;b.pdf\"" : ""));
+  // Says how dates are read, and names the columns whose contents are not recorded.
+  void AddNotes(std::vector<Reject>* notes) const {
+    if (const std::string note = dates_.Note(); !note.empty()) notes->push_back({0, note});
+    std::set<size_t> unused;
+    for (const SheetRow& row : table_.rows) {
+      if (!table_.CheckShape(row, needed_).ok()) continue;
+      for (const Cell& cell : row.cells) unused.insert(cell.column);
+    }
+    for (const auto& [name, place] : places_) unused.erase(place);
+    std::string names;
+    for (const size_t place : unused) names += (names.empty() ? "" : ", ") + table_.NameOf(place);
+    if (!names.empty())
+      notes->push_back({0, "these columns are not recorded: " + Tidy(names, 500)});
   }
-  Fields fields;
-  for (size_t i = 0; i < header.size(); ++i) {
-    const auto& [name, needed] = *header[i];
-    std::string text = Trim(row.fields[i]);
-    // Cells of spreadsheets may hold line breaks.
-    if (name == "title") text = Tidy(text, kNameBytesMax);
+
+  Result<RowDraft> Read(const SheetRow& row) const {
+    RETURN_IF_ERROR(table_.CheckShape(row, needed_));
+    std::map<std::string_view, std::string> fields;
+    for (const Column& column : kColumns) {
+      const auto place = places_.find(column.name);
+      if (place == places_.end()) continue;
+      const Cell& cell = row.At(place->second);
+      RETURN_IF_ERROR(table_.CheckCell(cell));
+      Result<std::string> text = ReadCell(column, cell);
+      if (!text.ok()) return table_.Wrong(place->second, text.status().message());
+      fields[column.name] = *std::move(text);
+    }
+    RowDraft draft{.package = fields["package"],
+                   .item = ManualItem(fields["contract_number"]),
+                   .title = fields["title"],
+                   .value = fields["value"],
+                   .unit = fields["unit"],
+                   .attachments = AttachmentsIn(fields["attachments"]),
+                   .row = row.number};
+    nlohmann::ordered_json payload;
+    for (const Column& column : kColumns) {
+      if (column.name != "package") payload[std::string(column.name)] = fields[column.name];
+    }
+    payload["attachments"] = draft.attachments;
+    draft.payload = payload.dump();
+    return draft;
+  }
+
+ private:
+  // Returns the cell's text in its standard form. Rejects texts that a log would refuse.
+  Result<std::string> ReadCell(const Column& column, const Cell& cell) const {
+    const std::string_view name = column.name;
+    const std::string plain = name == "attachments" ? cell.text : PlainSpaces(cell.text);
+    std::string text = name == "title" ? Tidy(plain, kNameBytesMax)
+                                       : JoinLines(plain, name == "attachments" ? ';' : ' ');
     const size_t bytes_max = name == "package" || name == "unit" ? kNameBytesMax : kColumnBytesMax;
-    if (needed && text.empty()) return BadColumn(name, "is empty");
-    if (HasControlCharacter(text)) return BadColumn(name, "has a control character");
+    if (column.needed && text.empty()) return Status(Code::kInvalid, "is empty");
+    if (HasControlCharacter(text)) return Status(Code::kInvalid, "contains a control character");
     if (text.size() > bytes_max) {
-      return BadColumn(name, "is longer than " + std::to_string(bytes_max) + " bytes");
+      return Status(Code::kInvalid, "is longer than " + std::to_string(bytes_max) + " bytes");
     }
-    fields[name] = std::move(text);
+    const bool is_number = cell.kind == Cell::Kind::kNumber;
+    if (name == "value") return ReadContractValue(text, is_number);
+    if (name == "contract_date") return ReadContractDate(text, is_number);
+    if (name != "package" && name != "contract_number" && name != "recommendation_letter")
+      return text;
+    if (IsShortened(text) || (is_number && text.size() > kExactDigitsMax)) return DigitsLost(text);
+    if (cell.kind != Cell::Kind::kDate) return text;
+    return Status(Code::kInvalid,
+                  "has become a date in the spreadsheet; format the cell as text, "
+                  "and type it again");
   }
-  return fields;
-}
 
-Result<RowDraft> ToDraft(const CsvRow& row, const Header& header, char separator) {
-  ASSIGN_OR_RETURN(Fields fields, ReadFields(row, header, separator));
-  // The amount and the date get their standard forms.
-  const std::string amount = std::exchange(fields["value"], ReadAmount(fields["value"]));
-  if (IsZero(fields["value"])) {
-    return BadColumn("value",
-                     "\"" + Tidy(amount, 60) +
-                         "\" is not an amount in rupiah such as 150000000 or 150000000.50");
+  Result<std::string> ReadContractValue(const std::string& text, bool is_number) const {
+    ASSIGN_OR_RETURN(std::string value,
+                     is_number ? Result<std::string>(text) : ReadAmount(text, amounts_));
+    if (IsZero(value) || value.starts_with('-')) {
+      return Status(Code::kInvalid, Shown(text) + " is not more than 0");
+    }
+    const size_t point = std::min(value.find('.'), value.size());
+    if (value.size() <= point + 3) return value;
+    // Databases write four zeros and more. Three may be a group that has lost its dot.
+    if (value.size() > point + 4 && IsZero(value.substr(point + 3)))
+      return value.substr(0, point + 3);
+    return Status(Code::kInvalid, Shown(text) + " has more than two digits of sen");
   }
-  const std::string day = std::exchange(fields["contract_date"], ReadDate(fields["contract_date"]));
-  if (fields["contract_date"].empty()) {
-    return BadColumn(
-        "contract_date",
-        "\"" + Tidy(day, 60) + "\" is not a date such as 2026-11-24, 24-11-2026 or 24/11/2026");
-  }
-  RowDraft draft{.package = fields["package"],
-                 .item = ManualItem(fields["contract_number"]),
-                 .title = fields["title"],
-                 .value = fields["value"],
-                 .unit = fields["unit"],
-                 .row = row.number};
-  std::istringstream attachments(fields["attachments"]);
-  for (std::string path; std::getline(attachments, path, ';');) {
-    if (path = Trim(path); !path.empty()) draft.attachments.push_back(path);
-  }
-  nlohmann::ordered_json payload;
-  for (const Column& column : kColumns) {
-    if (column.name != "package") payload[std::string(column.name)] = fields[column.name];
-  }
-  payload["attachments"] = draft.attachments;
-  draft.payload = payload.dump();
-  return draft;
-}
 
-// Removes the dots of "150.000.000". Empty: they do not separate groups of three digits.
-std::string Ungroup(std::string digits) {
-  if (digits.starts_with('.')) return {};
-  for (size_t i = 0; i < digits.size(); ++i) {
-    if ((digits[i] == '.') != ((digits.size() - i) % 4 == 0)) return {};
+  Result<std::string> ReadContractDate(const std::string& text, bool is_number) const {
+    const std::string date = DateOfDays(text, table_.since_1904);
+    if (date.empty() || !IsDecimal(text)) return ReadDate(text, dates_);
+    if (is_number) return ReadDate(date);
+    // A CSV file does not say from which year its spreadsheet counts.
+    return Status(Code::kInvalid,
+                  Shown(text) + " is a spreadsheet's number of a day; format the cell as a date");
   }
-  std::erase(digits, '.');
-  return digits;
-}
 
-// The text after "Rp", "RP." and similar prefixes.
-std::string_view WithoutCurrency(std::string_view text) {
-  if (text.size() < 2 || strncasecmp(text.data(), "rp", 2) != 0) return text;
-  text.remove_prefix(2);
-  if (text.starts_with('.')) text.remove_prefix(1);
-  while (text.starts_with(' ')) text.remove_prefix(1);
-  return text;
+  const Table& table_;
+  const Places places_;
+  size_t needed_ = 0;  // a row needs so many fields
+  AmountStyle amounts_;
+  DateStyle dates_;
+};
+
+// Finds packages by what people type for them.
+class PackageNames {
+ public:
+  void Add(const std::string& package) {
+    if (!exact_.insert(package).second) return;
+    const std::string folded = Folded(package);
+    whole_[folded].push_back(package);
+    const size_t slash = folded.find('/');
+    if (slash == folded.npos) return;
+    codes_[folded.substr(slash + 1)].push_back(package);
+    const size_t last = folded.rfind('/');
+    if (last != slash) codes_[folded.substr(last + 1)].push_back(package);
+  }
+
+  std::vector<std::string> Find(const std::string& typed) const {
+    if (exact_.contains(typed)) return {typed};
+    std::string folded = Folded(typed);
+    if (const auto found = whole_.find(folded); found != whole_.end()) return found->second;
+    // A spreadsheet may have written the code as "10.000.001.000" or "10000001000.0".
+    if (!codes_.contains(folded) && folded.find_first_not_of("0123456789.,") == folded.npos) {
+      if (const auto number = ReadAmount(folded); number.ok()) folded = ShortDecimal(*number);
+    }
+    const auto found = codes_.find(folded);
+    if (found == codes_.end()) return {};
+    return {found->second.begin(), found->second.begin() + (found->second.size() > 1 ? 2 : 1)};
+  }
+
+ private:
+  std::set<std::string> exact_;
+  std::map<std::string, std::vector<std::string>> whole_;
+  std::map<std::string, std::vector<std::string>> codes_;
+};
+
+void ChoosePackagesOfFile(PackageNames* names, ImportFile* file) {
+  std::vector<RowDraft> good;
+  std::map<std::pair<std::string, std::string>, size_t> seen;  // (package, item) -> place in `good`
+  for (RowDraft& draft : file->drafts) {
+    const std::vector<std::string> found = names->Find(draft.package);
+    const std::string typed = "column \"package\": " + Shown(draft.package);
+    if (found.size() > 1) {
+      file->rejected.push_back({draft.row, typed + " may mean " + found[0] + " or " + found[1] +
+                                               "; write the whole name"});
+      continue;
+    }
+    if (found.empty()) names->Add(draft.package);
+    if (!found.empty() && found[0] != draft.package) {
+      file->notes.push_back({draft.row, typed + " means the package " + found[0]});
+      draft.package = found[0];
+    }
+    const auto [at, fresh] = seen.try_emplace({draft.package, draft.item}, good.size());
+    if (fresh || ContractEssence(good[at->second].payload) == ContractEssence(draft.payload)) {
+      good.push_back(std::move(draft));
+      continue;
+    }
+    file->rejected.push_back(
+        {draft.row, "column \"contract_number\": row " + std::to_string(good[at->second].row) +
+                        " has this package and contract already, with other contents"});
+  }
+  file->drafts = std::move(good);
 }
 
 }  // namespace
 
-bool CsvRow::blank() const {
-  return broken.empty() && std::ranges::all_of(fields, [](const std::string& field) {
-           return field.find_first_not_of(" \t") == std::string::npos;
-         });
+bool IsManualColumn(const std::string& key) {
+  return std::ranges::any_of(
+      kColumns, [&key](const Column& column) { return Distance(column, key) != key.npos; });
 }
 
-std::vector<CsvRow> ReadCsv(std::string_view bytes, char separator) {
-  std::vector<CsvRow> rows;
-  for (size_t pos = 0; pos < bytes.size();) {
-    const size_t begin = pos;
-    CsvRow& row = rows.emplace_back();
-    row.number = rows.size();
-    std::string_view broken = ReadField(bytes, separator, &pos, &row.fields.emplace_back());
-    while (broken.empty() && pos < bytes.size() && bytes[pos] == separator) {
-      ++pos;
-      broken = ReadField(bytes, separator, &pos, &row.fields.emplace_back());
-    }
-    if (broken.empty() && !std::ranges::all_of(row.fields, IsUtf8)) {
-      broken = "invalid UTF-8: save the file as UTF-8";
-    }
-    if (broken.empty()) {
-      if (pos < bytes.size()) pos += LineEnd(bytes, pos);
-      continue;
-    }
-    row.broken = "field " + std::to_string(row.fields.size()) + ": " + std::string(broken);
-    pos = std::min(bytes.find('\n', begin), bytes.size() - 1) + 1;  // the next line
+Status CheckManualHeader(const Table& table) { return FindPlaces(table).status(); }
+
+std::string ManualHeaderHint() {
+  std::string names;
+  for (const Column& column : kColumns) {
+    names += (names.empty() ? "" : ",") + std::string(column.name);
   }
-  return rows;
+  return "the header is " + names;
 }
 
-std::string ReadAmount(std::string_view text) {
-  text = WithoutCurrency(text);
-  const auto dots = std::ranges::count(text, '.');
-  size_t point = text.find(',');
-  if (point == std::string_view::npos && dots == 1) point = text.find('.');
-  std::string digits(text.substr(0, point));
-  if (digits.find('.') != std::string::npos) digits = Ungroup(digits);
-  if (!IsDigits(digits)) return {};
-  if (point == std::string_view::npos) return ExactDecimal(digits);
-  const std::string_view sen = text.substr(point + 1);
-  // "150.000,-" means no sen. The comma shows that the dots group thousands.
-  if (sen == "-" && text[point] == ',') return ExactDecimal(digits);
-  if (!IsDigits(sen) || sen.size() > 2) return {};
-  return ExactDecimal(digits + "." + std::string(sen));
-}
-
-std::string ReadDate(std::string_view text) {
-  std::string date(text);
-  if (date.size() != 10) return {};
-  if ((date[2] == '-' || date[2] == '/') && date[5] == date[2]) {
-    date = date.substr(6) + "-" + date.substr(3, 2) + "-" + date.substr(0, 2);
-  }
-  // Check the year: a missing or extra digit is the most common mistake.
-  return IsDate(date) && date >= "1990" && date < "2200" ? date : std::string();
-}
-
-Status ReadManual(std::string_view bytes, ImportFile* file) {
-  if (bytes.empty()) return {Code::kInvalid, "is empty"};
-  // Where the comma is the decimal sign, as in Indonesia, spreadsheets use semicolons. We choose
-  // the separator that cuts the header into more fields.
-  const auto header_size = [bytes](char c) { return ReadCsv(bytes, c).front().fields.size(); };
-  const char separator = header_size(';') > header_size(',') ? ';' : ',';
-  const std::vector<CsvRow> rows = ReadCsv(bytes, separator);
-  ASSIGN_OR_RETURN(const Header header, ReadHeader(rows.front()));
-  // (package, contract) -> index of its draft
-  std::map<std::pair<std::string, std::string>, size_t> seen;
-  for (const CsvRow& row : rows) {
-    if (row.number == 1 || row.blank()) continue;
+Status ReadManual(const Table& table, ImportFile* file) {
+  ASSIGN_OR_RETURN(Places places, FindPlaces(table));
+  const ContractReader reader(table, std::move(places));
+  reader.AddNotes(&file->notes);
+  for (const SheetRow& row : table.rows) {
     ++file->rows;
-    Result<RowDraft> draft = ToDraft(row, header, separator);
+    Result<RowDraft> draft = reader.Read(row);
     if (draft.ok()) {
-      const auto [at, fresh] = seen.try_emplace({draft->package, draft->item}, file->drafts.size());
-      if (fresh || file->drafts[at->second].payload == draft->payload) {
-        file->drafts.push_back(*std::move(draft));
-        continue;
-      }
-      draft = BadColumn("contract_number", "row " + std::to_string(file->drafts[at->second].row) +
-                                               " has this package and contract already, with other "
-                                               "contents");
+      file->drafts.push_back(*std::move(draft));
+    } else {
+      file->rejected.push_back({row.number, draft.status().message()});
     }
-    file->rejected.push_back({row.number, draft.status().message()});
   }
-  return Status::Ok();
+  return {};
+}
+
+void ChoosePackages(const std::set<std::string>& existing, std::span<ImportFile> files) {
+  PackageNames names;
+  for (const std::string& package : existing) names.Add(package);
+  // A bare code may stand before the row that has the whole name.
+  for (const ImportFile& file : files) {
+    for (const RowDraft& draft : file.drafts) {
+      const bool is_whole = draft.package.find('/') != std::string::npos;
+      if (is_whole && names.Find(draft.package).empty()) names.Add(draft.package);
+    }
+  }
+  for (ImportFile& file : files) ChoosePackagesOfFile(&names, &file);
+}
+
+std::string ContractEssence(std::string_view payload) {
+  const auto not_too_deep = [](int depth, auto, auto&) { return depth < 8; };
+  nlohmann::ordered_json json = nlohmann::ordered_json::parse(payload, not_too_deep, false);
+  if (!json.is_object()) return std::string(payload);
+  json.erase("recorded_by");
+  for (nlohmann::ordered_json& field : json) {
+    if (field.is_string()) field = Squeeze(field.get_ref<const std::string&>());
+  }
+  if (json["value"].is_string()) json["value"] = ShortDecimal(json["value"].get<std::string>());
+  return json.dump();
 }
 
 }  // namespace kembar::import

@@ -6,19 +6,26 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
+#include <span>
+#include <utility>
 #include <vector>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/digest.h"
+#include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/limits.h"
+#include "tools/import/bounds.h"
+#include "tools/import/table.h"
+#include "tools/import/text.h"
 
 namespace kembar::import {
 namespace {
 
-constexpr size_t kDepthMax = 128;
-constexpr int kDigitsMax = 60;
+constexpr size_t kKeptPathBytesMax = 64;  // no field that is mapped has a longer path
 constexpr size_t kExcerptBytes = 24;
 
 // What the JSON library found wrong, without the places and quotations that it adds.
@@ -38,9 +45,10 @@ struct Field {
 
 // A JSON object. A path is a JSON Pointer (RFC 6901) through objects, "/tender/value/amount". The
 // contents of arrays are checked but not kept. The row is filled by the events of the JSON parser.
+// A key such as "KD_TENDER" or "Nama Paket" is also found under its ColumnKey.
 class Row : public nlohmann::json_sax<nlohmann::json> {
  public:
-  // Rejects invalid UTF-8, repeated keys, and nesting deeper than kDepthMax.
+  // Rejects invalid UTF-8, repeated keys, and nesting deeper than kNestingMax.
   Status Parse(std::string_view bytes, size_t offset) {
     bytes_ = bytes;
     offset_ = offset;
@@ -60,11 +68,12 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
   bool IsGiven(std::string_view path) const { return Has(path) && At(path).type != Type::kNull; }
   // The field's text, tidied, if it is a string; otherwise empty.
   std::string Text(std::string_view path) const {
-    return At(path).type == Type::kString ? Tidy(At(path).text, 1000) : "";
+    return At(path).type == Type::kString ? Tidy(PlainSpaces(At(path).text), 1000) : "";
   }
-  // The field's exact decimal if it is a number or a string with a number; otherwise empty.
-  std::string Decimal(std::string_view path) const {
-    return ExactDecimal(Tidy(At(path).text, 100));
+  // The first of `paths` that the row has; empty: it has none.
+  std::string_view FirstOf(std::span<const std::string_view> paths) const {
+    const auto found = std::ranges::find_if(paths, [this](auto path) { return Has(path); });
+    return found == paths.end() ? "" : *found;
   }
 
   bool null() override { return Keep(Type::kNull); }
@@ -86,33 +95,40 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
     path_.resize(path_ends_.back());
     path_ += '/';
     for (const char c : name) path_ += c == '~' ? "~0" : c == '/' ? "~1" : std::string(1, c);
-    return true;
+    return keys_.back().insert(name).second || Fail("key " + Shown(path_, 80) + " appears twice");
   }
 
   bool parse_error(std::size_t position, const std::string&,
                    const nlohmann::json::exception& e) override {
     const size_t at = position > 0 ? position - 1 : 0;
     return Fail(PlainReason(e.what()) + " at byte " + std::to_string(offset_ + at) + ", near " +
-                Excerpt(bytes_, at - std::min(at, kExcerptBytes / 2)));
+                Shown(bytes_.substr(at - std::min(at, kExcerptBytes / 2), kExcerptBytes)));
   }
 
  private:
   bool Keep(Type type, std::string text = {}) {
     if (path_ends_.empty()) return Fail("not a JSON object");
-    if (arrays_ > 0 || fields_.try_emplace(path_, Field{type, std::move(text)}).second) return true;
-    return Fail("key \"" + Tidy(path_, 80) + "\" appears twice");
+    if (arrays_ > 0 || path_.size() > kKeptPathBytesMax) return true;
+    const bool is_plain = path_.find_first_not_of("abcdefghijklmnopqrstuvwxyz_", 1) == path_.npos;
+    if (path_ends_.size() == 1 && !is_plain) {
+      fields_.try_emplace("/" + ColumnKey(path_), Field{type, text});
+    }
+    fields_.insert_or_assign(path_, Field{type, std::move(text)});
+    return true;
   }
 
   bool Open(bool is_array) {
     if (is_array) ++arrays_;
     path_ends_.push_back(path_.size());
-    return path_ends_.size() <= kDepthMax ||
-           Fail("nested deeper than " + std::to_string(kDepthMax));
+    keys_.emplace_back();
+    return path_ends_.size() <= kNestingMax ||
+           Fail("nested deeper than " + std::to_string(kNestingMax));
   }
 
   bool Close(bool is_array) {
     if (is_array) --arrays_;
     path_ends_.pop_back();
+    keys_.pop_back();
     return true;
   }
 
@@ -127,8 +143,9 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
   std::string_view bytes_;
   size_t offset_ = 0;
   std::string path_;
-  std::vector<size_t> path_ends_;  // the length of the path of each open object or array
-  size_t arrays_ = 0;              // how many of these are arrays
+  std::vector<size_t> path_ends_;            // the length of the path of each open object or array
+  size_t arrays_ = 0;                        // how many of these are arrays
+  std::vector<std::set<std::string>> keys_;  // the keys that each of them has had
   std::string error_;
 };
 
@@ -136,21 +153,60 @@ Status Wrong(std::string_view key, const std::string& why) {
   return {Code::kInvalid, std::string(key.substr(1)) + " " + why};
 }
 
+// Spreadsheets and pandas write the code 7001 as "7001.0" or "7.001". Other texts stay as they are.
+std::string PlainCode(const Field& field, const RowSource& source) {
+  std::string text = PlainSpaces(field.text);
+  if (IsDigits(text) || text.starts_with('0') ||
+      text.find_first_not_of("0123456789., ") != text.npos) {
+    return text;
+  }
+  const Result<std::string> number =
+      field.type == Type::kNumber ? Result<std::string>(text) : ReadAmount(text, source.amounts);
+  return number.ok() && IsDigits(ShortDecimal(*number)) ? ShortDecimal(*number) : text;
+}
+
 // A code such as kd_tender or id: a number or a string of digits from 1 to 2^63-1.
-Result<std::string> ReadCode(const Row& row, std::string_view key) {
-  const auto& [type, text] = row.At(key);
+Result<std::string> ReadCode(const Row& row, std::string_view key, const RowSource& source) {
+  const Type type = row.At(key).type;
   if (type == Type::kAbsent) return Wrong(key, "is missing");
-  if (type == Type::kNull) return Wrong(key, "is null");
+  if (type == Type::kNull) return Wrong(key, source.of_table ? "is empty" : "is null");
   if (type == Type::kOther) return Wrong(key, "is not a number");
-  const std::string shown = Tidy(text, 40);
-  if (!IsDigits(text)) return Wrong(key, "\"" + shown + "\" is not a whole positive number");
-  if (text[0] == '0') return Wrong(key, text == "0" ? "is 0" : "\"" + shown + "\" begins with 0");
+  const std::string text = PlainCode(row.At(key), source);
+  if (IsShortened(text)) return Wrong(key, DigitsLost(text).message());
+  if (!IsDigits(text)) return Wrong(key, Shown(text) + " is not a whole positive number");
+  if (text[0] == '0') return Wrong(key, text == "0" ? "is 0" : Shown(text) + " begins with 0");
   int64_t code = 0;
-  if (!ReadNumber(text, &code)) return Wrong(key, shown + " does not fit in 64 bits");
+  if (!ReadNumber(text, &code)) return Wrong(key, Tidy(text, 40) + " does not fit in 64 bits");
   return text;
 }
 
+// Sets the draft's value to the amount at `path`. It is empty only if the field is.
+Status ReadValue(const Row& row, std::string_view path, const RowSource& source, RowDraft* draft) {
+  const Field& field = row.At(path);
+  if (field.type == Type::kOther) return Wrong(path, "is not a number");
+  const std::string_view text = Trim(field.text);
+  draft->value = ExactDecimal(text);
+  // A program writes an exponent with all digits; a spreadsheet does not.
+  const bool has_exponent =
+      !source.of_table && !draft->value.empty() && text.find_first_of("eE") != text.npos;
+  if (text.empty() || has_exponent || (field.type == Type::kNumber && !draft->value.empty())) {
+    return {};
+  }
+  const Result<std::string> amount = ReadAmount(text, source.amounts);
+  if (!amount.ok()) return Wrong(path, amount.status().message());
+  draft->interpreted = draft->interpreted || *amount != draft->value;
+  draft->value = *amount;
+  return {};
+}
+
 // ---- RUP and OCDS -------------------------------------------------------------------------------
+
+// The names of SiRUP's older exports come first, then those of today's, then those of its pages.
+constexpr std::string_view kRupCodes[] = {"/kd_rup", "/kode_rup", "/id_rup"};
+constexpr std::string_view kRupTitles[] = {"/nama", "/nama_paket", "/paket"};
+constexpr std::string_view kRupValues[] = {"/total_pagu", "/pagu", "/jumlah_pagu", "/nilai_pagu"};
+constexpr std::string_view kRupUnits[] = {"/nama_satker", "/satuan_kerja", "/nama_satuan_kerja",
+                                          "/satker"};
 
 // Reads an OCDS identifier. It is a string; the id of a release may also be an integer.
 Result<std::string> ReadIdentifier(const Row& row, std::string_view key, bool number_allowed) {
@@ -163,50 +219,86 @@ Result<std::string> ReadIdentifier(const Row& row, std::string_view key, bool nu
   return field.text;
 }
 
-// The amount at `path` if it is in rupiah. The standard allows an amount without a currency. A text
-// that is not a number, such as "221,000,000.00", is an error: the package would have no value.
-Result<std::string> RupiahAmount(const Row& row, const std::string& path) {
-  const Field& currency = row.At(path + "/currency");
-  if (currency.type == Type::kString && !currency.text.empty() && currency.text != "IDR") {
-    return std::string();
+// Sets the draft's value to the OCDS amount at `path` if that is in rupiah. The standard allows an
+// amount without a currency. False: it has another currency.
+Result<bool> ReadRupiah(const Row& row, const std::string& path, const RowSource& source,
+                        MappedRow* mapped) {
+  const std::string currency = row.Text(path + "/currency");
+  const std::string folded = Folded(currency);
+  if (folded.empty() || folded == "idr" || folded == "rp" || !row.IsGiven(path + "/amount")) {
+    // Some publishers write the number itself in place of the object.
+    const bool is_bare = row.At(path).type == Type::kNumber || row.At(path).type == Type::kString;
+    RETURN_IF_ERROR(ReadValue(row, is_bare ? path : path + "/amount", source, &mapped->draft));
+    return true;
   }
-  std::string amount = row.Decimal(path + "/amount");
-  const std::string text = row.Text(path + "/amount");
-  if (!amount.empty() || text.empty()) return amount;
-  return Status(Code::kInvalid, "amount \"" + Tidy(text, 40) + "\" is not a number");
+  mapped->draft.value.clear();
+  mapped->note = path.substr(1) + " has the currency " + Shown(currency) +
+                 "; the release is recorded, but only rupiah become the package's value";
+  return false;
 }
 
-Status MapRup(const Row& row, RowDraft* draft) {
-  ASSIGN_OR_RETURN(std::string id, ReadCode(row, "/id"));
+Status MapRup(const Row& row, const RowSource& source, MappedRow* mapped) {
+  RowDraft* const draft = &mapped->draft;
+  const bool is_older = row.Has("/id") && (row.Has(kRupTitles[0]) || row.Has(kRupValues[0]));
+  const std::string_view code = is_older ? "" : row.FirstOf(kRupCodes);
+  ASSIGN_OR_RETURN(const std::string id, ReadCode(row, code.empty() ? "/id" : code, source));
+  const std::string_view title = row.FirstOf(kRupTitles);
+  const std::string_view value = row.FirstOf(kRupValues);
+  if (title.empty() && value.empty()) {
+    return {Code::kInvalid, "has no title (nama or nama_paket) and no value (total_pagu or pagu)"};
+  }
+  if (title.empty()) mapped->note = "has no nama or nama_paket, so the package gets no title";
+  if (value.empty()) mapped->note = "has no total_pagu or pagu, so the package gets no value";
   draft->package = "rup/" + id;
   draft->item = "rup";
-  draft->title = row.Text("/nama");
-  draft->unit = row.Text("/nama_satker");
-  draft->value = row.Decimal("/total_pagu");
-  return Status::Ok();
+  draft->title = row.Text(title);
+  draft->unit = row.Text(row.FirstOf(kRupUnits));
+  draft->interpreted = title != kRupTitles[0] || value != kRupValues[0];
+  return ReadValue(row, value, source, draft);
 }
 
-Status MapOcds(const Row& row, RowDraft* draft) {
+void ReadReleaseDate(const Row& row, MappedRow* mapped) {
+  const std::string text = row.Text("/date");
+  if (text.empty()) return;
+  Result<int64_t> time_us = ParseTime(text);
+  if (!time_us.ok()) {
+    const Result<std::string> day = ReadDate(text);
+    if (day.ok()) time_us = ParseTime(*day);
+  }
+  if (time_us.ok()) {
+    mapped->draft.date_us = *time_us;
+  } else {
+    mapped->note = "date " + Shown(text) + " cannot be read, so the release counts as the oldest";
+  }
+}
+
+Status MapOcds(const Row& row, const RowSource& source, MappedRow* mapped) {
+  RowDraft* const draft = &mapped->draft;
+  if (!row.Has("/ocid") && row.Has("/url")) {
+    return {Code::kInvalid, "is only a link to a release; import the file that it names"};
+  }
   ASSIGN_OR_RETURN(draft->package, ReadIdentifier(row, "/ocid", false));
-  ASSIGN_OR_RETURN(std::string id, ReadIdentifier(row, "/id", true));
+  std::string id = "compiled";
+  if (!source.compiled || row.IsGiven("/id")) {
+    ASSIGN_OR_RETURN(id, ReadIdentifier(row, "/id", true));
+  }
   for (std::string_view taken : {"rup/", "tender/", "nontender/"}) {
     if (draft->package == kNoPackage || draft->package.starts_with(taken)) {
-      return {Code::kInvalid,
-              "ocid \"" + Tidy(draft->package, 80) + "\" is not an OCDS identifier"};
+      return Wrong("/ocid", Shown(draft->package, 80) + " is not an OCDS identifier");
     }
   }
   draft->item = "release/" + id;
-  for (std::string_view path :
-       {"/tender/title", "/planning/budget/project", "/planning/project", "/title"}) {
+  ReadReleaseDate(row, mapped);
+  draft->title = row.Text("/tender/title");
+  draft->unit = row.Text("/tender/procuringEntity/name");
+  ASSIGN_OR_RETURN(const bool in_rupiah, ReadRupiah(row, "/tender/value", source, mapped));
+  draft->of_tender = {!draft->title.empty(), !IsZero(draft->value), !draft->unit.empty()};
+  for (std::string_view path : {"/planning/budget/project", "/planning/project", "/title"}) {
     if (draft->title.empty()) draft->title = row.Text(path);
   }
-  for (std::string_view path : {"/tender/procuringEntity/name", "/buyer/name"}) {
-    if (draft->unit.empty()) draft->unit = row.Text(path);
-  }
-  ASSIGN_OR_RETURN(draft->value, RupiahAmount(row, "/tender/value"));
-  if (!IsZero(draft->value)) return Status::Ok();
-  ASSIGN_OR_RETURN(draft->value, RupiahAmount(row, "/planning/budget/amount"));
-  return Status::Ok();
+  if (draft->unit.empty()) draft->unit = row.Text("/buyer/name");
+  if (!in_rupiah || !IsZero(draft->value)) return {};
+  return ReadRupiah(row, "/planning/budget/amount", source, mapped).status();
 }
 
 // ---- ISB ---------------------------------------------------------------------------------------
@@ -243,13 +335,22 @@ constexpr Dataset kDatasets[] = {
 
 // Makes one part of a natural key from text that people typed: tidies white space, writes "?" for
 // null, and escapes the separator of parts.
-Result<std::string> KeyPart(const Row& row, std::string_view key) {
+// `respelled`: a spreadsheet or pandas has written the row, with its own codes and dates.
+Result<std::string> KeyPart(const Row& row, std::string_view key, const RowSource& source,
+                            bool respelled) {
   if (!row.IsGiven(key)) return std::string("?");
   const Field& field = row.At(key);
   if (field.type == Type::kOther) return Wrong(key, "is neither text nor a number");
   std::string text = Tidy(field.text, field.text.size());
   // Some exports write days with a time of midnight, some without.
   if (key.starts_with("/tgl_") && text.size() > 10 && text[10] == 'T') text.resize(10);
+  if (respelled && IsShortened(text)) return Wrong(key, DigitsLost(text).message());
+  if (respelled && key.starts_with("/kd_")) text = PlainCode(field, source);
+  if (source.of_table && key.starts_with("/tgl_")) {
+    const Result<std::string> day = ReadDate(text, source.dates);
+    if (!day.ok()) return Wrong(key, day.status().message());
+    text = *day;
+  }
   std::string out;
   for (const char c : text) {
     const bool special = c == '|' || c == '%' || c == '?';
@@ -258,22 +359,28 @@ Result<std::string> KeyPart(const Row& row, std::string_view key) {
   return out;
 }
 
-Result<std::string> ItemName(const Dataset& dataset, const Row& row) {
+Result<std::string> ItemName(const Dataset& dataset, const Row& row, const RowSource& source,
+                             bool respelled) {
   std::string item(dataset.name);
   char separator = '/';
   for (std::string_view key : dataset.keys) {
     if (key.empty()) break;
-    ASSIGN_OR_RETURN(std::string part, KeyPart(row, key));
+    ASSIGN_OR_RETURN(std::string part, KeyPart(row, key, source, respelled));
     item += separator + part;
     separator = '|';
   }
-  std::string addendum = row.Decimal("/versi_addendum");
+  const std::string typed = Tidy(row.At("/versi_addendum").text, 100);
+  const std::string addendum = respelled ? ShortDecimal(ExactDecimal(typed)) : ExactDecimal(typed);
+  if (!dataset.keys[0].empty() && addendum.empty() && !typed.empty() && typed != "-") {
+    return Wrong("/versi_addendum", Shown(typed) + " is not a whole positive number");
+  }
   if (!dataset.keys[0].empty() && !IsZero(addendum)) item += "|addendum " + addendum;
   if (item.size() <= kItemBytesMax) return item;
   return Tidy(item, kItemBytesMax) + "|" + ToHex(Sha256({item})).substr(0, 16);
 }
 
-Status MapIsb(const Row& row, RowDraft* draft) {
+Status MapIsb(const Row& row, const RowSource& source, MappedRow* mapped) {
+  RowDraft* const draft = &mapped->draft;
   bool tender = row.IsGiven("/kd_tender");
   bool nontender = row.IsGiven("/kd_nontender");
   if (tender && nontender) return {Code::kInvalid, "has both kd_tender and kd_nontender"};
@@ -281,12 +388,13 @@ Status MapIsb(const Row& row, RowDraft* draft) {
     // A row of the list of work units belongs to no package.
     const bool is_unit = row.Has("/kd_satker") && row.Has("/status_satker");
     if (!is_unit) return {Code::kInvalid, "has neither kd_tender nor kd_nontender"};
-    ASSIGN_OR_RETURN(const std::string unit, ReadCode(row, "/kd_satker"));
+    ASSIGN_OR_RETURN(const std::string unit, ReadCode(row, "/kd_satker", source));
     draft->package = kNoPackage;
     draft->item = "satker/" + unit;
     return Status::Ok();
   }
-  ASSIGN_OR_RETURN(std::string code, ReadCode(row, tender ? "/kd_tender" : "/kd_nontender"));
+  const std::string_view key = tender ? "/kd_tender" : "/kd_nontender";
+  ASSIGN_OR_RETURN(const std::string code, ReadCode(row, key, source));
   draft->package = (tender ? "tender/" : "nontender/") + code;
 
   const auto* const dataset = std::ranges::find_if(kDatasets, [&row](const Dataset& one) {
@@ -295,75 +403,83 @@ Status MapIsb(const Row& row, RowDraft* draft) {
   });
   if (dataset == std::end(kDatasets)) {
     draft->item = "lain/" + ToHex(Sha256({draft->payload})).substr(0, 16);
+    mapped->note = "fits no known dataset, so it gives its package no title and no value";
     return Status::Ok();
   }
-  ASSIGN_OR_RETURN(draft->item, ItemName(*dataset, row));
-  if (dataset->states_package) {
-    draft->title = row.Text("/nama_paket");
-    draft->value = row.Decimal(IsZero(row.Decimal("/hps")) ? "/pagu" : "/hps");
-    draft->unit = row.Text("/nama_satker");
-  }
-  return Status::Ok();
+  const bool respelled = source.of_table || code != row.At(key).text;
+  ASSIGN_OR_RETURN(draft->item, ItemName(*dataset, row, source, respelled));
+  if (!dataset->states_package) return {};
+  draft->title = row.Text("/nama_paket");
+  draft->unit = row.Text("/nama_satker");
+  RETURN_IF_ERROR(ReadValue(row, "/hps", source, draft));
+  if (!IsZero(draft->value)) return {};
+  RETURN_IF_ERROR(ReadValue(row, "/pagu", source, draft));
+  if (!IsZero(draft->value)) mapped->note = "hps is empty or 0, so the package's value is its pagu";
+  return {};
+}
+
+Status CheckLength(const std::string& what, std::string_view text, size_t bytes_max) {
+  if (text.size() <= bytes_max) return {};
+  return {Code::kInvalid, what + " is longer than " + std::to_string(bytes_max) + " bytes"};
 }
 
 }  // namespace
 
-Status MapRow(Format format, size_t offset, RowDraft* draft) {
+Result<MappedRow> MapRow(Format format, std::string_view json, const RowSource& source) {
+  RETURN_IF_ERROR(CheckLength("the row", json, kPayloadBytesMax));
+  if (json.empty()) return Status(Code::kInvalid, "is empty, because there is a comma too many");
   Row row;
-  RETURN_IF_ERROR(row.Parse(draft->payload, offset));
-  if (format == Format::kRup) return MapRup(row, draft);
-  return format == Format::kOcds ? MapOcds(row, draft) : MapIsb(row, draft);
-}
-
-std::string Tidy(std::string_view utf8, size_t bytes_max) {
-  constexpr std::string_view kEllipsis = "…";
-  std::string out;
-  size_t fits = 0;  // the part of `out` that leaves room for the ellipsis
-  bool space = false;
-  while (!utf8.empty()) {
-    const Utf8Character character = FirstCharacter(utf8);
-    if (character.code == ' ' || IsControlCharacter(character.code)) {
-      space = !out.empty();
-    } else {
-      if (space) out += ' ';
-      space = false;
-      out += utf8.substr(0, character.bytes);
-      if (out.size() + kEllipsis.size() <= bytes_max) fits = out.size();
-    }
-    utf8.remove_prefix(character.bytes);
+  RETURN_IF_ERROR(row.Parse(json, source.offset));
+  const std::optional<Format> own =
+      FormatOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
+  // An ISB row also names its RUP package, but no RUP row has the code of a tender.
+  if (format == Format::kRup && (own == Format::kOcds || own == Format::kIsb) &&
+      !row.Has(kRupValues[0])) {
+    return Status(Code::kInvalid, "is a row of another format; use " + ImportCommand(*own));
   }
-  return out.size() <= bytes_max ? out : out.substr(0, fits).append(kEllipsis);
+  MappedRow mapped;
+  mapped.draft.payload = json;
+  const auto map = format == Format::kRup ? MapRup : format == Format::kOcds ? MapOcds : MapIsb;
+  RETURN_IF_ERROR(map(row, source, &mapped));
+  RETURN_IF_ERROR(CheckLength("the package's name", mapped.draft.package, kNameBytesMax));
+  RETURN_IF_ERROR(CheckLength("the item's name", mapped.draft.item, kNameBytesMax));
+  return mapped;
 }
 
-std::string Excerpt(std::string_view bytes, size_t pos) {
-  return "\"" + Tidy(ReadableText(bytes.substr(pos, kExcerptBytes)), 3 * kExcerptBytes) + "\"";
+std::optional<Format> FormatOfColumns(const std::function<bool(const std::string&)>& has) {
+  const auto has_one = [&has](std::span<const std::string_view> paths) {
+    return std::ranges::any_of(paths,
+                               [&has](auto path) { return has(std::string(path.substr(1))); });
+  };
+  if (has("ocid") || has("releases") || has("records")) return Format::kOcds;
+  if (has("kd_tender") || has("kd_nontender")) return Format::kIsb;
+  if (has_one(kRupCodes) || (has("id") && has_one(kRupValues))) return Format::kRup;
+  if (has("status_satker")) return Format::kIsb;
+  if (has("contract_number") || has("nomor_kontrak") || has("no_kontrak")) return Format::kManual;
+  return std::nullopt;
 }
 
-std::string ExactDecimal(std::string_view text) {
-  int exponent = 0;
-  if (const size_t e = text.find_first_of("eE"); e != std::string_view::npos) {
-    std::string_view power = text.substr(e + 1);
-    if (power.starts_with('+')) power.remove_prefix(1);
-    if (!ReadNumber(power, &exponent) || exponent < -kDigitsMax || exponent > kDigitsMax) return {};
-    text = text.substr(0, e);
-  }
-  if (!IsDecimal(text)) return {};
-  const std::string sign = text.starts_with('-') ? "-" : "";
-  text.remove_prefix(sign.size());
-  // The exponent moves the point, perhaps over zeros that are not written.
-  const int point = static_cast<int>(std::min(text.find('.'), text.size())) + exponent;
-  std::string digits(text);
-  std::erase(digits, '.');
-  if (point < 1) digits.insert(0, static_cast<size_t>(1 - point), '0');
-  const auto whole = static_cast<size_t>(std::max(point, 1));
-  digits.resize(std::max(digits.size(), whole), '0');
-  if (digits.size() > kDigitsMax) return {};
-  if (digits.size() > whole) digits.insert(whole, 1, '.');
-  return AddDecimals(sign + digits, "0");  // without leading zeros
+std::optional<Format> FormatOfRow(std::string_view json) {
+  Row row;
+  if (json.size() > kPayloadBytesMax || !row.Parse(json, 0).ok()) return std::nullopt;
+  return FormatOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
 }
 
-bool IsZero(std::string_view decimal) {
-  return decimal.find_first_not_of("-0.") == std::string_view::npos;
+bool IsAmountColumn(const std::string& key) {
+  return key == "hps" || std::ranges::count(kRupValues, "/" + key) > 0;
+}
+
+bool IsExportColumn(const std::string& key) {
+  const std::string path = "/" + key;
+  return IsAmountColumn(key) || key.starts_with("kd_") || key == "id" || key == "ocid" ||
+         std::ranges::count(kRupCodes, path) + std::ranges::count(kRupTitles, path) +
+                 std::ranges::count(kRupUnits, path) >
+             0;
+}
+
+std::string ImportCommand(Format format) {
+  constexpr const char* kNames[] = {"rup", "ocds", "isb", "manual"};
+  return std::string("kembarctl import ") + kNames[static_cast<size_t>(format)];
 }
 
 }  // namespace kembar::import

@@ -1,32 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
-// row.h — turns one JSON row into a draft, and tidies the texts and amounts of all formats.
+// row.h — turns one JSON row into a draft, and knows the columns of the published formats.
 //
 // Pure.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "replicator/base/status.h"
+#include "tools/import/amount.h"
+#include "tools/import/date.h"
 #include "tools/import/import.h"
 
 namespace kembar::import {
 
-// Reads the row in `draft->payload`, and sets package, item, title, value and unit. `offset` is the
-// row's place in its file, for messages. kInvalid: the row is rejected, and the message says why.
-Status MapRow(Format format, size_t offset, RowDraft* draft);
+// Where a row comes from.
+struct RowSource {
+  size_t offset = 0;      // its place in a JSON file, for messages
+  bool compiled = false;  // see JsonRow
+  bool of_table = false;  // it was made of the cells of a table, which has these styles:
+  AmountStyle amounts = {};
+  DateStyle dates = {};
+};
 
-// Replaces white space and control characters by single spaces and removes them at both ends. Cuts
-// the text to `bytes_max` between two characters and adds an ellipsis. `utf8` must be valid.
-std::string Tidy(std::string_view utf8, size_t bytes_max);
+struct MappedRow {
+  RowDraft draft;    // without its number
+  std::string note;  // see ImportFile::notes; empty: there is none
+};
 
-// Returns a few characters from `pos` on, in quotes, for a message.
-std::string Excerpt(std::string_view bytes, size_t pos);
+// kInvalid: the row is rejected, and the message says why.
+Result<MappedRow> MapRow(Format format, std::string_view json, const RowSource& source = {});
 
-// Rewrites a JSON number without exponent and leading zeros: "1.5e3" becomes "1500". Returns an
-// empty text if it is not a number, or would have more than 60 digits.
-std::string ExactDecimal(std::string_view text);
-// Whether the amount is zero. An empty text counts as zero.
-bool IsZero(std::string_view decimal);
+// The format to which a row or a table belongs. `has` says whether it has a column with this key.
+std::optional<Format> FormatOfColumns(const std::function<bool(const std::string&)>& has);
+std::optional<Format> FormatOfRow(std::string_view json);
+
+// These two take a ColumnKey (table.h). An export column is one by which a header is recognised.
+bool IsAmountColumn(const std::string& key);
+bool IsExportColumn(const std::string& key);
+
+// "kembarctl import rup".
+std::string ImportCommand(Format format);
 
 }  // namespace kembar::import

@@ -2,77 +2,24 @@
 // cmd_import.cc — `import rup|ocds|isb|manual`: appends the rows of files, each row once. `manual
 // list` and `manual entered`: contracts that were made by hand.
 #include <algorithm>
-#include <filesystem>
+#include <cstring>
+#include <new>
 #include <set>
 
-#include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
-#include "tools/capture/path_pattern.h"
-#include "tools/documents/tree.h"
 #include "tools/documents/upload.h"
+#include "tools/import/manual.h"
+#include "tools/import/plan.h"
+#include "tools/import/reasons.h"
+#include "tools/import/row.h"
+#include "tools/import/text.h"
+#include "tools/kembarctl/attachments.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/import_plan.h"
 
 namespace kembar::ctl {
 namespace {
-
-// ---- Attachments of rows: documents of the row's package (docs/manual-procurement.md) ----------
-
-// Reads the attachment `name` of a row. The imported file comes from somebody else, and an
-// attachment stays in the log for ever. So only files beside the imported file are read, and no
-// symbolic link is followed.
-Result<Document> ReadAttachment(const std::string& folder, const import::RowDraft& row,
-                                const std::string& name, const documents::ChunkFn& each) {
-  const std::optional<std::string> file = capture::CleanPath(name, "");
-  if (!file || name.starts_with('/')) {
-    return Status(Code::kInvalid, name + " is not a file in the folder of the imported file");
-  }
-  const std::string path = "manual/" + row.package + "/" +
-                           row.item.substr(std::string_view(kManualPrefix).size()) + "/" +
-                           documents::FileName(*file);
-  if (!IsPlainPath(path)) {
-    return Status(Code::kInvalid,
-                  name + " gives no valid path together with this package and contract");
-  }
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(folder));
-  const Result<documents::FileFacts> facts = tree.Stat(*file);
-  if (facts.status().code() == Code::kInvalid) {
-    return Status(Code::kInvalid, facts.status().message() + " (symbolic links are not followed)");
-  }
-  RETURN_IF_ERROR(facts.status());
-  Document document;
-  RETURN_IF_ERROR(documents::ReadContent(tree, *file, each, &document).Prepend(*file));
-  document.path = path;
-  document.source = std::string(kImportSources) + "manual";
-  return document;
-}
-
-// Returns the row's payload with a description of its attachments. Passes their contents to `each`,
-// and adds their records to `drafts` (may be null).
-Result<std::string> Describe(const import::ImportFile& file, const import::RowDraft& row,
-                             const documents::ChunkFn& each, std::vector<v1::Draft>* drafts) {
-  const std::string parent = std::filesystem::path(file.path).parent_path();
-  const std::string folder = parent.empty() ? "." : parent;
-  Json payload = Json::parse(row.payload);
-  payload["attachments"] = Json::array();
-  std::set<std::string> paths;
-  for (const std::string& name : row.attachments) {
-    ASSIGN_OR_RETURN(const Document document, ReadAttachment(folder, row, name, each));
-    if (!paths.insert(document.path).second) {
-      return Status(Code::kInvalid, name + " has the same name as another attachment");
-    }
-    payload["attachments"].push_back({{"name", name},
-                                      {"path", EncodePath(document.path)},
-                                      {"size", document.size},
-                                      {"sha256", ToHex(document.sha256)}});
-    if (drafts == nullptr) continue;
-    drafts->push_back(client::MakeDraft(v1::RECORD_KIND_PUT, row.package,
-                                        DocumentItem(EncodePath(document.path)),
-                                        EncodeDocument(document)));
-  }
-  return Dump(payload);
-}
 
 // ---- import ------------------------------------------------------------------------------------
 
@@ -83,142 +30,294 @@ struct ImportOptions {
   bool manual() const { return format == import::Format::kManual; }
 };
 
-struct Totals {
-  uint64_t rows = 0;    // all rows that were not rejected
-  uint64_t passed = 0;  // the rows of the files that are finished
-  uint64_t appended = 0;
-  uint64_t documents = 0;
+constexpr size_t kRejectsListed = 10;  // of the rows with one fault
+constexpr size_t kNotesListed = 3;
+
+// One run of an import: finds what the log lacks of the files, and appends it.
+class Importer {
+ public:
+  Importer(Context* context, const ImportOptions& options, std::vector<import::ImportFile>* files)
+      : context_(context), options_(options), files_(*files) {}
+
+  // Asks the log, and completes the drafts with what it holds. May reject more rows.
+  Status Prepare() {
+    ASSIGN_OR_RETURN(node_, context_->Primary());
+    if (options_.manual()) {
+      RETURN_IF_ERROR(ReadPackages(""));
+      std::set<std::string> names;
+      for (const auto& [name, package] : packages_) names.insert(name);
+      import::ChoosePackages(names, files_);
+      RETURN_IF_ERROR(ReadKnown());
+      for (import::ImportFile& file : files_) {
+        KeepItemsOfContracts(&file);
+        DescribeAttachments(&file);
+      }
+    }
+    // The positions are read before the items. So if the same import runs twice at once, both send
+    // the same positions, and the log takes each row once.
+    for (const import::ImportFile& file : files_) {
+      const std::string source = ImportSource(options_.name, file);
+      ASSIGN_OR_RETURN(const auto appender, context_->StartAppender(source, nullptr));
+      positions_[source] = appender->last_position();
+    }
+    RETURN_IF_ERROR(ReadKnown());
+    plan_ = import::PlanImport(options_.format, files_, known_);
+    return options_.manual() ? ReadKnownOtherwise() : StatePackages();
+  }
+
+  Status Append(const import::ImportFile& file, const ProgressFn& progress) {
+    ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context_->Follower());
+    documents::Uploader uploader(follower, {.timeout = context_->timeout()}, /*stop=*/{});
+    const auto upload = [&uploader](const Digest& digest, std::string bytes) {
+      return uploader.Add(digest, std::move(bytes));
+    };
+    const std::string source = ImportSource(options_.name, file);
+    const auto count = [this](const v1::AppendResponse&) { ++appended_; };
+    ASSIGN_OR_RETURN(const auto appender, context_->StartAppender(source, count));
+    for (const import::RowDraft& row : file.drafts) {
+      const uint64_t position = positions_[source] + row.row;
+      if (!plan_.contains(&row) || position <= appender->last_position()) continue;
+      std::vector<v1::Draft> drafts;
+      if (!row.attachments.empty()) {
+        ASSIGN_OR_RETURN(const std::string payload, DescribeRow(file, row, upload, &drafts));
+        if (payload != row.payload) {
+          return {Code::kUnavailable, "an attachment changed while it was read"};
+        }
+        RETURN_IF_ERROR(uploader.Ensure().Prepend("attachments"));
+      }
+      documents_ += drafts.size();
+      drafts.push_back(ToDraft(row));
+      RETURN_IF_ERROR(appender->Append(position, std::move(drafts)));
+      progress(appended_, plan_.size());
+    }
+    positions_[source] = appender->last_position();  // the same file may follow again
+    return appender->Finish();
+  }
+
+  uint64_t appended() const { return appended_; }
+  uint64_t documents() const { return documents_; }
+
+ private:
+  Status ReadPackages(const std::string& prefix) {
+    const auto request = client::RequestFor<v1::ListPackagesRequest>(context_->log());
+    const auto take = [&](const v1::ListPackagesResponse& answer) {
+      for (const v1::Package& one : answer.packages()) {
+        if (one.package().starts_with(prefix)) packages_[one.package()] = one;
+      }
+      return true;
+    };
+    return client::ReadStream(node_->tender, &v1::Tender::Stub::ListPackages, request, take)
+        .Prepend("read what the log already holds");
+  }
+
+  // Reads the versions that the log holds of the items in the files.
+  Status ReadKnown() {
+    auto request = client::RequestFor<v1::ListItemsRequest>(context_->log());
+    request.set_package_prefix(import::CommonPackagePrefix(files_));
+    request.set_versions_max(import::VersionsNeeded(files_));
+    request.set_with_payload(options_.manual());
+    if (options_.manual()) request.set_item_prefix(kManualPrefix);
+    known_.clear();
+    const auto add = [this](const v1::ItemVersion& version) {
+      const std::string& sha256 = version.payload_sha256();
+      Digest digest{};
+      if (version.kind() != v1::RECORD_KIND_DELETE && sha256.size() == digest.size()) {
+        digest = options_.manual() ? import::VersionDigest(options_.format, version.payload())
+                                   : DigestFromBytes(sha256);
+      }
+      auto& versions = known_[{version.package(), version.item()}];
+      versions.insert(versions.begin(), digest);  // the newest comes first
+      return true;
+    };
+    return client::ListItems(node_.get(), request, add).Prepend("read what the log already holds");
+  }
+
+  // The log may hold a contract under a number with a pasted no-break space in it. Its row
+  // keeps that item, so that no twin appears.
+  void KeepItemsOfContracts(import::ImportFile* file) const {
+    std::map<std::pair<std::string, std::string>, std::string> items;
+    for (const auto& [key, versions] : known_) {
+      const std::string number = PercentToBytes(key.second.substr(std::strlen(kManualPrefix)));
+      const std::string plain = import::PlainSpaces(number);
+      if (plain != number) items[{key.first, ManualItem(plain)}] = key.second;
+    }
+    for (import::RowDraft& row : file->drafts) {
+      const auto found = items.find({row.package, row.item});
+      if (found != items.end() && !known_.contains(found->first)) row.item = found->second;
+    }
+  }
+
+  // The releases that the log holds of a package, in the order of the log, without their payloads.
+  Result<std::vector<import::RowDraft>> ReadReleases(const std::string& package) {
+    std::vector<import::RowDraft> releases;
+    const auto add = [&releases](const v1::ItemVersion& version) {
+      Result<import::MappedRow> mapped =
+          import::MapRow(import::Format::kOcds, version.payload(), {.compiled = true});
+      if (!mapped.ok()) return Status();  // somebody has appended something else under this name
+      mapped->draft.payload.clear();
+      mapped->draft.row = version.index();
+      releases.push_back(std::move(mapped->draft));
+      return Status();
+    };
+    RETURN_IF_ERROR(
+        client::ForEachLiving(node_.get(), context_->log(), {}, package, "release/", add));
+    std::ranges::sort(releases, {}, &import::RowDraft::row);
+    return releases;
+  }
+
+  // Makes sure that each package ends with the right title, value and unit. A log may hold a row
+  // whose amount or order was once read in another way. Such a row is appended again.
+  Status StatePackages() {
+    const bool ocds = options_.format == import::Format::kOcds;
+    std::map<std::string, std::vector<import::RowDraft*>> stating;
+    for (import::ImportFile& file : files_) {
+      for (import::RowDraft& row : file.drafts) {
+        if (ocds || !row.title.empty() || !row.value.empty()) stating[row.package].push_back(&row);
+      }
+    }
+    std::vector<import::RowDraft*> doubtful;
+    for (const auto& [package, rows] : stating) {
+      const bool planned =
+          std::ranges::any_of(rows, [this](auto* row) { return plan_.contains(row); });
+      const auto by_date = [](const import::RowDraft* row) { return row->date_us; };
+      const bool doubt = rows.back()->interpreted || !std::ranges::is_sorted(rows, {}, by_date);
+      if (!planned && doubt) doubtful.push_back(rows.back());
+      if (!ocds || (!planned && !doubt)) continue;
+      std::vector<import::RowDraft> held;
+      const auto first = known_.lower_bound({package, ""});
+      if (first != known_.end() && first->first.first == package) {
+        ASSIGN_OR_RETURN(held, ReadReleases(package));
+      }
+      const import::Plan last = {rows.back()};
+      import::MergeReleases(held, rows, planned ? plan_ : last);
+    }
+    if (doubtful.empty()) return {};
+    RETURN_IF_ERROR(ReadPackages(import::CommonPackagePrefix(files_)));
+    for (const import::RowDraft* row : doubtful) {
+      const v1::Package& package = packages_[row->package];
+      if ((!row->title.empty() && row->title != package.title()) ||
+          (!row->value.empty() && row->value != package.value())) {
+        plan_.insert(row);
+      }
+    }
+    return {};
+  }
+
+  // Finds the packages with items that no manual import wrote, such as captured rows. A manual
+  // import must not change their title, value and unit.
+  Status ReadKnownOtherwise() {
+    for (const import::RowDraft* row : plan_) {
+      if (!packages_.contains(row->package)) continue;
+      const auto entry = known_otherwise_.try_emplace(row->package, false);
+      if (!entry.second) continue;
+      bool& found = entry.first->second;
+      auto brief = client::ItemsRequest(context_->log(), {}, row->package);
+      brief.set_with_payload(false);
+      RETURN_IF_ERROR(client::ListItems(node_.get(), brief, [&found](const auto& version) {
+        const std::string& item = version.item();
+        found = found || (!item.starts_with(kManualPrefix) && !item.starts_with(kEnteredPrefix) &&
+                          !IsDocument(item));
+        return true;
+      }));
+    }
+    return {};
+  }
+
+  v1::Draft ToDraft(const import::RowDraft& row) const {
+    std::string payload = row.payload;
+    if (options_.manual()) {
+      Json json = Json::parse(payload);
+      json["recorded_by"] = Context::Actor();
+      payload = Dump(json);
+    }
+    v1::Draft draft =
+        client::MakeDraft(v1::RECORD_KIND_PUT, row.package, row.item, std::move(payload));
+    const auto otherwise = known_otherwise_.find(row.package);
+    if (otherwise != known_otherwise_.end() && otherwise->second) return draft;
+    draft.set_title(row.title);
+    draft.set_value(row.value);
+    draft.set_unit(row.unit);
+    return draft;
+  }
+
+  Context* const context_;
+  const ImportOptions& options_;
+  std::vector<import::ImportFile>& files_;
+  std::shared_ptr<client::NodeStubs> node_;
+  std::map<std::string, v1::Package> packages_;
+  import::KnownVersions known_;
+  std::map<std::string, bool> known_otherwise_;  // by package
+  std::map<std::string, uint64_t> positions_;    // source -> the position before its first row
+  import::Plan plan_;
+  uint64_t appended_ = 0;
+  uint64_t documents_ = 0;
 };
 
-// Sets who recorded a manual row. If `actor` is empty, removes that information.
-std::string WithRecorder(const std::string& payload, const std::string& actor) {
-  Json json = Json::parse(payload, nullptr, false);
-  if (!json.is_object()) return payload;
-  json.erase("recorded_by");
-  if (!actor.empty()) json["recorded_by"] = actor;
-  return Dump(json);
+std::string InReaderLanguage(std::string_view english) {
+  return import::ReasonIn(ReaderLanguage(), english);
 }
 
-// The hash of a version's content, without who recorded it.
-Digest DigestOf(const v1::ItemVersion& version) {
-  if (version.kind() == v1::RECORD_KIND_DELETE) return {};
-  if (!version.payload().empty()) return Sha256({WithRecorder(version.payload(), "")});
-  const std::string& digest = version.payload_sha256();
-  return digest.size() == Digest{}.size() ? DigestFromBytes(digest) : Digest{};
-}
-
-// Reads the versions that the log holds of the items in the files.
-Result<KnownVersions> AskKnown(Context* context, bool manual,
-                               const std::vector<import::ImportFile>& files) {
-  ASSIGN_OR_RETURN(const auto node, context->Primary());
-  auto request = client::RequestFor<v1::ListItemsRequest>(context->log());
-  request.set_with_payload(manual);
-  request.set_package_prefix(CommonPackagePrefix(files));
-  // A manual import has few packages, but the log may have many. So ask for each package.
-  std::set<std::string> packages;
+// Prints the rejected rows or the notes of all files for people.
+void Report(const std::vector<import::ImportFile>& files,
+            std::vector<import::Reject> import::ImportFile::*list, const char* heading,
+            size_t each_max) {
+  std::vector<Cells> table = {
+      {InReaderLanguage("FILE"), InReaderLanguage("ROW"), InReaderLanguage(heading)}};
   for (const import::ImportFile& file : files) {
-    request.set_versions_max(std::max(request.versions_max(), VersionsNeeded(file)));
-    for (const import::RowDraft& draft : file.drafts) packages.insert(manual ? draft.package : "");
-  }
-  KnownVersions known;
-  for (const std::string& package : packages) {
-    request.set_package(package);
-    const Status status = client::ListItems(node.get(), request, [&](const auto& version) {
-      auto& versions = known[{version.package(), version.item()}];
-      versions.insert(versions.begin(), DigestOf(version));  // the newest comes first
-      return true;
-    });
-    RETURN_IF_ERROR(status.Prepend("read what the log already holds"));
-  }
-  return known;
-}
-
-// Whether the package has items that no manual import wrote, such as captured rows. If so, a manual
-// import must not change the title, value and unit of the package.
-bool IsKnownOtherwise(const KnownVersions& known, const std::string& package) {
-  for (auto at = known.lower_bound({package, ""}); at != known.end(); ++at) {
-    const auto& [name, item] = at->first;
-    if (name != package) break;
-    const bool manual = item.starts_with(kManualPrefix) || item.starts_with(kEnteredPrefix);
-    if (!manual && !IsDocument(item)) return true;
-  }
-  return false;
-}
-
-v1::Draft ToDraft(const import::RowDraft& row, bool manual, const KnownVersions& known) {
-  v1::Draft draft =
-      client::MakeDraft(v1::RECORD_KIND_PUT, row.package, row.item,
-                        manual ? WithRecorder(row.payload, Context::Actor()) : row.payload);
-  if (manual && IsKnownOtherwise(known, row.package)) return draft;
-  draft.set_title(row.title);
-  draft.set_value(row.value);
-  draft.set_unit(row.unit);
-  return draft;
-}
-
-Status AppendFile(Context* context, const ImportOptions& options, const import::ImportFile& file,
-                  KnownVersions* known, Totals* totals, const ProgressFn& progress) {
-  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
-  documents::Uploader uploader(follower, {.timeout = context->timeout()}, /*stop=*/{});
-  const auto upload = [&uploader](const Digest& digest, std::string bytes) {
-    return uploader.Add(digest, std::move(bytes));
-  };
-  const auto count = [totals](const v1::AppendResponse&) { ++totals->appended; };
-  ASSIGN_OR_RETURN(const auto appender,
-                   context->StartAppender(ImportSource(options.name, file), count));
-  for (const size_t i : PlanImport(file, appender->last_position(), known)) {
-    const import::RowDraft& row = file.drafts[i];
-    std::vector<v1::Draft> drafts;
-    if (!row.attachments.empty()) {
-      ASSIGN_OR_RETURN(const std::string payload, Describe(file, row, upload, &drafts));
-      if (payload != row.payload) {
-        return {Code::kUnavailable, "an attachment changed while it was read"};
-      }
-      RETURN_IF_ERROR(uploader.Ensure().Prepend("attachments"));
+    for (import::ReasonLine& line : import::SumUp(file.*list, each_max, ReaderLanguage())) {
+      table.push_back({file.path, std::move(line.rows), std::move(line.text)});
     }
-    totals->documents += drafts.size();
-    drafts.push_back(ToDraft(row, options.manual(), *known));
-    RETURN_IF_ERROR(appender->Append(row.row, std::move(drafts)));
-    progress(totals->passed + i + 1, totals->rows);
   }
-  totals->passed += file.drafts.size();
-  return appender->Finish();
+  if (table.size() > 1) Note(TableText(std::move(table), /*width=*/0));  // a reason is never cut
 }
 
-Result<Answer> RunImport(Context* context, const ImportOptions& options) {
+Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
   // Read all files before anything is appended, so that a truncated file stops the whole import.
   std::vector<import::ImportFile> files;
-  Totals totals;
-  Json rejected = Json::array();
   for (const std::string& path : options.files) {
-    import::ImportFile& file = files.emplace_back();
-    ASSIGN_OR_RETURN(file, ReadImportFile(options.format, path).Prepend("nothing was imported"));
-    if (options.manual()) DescribeAttachments(&file);
-    totals.rows += file.drafts.size();
-    for (const import::Reject& reject : file.rejected) {
-      rejected.push_back({{"file", path}, {"row", reject.row}, {"reason", reject.reason}});
+    Result<import::ImportFile> file = ReadImportFile(options.format, path);
+    if (const Status status = file.status(); !status.ok()) {
+      return Status(status.code(), InReaderLanguage(status.message()),
+                    InReaderLanguage(status.hint()))
+          .Prepend(InReaderLanguage("nothing was imported"));
     }
+    files.push_back(*std::move(file));
   }
-  ASSIGN_OR_RETURN(KnownVersions known, AskKnown(context, options.manual(), files));
+  Importer importer(context, options, &files);
+  RETURN_IF_ERROR(importer.Prepare());
   ProgressFn progress = ShowProgress("import");
+  uint64_t rows = 0;  // those that were not rejected
   for (const import::ImportFile& file : files) {
-    const Status status = AppendFile(context, options, file, &known, &totals, progress);
+    rows += file.drafts.size();
+    const Status status = importer.Append(file, progress);
     if (status.ok()) continue;
     return status
-        .Prepend("import " + file.path + ", after " + std::to_string(totals.appended) + " rows")
+        .Prepend("import " + file.path + ", after " + std::to_string(importer.appended()) + " rows")
         .WithHint("run the same import again: it continues where it stopped");
   }
   progress = nullptr;  // erases its line
-  Note(Rows("FILE {file} | ROW {row} | REJECTED BECAUSE {reason}")(rejected));
-  Json json = {{"read", totals.rows + rejected.size()},
-               {"appended", totals.appended},
-               {"unchanged", totals.rows - totals.appended},
-               {"rejected", rejected}};
-  if (options.manual()) json["documents"] = totals.documents;
-  return Answer{
-      std::move(json),
-      Line("read {read}, appended {appended}, unchanged {unchanged}, rejected {rejected:size}"),
-      rejected.empty() ? kExitOk : kExitFailed};
+  Report(files, &import::ImportFile::notes, "NOTE", kNotesListed);
+  Report(files, &import::ImportFile::rejected, "REJECTED BECAUSE", kRejectsListed);
+  Json rejected = Json::array();
+  for (const import::ImportFile& file : files) {
+    for (const import::Reject& one : file.rejected) {
+      rejected.push_back({{"file", file.path}, {"row", one.row}, {"reason", one.reason}});
+    }
+  }
+  const size_t bad = rejected.size();
+  const uint64_t appended = importer.appended();
+  Json json = {{"read", rows + bad}, {"appended", appended}, {"unchanged", rows - appended}};
+  json["rejected"] = std::move(rejected);
+  if (options.manual()) json["documents"] = importer.documents();
+  const std::string line = Fill("read {}, appended {}, unchanged {}, rejected {}",
+                                {FormatCount(rows + bad), FormatCount(appended),
+                                 FormatCount(rows - appended), FormatCount(bad)});
+  return Answer{std::move(json), Fixed(InReaderLanguage(line) + "\n"),
+                bad == 0 ? kExitOk : kExitFailed};
+} catch (const std::bad_alloc&) {
+  return Status(Code::kFull, InReaderLanguage("does not fit into the memory of this machine"),
+                InReaderLanguage("split it into smaller files"))
+      .Prepend("import");
 }
 
 // ---- manual list, manual entered ---------------------------------------------------------------
@@ -322,23 +421,6 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
 
 }  // namespace
 
-void DescribeAttachments(import::ImportFile* file) {
-  std::string described = file->sha256_hex;
-  std::vector<import::RowDraft> good;
-  for (import::RowDraft& row : file->drafts) {
-    Result<std::string> payload = Describe(*file, row, nullptr, nullptr);
-    if (!payload.ok()) {
-      file->rejected.push_back({row.row, "column \"attachments\": " + payload.status().message()});
-      continue;
-    }
-    row.payload = *std::move(payload);
-    described += row.payload;
-    good.push_back(std::move(row));
-  }
-  file->drafts = std::move(good);
-  file->sha256_hex = ToHex(Sha256({described}));
-}
-
 void AddImportCommands(CommandLine* line) {
   const auto add = [line](const std::string& name, import::Format format, const char* about) {
     const auto options = std::make_shared<ImportOptions>(ImportOptions{format, name});
@@ -349,12 +431,13 @@ void AddImportCommands(CommandLine* line) {
   line->Add("import", "Append the rows of files, each row once")
       .Footer(
           "All files are read and checked before anything is appended. A broken row is rejected,\n"
-          "the rest goes in, and the exit code is then 1. Importing a file again appends nothing.");
-  add("rup", import::Format::kRup, "SiRUP procurement plans, a JSON array");
-  add("ocds", import::Format::kOcds, "OCDS 1.1 release packages");
-  add("isb", import::Format::kIsb, "LKPP's ISB exports of an SPSE");
+          "the rest goes in, and the exit code is then 1. The same import, run again, appends\n"
+          "nothing. If two files differ, the one that is imported last counts.");
+  add("rup", import::Format::kRup, "SiRUP procurement plans: JSON, CSV or .xlsx");
+  add("ocds", import::Format::kOcds, "OCDS 1.1 releases and records: JSON");
+  add("isb", import::Format::kIsb, "LKPP's ISB exports of an SPSE: JSON, CSV or .xlsx");
   add("manual", import::Format::kManual,
-      "Procurement done by hand during an outage: CSV, see docs/manual-procurement.md");
+      "Procurement done by hand during an outage: CSV or .xlsx, see docs/manual-procurement.md");
   line->Add("manual", "Procurement done by hand during an outage (import manual)");
   line->Add("manual list", "List contracts that are not yet entered in SPSE", RunManualList, o)
       .Option("--all", &o->all, "Also list contracts that are already entered")

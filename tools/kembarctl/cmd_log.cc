@@ -3,8 +3,10 @@
 // `append` and `log read`: write one record to it, and read records.
 #include "proto/wire/convert.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/decimal.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
+#include "tools/import/amount.h"
 #include "tools/import/import.h"
 #include "tools/kembarctl/commands.h"
 
@@ -180,11 +182,15 @@ struct RecordOptions {
 };
 
 Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
-  ASSIGN_OR_RETURN(std::string payload, import::ReadWholeFile(options.file));
-  if (payload.size() > kPayloadBytesMax) {
-    return Status(Code::kInvalid,
-                  "file " + options.file + " has " + std::to_string(payload.size()) +
-                      " bytes; a record holds at most " + std::to_string(kPayloadBytesMax));
+  Result<std::string> read = import::ReadWholeFile(options.file, kPayloadBytesMax);
+  if (read.status().code() == Code::kInvalid) {
+    return read.status().WithHint("a record holds at most " + std::to_string(kPayloadBytesMax) +
+                                  " bytes");
+  }
+  ASSIGN_OR_RETURN(std::string payload, std::move(read));
+  // Programs give the value as a decimal. A person may have meant thousands.
+  if (IsDecimal(options.value) && !import::ReadAmount(options.value).ok()) {
+    Note("note: the dot in --value " + options.value + " is a decimal point");
   }
   v1::Draft draft =
       client::MakeDraft(v1::RECORD_KIND_PUT, options.package, options.item, std::move(payload));

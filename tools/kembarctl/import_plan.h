@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// import_plan.h — finds what an import must append, because the log does not hold it yet.
-//
-// The rows of one item are its versions, in file order. The plan compares the first rows of the
-// item with its last versions in the log. Rows that match them in order are unchanged; all later
-// rows are appended. So importing the same file again appends nothing, even if its rows repeat an
-// item. Within a file, a row that returns to an earlier content is a new version. An older file
-// that is imported again never undoes what newer files have corrected.
+// import_plan.h — the sources under which imports append, and which records of an exported copy a
+// log lacks. tools/import/plan.h does the same for the rows of files.
 //
 // Pure.
 #pragma once
@@ -21,21 +16,6 @@
 #include "tools/import/import.h"
 
 namespace kembar::ctl {
-
-// (package, item) -> the hashes of its versions, oldest first. A deletion has the hash zero.
-using KnownVersions = std::map<std::pair<std::string, std::string>, std::vector<Digest>>;
-
-// Returns the rows of `file` to append, as indices into its drafts, in file order. Skips rows up to
-// `done_position`: an earlier run with the same file has dealt with them. Adds the planned rows to
-// `known`, for the next file.
-std::vector<size_t> PlanImport(const import::ImportFile& file, uint64_t done_position,
-                               KnownVersions* known);
-
-// Returns how many versions of each item the plan needs: as many as one item has rows in the file.
-uint32_t VersionsNeeded(const import::ImportFile& file);
-
-// The longest common prefix of all package names. It limits what we must ask the node for.
-std::string CommonPackagePrefix(const std::vector<import::ImportFile>& files);
 
 // The source under which an import appends the records that `source` wrote. People may append only
 // in their own name, so the import renames the sources of people.

@@ -9,22 +9,20 @@
 #include <string>
 
 #include "replicator/log/record.h"
+#include "tests/unit/import/parsed.h"
 
 namespace kembar::import {
 namespace {
 
 ImportFile Parse(Format format, const std::string& bytes) {
-  Result<ImportFile> file = ParseImport(format, "file.json", bytes);
-  EXPECT_TRUE(file.ok()) << file.status().ToString();
-  if (!file.ok()) return {};
-  EXPECT_EQ(file->rows, file->drafts.size() + file->rejected.size());
-  return *std::move(file);
+  return Parsed(format, bytes, "file.json");
 }
 
 std::string ErrorOf(Format format, const std::string& bytes) {
   Result<ImportFile> file = ParseImport(format, "file.json", bytes);
   EXPECT_FALSE(file.ok()) << "should be refused: " << bytes;
   EXPECT_EQ(file.status().code(), Code::kInvalid);
+  ExpectTranslated(file.status());
   return file.status().message();
 }
 
@@ -138,10 +136,14 @@ TEST(ImportRup, AmountsAreExactText) {
   EXPECT_EQ(value("125e-2"), "1.25");
   EXPECT_EQ(value("5e-3"), "0.005");
   EXPECT_EQ(value("\"4500000\""), "4500000");
-  EXPECT_EQ(value("\"Rp 4.500.000\""), "");
+  EXPECT_EQ(value("\"Rp 4.500.000\""), "4500000");
+  EXPECT_EQ(value("\"1.5e9\""), "1500000000");
+  EXPECT_EQ(value("750.125"), "750.125") << "a JSON number has no groups";
+  for (const char* bad : {"\"750.000\"", "\"n/a\"", "true", "[5]"})
+    EXPECT_EQ(value(bad), "rejected") << bad;
   EXPECT_EQ(value("null"), "");
-  EXPECT_EQ(value("1e200"), "");
-  EXPECT_EQ(value("1e-2147483648"), "") << "the smallest int has no absolute value";
+  EXPECT_EQ(value("1e200"), "rejected");
+  EXPECT_EQ(value("1e-2147483648"), "rejected") << "the smallest int has no absolute value";
 }
 
 TEST(ImportRup, TitlesAreTidiedAndPayloadsAreNot) {
@@ -209,7 +211,7 @@ TEST(ImportBroken, ReasonsNameThePlace) {
 
 TEST(ImportBroken, DepthIsBounded) {
   auto nested = [](size_t depth) {
-    return R"({"id":1,"x":)" + std::string(depth, '[') + std::string(depth, ']') + "}";
+    return R"({"id":1,"nama":"a","x":)" + std::string(depth, '[') + std::string(depth, ']') + "}";
   };
   EXPECT_EQ(Parse(Format::kRup, "[" + nested(100) + "]").drafts.size(), 1U);
   EXPECT_EQ(RejectReason(Format::kRup, nested(1'000'000)), "nested deeper than 128");
@@ -241,13 +243,12 @@ TEST(ImportFileForm, OtherFormsAreErrors) {
   EXPECT_EQ(ErrorOf(Format::kRup, ""), "file.json: is empty");
   EXPECT_EQ(ErrorOf(Format::kRup, "\xef\xbb\xbf \n"), "file.json: is empty");
   EXPECT_EQ(ErrorOf(Format::kRup, "<html>"),
-            "file.json: expected a JSON array at byte 0, found \"<html>\"");
+            "file.json: is a web page or XML; it begins with \"<html>\"");
   EXPECT_EQ(ErrorOf(Format::kIsb, "{\"a\":1}"),
-            "file.json: expected a JSON array at byte 0, found \"{\"a\":1}\"");
-  EXPECT_EQ(ErrorOf(Format::kRup, std::string("\xff\xfe[\0]\0", 6)), "file.json: is UTF-16 text");
+            "file.json: is a JSON object without rows; it begins with \"{\"a\":1}\"");
   EXPECT_EQ(ErrorOf(Format::kRup, "[]]"),
             "file.json: expected the end of the file at byte 2, found \"]\"");
-  EXPECT_NE(ErrorOf(Format::kOcds, "7").find("array or object"), std::string::npos);
+  EXPECT_NE(ErrorOf(Format::kOcds, "7").find("no header"), std::string::npos);
   EXPECT_EQ(RejectReason(Format::kOcds, "{\"a\":[1]}"), "ocid is missing");
 }
 
@@ -287,7 +288,7 @@ TEST(ImportOcds, TakesArraysAndJsonLines) {
 }
 
 TEST(ImportOcds, NamesAnAmountWithCommas) {
-  for (const std::string amount : {"221,000,000.00", "\"221,000,000.00\""}) {
+  for (const std::string amount : {"221,000,000.00", "\"221,000,00.00\""}) {
     const ImportFile file =
         Parse(Format::kOcds, "{\"releases\":[" + Release(1, amount) + "," + Release(2) + "]}");
     EXPECT_EQ(file.drafts.size(), 1U);
@@ -302,7 +303,7 @@ TEST(ImportFileForm, NamesWhatUnpacks) {
     return ParseImport(Format::kOcds, "f", bytes).status().hint();
   };
   EXPECT_NE(hint("\x1f\x8b\x08").find("gunzip"), std::string::npos);
-  EXPECT_NE(hint("PK\x03\x04").find("unzip"), std::string::npos);
+  EXPECT_NE(hint("\xd0\xcf\x11\xe0").find(".xlsx"), std::string::npos);
 }
 
 TEST(ImportOcds, MapsAPackageARecordPackageAndALoneRelease) {
@@ -402,12 +403,100 @@ TEST(ImportIsb, UnknownRowsKeepAKeyByContentOrAreRejected) {
   EXPECT_EQ(draft.item.size(), std::string("lain/").size() + 16);
   EXPECT_EQ(draft.item, Isb(R"("kd_tender":7,"baru":1)").item);
   EXPECT_NE(draft.item, Isb(R"("kd_tender":7,"baru":2)").item);
-  EXPECT_EQ(RejectReason(Format::kIsb, R"({"kd_rup":5})"),
+  EXPECT_EQ(RejectReason(Format::kIsb, R"({"kd_lpse":5})"),
             "has neither kd_tender nor kd_nontender");
   EXPECT_EQ(RejectReason(Format::kIsb, R"({"kd_tender":5,"kd_nontender":6})"),
             "has both kd_tender and kd_nontender");
   EXPECT_EQ(Isb(R"("kd_satker":60412,"status_satker":"Aktif")").package, "-");
   EXPECT_EQ(Isb(R"("kd_satker":60412,"status_satker":"Aktif")").item, "satker/60412");
+}
+
+TEST(ImportIsb, AnUnreadableHpsIsNotReplacedByThePagu) {
+  const std::string row =
+      R"("kd_tender":1,"nama_paket":"X","tgl_pengumuman_tender":null,"pagu":9,"hps":)";
+  EXPECT_EQ(Isb(row + R"("999.995.334,78")").value, "999995334.78");
+  EXPECT_TRUE(RejectReason(Format::kIsb, "{" + row + R"("n/a"})")
+                  .starts_with("hps \"n/a\" is not an amount"));
+  EXPECT_EQ(Parse(Format::kIsb, "[{" + row + "0}]").notes.size(), 1U);
+}
+
+TEST(ImportIsb, CodesOfPandasNameTheSameItems) {
+  const RowDraft draft = Isb(R"("kd_tender":10011868000.0,"kd_peserta":77.0)");
+  EXPECT_EQ(draft.package, "tender/10011868000");
+  EXPECT_EQ(draft.item, "peserta/77");
+}
+
+TEST(ImportIsb, ATableNamesTheSameItemsAsJson) {
+  const ImportFile file =
+      Parse(Format::kIsb, "KD_NONTENDER;No BAST;no_bap;tgl_bap\r\n2;a|b;;17/03/2025 00:00\r\n");
+  ASSERT_EQ(file.drafts.size(), 1U);
+  EXPECT_EQ(file.drafts[0].item, "bapbast/a%7cb|?|2025-03-17");
+  EXPECT_EQ(file.drafts[0].payload,
+            R"({"kd_nontender":"2","no_bast":"a|b","no_bap":null,"tgl_bap":"17/03/2025 00:00"})");
+}
+
+TEST(ImportRup, EveryFormGivesTheSamePackage) {
+  const std::string row = R"({"kd_rup":7,"nama_paket":"Meja","nama_satker":"Dinas","pagu":750000})";
+  for (const std::string& bytes :
+       {"[" + row + "]", row + "\n", R"({"status":"ok","data":[)" + row + "]}",
+        Utf16("[" + row + "]"),
+        std::string(R"([{"ID":7,"Nama":"Meja","NAMA_SATKER":"Dinas","Total_Pagu":"Rp 750.000"}])"),
+        std::string("RUP 2026\n\nNo;Kode RUP;Paket;Satuan Kerja;Pagu (Rp)\n1;7;Meja;Dinas;750.000\n"
+                    "2;8;Kursi;Dinas;1.500.000\n;Jumlah;;;2.250.000\n")}) {
+    const ImportFile file = Parse(Format::kRup, bytes);
+    ASSERT_FALSE(file.drafts.empty()) << bytes;
+    const RowDraft& draft = file.drafts[0];
+    EXPECT_EQ(draft.package + "|" + draft.title + "|" + draft.unit + "|" + draft.value,
+              "rup/7|Meja|Dinas|750000");
+    EXPECT_TRUE(file.rejected.empty()) << bytes;
+  }
+  EXPECT_TRUE(RejectReason(Format::kRup, R"({"id":7,"judul":"Meja"})").starts_with("has no title"));
+}
+
+TEST(ImportFileForm, AnotherKindNamesItsCommand) {
+  const std::vector<std::pair<std::string, std::string>> files = {
+      {"rup", "[" + RupRow("1") + "]"},
+      {"rup", "kd_rup,nama_paket,pagu\n1,a,5\n"},
+      {"ocds", R"([{"ocid":"ocds-a-1","id":"1"}])"},
+      {"ocds", R"({"releases":[{"ocid":"ocds-a-1","id":"1"}]})"},
+      {"isb", R"([{"kd_tender":1,"kd_rup":2,"nama_paket":"a","pagu":5}])"},
+      {"isb", "kd_tender,kd_rup,nama_paket,pagu\n1,2,a,5\n"},
+      {"manual", "package,title,unit,value,method,vendor,contract_number,contract_date\n"}};
+  const std::vector<std::string> names = {"rup", "ocds", "isb", "manual"};
+  for (const auto& [own, bytes] : files) {
+    for (size_t format = 0; format < names.size(); ++format) {
+      const Status status = ParseImport(static_cast<Format>(format), "f", bytes).status();
+      EXPECT_EQ(status.hint(), names[format] == own ? "" : "use kembarctl import " + own)
+          << names[format] << ": " << bytes;
+      ExpectTranslated(status);
+    }
+  }
+}
+
+TEST(ImportOcds, ACompiledReleaseStandsInForLinks) {
+  const std::string compiled = R"("compiledRelease":{"ocid":"o","tender":{"title":"T"}})";
+  const std::string links = R"("releases":[{"url":"u","date":"2026-01-10T00:00:00Z"}])";
+  for (const std::string& record : {compiled, links + "," + compiled}) {
+    const ImportFile file = Parse(Format::kOcds, R"({"records":[{"ocid":"o",)" + record + "}]}");
+    ASSERT_EQ(file.rows, 1U);
+    EXPECT_EQ(file.drafts.at(0).item + " " + file.drafts.at(0).title, "release/compiled T");
+  }
+  EXPECT_TRUE(RejectReason(Format::kOcds, R"({"url":"u"})").starts_with("is only a link"));
+}
+
+TEST(ImportOcds, AnotherCurrencyIsNamedAndNotReplaced) {
+  const ImportFile file =
+      Parse(Format::kOcds, R"({"ocid":"o","id":1,"tender":{"value":{"amount":7,"currency":"USD"}},)"
+                           R"("planning":{"budget":{"amount":{"amount":9}}}})");
+  EXPECT_EQ(file.drafts.at(0).value, "");
+  EXPECT_NE(file.notes.at(0).reason.find("\"USD\""), std::string::npos);
+}
+
+TEST(ImportFileForm, HasLimits) {
+  EXPECT_EQ(ReadWholeFile("/dev/zero", 1 << 20).status().message(),
+            "/dev/zero: is larger than 1 MiB");
+  EXPECT_EQ(ErrorOf(Format::kRup, "[" + std::string(1'100'000, ',') + "]"),
+            "file.json: has more than 1048576 rows");
 }
 
 }  // namespace

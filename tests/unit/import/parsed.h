@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// parsed.h — reads files for the tests of the importers. Each reason that a test causes must exist
+// in Indonesian, too.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+
+#include "replicator/base/utf8.h"
+#include "tools/import/import.h"
+#include "tools/import/reasons.h"
+
+namespace kembar::import {
+
+inline void ExpectTranslated(const Status& status) {
+  for (const std::string& text : {status.message(), status.hint()}) {
+    EXPECT_TRUE(text.empty() || IndonesianReason(text)) << "not translated: " << text;
+  }
+}
+
+inline void ExpectTranslated(const ImportFile& file) {
+  for (const auto* list : {&file.rejected, &file.notes}) {
+    for (const Reject& one : *list) ExpectTranslated(Status(Code::kInvalid, one.reason));
+  }
+}
+
+inline ImportFile Parsed(Format format, const std::string& bytes, const std::string& name) {
+  Result<ImportFile> file = ParseImport(format, name, bytes);
+  EXPECT_TRUE(file.ok()) << file.status().ToString();
+  if (!file.ok()) return {};
+  EXPECT_EQ(file->rows, file->drafts.size() + file->rejected.size());
+  ExpectTranslated(*file);
+  return *std::move(file);
+}
+
+// As Excel's "Unicode Text". Only for characters up to U+FFFF.
+inline std::string Utf16(std::string_view text) {
+  std::string bytes = "\xff\xfe";
+  for (; !text.empty(); text.remove_prefix(FirstCharacter(text).bytes)) {
+    const char32_t code = FirstCharacter(text).code;
+    bytes += {static_cast<char>(code & 0xff), static_cast<char>(code >> 8)};
+  }
+  return bytes;
+}
+
+}  // namespace kembar::import
