@@ -19,6 +19,7 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/escape.h"
 #include "replicator/health/alarms.h"
 
 namespace kembar {
@@ -54,6 +55,7 @@ Status CheckAccess(const NodeConfig& config) {
   AccessRules rules;
   if (!config.access.empty()) {
     ASSIGN_OR_RETURN(rules, AccessRules::Load(config.access));
+    RETURN_IF_ERROR(rules.mistake());
   }
   const Identity* const self = OwnIdentity();
   const bool many_logs =
@@ -95,7 +97,7 @@ Status CheckData(const NodeConfig& config) {
   while (!fs::exists(folder, error) && folder.has_relative_path()) folder = folder.parent_path();
   if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
     return {Code::kPrecondition, UserName() + " cannot write to " + folder.string(),
-            "sudo install -d -o " + UserName() + " -m 700 " + config.data};
+            "sudo install -d -o " + UserName() + " -m 700 " + ShellWord(config.data)};
   }
   const Result<uint64_t> free = FreeBytesAt(folder.string());
   if (!free.ok()) {
@@ -149,6 +151,7 @@ Status CheckExposure(const NodeConfig& config) {
 std::vector<Check> CheckNode(const NodeConfig& config) {
   std::vector<Check> checks = {{"certificate", CheckCertificate(config)}};
   if (!checks.front().result.ok()) return checks;  // the other checks need the certificate
+  if (!config.mistake.ok()) checks.push_back({"names in the configuration", config.mistake});
   if (OwnIdentity() != nullptr) checks.push_back({"access", CheckAccess(config)});
   checks.push_back({"port", CheckPort(config)});
   checks.push_back({"data directory", CheckData(config)});

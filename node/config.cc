@@ -5,6 +5,9 @@
 #include <set>
 
 #include "replicator/base/config_text.h"
+#include "replicator/base/utf8.h"
+#include "replicator/schema/identity.h"
+#include "replicator/schema/limits.h"
 
 namespace kembar {
 namespace {
@@ -198,6 +201,32 @@ Status ReadLimits(const ConfigSection& section, NodeConfig* config) {
                        "raise silence_ms or lower heartbeat_ms");
 }
 
+Status FindMistakes(const ConfigFile& toml, const NodeConfig& config) {
+  ConfigMistakes mistakes;
+  const auto check_log = [&mistakes](const ConfigSection& section, const char* key,
+                                     const std::string& log) {
+    if (log == "*" || IsPlainName(log, kLogIdBytesMax)) return;
+    mistakes.Add(section.Error(key, "no log can have the id " + Quoted(log),
+                               "an id has only letters, digits, '-', '_' and '.'"));
+  };
+  for (const std::string& log : config.accept_logs)
+    check_log(toml.One("mirror"), "accept_logs", log);
+  for (size_t i = 0; i < config.shares.size(); ++i)
+    check_log(toml.All("log")[i], "id", config.shares[i].log);
+  for (size_t i = 0; i < config.peers.size(); ++i) {
+    const std::string& institution = config.peers[i].institution;
+    if (institution.empty() || IsPlainName(institution, kIdentityPartBytesMax)) continue;
+    mistakes.Add(toml.All("peer")[i].Error(
+        "institution", "no certificate can have the institution " + Quoted(institution),
+        "write e.g. \"jambi.go.id\""));
+  }
+  if (!config.access.empty() && config.tls.certificate.empty()) {
+    mistakes.Add(toml.One("tls").Error("access", "nobody is refused while tls.certificate is empty",
+                                       "give the node a certificate, or remove this line"));
+  }
+  return mistakes.status();
+}
+
 }  // namespace
 
 Result<NodeConfig> ParseConfig(std::string_view text, const std::string& file) {
@@ -219,6 +248,7 @@ Result<NodeConfig> ParseConfig(std::string_view text, const std::string& file) {
        {&config.tls.certificate, &config.tls.key, &config.tls.authorities, &config.access}) {
     *path = BesideFile(*path, file);
   }
+  config.mistake = FindMistakes(toml, config);
   return config;
 }
 

@@ -43,6 +43,7 @@ struct NodeConfig {
   std::vector<LinkLimit> link_limits;  // their periods do not overlap
   std::vector<LogShare> shares;        // quotas and reserves of logs on the disk
   std::vector<HookConfig> hooks;
+  Status mistake;  // the lines that have no effect; see ConfigMistakes
 
   int64_t heartbeat_ms = kDefaultHeartbeatMs;
   int64_t silence_ms = kDefaultSilenceMs;

@@ -391,6 +391,8 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   facts.undelivered = ReadUndelivered(config.data);
   facts.certificate_s = OwnSecondsValid();
   if (access) facts.access_unreadable = access->trouble().message();
+  if (access) facts.access_mistake = access->mistake().message();
+  facts.config_mistake = at->mistake.message();
   facts.disk_free_bytes = space.free_bytes;
   facts.disk_reserve_bytes = at->disk_reserve_bytes;
   facts.documents_refused = blobs->Stats().disk_full;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/rpc/access.h"
 
+#include <absl/strings/ascii.h>
 #include <grpc/grpc_security_constants.h>
 #include <grpcpp/grpcpp.h>
 #include <spdlog/spdlog.h>
@@ -15,6 +16,8 @@
 #include "proto/wire/credentials.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
+#include "replicator/schema/limits.h"
 
 namespace kembar {
 namespace {
@@ -87,6 +90,25 @@ Status CheckRight(const std::string& text) {
   return {Code::kInvalid, Quoted(text) + " is not a right",
           DidYouMean(text, {kRights.begin(), kRights.end()})};
 }
+// Whether a certificate can have a name that fits the pattern.
+bool CanFitIdentity(std::string_view pattern) {
+  if (!pattern.ends_with('*')) return ParseIdentity(pattern).ok();
+  pattern.remove_suffix(1);
+  for (const std::string_view example :
+       {"spiffe://a/node/a", "spiffe://a/agent/a", "spiffe://a/person/a"}) {
+    for (size_t at = 0; at <= example.size(); ++at) {
+      if (ParseIdentity(std::string(pattern).append(example.substr(at))).ok()) return true;
+    }
+  }
+  return false;
+}
+
+bool CanFitLog(std::string_view pattern) {
+  if (pattern == "*") return true;
+  if (pattern.ends_with('*')) pattern.remove_suffix(1);
+  return IsPlainName(pattern, kLogIdBytesMax);
+}
+
 constinit const ConfigRange kWho{.text = "an identity", .check = CheckWho};
 constinit const ConfigRange kMay{.text = "a list of rights", .check = CheckRight};
 
@@ -128,7 +150,64 @@ Result<AccessRules> AccessRules::Parse(std::string_view text, const std::string&
     }
     rules.entries_.push_back(std::move(entry));
   }
+  rules.mistake_ = rules.FindMistakes(toml.All("caller"));
   return rules;
+}
+
+Status AccessRules::FindMistakes(const std::vector<ConfigSection>& sections) const {
+  std::map<std::string, std::vector<const Entry*>> by_who;
+  for (const Entry& entry : entries_) by_who[entry.who].push_back(&entry);
+  // Returns an earlier entry that decides in place of this one, and decides otherwise.
+  const auto overruling = [&by_who](const Entry& entry) -> const Entry* {
+    for (size_t size = 0; size <= entry.who.size() + 1; ++size) {
+      const auto found =
+          by_who.find(size > entry.who.size() ? entry.who : entry.who.substr(0, size) + "*");
+      if (found == by_who.end()) continue;
+      for (const Entry* earlier : found->second) {
+        if (earlier >= &entry) break;
+        if (earlier->may == entry.may && earlier->until_us == entry.until_us) continue;
+        const auto decides = [earlier](const std::string& log) {
+          return std::ranges::any_of(earlier->logs,
+                                     [&log](const auto& one) { return Fits(one, log); });
+        };
+        // A refusal for every log is lost if a group's entry above it grants something on one.
+        const bool lost_refusal = entry.may.empty() && !earlier->may.empty() &&
+                                  earlier->who != entry.who && !entry.who.ends_with('*') &&
+                                  std::ranges::count(entry.logs, "*") > 0;
+        if (lost_refusal || std::ranges::all_of(entry.logs, decides)) return earlier;
+      }
+    }
+    return nullptr;
+  };
+  ConfigMistakes mistakes;
+  for (size_t i = 0; i < entries_.size(); ++i) {
+    const Entry& entry = entries_[i];
+    const auto add = [&](const char* key, const std::string& what, const std::string& hint) {
+      mistakes.Add(sections[i].Error(key, what, hint));
+    };
+    const std::string lower = absl::AsciiStrToLower(entry.who);
+    const bool limits_somebody = entry.may.empty() || lower.find("/person/") != lower.npos;
+    if (!CanFitIdentity(entry.who)) {
+      add("who", "no certificate can have the name " + Quoted(entry.who),
+          "write spiffe://INSTITUTION/KIND/NAME; kinds are node, agent and person");
+    } else if (limits_somebody && !by_who.contains(lower)) {
+      add("who", Quoted(entry.who) + " has capital letters, and does not apply to " + lower,
+          "write it as the certificate does. If that has capitals, add an entry for " + lower +
+              " too");
+    } else if (entry.logs.empty() && !entry.may.empty()) {
+      add("logs", "is empty, so nothing is granted", "name the logs, or remove the line");
+    } else if (const Entry* earlier = entry.logs.empty() ? nullptr : overruling(entry)) {
+      add("who",
+          "an earlier entry for " + earlier->who + " decides in place of this one for " + entry.who,
+          "move this entry above it, because the first entry that fits decides");
+    }
+    for (const std::string& log : entry.logs) {
+      if (CanFitLog(log)) continue;
+      add("logs", "no log can have the id " + Quoted(log),
+          "write e.g. logs = [\"tebo\", \"bungo\"]");
+    }
+  }
+  return mistakes.status();
 }
 
 Result<AccessRules> AccessRules::Load(const std::string& file) {
@@ -169,6 +248,8 @@ void Access::LookAgain() {
   if (rules.ok()) {
     rules_ = *std::move(rules);
     spdlog::info("access_read file=\"{}\"", file_);
+    if (!rules_.mistake().ok())
+      spdlog::error("access_mistaken error=\"{}\"", rules_.mistake().ToString());
   } else if (trouble_.message() != before.message()) {
     spdlog::error("access_unchanged error=\"{}\"", trouble_.ToString());
   }
@@ -178,6 +259,12 @@ Status Access::trouble() {
   const MutexLock lock(&mutex_);
   LookAgain();
   return trouble_;
+}
+
+Status Access::mistake() {
+  const MutexLock lock(&mutex_);
+  LookAgain();
+  return rules_.mistake();
 }
 
 Verdict Access::Judge(const Identity& caller, const Wish& wish) {

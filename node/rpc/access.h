@@ -26,6 +26,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/service/config_file.h"
 #include "node/service/mutex.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/status.h"
@@ -62,6 +63,8 @@ class AccessRules {
   // `institution` is that of this node. `now_us` is the wall clock.
   Verdict Judge(const Identity& caller, const Wish& wish, const std::string& institution,
                 int64_t now_us) const;
+  // The entries that have no effect; see ConfigMistakes.
+  const Status& mistake() const { return mistake_; }
 
  private:
   struct Entry {
@@ -71,7 +74,10 @@ class AccessRules {
     std::string letter;
     int64_t until_us = INT64_MAX;
   };
+  Status FindMistakes(const std::vector<ConfigSection>& sections) const;
+
   std::vector<Entry> entries_;
+  Status mistake_;
 };
 
 // Applies the rules of `file` (empty: the defaults), and reads it again when it changes. If it has
@@ -84,6 +90,8 @@ class Access final : public grpc::AuthMetadataProcessor {
   Verdict Judge(const Identity& caller, const Wish& wish);
   // Returns why the file cannot be used, or OK. Call this before the first use.
   Status trouble();
+  // Returns the mistakes of the rules that apply now, or OK.
+  Status mistake();
 
   bool IsBlocking() const override { return false; }
   grpc::Status Process(const InputMetadata& metadata, grpc::AuthContext* connection,

@@ -19,6 +19,8 @@ namespace kembar {
 namespace {
 
 constexpr size_t kFileBytesMax = size_t{1} << 20;
+constexpr size_t kTomlNestingMax = 32;
+constexpr size_t kMistakesNamed = 5;
 constexpr size_t kPlainNameBytesMax = 63;  // PostgreSQL's limit for an application_name
 
 Status CheckName(const std::string& text) {
@@ -46,6 +48,56 @@ Status CheckLogLevel(const std::string& text) {
 }
 
 // -- Reading ------------------------------------------------------------------------------------
+
+// The position after the string or comment that begins at `at`.
+size_t SkipTomlText(std::string_view text, size_t at) {
+  const char quote = text[at];
+  if (quote == '#') return std::min(text.find('\n', at), text.size());
+  const std::string three(3, quote);
+  const bool is_long = text.substr(at).starts_with(three);
+  for (at += is_long ? 3 : 1; at < text.size(); ++at) {
+    if (is_long && text.substr(at).starts_with(three)) {
+      return std::min(text.find_first_not_of(quote, at), text.size());
+    }
+    if (!is_long && (text[at] == quote || text[at] == '\n')) return at + 1;
+    if (quote == '"' && text[at] == '\\') ++at;
+  }
+  return text.size();
+}
+
+// Finds what the TOML library would not survive or not explain. It descends into each part of a
+// key such as "a.b.c" by recursion, and has no limit for them.
+Status CheckTomlSigns(std::string_view text, const std::string& file) {
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
+    return {Code::kInvalid, file + ": not TOML: it is UTF-16 text", "save it as UTF-8"};
+  }
+  size_t dots = 0;
+  size_t brackets = 0;
+  for (size_t at = 0; at < text.size();) {
+    const auto wrong = [&](const std::string& what, const char* hint) {
+      const auto line = std::ranges::count(text.substr(0, at), '\n') + 1;
+      return Status(Code::kInvalid, file + ":" + std::to_string(line) + ": " + what, hint);
+    };
+    const Utf8Character sign = FirstCharacter(text.substr(at));
+    if (sign.code == '"' || sign.code == '\'' || sign.code == '#') {
+      at = SkipTomlText(text, at);
+      continue;
+    }
+    if (sign.code >= 0x2018 && sign.code <= 0x201f) {
+      return wrong("not TOML: it has curly quotes",
+                   "write straight quotes (\"), in a plain text editor");
+    }
+    if (sign.code == '\n' || sign.code == ',' || sign.code == '=') dots = 0;
+    if (sign.code == '.') ++dots;
+    if (sign.code == '[' || sign.code == '{') ++brackets;
+    if ((sign.code == ']' || sign.code == '}') && brackets > 0) --brackets;
+    if (dots + brackets > kTomlNestingMax) {
+      return wrong("nested deeper than " + std::to_string(kTomlNestingMax), "");
+    }
+    at += sign.bytes;
+  }
+  return {};
+}
 
 template <class T>
 std::string TomlText(const T& value) {
@@ -250,6 +302,7 @@ Status ConfigSection::Read(const std::vector<ConfigKey>& keys) const {
 
 Result<ConfigFile> ConfigFile::Parse(std::string_view text, const std::string& file,
                                      const std::vector<std::string_view>& sections) {
+  RETURN_IF_ERROR(CheckTomlSigns(text, file));
   toml::table root;
   try {
     root = toml::parse(text, file);
@@ -351,6 +404,20 @@ std::string ConfigRow(const ConfigKey& key) {
   return "| `" + std::string(key.name) + "` | " +
          (key.example.empty() ? "`" + Printed(key) + "`" : "must be given") + " | " +
          RangeText(key) + " | " + std::string(key.help) + " |";
+}
+
+void ConfigMistakes::Add(const Status& mistake) {
+  if (mistake.ok() || ++count_ > kMistakesNamed) return;
+  first_ = first_.ok()
+               ? mistake
+               : Status(first_.code(), first_.message() + "; " + mistake.message(), first_.hint());
+}
+
+Status ConfigMistakes::status() const {
+  if (count_ <= kMistakesNamed) return first_;
+  return {first_.code(),
+          first_.message() + "; and " + std::to_string(count_ - kMistakesNamed) + " more",
+          first_.hint()};
 }
 
 Result<std::string> ReadConfigFile(const std::string& file) {

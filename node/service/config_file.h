@@ -118,6 +118,20 @@ class ConfigFile {
   std::map<std::string, std::vector<ConfigSection>, std::less<>> sections_;
 };
 
+// Collects the lines of a file that are well-formed, but cannot mean what they say: a name that
+// nobody can have, or a column that does not exist. A program still starts with such a file, so
+// that an upgrade stops no installation. It raises an alarm, and its --check fails.
+class ConfigMistakes {
+ public:
+  void Add(const Status& mistake);  // ignores OK
+  // Names the first mistakes in one line, and counts the others. OK: there is none.
+  Status status() const;
+
+ private:
+  Status first_;
+  size_t count_ = 0;
+};
+
 // Returns the text of a file. kIo: it cannot be read. kInvalid: it is larger than 1 MiB.
 Result<std::string> ReadConfigFile(const std::string& file);
 // Resolves `path` relative to the directory of `file`. An empty path stays empty.

@@ -30,6 +30,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/refusals.h"
+#include "replicator/base/escape.h"
 
 namespace kembar {
 namespace {
@@ -64,7 +65,7 @@ bool LogsToJournal() {
 }
 
 int Fail(const std::string& what, int exit_status) {
-  std::fprintf(stderr, "%serror: %s\n", LogsToJournal() ? SD_ERR : "", what.c_str());
+  std::fprintf(stderr, "%serror: %s\n", LogsToJournal() ? SD_ERR : "", PlainLine(what).c_str());
   return exit_status;
 }
 
@@ -195,11 +196,11 @@ std::string ChecksText(const std::vector<Check>& checks) {
   std::string text;
   for (const Check& check : checks) {
     if (check.result.ok()) {
-      text += "ok   " + check.what + "\n";
+      text += "ok   " + PlainLine(check.what) + "\n";
       continue;
     }
-    text += "FIX  " + check.what + ": " + check.result.message() + "\n";
-    if (!check.result.hint().empty()) text += "     " + check.result.hint() + "\n";
+    text += "FIX  " + PlainLine(check.what + ": " + check.result.message()) + "\n";
+    if (!check.result.hint().empty()) text += "     " + PlainLine(check.result.hint()) + "\n";
   }
   return text;
 }
@@ -244,7 +245,7 @@ void Reload(const std::string& file, Daemon* daemon) {
     }
     spdlog::log(fixed->empty() ? spdlog::level::info : spdlog::level::warn, "{}", told);
   }
-  sd_notify(0, ("READY=1\nSTATUS=" + told).c_str());
+  sd_notify(0, ("READY=1\nSTATUS=" + PlainLine(told)).c_str());
 }
 
 // Waits for a signal to stop. Meanwhile it notifies systemd's watchdog, if there is one.

@@ -18,6 +18,7 @@
 #include "node/service/mutex.h"
 #include "node/service/program.h"
 #include "node/store/format.h"
+#include "replicator/base/escape.h"
 
 namespace kembar {
 namespace {
@@ -179,7 +180,7 @@ Status CheckDirectoryOwner(const std::string& dir) {
   for (const std::string& path : {dir, dir + "/LOCK"}) {
     if (::access(path.c_str(), R_OK | W_OK) == 0 || errno != EACCES) continue;
     return {Code::kIo, UserName() + " may not write to " + path,
-            "sudo chown -R " + UserName() + " " + dir};
+            "sudo chown -R " + UserName() + " " + ShellWord(dir)};
   }
   return {};
 }

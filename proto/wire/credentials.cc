@@ -43,8 +43,14 @@ constexpr unsigned kReloadSeconds = 2;
 
 Result<std::string> ReadFile(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
-  std::string text{std::istreambuf_iterator<char>(in), {}};
-  if (!in.good() && text.empty()) return Status(Code::kIo, path + " cannot be read");
+  constexpr size_t kPemBytesMax = size_t{16} << 20;
+  std::string text;
+  char buffer[8192];
+  while (in.read(buffer, sizeof buffer).gcount() > 0) {
+    text.append(buffer, static_cast<size_t>(in.gcount()));
+    if (text.size() > kPemBytesMax) return Status(Code::kInvalid, path + " is larger than 16 MiB");
+  }
+  if (!in.eof()) return Status(Code::kIo, path + " cannot be read");
   return text;
 }
 

@@ -67,6 +67,8 @@ class AlarmJudge {
     if (!facts_.access_unreadable.empty()) {
       Raise(Condition::kAccessUnreadable, {facts_.access_unreadable});
     }
+    if (!facts_.access_mistake.empty()) Raise(Condition::kAccessMistaken, {facts_.access_mistake});
+    if (!facts_.config_mistake.empty()) Raise(Condition::kConfigMistaken, {facts_.config_mistake});
     const int64_t days = (facts_.disk_full_us - facts_.wall_us) / kDayUs;
     if (facts_.disk_full_us != 0 && !facts_.disk_full && days < kOrderDiskDays) {
       Raise(Condition::kDiskFillsSoon, {std::to_string(std::max<int64_t>(days, 0))});

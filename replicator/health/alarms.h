@@ -76,6 +76,8 @@ struct NodeFacts {
   std::string undelivered;  // what kembar-notify could not deliver at this site; empty: nothing
   int64_t certificate_s = INT64_MAX;  // seconds until this node's certificate expires
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
+  std::string access_mistake;         // its entries that have no effect; empty: none
+  std::string config_mistake;         // the same for the configuration
   uint64_t disk_free_bytes = 0;
   uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
   bool disk_full = false;           // records are refused

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "replicator/base/check.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -100,6 +101,14 @@ constexpr ConditionInfo kTable[] = {
         {"access.toml cannot be read, so rights that were to be removed are still valid: {}",
          "access.toml tidak dapat dibaca, dan orang yang harus ditolak masih memegang haknya: {}"},
         {"correct the file; it takes effect at once", "betulkan berkas itu; langsung berlaku"}),
+    Row(kAccessMistaken, "access-mistaken", kCritical, 13,
+        {"an entry of access.toml has no effect, so somebody may keep his rights: {}",
+         "sebuah entri access.toml tidak berlaku, sehingga hak seseorang bisa tetap ada: {}"},
+        {"correct the file; it takes effect at once", "betulkan berkas itu; langsung berlaku"}),
+    Row(kConfigMistaken, "config-mistaken", kWarning, 0,
+        {"a line of the configuration has no effect: {}",
+         "sebuah baris konfigurasi tidak berlaku: {}"},
+        {"correct the line, and restart kembard", "betulkan baris itu, lalu mulai ulang kembard"}),
     Row(kHookFailed, "hook-failed", kWarning, 0,
         {"the program {} could not be notified of a change: {}",
          "program {} tidak dapat diberi tahu tentang sebuah perubahan: {}"},
@@ -301,6 +310,11 @@ constexpr ConditionInfo kTable[] = {
         {"the schema is not captured: {}", "skema tidak diambil: {}"},
         {"remove the cause: without the schema, new tables cannot be restored",
          "hilangkan sebabnya: tanpa skema, tabel baru tidak dapat dipulihkan"}),
+    Row(kMappingMistaken, "mapping-mistaken", kWarning, 0,
+        {"the mapping does not fit the database, so packages lack rows or details: {}",
+         "pemetaan tidak cocok dengan basis data, sehingga baris atau rincian paket kurang: {}"},
+        {"correct the mapping, and reload the agent; the rows themselves are captured",
+         "betulkan pemetaan, lalu muat ulang agen; barisnya sendiri tetap diambil"}),
     Row(kCopyWaits, "copy-waits", kWarning, 0,
         {"a copy waits for transactions that are open at the server: {}",
          "penyalinan menunggu transaksi yang masih terbuka di server: {}"},
@@ -447,7 +461,7 @@ std::string AlarmText(const Alarm& alarm, Language language) {
 
 std::string AlarmLines(const Alarm& alarm) {
   const ConditionInfo& info = InfoOf(alarm.condition);
-  return std::string(SeverityName(info.severity)) + ": " + AlarmText(alarm) +
+  return std::string(SeverityName(info.severity)) + ": " + PlainLine(AlarmText(alarm)) +
          "\n  what to do: " + std::string(info.advice.english) + "\n";
 }
 

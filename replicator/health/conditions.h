@@ -40,6 +40,8 @@ enum class Condition : uint8_t {
   kCertificateEnds,
   kCertificateEndsSoon,
   kAccessUnreadable,
+  kAccessMistaken,
+  kConfigMistaken,
   kHookFailed,
   kUndelivered,
   // A node raises these about a log.
@@ -90,6 +92,7 @@ enum class Condition : uint8_t {
   kFilesNotRecorded,
   kTablesNotCaptured,
   kSchemaNotCaptured,
+  kMappingMistaken,
   kCopyWaits,
   kDocumentRecordsUnreadable,
   kUnwatched,

@@ -4,6 +4,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/program.h"
+#include "replicator/base/escape.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
@@ -49,8 +50,9 @@ Status CheckTableRights(const PostgresConfig& config, postgres::Connection* conn
     return Status(
         Code::kPrecondition,
         "role " + Text(rows[0][5]) + " cannot create its publication in " + Text(rows[0][6]),
-        "sudo -u postgres psql -c 'GRANT CREATE ON DATABASE " + QuoteIdent(Text(rows[0][6])) +
-            " TO " + QuoteIdent(Text(rows[0][5])) + "'");
+        "sudo -u postgres psql -c " +
+            ShellWord("GRANT CREATE ON DATABASE " + QuoteIdent(Text(rows[0][6])) + " TO " +
+                      QuoteIdent(Text(rows[0][5]))));
   }
   for (const auto& row : rows) {
     const TableName table{Text(row[0]), Text(row[1])};
@@ -60,10 +62,11 @@ Status CheckTableRights(const PostgresConfig& config, postgres::Connection* conn
                                       ? "ALTER TABLE " + postgres::QuoteTable(table) +
                                             " OWNER TO " + QuoteIdent(Text(rows.front()[2]))
                                       : "GRANT " + owner + " TO " + QuoteIdent(Text(row[5]));
-    return Status(Code::kPrecondition,
-                  "table " + table.Display() + " belongs to " + owner + ", so role " +
-                      Text(row[5]) + " cannot record it",
-                  "sudo -u postgres psql -d " + Text(row[6]) + " -c '" + statement + "'");
+    return Status(
+        Code::kPrecondition,
+        "table " + table.Display() + " belongs to " + owner + ", so role " + Text(row[5]) +
+            " cannot record it",
+        "sudo -u postgres psql -d " + ShellWord(Text(row[6])) + " -c " + ShellWord(statement));
   }
   return {};
 }
@@ -80,11 +83,19 @@ Status CheckKeptWal(postgres::Connection* connection) {
                 "'SELECT pg_reload_conf()'");
 }
 
+Status CheckMapping(const PostgresConfig& config, postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(connection, config));
+  return inventory.mapping_mistake;
+}
+
 void CheckPostgres(const PostgresConfig& config, std::vector<Check>* checks) {
   Database database(config);
   checks->push_back({"database", database.Connect()});
   if (database.connection() == nullptr) return;
   checks->push_back({"tables", CheckTableRights(config, database.connection())});
+  if (!config.mapping_file.empty()) {
+    checks->push_back({"mapping", CheckMapping(config, database.connection())});
+  }
   checks->push_back({"room for WAL", CheckKeptWal(database.connection())});
 }
 
@@ -100,7 +111,7 @@ Status CheckReadable(const std::string& dir) {
   return {Code::kPrecondition,
           UserName() + " cannot read " + std::to_string(unreadable.size()) +
               " files or folders in " + dir + ", such as " + unreadable.front(),
-          "sudo setfacl -R -m " + rights + "-m d:" + rights + dir};
+          "sudo setfacl -R -m " + rights + "-m d:" + rights + ShellWord(dir)};
 }
 
 // The canary proves that the capture works. Replacing it needs write access to the folder.
@@ -109,7 +120,7 @@ Status CheckCanary(const documents::SourceOptions& options) {
   return {Code::kPrecondition,
           UserName() + " cannot write to " + options.dir +
               ", so nobody would notice if documents stopped coming",
-          "sudo setfacl -m u:" + UserName() + ":rwx " + options.dir};
+          "sudo setfacl -m u:" + UserName() + ":rwx " + ShellWord(options.dir)};
 }
 
 Status CheckSink(const SinkConfig& config) {
@@ -121,7 +132,7 @@ Status CheckStandbyDirectory(const std::string& dir) {
   RETURN_IF_ERROR(documents::Tree::Open(dir).status());
   if (::access(dir.c_str(), R_OK | W_OK | X_OK) == 0) return {};
   return {Code::kPrecondition, UserName() + " cannot write to " + dir,
-          "sudo chown " + UserName() + " " + dir};
+          "sudo chown " + UserName() + " " + ShellWord(dir)};
 }
 
 }  // namespace

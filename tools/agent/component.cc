@@ -14,6 +14,7 @@
 #include <type_traits>
 
 #include "node/service/clock.h"
+#include "replicator/base/escape.h"
 #include "tools/client/cluster.h"
 
 namespace kembar::agent {
@@ -174,7 +175,7 @@ HttpAnswer HealthOf(const std::vector<Report>& reports) {
   std::string text;
   bool critical = false;
   for (const Report& report : reports) {
-    text += report.component + ": " + report.state + "\n";
+    text += PlainLine(report.component + ": " + report.state) + "\n";
     for (const Alarm& alarm : report.alarms) text += AlarmLines(alarm);
     critical = critical || WorstOf(report.alarms) == Severity::kCritical;
   }

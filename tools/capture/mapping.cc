@@ -88,7 +88,49 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
   for (const ConfigSection& s : file.All("unit")) RETURN_IF_ERROR(mapping.ReadUnit(s));
   for (const ConfigSection& s : file.All("document")) RETURN_IF_ERROR(mapping.ReadDocument(s));
   for (const ConfigSection& s : file.All("document_column")) RETURN_IF_ERROR(mapping.ReadColumn(s));
+  for (const char* kind : {"package", "member", "unit", "document_column"}) {
+    for (const ConfigSection& section : file.All(kind)) {
+      const std::map<std::string, std::string> texts = section.Texts();
+      for (const char* key : {"title", "value", "category", "column", "unit", "name"}) {
+        if (!texts.contains(key) || texts.at(key).empty()) continue;
+        mapping.named_.push_back(
+            {*ParseTableName(texts.at("table")), texts.at(key), section.Error(key, "").message()});
+      }
+    }
+  }
   return mapping;
+}
+
+Status Mapping::CheckAgainst(const std::vector<const TableShape*>& tables) const {
+  const auto loose = [](std::string name) {
+    std::erase(name, ' ');
+    for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    return name;
+  };
+  std::map<TableName, const TableShape*> exact;
+  std::map<std::string, const TableShape*> similar;
+  for (const TableShape* table : tables) {
+    exact[table->root] = table;
+    similar[loose(table->root.Display())] = table;
+  }
+  ConfigMistakes mistakes;
+  for (const NamedColumn& named : named_) {
+    const std::string table = named.table.Display();
+    const auto found = exact.find(named.table);
+    if (found == exact.end()) {
+      const auto meant = similar.find(loose(table));
+      if (meant == similar.end()) continue;
+      mistakes.Add({Code::kInvalid, named.place + "there is no table " + table,
+                    "did you mean " + meant->second->root.Display() + "?"});
+      continue;
+    }
+    std::vector<std::string_view> columns;
+    for (const Column& column : found->second->columns) columns.push_back(column.name);
+    if (std::ranges::count(columns, named.column) > 0) continue;
+    mistakes.Add({Code::kInvalid, named.place + table + " has no column " + Quoted(named.column),
+                  DidYouMean(loose(named.column), columns)});
+  }
+  return mistakes.status();
 }
 
 Status Mapping::CheckFirst(const TableName& table, const ConfigSection& section) const {

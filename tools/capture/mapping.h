@@ -85,6 +85,9 @@ class Mapping {
   // Returns the items of the documents that this row refers to, each once. Values that are not a
   // path below the uploads directory are ignored.
   std::vector<std::string> DocumentsOf(const TableName& root, const Row& row) const;
+  // Names the columns that these tables lack, and tables that are written with the wrong letter
+  // case; see ConfigMistakes. A table that the database does not have at all is no mistake.
+  Status CheckAgainst(const std::vector<const TableShape*>& tables) const;
   // The text that was parsed.
   const std::string& text() const { return text_; }
   bool operator==(const Mapping& other) const { return text_ == other.text_; }
@@ -98,7 +101,15 @@ class Mapping {
   Status ReadDocument(const ConfigSection& section);
   Status ReadColumn(const ConfigSection& section);
 
+  // A column that the file names, and where: "mapping.toml:7: package.title: ".
+  struct NamedColumn {
+    TableName table;
+    std::string column;
+    std::string place;
+  };
+
   std::string text_;
+  std::vector<NamedColumn> named_;
   std::vector<PackageTable> packages_;
   std::vector<MemberTable> members_;
   std::optional<UnitTable> unit_;

@@ -9,6 +9,7 @@
 #include "proto/wire/convert.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/escape.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/capture/row.h"
@@ -71,12 +72,17 @@ bool HasText(const std::string& text, const std::string& part) {
 
 // ---- package list, package find ----------------------------------------------------------------
 
+// A name that begins with a dash would be taken for an option.
+std::string PackageWord(const std::string& package) {
+  return (package.size() > 1 && package.starts_with('-') ? "-- " : "") + ShellWord(package);
+}
+
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
   ASSIGN_OR_RETURN(std::vector<v1::Package> packages, log->Packages(as_of));
   std::erase_if(packages, [&filter](const v1::Package& one) { return !Matches(filter, one); });
-  const std::string code = packages.size() == 1 ? Printable(packages[0].package()) : "CODE";
+  const std::string code = packages.size() == 1 ? PackageWord(packages[0].package()) : "CODE";
   const Layout next = Fixed(NextText("kembarctl package show " + code));
   return Answer{
       ListOf(packages, PackageJson),

@@ -5,6 +5,7 @@
 #include <functional>
 #include <set>
 
+#include "replicator/base/escape.h"
 #include "tools/documents/directory_sink.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
@@ -52,7 +53,9 @@ class LeftOut {
     }
     if (refused.not_valid) return {};
     if (!file_.is_open()) file_.open(path_);
-    file_ << "-- " << what << "\n-- " << refused.reason << "\n" << refused.object.sql << std::endl;
+    file_ << SqlComment(what) << "\n"
+          << SqlComment(refused.reason) << "\n"
+          << refused.object.sql << std::endl;
     return {};  // a write error must not stop the restore; AddTo reports it
   }
 

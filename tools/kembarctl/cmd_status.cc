@@ -8,6 +8,7 @@
 #include <future>
 
 #include "proto/wire/convert.h"
+#include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/status_view.h"
@@ -97,7 +98,7 @@ std::string HubText(const std::vector<HubLog>& logs) {
       ".\n";
   if (worst == Severity::kOk) return verdict;
   return verdict + "\n" + TableText(table, TerminalWidth()) + "\n" +
-         NextText("kembarctl --log " + logs.front().name() + " status");
+         NextText("kembarctl --log " + ShellWord(logs.front().name()) + " status");
 }
 
 Result<Answer> RunLogList(Context* context) {
@@ -317,8 +318,8 @@ Result<Answer> RunReport(Context* context, const std::string& package) {
       Say(package.empty() ? "Statement of disturbance" : "Statement about a tender package");
   answer.layout = [title, facts = answer.layout](const Json& json) {
     return "# " + title + "\n\n" + Say("as of {}", {MomentText(WallUs(), 0, ReaderLanguage())}) +
-           "\n\n```\n" + facts(json) + "```\n\n" + Say("Place and date:") + " ____________\n\n" +
-           Say("Name, office and signature:") + " ____________\n";
+           "\n\n" + MarkdownBlock(facts(json)) + "\n" + Say("Place and date:") +
+           " ____________\n\n" + Say("Name, office and signature:") + " ____________\n";
   };
   return answer;
 }

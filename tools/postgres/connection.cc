@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/base/check.h"
+#include "replicator/base/escape.h"
 
 namespace kembar::postgres {
 namespace {
@@ -61,7 +62,7 @@ Status ConnectFailure(PGconn* conn) {
     hint = "set the password in ~/.pgpass or the configuration's DSN";
   } else if (says("role \"") && says("does not exist")) {
     const std::string name = why.substr(why.find("role \"") + 6);
-    hint = "sudo -u postgres createuser --replication " + name.substr(0, name.find('"'));
+    hint = "sudo -u postgres createuser --replication " + ShellWord(name.substr(0, name.find('"')));
   } else if (says("Connection refused") || says("No such file or directory")) {
     hint = "is the server running, and does it listen there (listen_addresses, port)?";
   } else if (says("number of requested standby connections exceeds max_wal_senders")) {

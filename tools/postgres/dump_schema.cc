@@ -4,6 +4,7 @@
 
 #include "node/service/host.h"
 #include "node/service/program.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/statements.h"
@@ -102,7 +103,7 @@ Result<std::string> DumpRolesAndSettings(Connection* connection) {
           {std::string(kCapturedSettings)}));
   std::string text;
   for (const auto& row : rows) {
-    text += "--\n-- Name: " + Text(row[0]) + "; Type: " + Text(row[2]) +
+    text += "--\n" + SqlComment("Name: " + Text(row[0])) + "; Type: " + Text(row[2]) +
             "; Schema: -; Owner: -\n--\n\n" + Text(row[1]) + ";\n\n";
   }
   return text;

@@ -8,6 +8,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/metrics_page.h"
+#include "replicator/base/escape.h"
 #include "tools/restore/restore.h"
 #include "tools/restore/sequences.h"
 #include "tools/restore/standby.h"
@@ -350,7 +351,10 @@ class Sink::Session {
       // Roles are created when the standby is promoted.
       if (refused.not_valid || object.type == "ROLE") return Status::Ok();
       const bool rows = object.type == kRowsType;
-      if (rows) object.sql = "-- kembarctl restore postgres --table " + object.name + "\n";
+      if (rows) {
+        object.sql =
+            SqlComment("kembarctl restore postgres --table " + ShellWord(object.name)) + "\n";
+      }
       if (!rows || tables.insert(object.name).second) left_out.push_back(refused);
       return Status::Ok();
     };

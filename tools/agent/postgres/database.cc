@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 
 #include "node/service/host.h"
+#include "replicator/base/escape.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/restore/sql.h"
 
@@ -88,9 +89,9 @@ Status Database::Connect() {
                       HostSystem().PostgresService(connection_->server_version() / 10000));
   }
   if (row[1] != "t") {
-    return Status(
-        Code::kInvalid, where + ": role " + Text(row[2]) + " may not replicate",
-        "sudo -u postgres psql -c 'ALTER ROLE " + QuoteIdent(Text(row[2])) + " REPLICATION'");
+    return Status(Code::kInvalid, where + ": role " + Text(row[2]) + " may not replicate",
+                  "sudo -u postgres psql -c " +
+                      ShellWord("ALTER ROLE " + QuoteIdent(Text(row[2])) + " REPLICATION"));
   }
   return {};
 }
@@ -112,6 +113,10 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
   for (const std::vector<Value>& row : members) {
     inventory.published[{Text(row[0]), Text(row[1])}] = Text(row[2]);
   }
+  std::vector<const capture::TableShape*> shapes;
+  shapes.reserve(tables.size());
+  for (const postgres::TableInfo& table : tables) shapes.push_back(&table.shape);
+  inventory.mapping_mistake = config.mapping.CheckAgainst(shapes);
   for (postgres::TableInfo& table : tables) {
     const TableName& name = table.shape.name;
     // The server does not send all changes of a table that is unpublished or only partly published.

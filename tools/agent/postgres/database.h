@@ -26,6 +26,7 @@ struct Inventory {
   std::map<TableName, std::string> refused;  // each with the reason; the log keeps its old rows
   std::vector<TableName> without_identity;   // refused: no key and no REPLICA IDENTITY FULL
   std::vector<TableName> unlogged;
+  Status mapping_mistake;  // what the mapping names, and the tables lack
   // The tables in the publication. The text changes when the table is removed and added again, or
   // when the publication is altered. It is empty if not all rows and columns are published.
   std::map<TableName, std::string> published;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/base/escape.h"
 #include "tools/client/reader.h"
 
 namespace kembar::agent {
@@ -143,7 +144,7 @@ Status LogClient::CheckOnlyDatabase() {
     return {Code::kInvalid,
             "log " + log() + " already holds the database " + source + ", and a log holds one",
             "create another log for " + source_ + " (kembarctl log create). If the capture of " +
-                source + " has ended for good: kembarctl source retire " + source};
+                source + " has ended for good: kembarctl source retire " + ShellWord(source)};
   }
   return {};
 }

@@ -78,6 +78,7 @@ Status Session::PollServer() {
 // Lists in the statistics what is not in the log, with the reasons.
 void Session::ListNotCaptured() {
   const std::map<std::string, LeftOutTable> before = std::exchange(stats_.not_captured, {});
+  stats_.mapping_mistake = inventory_.mapping_mistake.message();
   // If a table has several reasons, the first one is kept.
   const auto add = [&](const std::string& name, const std::string& why, bool passes) {
     const int64_t since_us = before.contains(name) ? before.at(name).since_us : WallUs();

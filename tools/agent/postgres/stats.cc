@@ -45,6 +45,7 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
   }
   if (!tables.empty()) add(Condition::kTablesNotCaptured, {restore::NamesText(tables)});
   if (!s.schema_trouble.empty()) add(Condition::kSchemaNotCaptured, {s.schema_trouble});
+  if (!s.mapping_mistake.empty()) add(Condition::kMappingMistaken, {s.mapping_mistake});
   if (!s.waits_for.empty()) add(Condition::kCopyWaits, {s.waits_for});
   const double canary = AgeSeconds(s.canary_us, now_us);
   if (s.canary_on && s.canary_us != 0 && s.caught_up_us != 0 && canary >= critical_lag) {

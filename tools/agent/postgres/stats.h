@@ -54,8 +54,9 @@ struct SourceStats {
   uint64_t audit_repaired = 0;     // rows that all audits have repaired
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
-  std::string schema_trouble;  // why the schema is not captured; empty: it is captured
-  std::string waits_for;       // open transactions that delay a copy
+  std::string schema_trouble;   // why the schema is not captured; empty: it is captured
+  std::string mapping_mistake;  // what the mapping names and the tables lack; empty: nothing
+  std::string waits_for;        // open transactions that delay a copy
 
   // The highest LSN that the capture has reached. Repeating earlier work is not progress.
   uint64_t reached_lsn = 0;
