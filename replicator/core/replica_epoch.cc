@@ -36,6 +36,7 @@ void Replica::BeginEpoch(PromoteRequest order) {
   ControlState& state = order.state;
   if (!log_uuid_.empty()) state.log_uuid = log_uuid_;
   state.primary = options_.self;
+  state.unknown = control_.unknown;  // an operator's order does not carry these keys
   for (Member& member : state.config.members) {
     if (member.name == options_.self) member.directory = directory_;
   }

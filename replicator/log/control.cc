@@ -180,7 +180,7 @@ Status ValidateConfig(const Config& config) {
 Status ValidateControl(const ControlState& state) {
   RETURN_IF_ERROR(ValidateConfig(state.config).Prepend("config"));
   for (const std::string* text : {&state.log_uuid, &state.primary, &state.assurance, &state.reason,
-                                  &state.actor, &state.approved_by, &state.known}) {
+                                  &state.actor, &state.approved_by, &state.known, &state.unknown}) {
     if (text->size() <= kControlTextBytesMax) continue;
     return {Code::kInvalid,
             "a text is longer than " + std::to_string(kControlTextBytesMax) + " bytes"};
@@ -197,7 +197,7 @@ std::string EncodeControl(const ControlState& state) {
   ForFields(state, [&out](const std::string& key, const auto& field) {
     for (const std::string& value : ValuesOf(field)) out += key + "=" + value + "\n";
   });
-  return out;
+  return out + state.unknown;
 }
 
 Result<ControlState> DecodeControl(std::string_view text) {
@@ -213,11 +213,12 @@ Result<ControlState> DecodeControl(std::string_view text) {
     size_t equals = whole.find('=');
     if (equals == std::string_view::npos || equals == 0) return Corrupt(line, "not key=value");
     std::string_view key = whole.substr(0, equals);
-    bool read = true;  // keys that this version does not know are ignored
+    std::optional<bool> read;  // unset: this version does not know the key
     ForFields(state, [&](std::string_view name, auto& field) {
       if (name == key) read = ReadValue(whole.substr(equals + 1), &field);
     });
-    if (!read) return Corrupt(line, "malformed", key);
+    if (!read.has_value()) state.unknown.append(whole).append("\n");
+    if (read == false) return Corrupt(line, "malformed", key);
     const bool may_repeat = key == "member" || key == "left_out";
     if (!seen.insert(key).second && !may_repeat) return Corrupt(line, "repeated", key);
   }

@@ -4,7 +4,7 @@
 // epoch. Every change begins a new epoch.
 //
 // The payload is text of `key=value` lines, so that an auditor can read it in `log read`. A node
-// ignores keys that it does not know.
+// does not act on keys that it does not know, and a primary repeats them in each new epoch.
 #pragma once
 
 #include <algorithm>
@@ -72,10 +72,11 @@ struct ControlState {
   // What `actor` has vouched for, because the nodes could not prove it: that silent nodes did not
   // continue alone. Empty: no assurance was needed. Its key in the payload is `word`.
   std::string assurance;
-  std::string reason;       // why this was decided, in the operator's or the program's words
-  std::string actor;        // who decided it: operator and host, or "automatic"
-  std::string approved_by;  // the second person who agreed to a loss; empty: nobody did
-  std::string known;        // what was known about the other nodes at that time
+  std::string reason;        // why this was decided, in the operator's or the program's words
+  std::string actor;         // who decided it: operator and host, or "automatic"
+  std::string approved_by;   // the second person who agreed to a loss; empty: nobody did
+  std::string known;         // what was known about the other nodes at that time
+  std::string unknown = {};  // the lines whose keys a later version has written, as they are
   bool operator==(const ControlState&) const = default;
 };
 

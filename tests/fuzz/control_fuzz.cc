@@ -14,7 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     CHECK(state.status().code() == Code::kCorrupt);
     return 0;
   }
-  // Unknown keys and the order of lines are not kept, so the text itself need not come back.
+  // The order of lines is not kept, so the text itself need not come back.
   Result<ControlState> again = DecodeControl(EncodeControl(*state));
   CHECK(again.ok());
   CHECK(*again == *state);

@@ -69,10 +69,12 @@ TEST(Control, RoundTripsAnyContent) {
   }
 }
 
-TEST(Control, IgnoresKeysOfLaterVersions) {
+TEST(Control, KeepsKeysOfLaterVersions) {
   std::string text = std::string("observer=etcd \\q 7\n") + kSampleText + "witness=\n";
   Result<ControlState> state = DecodeControl(text);
   ASSERT_TRUE(state.ok()) << state.status().ToString();
+  EXPECT_EQ(EncodeControl(*state), std::string(kSampleText) + "observer=etcd \\q 7\nwitness=\n");
+  state->unknown.clear();
   EXPECT_EQ(*state, SampleState());
 }
 

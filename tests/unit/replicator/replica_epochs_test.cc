@@ -51,6 +51,23 @@ TEST_F(ChangeTest, WhoAgreedToALossIsNotNamedInLaterEpochs) {
   EXPECT_EQ(Status_("jambi").control.approved_by, "");
 }
 
+TEST_F(ReplicaTest, KeysOfALaterVersionSurviveEveryNewEpoch) {
+  Start("tebo");
+  Start("jambi");
+  const Config both = MakeConfig({"tebo", "jambi"});
+  Event("tebo", CreateLog{++ticket_, {.log_uuid = "u", .config = both, .unknown = "witness=x\n"}});
+  Pass(1'000);
+  Kill("tebo");
+  Start("tebo");
+  Pass(1'000);
+  Kill("tebo");
+  const uint64_t epoch = EpochFor("jambi", 2);
+  ASSERT_TRUE(Fence("jambi", epoch, "jambi").status.ok());
+  ASSERT_TRUE(Promote("jambi", epoch, MakeConfig({"jambi"})).status.ok());
+  EXPECT_EQ(Status_("jambi").control_index, 3U);
+  EXPECT_EQ(Status_("jambi").control.unknown, "witness=x\n");
+}
+
 TEST_F(ChangeTest, RefusedMeansThatNothingWasWritten) {
   Kill("jambi");
   Pass(3'000);
