@@ -16,6 +16,8 @@
 #include "node/view/verify.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/release.h"
+#include "proto/wire/rpc_status.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/items.h"
 
@@ -133,6 +135,11 @@ class AdminService final : public v1::Admin::Service {
 
   grpc::Status Status(ServerContext* call, const v1::StatusRequest* request,
                       v1::StatusResponse* response) override {
+    if (request->has_caller()) {
+      const kembar::Status together = CheckTogether("node " + parts_.node, ThisRelease(),
+                                                    "this program", FromProto(request->caller()));
+      if (!together.ok()) return ToGrpc(together, call);
+    }
     PeerViews peers = parts_.peers();
     auto logs = StatusOf(*call, request->log(), Right::kStatus, peers);
     if (!logs.ok()) return gate_.Answer(request->log(), logs.status(), call);
@@ -141,6 +148,7 @@ class AdminService final : public v1::Admin::Service {
     response->set_node(parts_.node);
     response->set_node_uuid(engine_->store()->node_uuid());
     response->set_version(KEMBAR_VERSION);
+    ToProto(ThisRelease(), response->mutable_release());
     response->set_address(parts_.address);
     response->set_wall_us(facts.wall_us);
     response->set_disk_full_us(facts.disk_full_us);
@@ -153,10 +161,11 @@ class AdminService final : public v1::Admin::Service {
       AddFacts(known, to);
       FillDocuments(log, to->mutable_documents());
       for (v1::PeerStatus& peer : *to->mutable_peers()) {
-        // The log knows the address that the peer had when it became a member.
         const auto now = peers.find(peer.name());
-        if (now == peers.end() || now->second.address.empty()) continue;
-        peer.set_address(now->second.address);
+        if (now == peers.end()) continue;
+        if (now->second.release) ToProto(*now->second.release, peer.mutable_release());
+        // The log knows the address that the peer had when it became a member.
+        if (!now->second.address.empty()) peer.set_address(now->second.address);
       }
     }
     return grpc::Status::OK;

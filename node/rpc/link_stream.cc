@@ -8,6 +8,7 @@
 
 #include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/time.h"
 
@@ -128,9 +129,8 @@ void LinkStream::SayHello() {
   hello->set_node_uuid(options.identity.uuid);
   hello->set_created_us(options.identity.created_us);
   hello->set_run(links_->run_);
-  hello->set_protocol(kLinkProtocol);
   hello->set_address(options.address);
-  hello->set_program_version(KEMBAR_VERSION);
+  ToProto(ThisRelease(), hello);
   writing_ = true;
   Write(message);
 }

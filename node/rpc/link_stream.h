@@ -23,8 +23,6 @@
 
 namespace kembar {
 
-inline constexpr uint32_t kLinkProtocol = 1;
-
 class LinkStream final : public Call {
  public:
   LinkStream(RpcServer* server, Links* links) : Call(server), links_(links) {}

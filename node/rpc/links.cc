@@ -11,6 +11,7 @@
 #include "node/service/refusals.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/release.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 
@@ -84,7 +85,8 @@ PeerViews Links::Peers() const {
                      .refused = peer.refused,
                      .linked = peer.link != nullptr,
                      .address = peer.link ? peer.link->hello().address() : "",
-                     .clocks_apart_ms = peer.link ? peer.link->ClocksApartMs() : 0};
+                     .clocks_apart_ms = peer.link ? peer.link->ClocksApartMs() : 0,
+                     .release = peer.release};
     }
   });
   return views;
@@ -100,6 +102,11 @@ void Links::OnAccepted(const Stream& stream) {
 Status Links::OnHello(const Stream& stream, const v1::LinkHello& hello) {
   Status status = Admit(stream, hello);
   if (!status.ok() && NoteFailure(stream->dialled() ? stream->peer() : hello.node(), status)) {
+    // This lasts until somebody upgrades a node, and the alarm lasts as long. One line is enough.
+    const bool told =
+        VersionsIn(status.message()) && peers_.contains(hello.node()) &&
+        std::exchange(peers_.at(hello.node()).told, status.message()) == status.message();
+    if (told) return status;
     const Result<Identity> who = stream->Certified();
     ReportRefusal(Refused::kLink, who.ok() ? who->ToString() : hello.node(), status.message());
   }
@@ -154,12 +161,8 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   }
   RETURN_IF_ERROR(CheckName(*stream, hello));
   const std::string& name = hello.node();
-  if (hello.protocol() != kLinkProtocol) {
-    return {Code::kPrecondition, "node " + name + " (" + hello.program_version() +
-                                     ") speaks link protocol " + std::to_string(hello.protocol()) +
-                                     ", node " + options_.node + " protocol " +
-                                     std::to_string(kLinkProtocol)};
-  }
+  const Release release = ReleaseOf(hello);
+  RETURN_IF_ERROR(CheckTogether("node " + name, release, "node " + options_.node, ThisRelease()));
   RETURN_IF_ERROR(CheckDirectory(hello));
   RETURN_IF_ERROR(CheckAgainstLink(*stream, hello));
 
@@ -177,6 +180,7 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
                  FormatTime(now.created_us));
   }
 
+  peer.release = release;
   peer.refused.clear();
   peer.told.clear();
   if (peer.dialling == stream) peer.dialling.reset();

@@ -26,6 +26,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <set>
 #include <string>
@@ -39,6 +40,7 @@
 #include "node/service/peer.h"
 #include "node/service/random.h"
 #include "node/service/rate_limit.h"
+#include "replicator/schema/protocols.h"
 
 namespace kembar {
 
@@ -66,8 +68,9 @@ struct PeerView {
   std::string institution;  // who must sign the peer's certificate; empty: not known yet
   std::string refused;      // why this node or the peer refuses the link; empty: neither does
   bool linked = false;
-  std::string address;          // where clients reach it; empty without a link
-  int64_t clocks_apart_ms = 0;  // the two clocks differ by at least this much
+  std::string address;                  // where clients reach it; empty without a link
+  int64_t clocks_apart_ms = 0;          // the two clocks differ by at least this much
+  std::optional<Release> release = {};  // at its last link; unset: none since this node started
 };
 using PeerViews = std::map<std::string, PeerView>;
 
@@ -94,6 +97,7 @@ class Links final : public v1::Replication::AsyncService {
     PeerConfig config;
     bool listed = false;    // false: the configuration does not name it now
     PeerIdentity identity;  // its uuid is empty while it is not known
+    std::optional<Release> release;
     std::shared_ptr<grpc::Channel> channel;
     Stream link, dialling;
     bool dial_scheduled = false;

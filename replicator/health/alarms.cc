@@ -6,6 +6,7 @@
 
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/protocols.h"
 
 namespace kembar {
 namespace {
@@ -76,8 +77,11 @@ class AlarmJudge {
     if (facts_.stopping) Raise(Condition::kStopping);
     if (facts_.no_connections) Raise(Condition::kNoConnections);
     if (facts_.no_threads) Raise(Condition::kNoThreads);
-    for (const auto& [peer, why] : facts_.refused_links)
-      Raise(Condition::kLinkRefused, {peer, why});
+    for (const auto& [peer, why] : facts_.refused_links) {
+      const std::optional<std::string> versions = VersionsIn(why);
+      versions ? Raise(Condition::kVersionsDiffer, {*versions})
+               : Raise(Condition::kLinkRefused, {peer, why});
+    }
     for (const auto& [hook, why] : facts_.failed_hooks) Raise(Condition::kHookFailed, {hook, why});
     if (!facts_.undelivered.empty()) Raise(Condition::kUndelivered, {facts_.undelivered});
     for (const auto& [peer, ms] : facts_.clocks_apart_ms) {

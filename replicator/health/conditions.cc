@@ -80,6 +80,11 @@ constexpr ConditionInfo kTable[] = {
         {"the link with {} is refused: {}", "hubungan dengan {} ditolak: {}"},
         {"find out which server has an old or a copied data folder, and rebuild that one",
          "cari server yang memakai folder data lama atau salinan, lalu bangun ulang server itu"}),
+    Row(kVersionsDiffer, "versions-differ", kCritical, 0,
+        {"the versions cannot work together: {}", "versinya tidak dapat bekerja sama: {}"},
+        {"upgrade the older one, as docs/upgrade.md says. No data is lost meanwhile",
+         "perbarui versi yang lebih lama, menurut docs/upgrade.md. Sementara itu tidak ada data "
+         "yang hilang"}),
     Row(kClocksFarApart, "clocks-far-apart", kCritical, 0,
         {"the clock here and the clock of {} differ by {} s",
          "jam di sini dan jam {} berbeda {} detik"},

@@ -35,6 +35,7 @@ enum class Condition : uint8_t {
   kNoConnections,
   kNoThreads,
   kLinkRefused,
+  kVersionsDiffer,  // kembarctl raises it too
   kClocksFarApart,
   kClocksApart,
   kCertificateEnds,

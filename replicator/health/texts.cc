@@ -35,6 +35,10 @@ constexpr Words kTexts[] = {
      "Tidak ada yang hilang: masing-masing menyimpan yang diterimanya. Isinya makin berbeda."},
     {"What one site lacks can be added again later, from quarantine.",
      "Selisihnya dapat dimasukkan lagi nanti, dari karantina."},
+    {"{} has the older version {}.", "{} masih memakai versi lama {}."},
+    {"Until it is upgraded, these features are off: {}.",
+     "Sampai diperbarui, fitur ini tidak aktif: {}."},
+    {"has another version", "versinya berbeda"},
     // What to do.
     {"Next: {}", "Selanjutnya: {}"},
     {"call the server room in {}.", "telepon ruang server {}."},

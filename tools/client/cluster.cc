@@ -9,6 +9,7 @@
 #include <future>
 
 #include "proto/wire/credentials.h"
+#include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/config_text.h"
 
@@ -78,8 +79,9 @@ NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log) {
     grpc::ClientContext context;
     Deadline::After(kStatusTimeout).ApplyTo(&context);
     const std::shared_ptr<NodeStubs> node = channels->Get(view.address);
-    const grpc::Status status =
-        node->admin->Status(&context, RequestFor<v1::StatusRequest>(log), &view.status);
+    auto request = RequestFor<v1::StatusRequest>(log);
+    ToProto(ThisRelease(), request.mutable_caller());
+    const grpc::Status status = node->admin->Status(&context, request, &view.status);
     expired = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
     view.error = status.ok() ? CheckName(context, &view, &expired) : FromGrpc(status, context);
     if (expired) channels->Forget(view.address);
@@ -87,9 +89,13 @@ NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log) {
   // Ask about all logs: the node may spell this one differently, and we need the node's name.
   const bool refused = view.error.code() == Code::kNotFound || view.error.code() == Code::kDenied;
   if (refused && !log.empty()) return AskNode(channels, std::move(view), "");
+  if (view.error.ok()) {
+    view.name = view.status.node();
+    view.error =
+        CheckTogether("node " + view.name, ReleaseOf(view.status), "this program", ThisRelease());
+  }
   view.reachable = view.error.ok();
   if (!view.reachable) view.status.Clear();
-  if (view.reachable) view.name = view.status.node();
   return view;
 }
 
@@ -185,8 +191,16 @@ Status Cluster::Refresh() {
     if (view.reachable) return Status::Ok();
     tried += (tried.empty() ? "" : "; ") + view.address + ": " + view.error.message();
   }
+  RETURN_IF_ERROR(CheckVersions());
   if (nodes_.size() == 1) return nodes_.front().error.Prepend(nodes_.front().address);
   return Status(Code::kUnavailable, "no site answers: " + tried, nodes_.front().error.hint());
+}
+
+Status Cluster::CheckVersions() const {
+  for (const NodeView& view : nodes_) {
+    if (VersionsIn(view.error.message())) return view.error;
+  }
+  return {};
 }
 
 NodeView Cluster::Ask(const std::string& name) const {
@@ -202,6 +216,7 @@ Result<std::string> Cluster::ResolveLog(const std::string& wanted) const {
   for (const std::string& log : logs) {
     if (IsSame(log, wanted)) return log;
   }
+  if (logs.empty() || !wanted.empty()) RETURN_IF_ERROR(CheckVersions());  // that node may hold it
   if (logs.empty()) {
     return Status(Code::kNotFound, "there is no log yet", "create one with kembarctl log create");
   }
@@ -253,6 +268,8 @@ Result<const NodeView*> Cluster::WaitForPrimary(const std::string& log, const De
       status = Status(Code::kUnavailable, "log " + log + " has no reachable primary",
                       "see kembarctl status; if its site is lost: kembarctl failover");
     }
+    // A node of another version may be the primary. A failover would be the wrong advice.
+    if (const Status versions = CheckVersions(); !versions.ok()) status = versions;
     if (!backoff.Wait(deadline)) return status;
   }
 }

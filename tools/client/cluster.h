@@ -50,7 +50,8 @@ class Cluster {
   // hundreds of sites.
   void LookOnlyFor(std::string log) { only_ = std::move(log); }
 
-  // Asks all nodes again. kUnavailable when none answers.
+  // Asks all nodes again. kUnavailable when none answers. A node that shares no protocol with this
+  // program is not reachable; if no other is, the error is kPrecondition and names both versions.
   Status Refresh();
   // Asks one of nodes() again. The list in nodes() does not change.
   NodeView Ask(const std::string& name) const;
@@ -75,6 +76,8 @@ class Cluster {
   std::shared_ptr<NodeStubs> Stubs(const std::string& address) { return channels_->Get(address); }
 
  private:
+  Status CheckVersions() const;
+
   const std::vector<std::string> seeds_;
   const std::shared_ptr<ChannelPool> channels_;
   std::optional<std::string> only_;  // the only log to look for; unset: all logs

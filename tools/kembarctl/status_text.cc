@@ -114,11 +114,22 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
   return Printable(everywhere ? text : InSites(row.nodes, ReaderLanguage()) + ": " + text);
 }
 
+// That site runs. So the advice for a lost site would be wrong.
+Summary ExplainVersions(const LogView& view, const AlarmRow& row) {
+  return {.verdict = AlarmOf(row, view),
+          .next = std::string(InfoOf(Condition::kVersionsDiffer).advice.In(ReaderLanguage())),
+          .covered = {Condition::kVersionsDiffer, Condition::kNoPrimary, Condition::kLagUnknown}};
+}
+
 Summary Summarise(const LogView& view) {
   if (view.alarms.empty()) return ExplainSafe(view);
   for (const AlarmRow& row : view.alarms) {
     if (!row.alarm || row.alarm->condition != Condition::kSecondPrimary) continue;
     return ExplainTwoPrimaries(view, row.alarm->values.front());
+  }
+  for (const AlarmRow& row : view.alarms) {
+    if (!row.alarm || row.alarm->condition != Condition::kVersionsDiffer) continue;
+    return ExplainVersions(view, row);
   }
   const NodeRow* primary = FindRow(view, view.primary);
   const NodeRow* mirror = BestMirror(view);
@@ -152,6 +163,22 @@ std::string OtherAlarms(const LogView& view, const Summary& summary) {
   return text + Say("{} more: {}", {more, "kembarctl --output json status"}) + "\n";
 }
 
+// Names the sites that are known to keep features off. That is no alarm: the data is safe.
+std::string FeaturesOff(const LogView& view) {
+  std::string text;
+  for (const auto& [name, release] : ReleasesOf(view)) {
+    std::string names;
+    for (const Feature& feature : Features()) {
+      if (!release || MembersWithout(feature, {{name, release}}).empty()) continue;
+      names.append(names.empty() ? "" : ", ").append(feature.name);
+    }
+    if (names.empty()) continue;
+    text += Say("{} has the older version {}.", {SiteName(name), Printable(release->version)}) +
+            "\n" + Say("Until it is upgraded, these features are off: {}.", {names}) + "\n";
+  }
+  return text;
+}
+
 // The sites, the captures, the packages and the last drill, in four columns.
 std::vector<Cells> Facts(const LogView& view) {
   static constexpr std::string_view kRoles[] = {"unknown", "primary site", "mirror site",
@@ -159,9 +186,10 @@ std::vector<Cells> Facts(const LogView& view) {
   std::vector<Cells> table;
   for (const NodeRow& row : view.nodes) {
     const std::string silent = row.linked ? "does not answer here" : "does not answer";
-    table.push_back({SiteName(row.name), Say(kRoles[static_cast<size_t>(row.role)]),
-                     row.data_to_us ? Say("data up to {}", {FormatMoment(*row.data_to_us)}) : "",
-                     row.reachable ? "" : Say(silent)});
+    table.push_back(
+        {SiteName(row.name), Say(kRoles[static_cast<size_t>(row.role)]),
+         row.data_to_us ? Say("data up to {}", {FormatMoment(*row.data_to_us)}) : "",
+         row.reachable ? "" : Say(row.versions_differ ? "has another version" : silent)});
   }
   for (const v1::SourceStatus& source : view.sources) {
     if (source.retired()) continue;
@@ -227,7 +255,7 @@ std::string StatusText(const LogView& view) {
   const Summary summary = Summarise(view);
   std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
   for (const std::string& line : summary.lines) text += line + "\n";
-  text += OtherAlarms(view, summary);
+  text += OtherAlarms(view, summary) + FeaturesOff(view);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
           TableText(Facts(view), TerminalWidth());
   if (!summary.next.empty()) text += "\n" + NextText(summary.next);

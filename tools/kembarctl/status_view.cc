@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "proto/wire/convert.h"
+#include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/health/alarms.h"
 #include "replicator/log/epoch_history.h"
@@ -132,6 +133,7 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   NodeRow row{.name = node.label(), .address = node.address, .reachable = node.reachable};
   row.misfit = !node.reachable && IsMisfit(node.error);
   row.version = node.status.version();
+  row.versions_differ = VersionsIn(node.error.message());
   row.counts = Contains(view.config.members(), row.name);
   const NodeReport* own = nullptr;
   const v1::PeerStatus* peer = nullptr;
@@ -141,9 +143,11 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
     const auto found = std::ranges::find(report.log->peers(), row.name, &v1::PeerStatus::name);
     if (found != report.log->peers().end()) peer = &*found;
   }
+  if (peer != nullptr && peer->has_release()) row.release = FromProto(peer->release());
+  if (node.reachable) row.release = ReleaseOf(node.status);
   row.role = RoleOf(row, own, view);
   SetReported(own, peer, &row);
-  if (!row.reachable) AddTrouble("does not answer", &row);
+  if (!row.reachable) AddTrouble(row.versions_differ.value_or("does not answer"), &row);
   SetContact(reports, &row);
   SetLag(view, own, peer, &row);
   if (!row.lag_seconds) return row;
@@ -207,6 +211,16 @@ void JudgeReach(LogView* view) {
   }
   const bool strict = view->config.mode() != v1::MODE_MAX_PERFORMANCE;
   for (const NodeRow& row : view->nodes) {
+    if (row.versions_differ) {
+      const auto is_told = [&row](const AlarmRow& alarm) {
+        return alarm.id == InfoOf(Condition::kVersionsDiffer).id &&
+               alarm.text.find("node " + row.name + " has") != std::string::npos;
+      };
+      if (std::ranges::none_of(view->alarms, is_told)) {
+        Raise(Condition::kVersionsDiffer, {*row.versions_differ}, view);
+      }
+      continue;
+    }
     if (!row.counts || row.reachable) continue;
     // Open links survive an expired certificate, but clients cannot connect any more.
     if (row.misfit) {
@@ -285,6 +299,11 @@ Json PackagesJson(const std::optional<v1::PackageTotals>& packages) {
           {"at_risk", packages->at_risk()}};
 }
 
+Json ProtocolsJson(const std::optional<Release>& release) {
+  if (!release) return nullptr;
+  return {{"oldest", release->oldest_protocol}, {"newest", release->newest_protocol}};
+}
+
 }  // namespace
 
 DrillsSeen DrillsOf(const v1::LogStatus& log) {
@@ -346,6 +365,17 @@ const NodeRow* BestMirror(const LogView& view) {
   return best;
 }
 
+Releases ReleasesOf(const LogView& view) {
+  Releases releases;
+  for (const auto* group : {&view.config.members(), &view.config.left_out()}) {
+    for (const v1::Member& member : *group) releases[member.name()];
+  }
+  for (const NodeRow& row : view.nodes) {
+    if (releases.contains(row.name)) releases[row.name] = row.release;
+  }
+  return releases;
+}
+
 Severity WorstOf(const LogView& view) {
   return view.alarms.empty() ? Severity::kOk : view.alarms.front().severity;
 }
@@ -385,7 +415,13 @@ Json StatusJson(const LogView& view) {
             {"packages", PackagesJson(row.packages)},
             {"trouble", row.trouble},
             {"quarantines", row.quarantines},
-            {"version", row.version}};
+            {"version", row.version},
+            {"protocols", ProtocolsJson(row.release)}};
+  });
+  const Releases releases = ReleasesOf(view);
+  const Json features = ListOf(Features(), [&releases](const Feature& feature) -> Json {
+    const std::vector<std::string> without = MembersWithout(feature, releases);
+    return {{"name", feature.name}, {"on", without.empty()}, {"waits_for", without}};
   });
   return Json{{"log", view.log},
               {"epoch", EpochNumber(view.epoch)},
@@ -400,6 +436,7 @@ Json StatusJson(const LogView& view) {
               {"alarms", alarms},
               {"sources", SourcesJson(view)},
               {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
+              {"features", features},
               {"nodes", std::move(nodes)}};
 }
 

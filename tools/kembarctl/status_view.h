@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "replicator/health/drill.h"
+#include "replicator/schema/protocols.h"
 #include "tools/client/cluster.h"
 #include "tools/kembarctl/layout.h"
 
@@ -43,6 +44,8 @@ struct NodeRow {
   std::optional<v1::PackageTotals> packages;
   std::string trouble;
   std::string version;
+  std::optional<Release> release;  // as the node says, or as its primary has heard it last
+  std::optional<std::string> versions_differ;  // set if that is why it cannot be asked
   uint64_t quarantines = 0;
 
   bool answers() const { return reachable || linked; }  // it answers us or another node
@@ -103,6 +106,8 @@ LogView MakeLogView(const std::vector<client::NodeView>& asked, const std::strin
                     const Limits& limits = {});
 // The reachable mirror with the most records, or null.
 const NodeRow* BestMirror(const LogView& view);
+// The releases of all nodes that count or will count again. They decide which features are on.
+Releases ReleasesOf(const LogView& view);
 // The severity of the worst alarm. kOk: there is no alarm.
 Severity WorstOf(const LogView& view);
 Json StatusJson(const LogView& view);

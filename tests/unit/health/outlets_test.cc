@@ -14,6 +14,7 @@
 #include "node/http/pages.h"
 #include "proto/wire/convert.h"
 #include "replicator/health/conditions.h"
+#include "replicator/schema/protocols.h"
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/stats.h"
@@ -71,6 +72,11 @@ void LeaveOut(NodeFacts* /*node*/, ReplicaStatus* log) {
   log->control.config.left_out = {{"bungo", "bungo:1"}};
 }
 
+void RefuseVersion(NodeFacts* node, ReplicaStatus* /*log*/) {
+  node->refused_links["jambi"] =
+      CheckTogether("node jambi", {"0.9.0", 8, 9}, "node tebo", ThisRelease()).message();
+}
+
 void AcceptLoss(NodeFacts* /*node*/, ReplicaStatus* log) {
   log->history.Append({2 * kFirstEpoch, 1, true});
 }
@@ -90,6 +96,7 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kNoThreads, [](auto* node, auto*) { node->no_threads = true; }},
       {Condition::kLinkRefused,
        [](auto* node, auto*) { node->refused_links["jambi"] = "an old directory came back"; }},
+      {Condition::kVersionsDiffer, RefuseVersion},
       {Condition::kClocksFarApart,
        [](auto* node, auto*) { node->clocks_apart_ms["jambi"] = 61'000; }},
       {Condition::kClocksApart, [](auto* node, auto*) { node->clocks_apart_ms["jambi"] = 2'001; }},

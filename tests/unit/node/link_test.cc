@@ -342,10 +342,10 @@ TEST(Link, RefusalsSayWhy) {
   EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   EXPECT_THAT(status.error_message(), HasSubstr("set the clock of jambi"));
   EXPECT_EQ(tebo.Remembered("jambi").uuid, "");
-  status = Greet(port, Hello("jambi", "u", 2));
+  status = Greet(port, Hello("jambi", "u", 99));
   EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
-  EXPECT_THAT(status.error_message(), HasSubstr("protocol 2"));
-  EXPECT_THAT(tebo.Refused(), ElementsAre(Pair("jambi", HasSubstr("protocol 2"))));
+  EXPECT_THAT(status.error_message(), HasSubstr("protocol 99"));
+  EXPECT_THAT(tebo.Refused(), ElementsAre(Pair("jambi", HasSubstr("protocol 99"))));
   v1::LinkMessage ping;
   ping.mutable_ping();
   EXPECT_EQ(Greet(port, ping).error_code(), grpc::StatusCode::INVALID_ARGUMENT);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/wire/release.h"
 #include "replicator/log/epoch_history.h"
 #include "tools/client/cluster.h"
 
@@ -29,6 +30,7 @@ inline client::NodeView View(const std::string& name, v1::Role role) {
   client::NodeView view{.name = name, .address = name + ":1", .reachable = true};
   view.status.set_node(name);
   view.status.set_wall_us(kNow);
+  ToProto(ThisRelease(), view.status.mutable_release());
   v1::LogStatus* log = view.status.add_logs();
   log->set_log("lpse");
   log->set_role(role);

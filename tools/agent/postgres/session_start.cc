@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "node/service/clock.h"
+#include "replicator/schema/protocols.h"
 #include "tools/agent/postgres/session.h"
 
 namespace kembar::agent {
@@ -41,8 +42,11 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     if (stats.wrong_setup && context->first.may_refuse) return status;
     context->discontinued = status.code() == Code::kDiverged;
     if (stats.state != "starting") pause = kRetryFirst;
-    spdlog::error("source={} {}; trying again in {} ms", context->config.postgres->Source(),
-                  status.ToString(), pause.count());
+    // Another version lasts until somebody upgrades. One line is enough for that.
+    if (!VersionsIn(status.message()) || stats.trouble != status.ToString()) {
+      spdlog::error("source={} {}; trying again in {} ms", context->config.postgres->Source(),
+                    status.ToString(), pause.count());
+    }
     stats.state = "waiting";
     stats.trouble = status.ToString();
     if (stats.failing_since_us == 0) stats.failing_since_us = WallUs();

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/schema/protocols.h"
+
+#include <algorithm>
+
+namespace kembar {
+namespace {
+
+constexpr std::string_view kNotTogether = "the versions cannot work together: ";
+constexpr size_t kVersionBytesMax = 64;
+
+constexpr Feature kFeatures[] = {
+    // A primary keeps the keys of a control record that it does not know. Later features store
+    // their settings in such keys, and a primary of protocol 1 would drop them.
+    {"kept-keys", 2},
+    // A link waits for a record as long as its bytes arrive. Protocol 1 waits for 5 seconds.
+    {"slow-records", 2},
+};
+
+std::string NameWithVersion(const std::string& name, const Release& release) {
+  std::string version = release.version.substr(0, kVersionBytesMax);
+  std::ranges::replace_if(
+      version, [](char c) { return c < ' ' || c > '~'; }, '?');
+  const std::string oldest = std::to_string(release.oldest_protocol);
+  const std::string newest = std::to_string(release.newest_protocol);
+  std::string detail =
+      oldest == newest ? "protocol " + oldest : "protocols " + oldest + " to " + newest;
+  if (release.newest_protocol == 0) detail = "log format 1";
+  return name + " has version " + version + " (" + detail + ")";
+}
+
+}  // namespace
+
+Release ThisRelease() { return {KEMBAR_VERSION, kOldestProtocol, kNewestProtocol}; }
+
+Release ReleaseOfFormat1(const std::string& version) { return {version, 0, 0}; }
+
+Status CheckTogether(const std::string& name, const Release& release, const std::string& other_name,
+                     const Release& other) {
+  if (std::max(release.oldest_protocol, other.oldest_protocol) <=
+      std::min(release.newest_protocol, other.newest_protocol)) {
+    return {};
+  }
+  const bool other_is_older = other.newest_protocol < release.newest_protocol;
+  const bool converts = std::min(release.newest_protocol, other.newest_protocol) == 0;
+  return {Code::kPrecondition,
+          std::string(kNotTogether) + NameWithVersion(name, release) + ", and " +
+              NameWithVersion(other_name, other),
+          "upgrade " + (other_is_older ? other_name : name) +
+              (converts ? ", and convert its data: kembard --config FILE --migrate" : "")};
+}
+
+std::optional<std::string> VersionsIn(std::string_view message) {
+  const size_t at = message.find(kNotTogether);
+  if (at == message.npos) return std::nullopt;
+  return std::string(message.substr(at + kNotTogether.size()));
+}
+
+std::span<const Feature> Features() { return kFeatures; }
+
+std::vector<std::string> MembersWithout(const Feature& feature, const Releases& members) {
+  std::vector<std::string> names;
+  for (const auto& [name, release] : members) {
+    if (!release || release->newest_protocol < feature.protocol) names.push_back(name);
+  }
+  return names;
+}
+
+}  // namespace kembar

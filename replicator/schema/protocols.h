@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+// protocols.h — which versions of Kembar work together. Each program speaks a range of protocols.
+// Two programs work together if their ranges overlap. docs/upgrade.md lists the protocols.
+//
+// A new protocol adds features. A feature is on in a log only if all its members speak that
+// protocol. The oldest protocol is never raised, because every release must stay able to join.
+//
+// Thread-safety: pure functions and values.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/base/status.h"
+
+namespace kembar {
+
+// What a program says about itself.
+struct Release {
+  std::string version;
+  uint32_t oldest_protocol = 0;
+  uint32_t newest_protocol = 0;
+  bool operator==(const Release&) const = default;
+};
+
+inline constexpr uint32_t kOldestProtocol = 1;
+inline constexpr uint32_t kNewestProtocol = 2;
+Release ThisRelease();
+// The programs that write log format 1 state no range. They work with no other release.
+Release ReleaseOfFormat1(const std::string& version);
+
+// kPrecondition if the two share no protocol. The message names both programs and their versions.
+Status CheckTogether(const std::string& name, const Release& release, const std::string& other_name,
+                     const Release& other);
+// If CheckTogether has made this message, here or in another program: the part that names both.
+std::optional<std::string> VersionsIn(std::string_view message);
+
+struct Feature {
+  std::string_view name;  // for programs, such as "kept-keys"
+  uint32_t protocol;      // the first protocol that has it
+};
+std::span<const Feature> Features();
+// The members that keep a feature off; none: it is on. A member without a release, whose version is
+// not known, keeps it off.
+using Releases = std::map<std::string, std::optional<Release>>;
+std::vector<std::string> MembersWithout(const Feature& feature, const Releases& members);
+
+}  // namespace kembar
