@@ -17,6 +17,7 @@
 #include "node/store/rocks_database.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
@@ -128,6 +129,8 @@ Status CheckPeer(const PeerConfig& peer) {
             "at " + peer.address + " is node " + answer->node() + ", not " + peer.name,
             "correct the section [[peer]] here"};
   }
+  RETURN_IF_ERROR(
+      CheckTogether("node " + peer.name, ReleaseOf(*answer), "this kembard", ThisRelease()));
   return CheckClock(peer.name, answer->wall_us(), asked_us, WallUs());
 }
 
@@ -146,6 +149,26 @@ Status CheckExposure(const NodeConfig& config) {
   return {Code::kPrecondition,
           "node.listen is " + config.listen + ", which other machines reach, and there is no [tls]",
           "create certificates with kembar-certificates, or listen on 127.0.0.1"};
+}
+
+// The logs of a damaged directory are not known. So a hub, whose peers each hold some of them, is
+// never told that it has a copy elsewhere.
+Status WithWayOut(const NodeConfig& config, const Status& damage) {
+  constexpr size_t kPeersOfOfficeMax = 2;
+  if (config.peers.empty() || config.peers.size() > kPeersOfOfficeMax) return damage;
+  const auto holds_records = [](const v1::LogStatus& log) { return log.durable_index() > 0; };
+  for (const PeerConfig& peer : config.peers) {
+    if (peer.address.empty()) return damage;
+    const Result<v1::StatusResponse> answer = Ask(peer.address);
+    const bool has_copy = answer.ok() && answer->node() == peer.name &&
+                          ReleaseOf(*answer).newest_protocol >= kOldestProtocol &&
+                          std::ranges::any_of(answer->logs(), holds_records);
+    if (!has_copy) return damage;
+  }
+  return damage.WithHint(
+      "check the disk. The other site holds a copy; make it the primary, if it is not. Then start "
+      "this node once with kembard --config FILE --rebuild: this renames the directory, deletes "
+      "nothing, and fetches everything from there");
 }
 
 std::vector<Check> CheckNode(const NodeConfig& config) {

@@ -1,15 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 // main.cc — kembard, the program that runs one node of Kembar.
+#include <cstdio>
+
+#include "node/migrate/migrate.h"
 #include "node/node.h"
 
+namespace kembar {
+namespace {
+
+Status MigrateDirectoryOf(const std::string& file) {
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  return migrate::Migrate(config.data, config.name, [](const std::string& line) {
+    std::puts(line.c_str());
+    std::fflush(stdout);
+  });
+}
+
+}  // namespace
+}  // namespace kembar
+
 int main(int argc, char** argv) {
-  const auto node = kembar::NewNode({}, kembar::EndDaemon);
+  const auto node = kembar::NewNode(
+      {}, kembar::EndDaemon,
+      {.prepare = kembar::migrate::PrepareStart, .check = kembar::migrate::CheckFormatOf});
   return kembar::RunDaemon(
       argc, argv,
       {.name = "kembard",
        .about = "One node of Kembar, a replication system for tender data",
        .options = {{kembar::kRebuildOption,
                     "Repair a damaged data directory: it is renamed (never deleted), and the "
-                    "node starts as an empty mirror that fetches everything from its peers"}}},
+                    "node starts as an empty mirror that fetches everything from its peers"}},
+       .jobs = {{kembar::migrate::kMigrateOption,
+                 "Bring the data directory to the format of this version, and exit. It needs no "
+                 "peer, and the old files are kept",
+                 kembar::MigrateDirectoryOf}}},
       node.get());
 }

@@ -432,15 +432,19 @@ NodeSnapshot Parts::Snapshot() const {
 
 class Node final : public Daemon {
  public:
-  Node(NodeConfig config, std::function<void()> on_failure)
-      : config_(std::move(config)), on_failure_(std::move(on_failure)) {}
+  Node(NodeConfig config, std::function<void()> on_failure, OlderFormats older)
+      : config_(std::move(config)), on_failure_(std::move(on_failure)), older_(std::move(older)) {}
 
   Status Load(const std::string& file) override {
     ASSIGN_OR_RETURN(config_, LoadConfig(file));
     return {};
   }
   std::vector<ConfigTable> Tables() override { return NodeTables(&config_); }
-  std::vector<Check> Checks() override { return CheckNode(config_); }
+  std::vector<Check> Checks() override {
+    std::vector<Check> checks = CheckNode(config_);
+    if (older_.check) checks.push_back(older_.check(config_.data));
+    return checks;
+  }
   std::string LogLevel() const override { return config_.log_level; }
 
   Result<std::string> Start(const std::set<std::string>& options) override {
@@ -451,9 +455,13 @@ class Node final : public Daemon {
                    "fetches everything from its peers\n",
                    config_.data.c_str(), aside.c_str(), config_.name.c_str());
     }
+    if (older_.prepare) RETURN_IF_ERROR(older_.prepare(config_.data));
     grpc::reflection::InitProtoReflectionServerBuilderPlugin();  // before the server is made
     auto parts = std::make_unique<Parts>(config_, on_failure_);
-    RETURN_IF_ERROR(parts->Start());
+    if (const Status started = parts->Start(); !started.ok()) {
+      parts.reset();
+      return started.hint().ends_with(kDamageHint) ? WithWayOut(config_, started) : started;
+    }
     parts_ = std::move(parts);
     return "node=" + config_.name + " grpc=" + parts_->listener->address() +
            " http=" + (parts_->http ? parts_->http->address() : "-");
@@ -473,13 +481,15 @@ class Node final : public Daemon {
  private:
   NodeConfig config_;
   const std::function<void()> on_failure_;
+  const OlderFormats older_;
   std::unique_ptr<Parts> parts_;
 };
 
 }  // namespace
 
-std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure) {
-  return std::make_unique<Node>(std::move(config), std::move(on_failure));
+std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure,
+                                OlderFormats older) {
+  return std::make_unique<Node>(std::move(config), std::move(on_failure), std::move(older));
 }
 
 Result<std::string> SetDataAside(const NodeConfig& config, int64_t wall_s) {

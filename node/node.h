@@ -30,9 +30,21 @@ Status CheckExposure(const NodeConfig& config);
 // clock. Another kembard may be running with this configuration. Do not call UseTls before this.
 std::vector<Check> CheckNode(const NodeConfig& config);
 
+// Returns `damage` with the way out that fits. It advises --rebuild only if a peer answers and
+// holds a copy.
+Status WithWayOut(const NodeConfig& config, const Status& damage);
+
+// What the node needs from the code for older formats, which it does not know. Both get the data
+// directory, and may be unset.
+struct OlderFormats {
+  std::function<Status(const std::string&)> prepare;  // runs before the store is opened
+  std::function<Check(const std::string&)> check;
+};
+
 // Creates the node of kembard. Load replaces `config`. If Start fails, nothing is left running.
 // Stop refuses new work, finishes running writes, ends calls after a wait, and closes the store.
-std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure);
+std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure,
+                                OlderFormats older = {});
 
 inline constexpr char kRebuildOption[] = "--rebuild";
 // For `kembard --rebuild`: renames a damaged data directory, and returns its new name,

@@ -37,6 +37,7 @@ LAYERS = {
     "node/store": [*RECORDS, "node/service"],
     "node/engine": ["replicator", "node/service"],
     "node/content": ["replicator", "node/service", "node/store", "node/engine"],
+    "node/migrate": [*RECORDS, "node/service", "node/store", "node/content"],
     "node/view": ["replicator", "node/service", "node/engine", "node/content"],
     "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", *WIRE],
     "node/http": ["replicator", "node/service", "node/engine", "node/content", "node/view"],
@@ -104,6 +105,8 @@ def check_includes(path, lines, graph):
                 error(path, number, "directory is not in the layer table")
             elif not any(folder == ok or folder.startswith(ok + "/") for ok in LAYERS[layer] + [layer]):
                 error(path, number, f"{layer} may not include {target}")
+            elif folder == "node/migrate" and layer == "node" and path != "node/main.cc":
+                error(path, number, "only the main function of kembard includes the code for older formats")
         elif path.startswith(PURE):
             if not PURE_SYSTEM.match(target) or target in PURE_BANNED:
                 error(path, number, f"the pure core may not include <{target}>")

@@ -20,7 +20,6 @@ namespace {
 
 using blob::ChunkId;
 
-constexpr char kBlobFormat[] = "2";
 constexpr char kDamagedHint[] =
     "if another node holds these documents, move this directory away and start: the chunks are "
     "fetched again; if this is the only copy, keep it and restore it from a backup";
@@ -140,7 +139,7 @@ Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& optio
       .open_files_max = 512};
   std::unique_ptr<BlobStore> store(new BlobStore());
   ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(database));
-  RETURN_IF_ERROR(store->db_->CheckFormat(Family::kUnnamed, "format", kBlobFormat));
+  RETURN_IF_ERROR(store->db_->CheckFormat(Family::kUnnamed, "format", kChunksFormat));
   // Missing and truncated blob files are reported at once, before `verify` finds them.
   for (const auto& [path, file] : BlobFilesOf(*store->db_)) {
     std::error_code error;
@@ -370,6 +369,14 @@ Status BlobStore::Renew(const std::string& log, std::span<const Digest> digests)
   }
   if (old.empty()) return {};
   const auto reserved = Reserve(std::move(old));
+  return Write(&batch);
+}
+
+Status BlobStore::Keep(const std::string& log, std::span<const Digest> digests) {
+  rocksdb::WriteBatch batch;
+  for (const Digest& digest : digests) {
+    batch.Delete(db_->family(Family::kUnnamed), UnnamedKey(log, digest));
+  }
   return Write(&batch);
 }
 

@@ -103,6 +103,8 @@ class BlobStore {
 
   // Keeps these chunks for another week, so that a record can still name them (see CollectUnnamed).
   Status Renew(const std::string& log, std::span<const Digest> digests);
+  // Keeps these chunks for ever, although no record of the log names them.
+  Status Keep(const std::string& log, std::span<const Digest> digests);
   // Deletes the log's chunks that no record has named within a week. The saved ledger must cover
   // all records.
   Status CollectUnnamed(const std::string& log, int64_t now_us);

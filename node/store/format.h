@@ -19,6 +19,12 @@
 #include "replicator/log/store.h"
 
 namespace kembar {
+
+// The formats of the log's database and of the database of chunks. A number is raised whenever
+// stored bytes change; node/migrate then gets the step from the number before.
+inline constexpr char kLogFormat[] = "5";
+inline constexpr char kChunksFormat[] = "2";
+
 namespace keys {
 
 // A log id has 1 to kLogIdBytesMax bytes. Nothing is ever stored under keys of other ids.

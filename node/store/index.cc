@@ -180,7 +180,7 @@ Status RemoveEntries(const RocksDatabase& db, const std::string& log, const Reco
 }
 
 Status Malformed(const std::string& log, std::string_view what) {
-  return {Code::kCorrupt, "log " + log + ": the index holds " + std::string(what), kRebuildHint};
+  return {Code::kCorrupt, "log " + log + ": the index holds " + std::string(what), kDamageHint};
 }
 
 // Reads the value that is stored under a source's position: the last index of that batch.

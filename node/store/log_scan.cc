@@ -22,7 +22,7 @@ std::string PlaceOfRecord(const std::string& log, uint64_t index) {
 }  // namespace
 
 Status CorruptAt(const std::string& log, uint64_t index, std::string_view what) {
-  return {Code::kCorrupt, PlaceOfRecord(log, index) + ": " + std::string(what), kRebuildHint};
+  return {Code::kCorrupt, PlaceOfRecord(log, index) + ": " + std::string(what), kDamageHint};
 }
 
 Result<RecordView> CheckFrame(const std::string& log, uint64_t index, std::string_view frame) {

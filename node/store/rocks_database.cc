@@ -42,6 +42,8 @@ class WarningLogger : public rocksdb::Logger {
   void Logv(const char* format, va_list arguments) override {
     std::array<char, 1000> line;
     if (std::vsnprintf(line.data(), line.size(), format, arguments) < 0) return;
+    // RocksDB says this of itself when it compares a file with its checksum. Nothing is wrong.
+    if (std::string_view(line.data()).ends_with("without unique ID to verify: 0.sst")) return;
     spdlog::warn("store dir=\"{}\" text=\"{}\"", dir_, line.data());
   }
 
@@ -73,8 +75,8 @@ Status PrepareDirectory(const std::string& dir, const std::string& hint) {
 rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   rocksdb::DBOptions db;
   db.env = options.env;
-  db.create_if_missing = true;
-  db.create_missing_column_families = true;  // a creation may have been interrupted
+  db.create_if_missing = options.use == DatabaseUse::kWrite;
+  db.create_missing_column_families = db.create_if_missing;  // a creation may have been interrupted
   db.paranoid_checks = true;
   db.track_and_verify_wals_in_manifest = true;
   // Recycled files do not allow a strict recovery: after the new writes they contain old ones.
@@ -199,6 +201,24 @@ Status CheckDirectoryFree(const std::string& dir) {
   return env->UnlockFile(lock).ok() ? Status() : Status(Code::kIo, "cannot unlock " + path);
 }
 
+Result<std::shared_ptr<void>> LockDirectory(const std::string& dir) {
+  RETURN_IF_ERROR(CheckDirectoryFree(dir));
+  rocksdb::Env* env = rocksdb::Env::Default();
+  rocksdb::FileLock* lock = nullptr;
+  if (const rocksdb::Status locked = env->LockFile(dir + "/LOCK", &lock); !locked.ok()) {
+    return Status(Code::kIo, "lock " + dir + ": " + locked.ToString());
+  }
+  // UnlockFile closes the file in any case.
+  return std::shared_ptr<void>(
+      nullptr, [env, lock](void*) { env->UnlockFile(lock).PermitUncheckedError(); });
+}
+
+Status UnknownFormat(const std::string& dir, const std::string& found, const std::string& known) {
+  return {Code::kInvalid,
+          "data directory " + dir + " has format " + found + ", this program knows format " + known,
+          "another version of kembard wrote it: install that one again. The data is not changed"};
+}
+
 Result<uint64_t> FreeBytesAt(const std::string& dir) {
   std::error_code error;
   const uint64_t available = fs::space(dir, error).available;
@@ -228,7 +248,9 @@ struct RocksDatabase::Errors : rocksdb::EventListener {
 };
 
 Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions options) {
-  RETURN_IF_ERROR(PrepareDirectory(options.dir, options.damage_hint));
+  if (options.use == DatabaseUse::kWrite) {
+    RETURN_IF_ERROR(PrepareDirectory(options.dir, options.damage_hint));
+  }
   std::unique_ptr<RocksDatabase> db(new RocksDatabase(std::move(options)));
   RETURN_IF_ERROR(db->OpenFiles());
   return db;
@@ -236,13 +258,16 @@ Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions 
 
 Status RocksDatabase::OpenFiles() {
   const std::string doing = "open data directory";
-  const Result<rocksdb::WALRecoveryMode> mode = CheckWals(dir()).Prepend(doing + " " + dir());
+  const bool peeks = options_.use == DatabaseUse::kPeek;
+  const Result<rocksdb::WALRecoveryMode> mode = peeks
+                                                    ? rocksdb::WALRecoveryMode::kPointInTimeRecovery
+                                                    : CheckWals(dir()).Prepend(doing + " " + dir());
   if (mode.status().code() == Code::kCorrupt) {
     return mode.status().WithHint("check the disk, then " + options_.damage_hint);
   }
   rocksdb::DBOptions options = OptionsOf(options_);
   ASSIGN_OR_RETURN(options.wal_recovery_mode, mode);
-  options.wal_filter = &continuity_;
+  if (!peeks) options.wal_filter = &continuity_;
   errors_ = std::make_shared<Errors>();
   options.listeners.push_back(errors_);
 
@@ -260,7 +285,10 @@ Status RocksDatabase::OpenFiles() {
   for (const std::string& name : others) all.emplace_back(name, OptionsOf(Family::kMeta, options_));
 
   rocksdb::DB* opened = nullptr;
-  const rocksdb::Status status = rocksdb::DB::Open(options, dir(), all, &handles_, &opened);
+  const rocksdb::Status status =
+      options_.use == DatabaseUse::kWrite
+          ? rocksdb::DB::Open(options, dir(), all, &handles_, &opened)
+          : rocksdb::DB::OpenForReadOnly(options, dir(), all, &handles_, &opened);
   rocks_.reset(opened);
   if (const std::string& hole = continuity_.hole(); !hole.empty()) {
     return {Code::kCorrupt,
@@ -286,13 +314,7 @@ Status RocksDatabase::CheckFormat(Family in, const std::string& key, const std::
                                   rocksdb::WriteBatch first) {
   ASSIGN_OR_RETURN(const auto found, Get(in, key));
   if (found == format) return {};
-  if (found) {
-    return {
-        Code::kInvalid,
-        "data directory " + dir() + " has format " + *found + ", this program knows format " +
-            format,
-        "another version of kembard wrote it: install that one again, or " + options_.damage_hint};
-  }
+  if (found) return UnknownFormat(dir(), *found, format);
   // An interrupted creation leaves an empty database, because the format is its first write.
   if (rocks_->GetLatestSequenceNumber() != 0) {
     return {Code::kCorrupt, "data directory " + dir() + " holds data but no format number",

@@ -40,6 +40,12 @@ Status CheckDirectoryOwner(const std::string& dir);
 // are read while somebody writes them.
 Status CheckDirectoryFree(const std::string& dir);
 
+// Takes that lock, and holds it while the result lives. Errors are those of CheckDirectoryFree.
+Result<std::shared_ptr<void>> LockDirectory(const std::string& dir);
+
+// The error for a database whose format this program can neither open nor migrate.
+Status UnknownFormat(const std::string& dir, const std::string& found, const std::string& known);
+
 // The free disk space for `dir`, without the part that is reserved for root.
 Result<uint64_t> FreeBytesAt(const std::string& dir);
 // The size of all files in `dir`. It is approximate, because files come and go meanwhile.
@@ -63,6 +69,12 @@ enum class Family : uint8_t {
 };
 using Families = std::vector<Family>;
 
+enum class DatabaseUse : uint8_t {
+  kWrite,
+  kRead,  // no file is changed, and no lock is taken
+  kPeek,  // as kRead, but the newest writes may be missing; so another process may be writing
+};
+
 struct RocksDatabaseOptions {
   std::string dir;
   Families families;
@@ -72,12 +84,13 @@ struct RocksDatabaseOptions {
   int open_files_max = 1024;
   bool logged = true;  // false: there is no write-ahead log, and only Flush makes writes durable
   rocksdb::Env* env = rocksdb::Env::Default();
+  DatabaseUse use = DatabaseUse::kWrite;
 };
 
 class RocksDatabase {
  public:
-  // Creates the database if the directory never held one. kUnavailable: it is in use. kCorrupt: a
-  // file is missing, or the write-ahead log is damaged.
+  // To write, it creates the database if the directory never held one. kUnavailable: it is in use.
+  // kCorrupt: a file is missing, or the write-ahead log is damaged.
   static Result<std::unique_ptr<RocksDatabase>> Open(RocksDatabaseOptions options);
   ~RocksDatabase();
 

@@ -16,9 +16,6 @@ namespace fs = std::filesystem;
 
 const std::string kPeerPrefix = "peer:";
 
-// This is raised when older programs could no longer read the directory correctly.
-constexpr char kLogFormat[] = "5";
-
 // The families of the log's database in which a log takes up space.
 const Families kRecordFamilies = {Family::kLog, Family::kQuarantine};
 
@@ -96,7 +93,7 @@ RocksStore::~RocksStore() = default;
 
 Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options) {
   const RocksDatabaseOptions common{.dir = options.dir,
-                                    .damage_hint = kRebuildHint,
+                                    .damage_hint = kDamageHint,
                                     .cache = rocksdb::NewLRUCache(options.block_cache_bytes),
                                     .write_buffer_bytes = options.write_buffer_bytes};
   RocksDatabaseOptions of_log = common;
@@ -125,7 +122,8 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
 Status RocksStore::CheckIdentity(const RocksOptions& options) {
   rocksdb::WriteBatch identity;
   rocksdb::ColumnFamilyHandle* const meta = db_->family(Family::kMeta);
-  identity.Put(meta, keys::NodeKey("node_uuid"), RandomUuid());
+  identity.Put(meta, keys::NodeKey("node_uuid"),
+               options.new_uuid.empty() ? RandomUuid() : options.new_uuid);
   identity.Put(meta, keys::NodeKey("born_us"), std::to_string(options.now_us));
   identity.Put(meta, keys::NodeKey("node_name"), options.node_name);
   RETURN_IF_ERROR(db_->CheckFormat(Family::kMeta, keys::NodeKey("format"), kLogFormat, identity));
@@ -159,14 +157,8 @@ Status RocksStore::MoveAside(const std::string& dir, const std::string& to) {
             "there is nothing to rebuild; without --rebuild the node starts as an empty mirror"};
   }
   if (fs::exists(to, error)) return {Code::kExists, to + " exists already", "try again"};
-  RETURN_IF_ERROR(CheckDirectoryFree(dir));
-  rocksdb::Env* env = rocksdb::Env::Default();
-  rocksdb::FileLock* lock = nullptr;
-  if (const rocksdb::Status locked = env->LockFile(dir + "/LOCK", &lock); !locked.ok()) {
-    return {Code::kIo, "lock " + dir + ": " + locked.ToString()};
-  }
+  ASSIGN_OR_RETURN(const auto lock, LockDirectory(dir));
   fs::rename(dir, to, error);
-  env->UnlockFile(lock).PermitUncheckedError();  // it closes the file in any case
   if (error) return FileError("rename " + dir + " to " + to, error);
   return SyncParentDirectory(to);
 }
@@ -190,7 +182,7 @@ Result<std::map<std::string, PeerIdentity>> RocksStore::Peers() const {
     const size_t blank = value.find(' ');
     PeerIdentity identity;
     if (blank == value.npos || !ReadNumber(value.substr(0, blank), &identity.created_us)) {
-      return Status(Code::kCorrupt, "the identity of a peer is malformed", kRebuildHint);
+      return Status(Code::kCorrupt, "the identity of a peer is malformed", kDamageHint);
     }
     const std::string_view names = value.substr(blank + 1);
     const size_t end = std::min(names.find(' '), names.size());
@@ -207,6 +199,21 @@ Status RocksStore::SavePeer(const std::string& name, const PeerIdentity& identit
   batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerPrefix + name),
             std::to_string(identity.created_us) + " " + identity.uuid + " " + identity.institution);
   return db_->Write(&batch).Prepend("write the identity of peer " + name);
+}
+
+Status RocksStore::FillQuarantine(const std::string& log, const QuarantineInfo& info,
+                                  uint64_t first_index, const std::vector<std::string>& frames) {
+  rocksdb::WriteBatch batch;
+  uint64_t index = first_index;
+  for (const std::string& frame : frames) {
+    batch.Put(db_->family(Family::kQuarantine), keys::QuarantineKey(log, info.id, index++), frame);
+  }
+  if (index > info.last_index) {
+    batch.Put(db_->family(Family::kMeta),
+              keys::WithNumber(keys::QuarantineInfoPrefix(log), info.id),
+              EncodeQuarantineInfo(info));
+  }
+  return db_->Write(&batch).Prepend("fill the quarantine of log " + log);
 }
 
 // ---- Logs --------------------------------------------------------------------------------------

@@ -24,16 +24,17 @@
 
 namespace kembar {
 
-// The hint of every kCorrupt from here: what the operator can do about a damaged data directory.
-inline constexpr char kRebuildHint[] =
-    "stop the node and start it once with kembard --config FILE --rebuild: this renames the "
-    "directory, deletes nothing, and fetches everything from the other site";
+// The hint of every kCorrupt from here. A store does not know whether another site has a copy.
+inline constexpr char kDamageHint[] =
+    "keep this directory, because it may be the last copy; see \"A disk with errors\" in the "
+    "runbook";
 
 struct RocksOptions {
   std::string dir;
   // The node that owns the directory. The name is stored at creation, and other nodes are refused.
-  std::string node_name;  // the node that the directory must belong to; empty: not checked
-  int64_t now_us = 0;     // wall clock, for created_us of a new directory
+  std::string node_name;      // the node that the directory must belong to; empty: not checked
+  int64_t now_us = 0;         // wall clock, for created_us of a new directory
+  std::string new_uuid = {};  // the node_uuid of a new directory; empty: a random one
   size_t block_cache_bytes = size_t{64} << 20;
   size_t write_buffer_bytes = size_t{128} << 20;  // one budget for all logs
   // A truncation copies records to quarantine in pieces of this size.
@@ -83,6 +84,11 @@ class RocksStore final : public Store {
   // The identities of other nodes, by name. Any thread may call these, also during a Write.
   Result<std::map<std::string, PeerIdentity>> Peers() const;
   Status SavePeer(const std::string& name, const PeerIdentity& identity);
+
+  // Fills a quarantine that comes from another store, with the frames from `first_index` on. It is
+  // listed when its last frame is written.
+  Status FillQuarantine(const std::string& log, const QuarantineInfo& info, uint64_t first_index,
+                        const std::vector<std::string>& frames);
 
   // Reads every file of the store from the disk and compares it with its checksum. This finds
   // damage outside of records too. kCorrupt names the file.

@@ -20,9 +20,14 @@ constexpr size_t kAcknowledgementsMax = 1'000;
 constexpr size_t kTroubleBytesMax = size_t{64} << 10;
 constexpr size_t kTroubleAlarmsMax = 32;
 
+// The canary shows a capture of documents that has not reported any progress.
+constexpr char kCanaryItem[] = "document/.kembar-canary";
+static_assert(std::string_view(kCanaryItem).ends_with(kCanaryFile));
+
 // The items that this fold reads.
 constexpr const char* kPrefixes[] = {kProgressPrefix, kTroublePrefix, kRetiredPrefix,
-                                     kIdentityPrefix, kDrillPrefix,   kAcknowledgedPrefix};
+                                     kIdentityPrefix, kDrillPrefix,   kAcknowledgedPrefix,
+                                     kCanaryItem};
 
 // The institution of the person who has appended as `source`. Empty: that is not a person.
 std::string InstitutionOfPerson(std::string_view source) {
@@ -54,7 +59,11 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
 
 void Sources::Take(const Record& record, Log* state) const {
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
-  const ItemName name = ParseItem(record.item);
+  ItemName name = ParseItem(record.item);
+  if (name.kind == ItemKind::kDocument) {
+    if (record.item != kCanaryItem || !record.source.starts_with(kDocumentsSources)) return;
+    name.key = record.source;
+  }
   if (name.kind == ItemKind::kDrill) {
     state->drills.last = DecodeDrill(record.payload, record.time_us);
     return;

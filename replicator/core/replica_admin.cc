@@ -194,7 +194,7 @@ Status Replica::OnRepair(const RepairRequest& order) {
   if (hard_.alarm.empty()) {
     return {Code::kPrecondition,
             who + " has no alarm in log " + options_.log + ": there is nothing to repair",
-            "for a damaged disk, restart the node with kembard --config FILE --rebuild"};
+            "for a damaged disk, see \"A disk with errors\" in the runbook"};
   }
   if (!HearsPrimary(now_) || following_.epoch != hard_.promised_epoch) {
     return {Code::kUnavailable, who + " hears no primary of log " + options_.log,

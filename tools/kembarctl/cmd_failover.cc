@@ -342,7 +342,7 @@ Status CheckRepair(const client::NodeView& node, const client::NodeView* primary
   if (node.Log(log)->hard().alarm().empty()) {
     return {Code::kPrecondition,
             name + " has no alarm in log " + log + ": there is nothing to repair",
-            "for a damaged disk, restart the node with kembard --config FILE --rebuild"};
+            "for a damaged disk, see \"A disk with errors\" in the runbook"};
   }
   if (primary != nullptr) return {};
   return {Code::kUnavailable, "log " + log + " has no reachable primary",
@@ -447,7 +447,7 @@ void AddFailoverCommands(CommandLine* line) {
           "For a node that has stopped a log because its records contradict those of the primary.\n"
           "The primary's log is taken as correct. What differs on the node goes to quarantine\n"
           "there, and the node catches up. If the node's log is correct instead:\n"
-          "kembarctl failover --to NODE --accept-loss. For a damaged disk: kembard --rebuild.");
+          "kembarctl failover --to NODE --accept-loss. For a damaged disk, see the runbook.");
 }
 
 }  // namespace kembar::ctl

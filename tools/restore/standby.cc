@@ -138,6 +138,9 @@ Status MakeSinkTables(postgres::Connection* connection, const std::vector<Refuse
 
 Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection) {
   std::vector<RefusedPart> left_out;
+  ASSIGN_OR_RETURN(const postgres::Value there,
+                   connection->QueryValue("SELECT to_regclass('kembar.sink_left_out')"));
+  if (!there) return left_out;  // the sink of log format 1 left nothing out
   ASSIGN_OR_RETURN(const postgres::Rows rows,
                    connection->Query(
                        "SELECT type, name, sql, reason FROM kembar.sink_left_out ORDER BY number"));
@@ -180,7 +183,8 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   Promoted promoted{.boundary = captured.boundary};
   ASSIGN_OR_RETURN(const std::vector<RefusedPart> left_out, ReadLeftOut(connection.get()));
   // The sink ends when it does not find its position, and no sink starts here again.
-  RETURN_IF_ERROR(connection->Execute("DROP TABLE kembar.sink_position, kembar.sink_left_out"));
+  RETURN_IF_ERROR(
+      connection->Execute("DROP TABLE IF EXISTS kembar.sink_position, kembar.sink_left_out"));
   RETURN_IF_ERROR(FindNames(connection.get()));
   ASSIGN_OR_RETURN(promoted.sequences,
                    SetSequences(connection.get(), captured.sequences, kFreeMargin));

@@ -75,7 +75,7 @@ class DamagedTable : public testing::Test {
   size_t SizeOf(const std::string& file) const { return fs::file_size(original() + "/" + file); }
   static void ExpectCorrupt(const Status& status) {
     EXPECT_EQ(status.code(), Code::kCorrupt) << status.ToString();
-    EXPECT_THAT(status.hint(), HasSubstr("--rebuild")) << status.ToString();
+    EXPECT_THAT(status.hint(), HasSubstr("last copy")) << status.ToString();
   }
 
   TempDir dir_;
@@ -163,7 +163,7 @@ TEST_F(DamagedTable, ACompactionThatMeetsItStopsTheStore) {
     if (status.ok()) status = (*store)->FindPosition("tebo", "pg", 1).status();
   }
   ExpectCorrupt(status);
-  EXPECT_THAT((*store)->BackgroundError(), HasSubstr("--rebuild"));
+  EXPECT_THAT((*store)->BackgroundError(), HasSubstr("last copy"));
   // Fail-stop: it stays closed.
   TestLog other("other");
   ExpectCorrupt(WriteOne(**store, other.Append(Puts(1))));

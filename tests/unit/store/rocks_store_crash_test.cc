@@ -88,7 +88,7 @@ class DamagedWal : public testing::Test {
       const Status status = OpenCopy(copy, wal).status();
       EXPECT_EQ(status.code(), Code::kCorrupt) << status.ToString();
       EXPECT_THAT(status.message(), HasSubstr(name_));
-      EXPECT_THAT(status.hint(), HasSubstr("--rebuild"));
+      EXPECT_THAT(status.hint(), HasSubstr("last copy"));
     }
   }
   Result<std::unique_ptr<RocksStore>> OpenCopy(const TempDir& copy, const std::string& wal) {

@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/migrate/format1.h"
+
+#include <algorithm>
+#include <set>
+
+#include "node/content/blob_store.h"
+#include "node/migrate/format1_epochs.h"
+#include "node/migrate/format1_items.h"
+#include "node/migrate/format1_store.h"
+#include "node/store/rocks_store.h"
+#include "replicator/schema/document.h"
+#include "replicator/schema/items.h"
+
+namespace kembar::format1 {
+namespace {
+
+constexpr size_t kCopyBytes = size_t{4} << 20;  // so many bytes share one fsync
+constexpr size_t kDocumentsNamedMax = 20;
+
+// Gives the records of one old log in today's form, as often as it is asked.
+class ConvertedLog {
+ public:
+  using Visitor = std::function<Status(const Record& record)>;
+
+  ConvertedLog(const OldStore* old, const std::string& log)
+      : old_(old), log_(log), surveyed_([old, log](uint64_t at) { return old->Read(log, at); }) {}
+
+  const std::string& name() const { return log_; }
+  const Items& surveyed() const { return surveyed_; }
+
+  Status Survey() {
+    return old_->VisitLog(log_, [this](const Record& record) {
+      surveyed_.Survey(record);
+      return Status::Ok();
+    });
+  }
+
+  // Returns the hard state.
+  Result<HardState> Visit(const Visitor& each) {
+    items_ = surveyed_;
+    Epochs epochs;
+    uint64_t last_index = 0;
+    int64_t last_us = INT64_MIN;
+    RETURN_IF_ERROR(old_->VisitLog(log_, [&](Record record) {
+      last_index = record.index;
+      Status status = epochs.Convert(&record);
+      if (status.ok()) status = items_->Convert(&record);
+      if (!status.ok()) return status.Prepend(PlaceOf(record));
+      // In format 1 the time went back with the primary's clock.
+      if (record.time_us < last_us) record.clock_us = std::exchange(record.time_us, last_us);
+      last_us = record.time_us;
+      return each(record);
+    }));
+    ASSIGN_OR_RETURN(const Promises promises, old_->PromisesOf(log_));
+    return epochs.Convert(promises, last_index);
+  }
+
+  // Call this after Visit.
+  Status VisitQuarantine(const QuarantineInfo& info, const Visitor& each) const {
+    Items items = *items_;
+    return old_->VisitQuarantine(log_, info, [&](Record record) {
+      RETURN_IF_ERROR(Epochs::ConvertLeftBehind(&record).Prepend(PlaceOf(record)));
+      items.ConvertLeftBehind(&record);
+      return each(record);
+    });
+  }
+
+ private:
+  std::string PlaceOf(const Record& record) const {
+    return "record " + std::to_string(record.index) + " of log " + log_;
+  }
+
+  const OldStore* const old_;
+  const std::string log_;
+  Items surveyed_;
+  std::optional<Items> items_;  // as it is after the last record
+};
+
+// The chunks of a document's record. A record that is no readable document has none.
+std::vector<Digest> ChunksNamedBy(const Record& record) {
+  if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
+  Result<Document> document = DecodeDocument(record.payload);
+  return document.ok() ? std::move(document->chunks) : std::vector<Digest>();
+}
+
+struct NewStore {
+  std::unique_ptr<RocksStore> records;
+  std::unique_ptr<BlobStore> chunks;
+};
+
+// The new directory is a little younger than the old one. Otherwise a peer that still has format 1
+// would take it for an old disk, and would refuse it before the two have told their versions.
+Result<NewStore> OpenNewStore(const Conversion& conversion, const OldStore& old) {
+  ASSIGN_OR_RETURN(const int64_t created_us, old.CreatedUs());
+  NewStore store;
+  ASSIGN_OR_RETURN(store.records, RocksStore::Open({.dir = conversion.to,
+                                                    .node_name = conversion.node,
+                                                    .now_us = created_us + 1,
+                                                    .new_uuid = UuidOf(conversion.node)}));
+  ASSIGN_OR_RETURN(store.chunks, BlobStore::Open({.dir = conversion.to + "/blobs"}));
+  return store;
+}
+
+// Writes one log, with its quarantine and the chunks of all its documents.
+class LogCopier {
+ public:
+  LogCopier(const OldStore* old, ConvertedLog* log, const NewStore* store)
+      : old_(old), log_(log), store_(store) {}
+
+  Status Copy() {
+    ASSIGN_OR_RETURN(const HardState hard, log_->Visit(std::bind_front(&LogCopier::Add, this)));
+    write_.hard = hard;
+    RETURN_IF_ERROR(WriteRecords());
+    ASSIGN_OR_RETURN(const auto quarantines, old_->Quarantines(log_->name()));
+    for (const QuarantineInfo& info : quarantines) RETURN_IF_ERROR(CopyQuarantine(info));
+    return WriteChunks();
+  }
+
+ private:
+  Status Add(const Record& record) {
+    if (batch_.frames.empty()) batch_ = {.first_index = record.index, .prev_root = tree_.Root()};
+    const std::string& frame = batch_.frames.emplace_back(EncodeRecord(record));
+    batch_.bytes += frame.size();
+    tree_.Append(merkle::HashLeaf(frame), &write_.nodes);
+    if (batch_.bytes >= kCopyBytes) RETURN_IF_ERROR(WriteRecords());
+    return AddChunks(ChunksNamedBy(record));
+  }
+
+  Status WriteRecords() {
+    LogWrite write = std::exchange(write_, {});
+    write.log = log_->name();
+    batch_.root = tree_.Root();
+    if (!batch_.frames.empty()) write.batch = std::make_shared<FrameBatch>(std::move(batch_));
+    batch_ = {};
+    return store_->records->Write({&write, 1});
+  }
+
+  Status AddChunks(const std::vector<Digest>& digests) {
+    if (digests.empty()) return {};
+    ASSIGN_OR_RETURN(const auto missing, store_->chunks->Missing(log_->name(), digests));
+    for (const Digest& digest : missing) {
+      ASSIGN_OR_RETURN(std::optional<std::string> chunk, old_->Chunk(digest));
+      if (!chunk) continue;
+      chunk_bytes_ += chunks_.emplace_back(*std::move(chunk)).size();
+      if (chunk_bytes_ >= kCopyBytes) RETURN_IF_ERROR(WriteChunks());
+    }
+    return {};
+  }
+
+  Status WriteChunks() {
+    const std::vector<std::string> chunks = std::exchange(chunks_, {});
+    const std::vector<std::string_view> views(chunks.begin(), chunks.end());
+    chunk_bytes_ = 0;
+    return store_->chunks->Put(log_->name(), views).status();
+  }
+
+  Status CopyQuarantine(const QuarantineInfo& info) {
+    std::vector<std::string> frames;
+    size_t bytes = 0;
+    std::vector<Digest> named;
+    RETURN_IF_ERROR(log_->VisitQuarantine(info, [&](const Record& record) {
+      const std::vector<Digest> digests = ChunksNamedBy(record);
+      named.insert(named.end(), digests.begin(), digests.end());
+      bytes += frames.emplace_back(EncodeRecord(record)).size();
+      if (bytes < kCopyBytes && record.index < info.last_index) return Status::Ok();
+      bytes = 0;
+      const uint64_t first = record.index + 1 - frames.size();
+      return store_->records->FillQuarantine(log_->name(), info, first, std::exchange(frames, {}));
+    }));
+    RETURN_IF_ERROR(AddChunks(named));
+    RETURN_IF_ERROR(WriteChunks());
+    return store_->chunks->Keep(log_->name(), named);
+  }
+
+  const OldStore* const old_;
+  ConvertedLog* const log_;
+  const NewStore* const store_;
+  merkle::Frontier tree_;
+  // These wait to be written:
+  FrameBatch batch_;
+  LogWrite write_;
+  std::vector<std::string> chunks_;
+  size_t chunk_bytes_ = 0;
+};
+
+// Compares one log of the new directory with the old one.
+class LogComparer {
+ public:
+  LogComparer(const OldStore* old, ConvertedLog* log, const NewStore* store)
+      : old_(old), log_(log), store_(store) {}
+
+  // Returns the lines that tell the result.
+  Result<std::vector<std::string>> Compare() {
+    const std::string& log = log_->name();
+    ASSIGN_OR_RETURN(const Recovered recovered, store_->records->Recover(log));
+    const auto read = [&](uint64_t from) -> Result<Frames> {
+      ASSIGN_OR_RETURN(FrameBatch batch,
+                       store_->records->Read(log, from, recovered.last_index, kCopyBytes));
+      return std::move(batch.frames);
+    };
+    ASSIGN_OR_RETURN(const HardState hard, log_->Visit(ComparerWith(read)));
+    const uint64_t records = std::exchange(compared_, 0);
+    if (hard != recovered.hard || records != recovered.last_index) return Differs("its end");
+    ASSIGN_OR_RETURN(const auto quarantines, old_->Quarantines(log));
+    ASSIGN_OR_RETURN(const auto copied, store_->records->Quarantines(log));
+    if (copied.size() != quarantines.size()) return Differs("its quarantine");
+    for (const QuarantineInfo& info : quarantines) {
+      const auto read_aside = [&](uint64_t from) {
+        return store_->records->QuarantinedFrames(log, info.id, from, kCopyBytes);
+      };
+      RETURN_IF_ERROR(log_->VisitQuarantine(info, ComparerWith(read_aside)));
+    }
+    std::vector<std::string> lines = {
+        "log " + log + ": " + std::to_string(records) + " records, " + std::to_string(compared_) +
+        " in quarantine, " + std::to_string(documents_) + " versions of documents, Merkle root " +
+        ToHex(recovered.frontier.Root())};
+    if (lacking_ == 0) return lines;
+    lines.push_back("warning: " + std::to_string(lacking_) + " versions of documents of log " +
+                    log + " are not whole in the old directory. The node fetches them from the " +
+                    "other site. Among them are:");
+    for (const std::string& item : named_) lines.push_back("  " + item);
+    return lines;
+  }
+
+ private:
+  using Frames = std::vector<std::string>;
+
+  Status Differs(const std::string& what) const {
+    return {Code::kCorrupt, "the copy of log " + log_->name() + " differs in " + what,
+            "check the disk and the memory of this server, and repeat the command"};
+  }
+
+  // `read` returns some stored frames, from an index on.
+  ConvertedLog::Visitor ComparerWith(std::function<Result<Frames>(uint64_t)> read) {
+    return [this, read = std::move(read), frames = Frames(),
+            next = size_t{0}](const Record& record) mutable -> Status {
+      if (next == frames.size()) {
+        ASSIGN_OR_RETURN(frames, read(record.index));
+        next = 0;
+      }
+      if (frames.empty() || frames[next++] != EncodeRecord(record)) {
+        return Differs("record " + std::to_string(record.index));
+      }
+      ++compared_;
+      return CompareChunks(record);
+    };
+  }
+
+  // The store has read all its chunks before, and holds only those that match their names.
+  Status CompareChunks(const Record& record) {
+    if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
+    ++documents_;
+    ASSIGN_OR_RETURN(const auto missing,
+                     store_->chunks->Missing(log_->name(), ChunksNamedBy(record)));
+    for (const Digest& digest : missing) {
+      ASSIGN_OR_RETURN(const auto chunk, old_->Chunk(digest));
+      if (chunk) return Differs("the content of " + record.item);
+    }
+    if (missing.empty()) return {};
+    ++lacking_;
+    if (named_.size() < kDocumentsNamedMax) named_.insert(record.item);
+    return {};
+  }
+
+  const OldStore* const old_;
+  ConvertedLog* const log_;
+  const NewStore* const store_;
+  uint64_t compared_ = 0;
+  uint64_t documents_ = 0;
+  uint64_t lacking_ = 0;         // versions of documents that are not whole
+  std::set<std::string> named_;  // some of them
+};
+
+Status CopyAll(const Conversion& conversion, const OldStore& old, std::vector<ConvertedLog>* logs) {
+  ASSIGN_OR_RETURN(const NewStore store, OpenNewStore(conversion, old));
+  ASSIGN_OR_RETURN(const auto peers, old.Peers());
+  for (const auto& [peer, created_us] : peers) {
+    RETURN_IF_ERROR(store.records->SavePeer(peer, {UuidOf(peer), created_us, ""}));
+  }
+  for (ConvertedLog& log : *logs) {
+    conversion.say("converting log " + log.name());
+    RETURN_IF_ERROR(log.Survey());
+    RETURN_IF_ERROR(LogCopier(&old, &log, &store).Copy());
+  }
+  return {};
+}
+
+Status CompareAll(const Conversion& conversion, const OldStore& old,
+                  std::vector<ConvertedLog>* logs) {
+  conversion.say("comparing the new directory with the old one");
+  ASSIGN_OR_RETURN(const NewStore store, OpenNewStore(conversion, old));
+  RETURN_IF_ERROR(store.records->CheckFiles());
+  RETURN_IF_ERROR(store.chunks->CheckAll([] { return true; }));
+  for (ConvertedLog& log : *logs) {
+    ASSIGN_OR_RETURN(const auto lines, LogComparer(&old, &log, &store).Compare());
+    for (const std::string& line : lines) conversion.say(line);
+    if (!log.surveyed().EndsWithinCopy()) continue;
+    conversion.say("warning: log " + log.name() + " ends within a copy of its database. If the " +
+                   "primary holds the end of that copy, this node may report that its log " +
+                   "differs. Then type: kembarctl repair --node " + conversion.node);
+  }
+  return {};
+}
+
+}  // namespace
+
+Status ConvertDirectory(const Conversion& conversion) {
+  ASSIGN_OR_RETURN(const OldStore old, OldStore::Open(conversion.from));
+  ASSIGN_OR_RETURN(const std::string owner, old.NodeName());
+  if (!owner.empty() && owner != conversion.node) {
+    return {Code::kPrecondition,
+            "data directory " + conversion.from + " belongs to node " + owner + ", not to " +
+                conversion.node,
+            "use the configuration of node " + owner};
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, old.Logs());
+  std::vector<ConvertedLog> logs;
+  logs.reserve(names.size());
+  for (const std::string& name : names) logs.emplace_back(&old, name);
+  RETURN_IF_ERROR(CopyAll(conversion, old, &logs));
+  return CompareAll(conversion, old, &logs);
+}
+
+}  // namespace kembar::format1

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+// format1_items.cc — see format1_items.h. Anybody could append any payload to any item. A payload
+// that format 1 could not read either stays as it is.
+#include "node/migrate/format1_items.h"
+
+#include <toml++/toml.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "replicator/base/time.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
+
+namespace kembar::format1 {
+namespace {
+
+using OldJson = nlohmann::ordered_json;
+
+constexpr std::string_view kReferencePrefix = "reference/";
+constexpr std::string_view kCutPrefix = "cut/";
+
+// The payload of a put, if it is a JSON object; otherwise null. Kembar's own are hardly nested.
+OldJson ObjectOf(const Record& record) {
+  constexpr int kDepthMax = 16;
+  if (record.kind != RecordKind::kPut) return {};
+  bool too_deep = false;
+  const auto keep = [&too_deep](int depth, OldJson::parse_event_t, const OldJson&) {
+    too_deep = too_deep || depth > kDepthMax;
+    return !too_deep;
+  };
+  OldJson json = OldJson::parse(record.payload, keep, /*allow_exceptions=*/false);
+  return json.is_object() && !too_deep ? std::move(json) : OldJson();
+}
+
+// Empty if there is no such text.
+std::string TextIn(const OldJson& object, const std::string& key) {
+  const auto found = object.find(key);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+std::string PayloadOf(const OldJson& json) {
+  return json.dump(-1, ' ', false, OldJson::error_handler_t::replace);
+}
+
+// The path below the uploads directory that a column's value names; empty: it names none.
+std::string PathIn(std::string_view value, std::string_view base) {
+  if (value.starts_with(base)) value.remove_prefix(base.size());
+  std::string path;
+  while (!value.empty()) {
+    const std::string_view part = value.substr(0, value.find('/'));
+    value.remove_prefix(std::min(part.size() + 1, value.size()));
+    if (!part.empty() && part != ".") path.append(path.empty() ? "" : "/").append(part);
+  }
+  return IsPlainPath(path) ? path : "";
+}
+
+std::string PlaceOfItem(const std::string& package, const std::string& item) {
+  return package + '\n' + item;  // names have no control characters
+}
+
+// The place of the row that a reference names; empty: it names none with a key.
+std::string RowOfReference(const Record& reference) {
+  const OldJson json = ObjectOf(reference);
+  const Result<TableName> table = ParseTableName(TextIn(json, "table"));
+  const std::string key = TextIn(json, "key");
+  if (!table.ok() || key.empty() || ParseKeylessKey(key)) return {};
+  return PlaceOfItem(reference.package, RowPrefix(*table) + key);
+}
+
+// The record stays readable in the log, and has no effect.
+void MakeNote(Record* record) {
+  record->payload = record->kind == RecordKind::kPut ? "put in format 1: " + record->payload
+                                                     : "deleted in format 1";
+  record->payload.resize(std::min(record->payload.size(), kPayloadBytesMax));
+  record->kind = RecordKind::kNote;
+}
+
+// Changes one member of the payload, if that is a JSON object and stays within the limit.
+void SetMember(OldJson json, const char* key, const std::string& value, Record* record) {
+  if (!json.is_object()) return;
+  json[key] = value;
+  std::string payload = PayloadOf(json);
+  if (payload.size() <= kPayloadBytesMax) record->payload = std::move(payload);
+}
+
+bool IsChange(const Record& record) {
+  return record.kind == RecordKind::kPut || record.kind == RecordKind::kDelete;
+}
+
+// A reference that a capture or an import has written, and that today's programs would never
+// delete.
+bool IsOwnReference(const Record& record) {
+  return record.item.starts_with(kReferencePrefix) && !record.source.starts_with(kPersonSource);
+}
+
+}  // namespace
+
+std::vector<Items::PathColumn> Items::ColumnsOf(const std::string& mapping) try {
+  std::vector<PathColumn> columns;
+  const toml::table file = toml::parse(mapping);
+  const toml::array* const rules = file["document_column"].as_array();
+  for (size_t i = 0; rules != nullptr && i < rules->size(); ++i) {
+    const auto rule = file["document_column"][i];
+    const auto text = [&rule](const char* key) { return rule[key].value_or(std::string()); };
+    columns.push_back({text("table"), text("column"), text("base")});
+  }
+  return columns;
+} catch (const toml::parse_error&) {
+  return {};
+}
+
+// A mapping and a table's shape hold from the beginning of the transaction that records them.
+void Items::Survey(const Record& record) {
+  if (record.kind != RecordKind::kPut) return;
+  if (record.item.starts_with(kReferencePrefix)) {
+    if (const std::string row = RowOfReference(record); !row.empty()) referring_[row];
+    return;
+  }
+  if (record.package != kNoPackage || record.item.starts_with(kRowPrefix)) return;
+  const ItemName name = ParseItem(record.item);
+  if (name.kind == ItemKind::kMapping) {
+    mappings_.emplace_back(transaction_begins_, ColumnsOf(record.payload));
+  } else if (name.kind == ItemKind::kTable) {
+    const OldJson shape = ObjectOf(record);
+    const OldJson& root = shape.contains("root") ? shape["root"] : shape;
+    roots_[name.table.Display()][transaction_begins_] =
+        TextIn(root, "schema") + "." + TextIn(root, "table");
+  } else if (name.kind == ItemKind::kTransaction) {
+    transaction_begins_ = record.index + 1;
+    within_copy_ = false;
+  } else if (name.kind == ItemKind::kTransactionPart) {
+    const OldJson marker = ObjectOf(record);
+    within_copy_ = marker.contains("xid") && marker["xid"] == 0;
+  }
+}
+
+Status Items::Convert(Record* record) {
+  while (mapping_ < mappings_.size() && mappings_[mapping_].first <= record->index) ++mapping_;
+  if (!IsChange(*record)) return {};
+  if (IsOwnReference(*record)) return ConvertReference(record);
+  ConvertContent(record);
+  if (referring_.empty() || !record->item.starts_with(kRowPrefix)) return {};
+  const auto row = referring_.find(PlaceOfItem(record->package, record->item));
+  if (row == referring_.end()) return {};
+  row->second = {record->kind == RecordKind::kPut ? record->index : 0, record->documents};
+  return {};
+}
+
+void Items::ConvertLeftBehind(Record* record) {
+  if (!IsChange(*record)) return;
+  IsOwnReference(*record) ? MakeNote(record) : ConvertContent(record);
+}
+
+void Items::ConvertContent(Record* record) {
+  const std::string& item = record->item;
+  if (item.starts_with(kRowPrefix)) {
+    record->documents = DocumentsOf(*record);
+  } else if (item.starts_with(kManualPrefix)) {
+    ConvertContract(record);
+  } else if (item.starts_with(kReferencePrefix) && record->kind == RecordKind::kPut) {
+    record->documents = {kDocumentPrefix + item.substr(kReferencePrefix.size())};
+  }
+  // The other items are those of a capture of a database. A person may have used the same names.
+  if (record->package != kNoPackage || record->source.starts_with(kPersonSource)) return;
+  if (item.starts_with(kTransactionPrefix) || item.starts_with(kTransactionPartPrefix)) {
+    const OldJson marker = ObjectOf(*record);
+    const Result<int64_t> committed = ParseTime(TextIn(marker, "committed"));
+    if (committed.ok()) SetMember(marker, "committed", JsonTime(*committed), record);
+  } else if (item.starts_with(kTablePrefix)) {
+    SetMember(ObjectOf(*record), "storage", "format 1", record);
+  } else if (item == std::string(kCutPrefix) + record->source && record->kind == RecordKind::kPut) {
+    record->item = FittingName(kProgressPrefix, record->source);
+    record->payload.clear();
+  } else if (item.starts_with("storage/") || item.starts_with("pending/")) {
+    MakeNote(record);
+  }
+}
+
+// In format 1, `manual entered` wrote the whole contract again, with four more members.
+void Items::ConvertContract(Record* record) {
+  OldJson contract = ObjectOf(*record);
+  const std::pair place(record->package, record->item);
+  if (!contract.contains("entered")) {
+    contracts_.erase(place);
+    return;
+  }
+  const bool entered = contract["entered"] == true;
+  const OldJson entry = {{"entered_by", TextIn(contract, "entered_by")},
+                         {"entered_at", TextIn(contract, "entered_at")},
+                         {"spse_code", TextIn(contract, "spse_code")}};
+  for (const char* key : {"entered", "entered_by", "entered_at", "spse_code"}) contract.erase(key);
+  if (contract.value("recommendation_letter", OldJson("")).is_null()) {
+    contract["recommendation_letter"] = "";
+  }
+  std::string facts = PayloadOf(contract);
+  const Digest digest = Sha256({facts});
+  const bool known = std::exchange(contracts_[place], digest) == digest;
+  const std::string entered_item = kEnteredPrefix + record->item.substr(sizeof kManualPrefix - 1);
+  if (!entered) {
+    record->payload = std::move(facts);
+  } else if (known && entered_item.size() <= kNameBytesMax) {
+    record->item = entered_item;
+    record->payload = PayloadOf(entry);
+  }  // Otherwise the contract is listed as not entered, and its payload keeps who entered it.
+}
+
+// A row that was recorded before its mapping named the column has only this item to say that it
+// needs the document. The item may come late, when the row names another file already.
+Status Items::ConvertReference(Record* record) {
+  const auto found = referring_.find(RowOfReference(*record));
+  const std::string encoded = record->item.substr(kReferencePrefix.size());
+  MakeNote(record);
+  if (found == referring_.end()) return {};
+  auto& [index, documents] = found->second;
+  const std::optional<std::string> path = DecodePath(encoded);
+  if (index == 0 || !path || documents.size() == kRecordDocumentsMax ||
+      std::ranges::count(documents, DocumentItem(encoded)) > 0) {
+    return {};
+  }
+  ASSIGN_OR_RETURN(Record row, read_(index));
+  const OldJson values = ObjectOf(row);
+  const auto names_it = [&path](const OldJson& value) {
+    return value.is_string() && PathIn(value.get<std::string>(), "").ends_with(*path);
+  };
+  if (std::none_of(values.begin(), values.end(), names_it)) return {};
+  documents.push_back(DocumentItem(encoded));
+  record->kind = RecordKind::kPut;
+  record->item = std::move(row.item);
+  record->payload = std::move(row.payload);
+  record->documents = documents;
+  return {};
+}
+
+std::vector<std::string> Items::DocumentsOf(const Record& row) const {
+  std::vector<std::string> documents;
+  if (mapping_ == 0 || mappings_[mapping_ - 1].second.empty()) return documents;
+  std::string root = ParseItem(row.item).table.Display();
+  if (const auto shapes = roots_.find(root); shapes != roots_.end()) {
+    const auto after = shapes->second.upper_bound(row.index);
+    if (after != shapes->second.begin()) root = std::prev(after)->second;
+  }
+  OldJson values;
+  for (const PathColumn& rule : mappings_[mapping_ - 1].second) {
+    if (rule.table != root) continue;
+    if (values.is_null()) values = ObjectOf(row);
+    const std::string path = PathIn(TextIn(values, rule.column), rule.base);
+    if (path.empty() || documents.size() == kRecordDocumentsMax) continue;
+    std::string document = DocumentItem(EncodePath(path));
+    if (std::ranges::count(documents, document) == 0) documents.push_back(std::move(document));
+  }
+  return documents;
+}
+
+}  // namespace kembar::format1

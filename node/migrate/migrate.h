@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// migrate.h — brings a data directory to today's formats. This folder holds all code for older
+// formats, and only the main function of kembard includes it. docs/upgrade.md is the manual.
+//
+// A directory of format 1 is copied, which takes time and room, so an operator must ask for it.
+// From format 5 on, a directory is migrated in place (steps.h).
+//
+// Every function may be killed at any point, and called again. Thread-safety: none.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "node/service/daemon.h"
+#include "replicator/base/status.h"
+
+namespace kembar::migrate {
+
+inline constexpr char kMigrateOption[] = "--migrate";
+
+// Call this before the store is opened. kPrecondition: the directory has format 1.
+Status PrepareStart(const std::string& dir);
+
+// For `kembard --check`: names the format. It changes nothing, and a node may be running.
+Check CheckFormatOf(const std::string& dir);
+
+// For `kembard --migrate`. It changes nothing if the directory is current, or does not exist. If
+// root calls it for a directory of another user, the process becomes that user. kUnavailable: a
+// node uses the directory. kFull: there is no room for the copy. kInvalid: an unknown format.
+Status Migrate(const std::string& dir, const std::string& node,
+               const std::function<void(const std::string& line)>& say);
+
+}  // namespace kembar::migrate
