@@ -11,6 +11,7 @@ set(short_chaos_test KEMBAR_CHAOS_SECONDS=20)
 set(short_documents_sink_test KEMBAR_KILLS=10)
 set(short_documents_test KEMBAR_DOCUMENTS_KILLS=4)
 set(short_kill_primary_test KEMBAR_ROUNDS=5)
+set(short_migrate_test KEMBAR_KILL_EVERY=4)
 set(short_pg_chaos_test KEMBAR_ROUNDS=6)  # each kind of fault once
 set(short_pg_compare_test KEMBAR_PACKAGES=400)
 set(short_pg_roundtrip_test KEMBAR_PACKAGES=120)

@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The programs of the released commits, built from the history of this repository.
+
+    old = programs_of("b027521b")      # a directory with kembard, kembarctl and kembar-agent
+    with using(old):
+        cluster["jambi"].start()
+
+A build takes some minutes. It is kept in KEMBAR_RELEASES, so it is made once on a machine.
+"""
+import os
+import shutil
+import subprocess
+import unittest
+from unittest import mock
+
+import cluster
+
+RELEASES = ("0b13305", "b027521b")
+CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
+PROGRAMS = ("kembard", "kembarctl", "kembar-agent")
+
+
+def _step(*words, **options):
+    done = subprocess.run(words, capture_output=True, check=False, **options)
+    assert done.returncode == 0, f"{words}: {(done.stdout + done.stderr).decode(errors='replace')[-3000:]}"
+    return done.stdout
+
+
+def programs_of(commit):
+    home = os.path.join(CACHE, commit)
+    programs = os.path.join(home, "bin")
+    if os.path.isdir(programs):
+        return programs
+    if cluster.run("git", "-C", cluster.SOURCE, "cat-file", "-e", commit).code != 0:
+        raise unittest.SkipTest(f"this copy of the source has no history with commit {commit}")
+    source = os.path.join(home, "source")
+    shutil.rmtree(home, ignore_errors=True)
+    os.makedirs(source)
+    _step("tar", "-x", "-C", source, input=_step("git", "-C", cluster.SOURCE, "archive", commit))
+    _step("deploy/install-deps.sh", cwd=source)
+    _step("cmake", "--preset", "release", "-DCMAKE_CXX_FLAGS_RELEASE=-O0", cwd=source)
+    _step("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", *PROGRAMS, cwd=source)
+    os.rename(os.path.join(source, "build", "bin"), programs)  # only a whole build gets this name
+    shutil.rmtree(source)
+    return programs
+
+
+def using(programs):
+    """Within this context, the harness starts the programs of this directory."""
+    return mock.patch.object(cluster, "BIN", programs)

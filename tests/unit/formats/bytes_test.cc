@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+// bytes_test.cc — stored bytes and link messages do not change without a new number. Each case
+// writes fixed data, and compares the bytes with the file in tests/formats/bytes that has the
+// format's number in its name. Those files never change.
+#include <google/protobuf/descriptor.h>
+#include <gtest/gtest.h>
+
+#include "node/content/blob_store.h"
+#include "node/rpc/convert_link.h"
+#include "proto/wire/release.h"
+#include "replicator/schema/document.h"
+#include "tests/unit/store/open_store.h"
+#include "tests/unit/store/rocks_test_util.h"
+#include "tests/unit/store/store_test_log.h"
+#include "tools/capture/facts.h"
+
+namespace kembar {
+namespace {
+
+void ExpectFrozen(const std::string& name, const std::string& bytes) {
+  const std::string file = std::string(KEMBAR_SOURCE_DIR) + "/tests/formats/bytes/" + name + ".txt";
+  if (ReadFile(file) == bytes) return;
+  const std::string today = ::testing::TempDir() + name + ".txt";
+  WriteFile(today, bytes);
+  ADD_FAILURE() << today << " differs from " << file << ". Other bytes need a new number, a step "
+                << "in node/migrate and a new file here: see \"Evolution\" in docs/FORMAT.md.";
+}
+
+// One line for each key of each family. A value with the wall clock is shown by its size.
+std::string AllKeysOf(const std::string& dir) {
+  std::vector<std::string> families;
+  EXPECT_TRUE(rocksdb::DB::ListColumnFamilies({}, dir, &families).ok());
+  std::string text;
+  Tamper(dir, [&](rocksdb::DB* db, const auto& family) {
+    for (const std::string& name : std::set(families.begin(), families.end())) {
+      text += "family " + name + "\n";
+      const std::unique_ptr<rocksdb::Iterator> at(db->NewIterator({}, family(name)));
+      for (at->SeekToFirst(); at->Valid(); at->Next()) {
+        const bool is_time = at->key().starts_with("unnamed/");
+        text += ToHex(at->key().ToStringView()) + " " +
+                (is_time ? std::to_string(at->value().size()) : ToHex(at->value().ToStringView())) +
+                "\n";
+      }
+      EXPECT_TRUE(at->status().ok());
+    }
+  });
+  return text;
+}
+
+Document FixedDocument() {
+  return {.path = "paket/1/é a.pdf",
+          .size = 3,
+          .mode = 0640,
+          .mtime_ns = 7,
+          .sha256 = Sha256({"abc"}),
+          .chunks = {Sha256({"abc"})},
+          .source = "documents/d"};
+}
+
+// Between them, they use every field of a frame and every kind of payload.
+std::vector<Record> FixedRecords() {
+  ControlState control = Reign("tebo", /*lossy=*/true);
+  control.config.left_out = {{"bungo", "bungo:1", 0xabc}};
+  control.assurance = control.actor = control.approved_by = control.known = "a\\b\nc";
+  Record row = From("postgres/p", 300, Put("paket/1", "row/public.paket/1", R"({"a":"1"})"), false);
+  row.clock_us = 5;
+  row.title = "Jalan";
+  row.value = "1.50";
+  row.unit = "PUPR";
+  row.documents = {"document/a"};
+  Record gone = From("postgres/p", 300, Put("paket/1", "row/public.paket/2", ""));
+  gone.kind = RecordKind::kDelete;
+  Record note = Put("-", "note", "text");
+  note.kind = RecordKind::kNote;
+  const capture::TableShape table{{"s", "t"}, {"s", "r"}, {{"a", "int", true}}, {"a"}, "1"};
+  return {Control(RecordKind::kEpochStart, control),
+          row,
+          gone,
+          note,
+          Put("paket/1", "document/a", EncodeDocument(FixedDocument())),
+          Put("-", "table/s.t", capture::EncodeTable(table)),
+          Put("-", "sequence/s.n", capture::EncodeSequence({"-4", true})),
+          Put("-", "transaction/postgres/p", capture::EncodeMarker({1, 2, 3, 4, 5, true})),
+          Put("paket/1", "left-behind")};
+}
+
+TEST(FrozenBytes, TheLogAndItsIndex) {
+  const TempDir dir;
+  RocksOptions options = Options(dir.path());
+  options.node_name = "tebo";
+  options.now_us = 11;
+  options.new_uuid = "uuid";
+  {
+    const auto store = MustOpen(options);
+    TestLog log("tebo");
+    LogWrite write = log.Append(FixedRecords());
+    write.hard = HardState{1, "tebo", 2, 3, "alarm", 4};
+    ASSERT_OK(store->Write({&write, 1}));
+    write = log.Truncate(8);
+    ASSERT_OK(store->Write({&write, 1}));
+    write = {.log = "gone", .remove = true};
+    ASSERT_OK(store->Write({&write, 1}));
+    ASSERT_OK(store->SavePeer("jambi", {"other", 12, "jambi.go.id"}));
+  }
+  ExpectFrozen(std::string("log-") + kLogFormat, AllKeysOf(options.dir));
+  std::string index_format;
+  Tamper(options.dir + "/index", [&](rocksdb::DB* db, const auto& family) {
+    EXPECT_TRUE(db->Get({}, family("positions"), keys::NodeKey("format"), &index_format).ok());
+  });
+  ExpectFrozen("index-" + index_format, AllKeysOf(options.dir + "/index"));
+}
+
+TEST(FrozenBytes, TheChunksAndTheirLedger) {
+  const TempDir dir;
+  {
+    const auto store = BlobStore::Open({.dir = dir.path()});
+    ASSERT_OK(store.status());
+    const std::vector<std::string_view> chunks = {"abc", "no record names this"};
+    ASSERT_OK((*store)->Put("tebo", chunks).status());
+    const LogWrite write = TestLog("tebo").Append(FixedRecords());
+    ASSERT_OK((*store)->SaveLedger("tebo", StepOf({}, *ViewRecords(*write.batch), Sha256({"r"}))));
+  }
+  ExpectFrozen(std::string("chunks-") + kChunksFormat, AllKeysOf(dir.path()));
+}
+
+// Every peer gets these messages, so they belong to the oldest protocol.
+TEST(FrozenBytes, TheMessagesOfALink) {
+  const Digest root = Sha256({"root"});
+  const EpochHistory history({{1, 1, false, false}, {2, 5, true, true}});
+  const SharedBatch batch = TestLog("tebo").Append(FixedRecords()).batch;
+  const std::vector<LinkPayload> payloads = {
+      Message(Heartbeat{1, "tebo", "tebo:1", "uuid", 2, 3, 4, 5, root}),
+      Message(Position{1, 2, 3, "uuid", history, 6, 5, root, 4, 3, true, true}),
+      Message(Entries{1, "tebo", "uuid", batch, history, 2}),
+      Message(Ack{1, 2, 3, root}),
+      Message(Fetch{1, 2}),
+      Message(Refusal{Refusal::Why::kDiverged, 1, "tebo", 2, "text"}),
+      blob::Message(blob::Offer{"tebo", {root}}),
+      blob::Message(blob::Request{"tebo", {root}}),
+      blob::Message(blob::NotHeld{"tebo", {root}}),
+      blob::Message(blob::Held{"tebo", {root}}),
+      blob::Message(blob::Piece{{"tebo", root}, 1, 9, "data", 5}),
+      blob::Message(blob::PieceAck{5}),
+      blob::Message(blob::DiskFull{}),
+      Holding{9, 1, {2, 3}},
+      SpotCheck{std::string(32, 'n'), 1, std::string(32, 'c'), "-"},
+      Ping{1, 2}};
+  std::string text;
+  for (const LinkPayload& payload : payloads) {
+    v1::LinkMessage message;
+    ToProto("tebo", payload, /*compress_from=*/0, &message);
+    text += ToHex(message.SerializeAsString()) + "\n";
+  }
+  ExpectFrozen("link-messages-" + std::to_string(kOldestProtocol), text);
+}
+
+void AddFieldsOf(const google::protobuf::Descriptor* message, std::set<std::string>* lines) {
+  for (int i = 0; i < message->field_count(); ++i) {
+    const google::protobuf::FieldDescriptor* field = message->field(i);
+    const bool is_new =
+        lines
+            ->insert(field->full_name() + " " + std::to_string(field->number()) +
+                     (field->is_repeated() ? " repeated " : " ") + field->type_name() + "\n")
+            .second;
+    if (is_new && field->message_type() != nullptr) AddFieldsOf(field->message_type(), lines);
+  }
+}
+
+// A new field or message may be sent only to a peer that speaks a new protocol.
+TEST(FrozenBytes, TheFieldsOfALink) {
+  std::set<std::string> lines;
+  AddFieldsOf(v1::LinkMessage::descriptor(), &lines);
+  std::string text;
+  for (const std::string& line : lines) text += line;
+  ExpectFrozen("link-fields-" + std::to_string(kNewestProtocol), text);
+}
+
+}  // namespace
+}  // namespace kembar
