@@ -192,7 +192,7 @@ Result<std::string> ReadDate(std::string_view text, const DateStyle& style) {
   if (parts->midnight_in_utc) {
     return wrong(" is the next day in Indonesia; write the date without a time");
   }
-  const std::string date = IsoDate(parts->year, parts->month, parts->day);
+  std::string date = IsoDate(parts->year, parts->month, parts->day);
   const Result<int64_t> time_us = ParseTime(date + "T00:00:00Z");
   if (!time_us.ok()) return wrong(" is not a day of the calendar");
   if (parts->weekday != 0 && *time_us / kDayUs % 7 + 1 != parts->weekday) {

@@ -119,7 +119,7 @@ Status ReadAsTable(Format format, std::string_view bytes, ImportFile* file) {
   file->notes = std::move(table->notes);
   const std::optional<Format> own = FormatOfColumns(
       [&table](const std::string& key) { return std::ranges::count(table->keys, key) > 0; });
-  const Status header = CheckManualHeader(*table);
+  Status header = CheckManualHeader(*table);
   if (format == Format::kManual && header.ok()) return ReadManual(*table, file);
   if (own == Format::kOcds || (!own && format == Format::kOcds)) {
     return {Code::kInvalid, "is a table (CSV or a workbook), but OCDS is read only from JSON",

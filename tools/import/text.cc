@@ -22,7 +22,7 @@ bool IsWhiteSpace(char32_t code) {
 }
 
 Result<std::string> FromUtf16(std::string_view bytes, bool big_endian) {
-  const Status broken(Code::kInvalid, "is broken UTF-16 text", "save it again, as UTF-8");
+  Status broken(Code::kInvalid, "is broken UTF-16 text", "save it again, as UTF-8");
   if (bytes.size() % 2 != 0) return broken;
   const auto unit = [bytes, big_endian](size_t at) -> char32_t {
     if (at >= bytes.size()) return 0;

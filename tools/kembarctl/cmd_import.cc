@@ -258,9 +258,9 @@ std::string InReaderLanguage(std::string_view english) {
 }
 
 // Prints the rejected rows or the notes of all files for people.
-void Report(const std::vector<import::ImportFile>& files,
-            std::vector<import::Reject> import::ImportFile::*list, const char* heading,
-            size_t each_max) {
+void PrintReasons(const std::vector<import::ImportFile>& files,
+                  std::vector<import::Reject> import::ImportFile::*list, const char* heading,
+                  size_t each_max) {
   std::vector<Cells> table = {
       {InReaderLanguage("FILE"), InReaderLanguage("ROW"), InReaderLanguage(heading)}};
   for (const import::ImportFile& file : files) {
@@ -296,8 +296,8 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
         .WithHint("run the same import again: it continues where it stopped");
   }
   progress = nullptr;  // erases its line
-  Report(files, &import::ImportFile::notes, "NOTE", kNotesListed);
-  Report(files, &import::ImportFile::rejected, "REJECTED BECAUSE", kRejectsListed);
+  PrintReasons(files, &import::ImportFile::notes, "NOTE", kNotesListed);
+  PrintReasons(files, &import::ImportFile::rejected, "REJECTED BECAUSE", kRejectsListed);
   Json rejected = Json::array();
   for (const import::ImportFile& file : files) {
     for (const import::Reject& one : file.rejected) {
