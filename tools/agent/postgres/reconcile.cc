@@ -83,6 +83,11 @@ class TableReconciler {
       difference_.failure = restore::ReadRows(job_.snapshot, table.shape, columns, "", compare);
     }
     RETURN_IF_ERROR(written);
+    // A migration after the snapshot has dropped or renamed the table, a column or the schema.
+    const std::string& sqlstate = job_.snapshot->sqlstate();
+    if (sqlstate == "42P01" || sqlstate == "42703" || sqlstate == "3F000") {
+      difference_.failure = {Code::kUnavailable, "it was changed after the snapshot"};
+    }
     return job_.snapshot->Execute("ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table");
   }
 
