@@ -89,6 +89,7 @@ Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
            "site = {}\nnodes = {}\nlogs = [{}]\ncertificate = {}\nauthorities = {}\n\n"
            "# Enter your own addresses and your mail server.\n"
            "[[mail]]\nfrom = {}\nto = [{}]\nserver = \"localhost:25\"\n"
+           "verify = true  # check the server's certificate; send no password in clear\n"
            "# user = \"kembar\"\n# password = \"\"\n\n"
            "# [[webhook]]\n# name = \"Mattermost\"\n# url = \"https://chat.example/hooks/abc\"\n",
            {Quoted(site.site), Quoted(site.address + "," + other.address()), Quoted(site.log),
