@@ -44,6 +44,18 @@ std::vector<Site> SitesOf(const std::string& self, const ReplicaStatus& status) 
   return sites;
 }
 
+// Like SitesOf, for the office's data: what a silent capture has not sent is at no site.
+std::vector<Site> SitesOfData(const std::string& self, const LogFacts& facts) {
+  std::vector<Site> sites = SitesOf(self, facts);
+  for (const SourceSeen& source : facts.sources) {
+    for (Site& site : sites) {
+      if (source.retired || site.behind_ms < 0) continue;
+      site.behind_ms = std::max(site.behind_ms, source.silent_ms);
+    }
+  }
+  return sites;
+}
+
 // The mirror that is least behind. If none is known, behind_ms is -1.
 Site BestMirror(const std::vector<Site>& sites) {
   Site best;
@@ -74,7 +86,7 @@ class StatusPage : HtmlPage {
     std::vector<Alarm> alarms = alarms_[log];
     alarms.insert(alarms.end(), alarms_[""].begin(), alarms_[""].end());
     const LogFacts& facts = node_.logs.at(log);
-    const std::vector<Site> sites = SitesOf(node_.node, facts);
+    const std::vector<Site> sites = SitesOfData(node_.node, facts);
     Begin(WorstOf(alarms), SiteName(log),
           Say("as of {}, as {} sees it", {Now(), SiteName(node_.node)}));
     if (alarms.empty()) {
@@ -120,7 +132,7 @@ class StatusPage : HtmlPage {
       Html("<td>");
       State(severity, alarms.empty() ? Say("Safe") : AlarmText(alarms.front(), language));
       Html("<td class=n>{}<td class=\"n wide\">{}",
-           {Duration(BestMirror(SitesOf(node_.node, facts)).behind_ms),
+           {Duration(BestMirror(SitesOfData(node_.node, facts)).behind_ms),
             facts.packages ? Number(facts.packages->complete) : "–"});
     }
     Html("</table>\n");

@@ -64,6 +64,19 @@ TEST(StatusPage, SpeaksEnglish) {
   EXPECT_TRUE(Shows(page, "lang=id"));
 }
 
+TEST(StatusPage, NamesNoMomentAfterACaptureFellSilent) {
+  setenv("TZ", "WIB-7", 1);
+  for (const LogState state : {LogState::kProtected, LogState::kNoPrimary}) {
+    NodeSnapshot snapshot = Node(state);
+    snapshot.logs.begin()->second.sources = {
+        {.source = "postgres/epns", .silent_ms = 7'200'000},
+        {.source = "postgres/lama", .silent_ms = 10'800'000, .retired = true}};
+    const std::string page = Page(snapshot, "en");
+    EXPECT_TRUE(Shows(page, "ata up to 05:00:00 WIB is")) << page;
+    EXPECT_TRUE(Shows(page, "<b>2 h</b>"));
+  }
+}
+
 TEST(StatusPage, SaysWhichPackagesAreWholeAndWhoIsHeard) {
   NodeSnapshot snapshot = Node(LogState::kProtected);
   const std::string log = snapshot.logs.begin()->first;
