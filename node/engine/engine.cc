@@ -340,7 +340,9 @@ Status Engine::Join(const std::string& log, const std::string& peer, Now now) {
   const auto [count, uncounted] = logs_of_.try_emplace(peer, 0);
   if (uncounted) {
     for (const std::string& other : Logs()) {
-      if (pump_.Find(other)->status(now).primary == peer) ++count->second;
+      // After a start, only the log itself names its primary, until that one has spoken.
+      const ReplicaStatus status = pump_.Find(other)->status(now);
+      if (status.primary == peer || status.control.primary == peer) ++count->second;
     }
   }
   if (count->second >= options_.logs_per_peer_max) {

@@ -9,6 +9,7 @@
 
 #include "node/engine/engine_disk.h"
 #include "tests/unit/node/engine_fixture.h"
+#include "tests/unit/store/store_test_log.h"
 
 namespace kembar {
 namespace {
@@ -177,6 +178,22 @@ TEST(EngineLimits, OnePeerCannotBringMoreLogsThanItsShare) {
   offer("tebo", "tebo");
   ASSERT_TRUE(WaitUntil([&] { return hub.Holds("tebo"); }));
   EXPECT_THAT(hub.Logs(), ElementsAre("a", "b", "tebo"));
+}
+
+TEST(EngineLimits, ThePeersShareHoldsAfterARestart) {
+  MemoryStore store("uuid-hub");
+  LogWrite write = TestLog("a").Append({Control(RecordKind::kEpochStart, Reign("bungo"))});
+  write.hard = HardState{.promised_epoch = kFirstEpoch, .promised_to = "bungo"};
+  ASSERT_OK(store.Write({&write, 1}));
+  Engine hub(
+      {.node = "hub", .accept_log = [](auto&, auto&) { return true; }, .logs_per_peer_max = 1},
+      &store, [](const std::string&, const std::string&, const Message&) {});
+  ASSERT_TRUE(hub.Start().ok());
+  for (const std::string peer : {"bungo", "tebo"}) {
+    hub.PeerMessage(peer, peer, Heartbeat{.epoch = kFirstEpoch, .primary = peer, .log_uuid = peer});
+  }
+  ASSERT_TRUE(WaitUntil([&] { return hub.Holds("tebo"); }));
+  EXPECT_THAT(hub.Logs(), ElementsAre("a", "tebo"));
 }
 
 TEST_F(EngineTest, OfManyReadsThatAPeerAsksForOnlyTheNewestWaits) {
