@@ -78,6 +78,8 @@ class Scanner {
   uint64_t damaged_at() const { return damaged_ ? damaged_at_ : write_at_; }
   // Whether the last write is torn: nothing valid follows, and it lacks sectors or is cut short.
   bool torn() const { return !follows_ && (!damaged_ || missing_); }
+  // Whether any whole write has data. The batch with which a recovery begins a file has none.
+  bool has_data() const { return has_data_; }
 
  private:
   // Reads one fragment and returns where the next begins.
@@ -96,6 +98,8 @@ class Scanner {
     }
     if (begins) write_at_ = offset_ + at;
     in_write_ = piece.type == kFirst || piece.type == kMiddle;
+    const bool is_empty = piece.type == kFull && piece.size == kHeaderBytes + kBatchHeaderBytes;
+    if (!in_write_ && !is_empty) has_data_ = true;
     return at + piece.size;
   }
 
@@ -128,6 +132,7 @@ class Scanner {
   uint64_t offset_ = 0;    // the offset of the current block
   bool in_write_ = false;  // a write has begun and not ended
   uint64_t write_at_ = 0;  // where it began
+  bool has_data_ = false;
   bool damaged_ = false;
   uint64_t damaged_at_ = 0;
   bool missing_ = false;  // the damaged fragment lacks a sector
@@ -213,16 +218,20 @@ Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir) {
     files.emplace(entry.path().native().size(), entry.path());
   }
   if (error) return Status(Code::kIo, "list " + dir + ": " + error.message());
-  for (const auto& [length, path] : files) {
-    ASSIGN_OR_RETURN(const Scanner file, ScanWal(path));
-    if (file.whole()) continue;
-    const bool is_last = path == files.rbegin()->second;
-    if (is_last && file.torn()) return rocksdb::WALRecoveryMode::kPointInTimeRecovery;
-    return Status(Code::kCorrupt, "write-ahead log " + path + " is damaged at byte " +
-                                      std::to_string(file.damaged_at()) +
-                                      ", and a crash cannot have caused that");
+  // A recovery begins a new file, and deletes the torn one afterwards. It may crash in between.
+  auto mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  bool data_follows = false;
+  for (auto newest = files.rbegin(); newest != files.rend(); ++newest) {
+    ASSIGN_OR_RETURN(const Scanner file, ScanWal(newest->second));
+    if (!file.whole() && (data_follows || !file.torn())) {
+      return Status(Code::kCorrupt, "write-ahead log " + newest->second + " is damaged at byte " +
+                                        std::to_string(file.damaged_at()) +
+                                        ", and a crash cannot have caused that");
+    }
+    if (!file.whole()) mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+    data_follows = data_follows || file.has_data();
   }
-  return rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  return mode;
 }
 
 rocksdb::WalFilter::WalProcessingOption WalContinuity::LogRecordFound(

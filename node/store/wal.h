@@ -17,7 +17,7 @@ namespace kembar {
 // damage, and returns the mode in which RocksDB must recover them. Nobody may be writing. kCorrupt
 // names file and offset.
 //
-// A crash may leave the last write of the last file torn. It is then cut short, or pages of it are
+// A crash may leave the last write that has data torn. It is then cut short, or pages of it are
 // missing and read as zeros, because the disk may store pages in any order. This write was never
 // reported as successful, so it may be dropped. Anything else is damage, and dropping it would drop
 // acknowledged writes.

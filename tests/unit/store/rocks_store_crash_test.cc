@@ -118,6 +118,18 @@ TEST_F(DamagedWal, ATornLastWriteIsDropped) {
   }
 }
 
+TEST_F(DamagedWal, ASecondCrashBeforeTheTornFileIsDeletedNeedsNoPerson) {
+  Fill({100, 100, 3000});
+  const std::string torn = Zeroed(wal_, (start_[2] / 512 + 2) * 512, 4096);
+  const TempDir copy;
+  // Each call puts the torn file back beside what the recovery before has written.
+  for (int crash = 0; crash < 3; ++crash) {
+    const auto store = OpenCopy(copy, torn);
+    ASSERT_OK(store.status());
+    EXPECT_EQ(Frames(**store, "tebo").size(), 2u);
+  }
+}
+
 TEST_F(DamagedWal, ALastWriteWithMissingPagesIsDropped) {
   Fill({100, 100, 100'000});
   const size_t page = start_[2] / 4096 + 1;
