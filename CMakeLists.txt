@@ -81,6 +81,7 @@ find_package(nlohmann_json REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(tomlplusplus REQUIRED)
 find_package(prometheus-cpp CONFIG REQUIRED)
+pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 # The programs that move many records spend a tenth less time with this allocator. Sanitizers bring their own.
 add_library(kembar_allocator INTERFACE)

@@ -48,7 +48,7 @@ function(kembar_install_examples component)
 endfunction()
 
 kembar_install_program(node kembard ${KEMBAR_BIN}/kembard 8 "a node of Kembar")
-kembar_install_program(node kembar-notify ${here}/notify/kembar_notify.py 8 "tells people what is wrong")
+kembar_install_program(node kembar-notify ${KEMBAR_BIN}/kembar-notify 8 "tells people what is wrong")
 kembar_install_service(node kembard)
 kembar_install_service(node kembar-notify)
 kembar_install_service(node kembar-drill)

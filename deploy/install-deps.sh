@@ -11,12 +11,12 @@ build_packages=(
   libgrpc++-dev grpc-proto protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libabsl-dev
   librocksdb-dev libssl-dev libzstd-dev libspdlog-dev libfmt-dev libcli11-dev
   libtomlplusplus-dev nlohmann-json3-dev prometheus-cpp-dev libsystemd-dev
-  libzip-dev libexpat1-dev
+  libzip-dev libexpat1-dev libcurl4-openssl-dev
   libgoogle-perftools-dev libpq-dev postgresql-client-15 libgtest-dev libgmock-dev
 )
 package_packages=(debhelper help2man openssl patchelf rpm)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime haproxy postgresql-15
-  python3-xlsxwriter strace time prometheus chromium flake8 mypy shellcheck)
+  python3-xlsxwriter strace time prometheus chromium busybox-static debootstrap libcap2-bin flake8 mypy shellcheck)
 
 packages=("${build_packages[@]}")
 case ${1:-build} in

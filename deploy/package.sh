@@ -13,7 +13,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 fail() { echo "error: $*" >&2; exit 1; }
 
 packages=$(realpath -m "${1:-build/packages}")
-programs=(kembard kembar-agent kembarctl)
+programs=(kembard kembar-agent kembarctl kembar-notify)
 read -ra kinds <<<"${KEMBAR_PACKAGES:-debian tar deb rpm}"
 for kind in "${kinds[@]}"; do
   [[ $kind =~ ^(debian|tar|deb|rpm)$ ]] || fail "KEMBAR_PACKAGES: $kind is not debian, tar, deb or rpm"

@@ -52,6 +52,7 @@ LAYERS = {
                     "tools/restore", "replicator/health", *WIRE],
     "tools/kembarctl": [*TOOL, "replicator/failover", "replicator/health", "tools/client", "tools/import", "tools/capture",
                         "tools/documents", "tools/postgres", "tools/restore", *WIRE],
+    "tools/notify": [*TOOL, "replicator/health", "tools/client", "tools/kembarctl", *WIRE],
     "tests": ["replicator", "node", "tools", "tests", *WIRE],
 }
 

@@ -16,6 +16,11 @@ file(GLOB POSTGRES_SOURCES CONFIGURE_DEPENDS postgres/*.cc)
 add_library(kembar_postgres STATIC ${POSTGRES_SOURCES})
 target_link_libraries(kembar_postgres PUBLIC kembar_capture PostgreSQL::PostgreSQL)
 
+# Messages to people, by mail and webhook.
+add_library(kembar_notify STATIC notify/config.cc notify/letter.cc notify/memory.cc notify/post.cc notify/round.cc)
+target_link_libraries(kembar_notify PUBLIC kembar_service PRIVATE nlohmann_json::nlohmann_json PkgConfig::CURL)
+kembar_optimise_less(kembar_notify)
+
 # From here on with gRPC.
 if(NOT KEMBAR_GRPC)
   return()
@@ -65,3 +70,9 @@ kembar_optimise_less(kembar_ctl)
 add_executable(kembarctl kembarctl/main.cc)
 target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)
+
+# It judges a log with the code of `kembarctl status`.
+add_executable(kembar-notify notify/main.cc notify/watch.cc)
+target_link_libraries(kembar-notify PRIVATE kembar_notify kembar_ctl)
+target_precompile_headers(kembar-notify REUSE_FROM kembar_grpc_pch)
+kembar_optimise_less(kembar-notify)

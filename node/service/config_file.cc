@@ -265,7 +265,8 @@ Status ConfigSection::Error(std::string_view key, const std::string& what, std::
   const auto value = values.find(key);
   const uint32_t line = value == values.end() ? first_line : value->first.source().begin.line;
   return {Code::kInvalid,
-          file + ":" + std::to_string(line) + ": " + name + "." + std::string(key) + ": " + what,
+          file + ":" + std::to_string(line) + ": " + (name.empty() ? "" : name + ".") +
+              std::string(key) + ": " + what,
           std::move(hint)};
 }
 
@@ -273,6 +274,13 @@ std::map<std::string, std::string> ConfigSection::Texts() const {
   std::map<std::string, std::string> texts;
   for (auto&& [key, value] : written_->values) texts.emplace(key.str(), value.value_or(""));
   return texts;
+}
+
+std::string ConfigSection::Json(std::string_view key) const {
+  const toml::node* const value = written_->values.get(key);
+  std::ostringstream out;
+  if (value != nullptr) out << toml::json_formatter(*value);
+  return out.str();
 }
 
 Status ConfigSection::Read(const std::vector<ConfigKey>& keys) const {
@@ -285,6 +293,10 @@ Status ConfigSection::Read(const std::vector<ConfigKey>& keys) const {
       return Error(name, "unknown key", DidYouMean(name, known));
     }
   }
+  return ReadKnown(keys);
+}
+
+Status ConfigSection::ReadKnown(const std::vector<ConfigKey>& keys) const {
   for (const ConfigKey& key : keys) {
     const toml::node* const value = written_->values.get(key.name);
     if (value == nullptr) {
@@ -315,11 +327,14 @@ Result<ConfigFile> ConfigFile::Parse(std::string_view text, const std::string& f
   for (const std::string_view section : sections) names.push_back(WithoutBrackets(section));
   ConfigFile config;
   config.file_ = file;
+  const bool has_top = std::ranges::count(sections, kTopOfFile) > 0;
   for (auto&& [key, node] : root) {
     const std::string_view name = key.str();
     const std::string where =
         file + ":" + std::to_string(key.source().begin.line) + ": " + std::string(name);
     const auto known = std::find(names.begin(), names.end(), name);
+    const bool empty_list = node.is_array() && node.as_array()->empty();
+    if (has_top && (known == names.end() || name.empty() || empty_list)) continue;
     if (known == names.end()) {
       return Status(Code::kInvalid, where + ": unknown section", DidYouMean(name, names));
     }
@@ -340,6 +355,7 @@ Result<ConfigFile> ConfigFile::Parse(std::string_view text, const std::string& f
                     "write " + std::string(written) + (repeated ? ", once for each" : ""));
     }
   }
+  if (has_top) config.sections_[""].push_back(ConfigSection({file, "", 1, std::move(root)}));
   return config;
 }
 

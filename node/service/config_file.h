@@ -88,6 +88,10 @@ class ConfigSection {
  public:
   // Checks every value, and stores it in the variable that its key points to.
   Status Read(const std::vector<ConfigKey>& keys) const;
+  // The same, but other keys of the section are ignored.
+  Status ReadKnown(const std::vector<ConfigKey>& keys) const;
+  // A value of any type, as JSON. Empty: the section does not have the key.
+  std::string Json(std::string_view key) const;
   // An error at the line of `key`, or at the section's line if the section does not have the key.
   Status Error(std::string_view key, const std::string& what, std::string hint = {}) const;
   // All keys, each with its text; empty if the value has another type.
@@ -100,6 +104,10 @@ class ConfigSection {
 
   std::shared_ptr<const Written> written_;
 };
+
+// Among the sections of a file, this stands for all that is in no other section: the keys at the
+// top, and unknown sections. They are the keys of One("").
+inline constexpr std::string_view kTopOfFile = "[]";
 
 class ConfigFile {
  public:

@@ -11,6 +11,11 @@
 
 namespace kembar {
 
+// Where the services keep their state, wherever a node's data is.
+inline constexpr char kStateFolder[] = "/var/lib/kembar";
+// The file beside its state in which kembar-notify tells the node what it could not deliver.
+inline constexpr char kUndeliveredNote[] = "undelivered";
+
 // The path of another program of Kembar, such as "kembar-certificates": the one that is installed
 // beside this program. If there is none, it is the name alone, which is then looked up in PATH.
 std::string InstalledProgram(const std::string& name);

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/host.h"
 #include "node/service/program.h"
 #include "replicator/core/enough.h"
 
@@ -78,10 +79,11 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
 }
 
 std::string ReadUndelivered(const std::string& data) {
-  std::ifstream note(data + "/../undelivered");
-  std::string text;
-  std::getline(note, text);
-  return text;
+  for (const std::string& folder : {data + "/..", std::string(kStateFolder)}) {
+    std::ifstream note(folder + "/" + kUndeliveredNote);
+    if (std::string text; std::getline(note, text) && !text.empty()) return text;
+  }
+  return {};
 }
 
 void Hooks::Start() {

@@ -1,49 +1,77 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""People hear of an alarm by e-mail and by webhook: once, with its end, and also when one of the two
-ways does not work. Once a week they hear that all is well.
+"""People hear of an alarm by e-mail and by webhook: once, with its end, in their language, and also when one of the
+ways does not work. Only what a server has taken counts as delivered. Once a week they hear that all is well.
 """
+import base64
 import email
+import email.policy
 import http.server
 import json
 import os
-import re
 import socketserver
-import sys
+import ssl
 import threading
 
-from cluster import BIN, SOURCE, ClusterTest, free_port, main, run, wait_for
+from cluster import ClusterTest, free_port, main, program, run, wait_for
 
-sys.path.append(os.path.join(SOURCE, "deploy", "notify"))
-import kembar_notify  # noqa: E402
-
-MINUTE = 60
-START = 1_800_000_000
+LOGS = int(os.environ.get("KEMBAR_LOGS", "30"))
+TELEGRAM_CHARACTERS_MAX = 4096
 
 
-class MailServer(socketserver.StreamRequestHandler):
-    """Takes every mail and keeps its text in the server's list `received`."""
+class MailServer(socketserver.BaseRequestHandler):
+    """Takes mail for all but the server's `refused`, and offers STARTTLS if the server has a `tls`."""
 
     def handle(self):
+        self.lines, self.encrypted, to = self.request.makefile("rb"), False, []
         self.say("220 test")
-        for line in self.rfile:
-            word = line.split()[0].upper() if line.split() else b""
-            if word == b"DATA":
+        while line := self.lines.readline().decode().strip():
+            word = line.split()[0].upper()
+            if word == "EHLO":
+                self.say("250-test\r\n" + "250-STARTTLS\r\n" * bool(self.server.tls) + "250 AUTH PLAIN")
+            elif word == "STARTTLS":
+                self.say("220 go on")
+                self.request = self.server.tls.wrap_socket(self.request, server_side=True)
+                self.lines, self.encrypted = self.request.makefile("rb"), True
+            elif word == "AUTH":
+                self.server.logins.append((base64.b64decode(line.split()[2]).split(b"\0")[-1].decode(), self.encrypted))
+                self.say("235 ok")
+            elif word == "RCPT":
+                address = line.split("<")[1].rstrip(">")
+                to += [address] * (address not in self.server.refused)
+                self.say("250 ok" if address in to else "550 no such user")
+            elif word == "DATA":
                 self.say("354 go on")
-                mail = email.message_from_bytes(b"".join(iter(self.rfile.readline, b".\r\n")))
-                self.server.received.append(mail.get_payload(decode=True).decode())
-            self.say("221 bye" if word == b"QUIT" else "250 ok")
-            if word == b"QUIT":
-                return
+                data = b"".join(iter(self.lines.readline, b".\r\n"))
+                mail = email.message_from_bytes(data, policy=email.policy.strict)
+                self.server.received.append(mail.get_content())
+                self.server.envelopes.append((to, str(mail["Subject"])))
+                self.say("250 ok")
+            else:
+                self.say("221 bye" if word == "QUIT" else "250 ok")
+
+    def finish(self):
+        self.lines.close()
+        self.request.close()
 
     def say(self, text):
-        self.wfile.write(f"{text}\r\n".encode())
+        self.request.sendall(f"{text}\r\n".encode())
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):
+    """Answers with the server's `status`. Like Telegram, it refuses a long text."""
+
     def do_POST(self):
-        body = self.rfile.read(int(self.headers["Content-Length"]))
-        self.server.received.append(json.loads(body))
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        status = self.server.status if len(body["text"]) <= TELEGRAM_CHARACTERS_MAX else 400
+        if status == 200:
+            self.server.received.append(body["text"])
+            self.server.envelopes.append(body)
+        self.send_response(status)
+        self.send_header("Location", "/login")
+        self.end_headers()
+
+    def do_GET(self):
         self.send_response(200)
         self.end_headers()
 
@@ -51,116 +79,184 @@ class Webhook(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class NotifyTest(ClusterTest):
-    def setUp(self):
-        super().setUp()
-        path = os.environ["PATH"]
-        self.addCleanup(os.environ.__setitem__, "PATH", path)
-        os.environ["PATH"] = f"{os.path.abspath(BIN)}:{path}"
-        self.state = {}
+class Server(socketserver.ThreadingTCPServer):
+    daemon_threads = allow_reuse_address = True
 
+    def __init__(self, port, handler):
+        super().__init__(("127.0.0.1", port), handler)
+        self.port = self.server_address[1]
+        self.received, self.envelopes, self.logins, self.refused = [], [], [], []
+        self.tls, self.status = None, 200
+
+    def handle_error(self, *_):
+        """A client that does not trust the certificate hangs up."""
+
+
+def mail_to(port, more="", to='["b@example.org"]'):
+    return f'[[mail]]\nfrom = "a@example.org"\nto = {to}\nserver = "localhost:{port}"\n{more}\n'
+
+
+def webhook_to(server, more=""):
+    return f'[[webhook]]\nname = "chat"\nurl = "http://127.0.0.1:{server.port}/secret"\n{more}\n'
+
+
+class NotifyTest(ClusterTest):
     def serve(self, handler, port=0):
-        server = socketserver.ThreadingTCPServer(("127.0.0.1", port), handler)
-        server.daemon_threads = True
-        server.received = []
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        server = Server(port, handler)
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
         return server
 
-    def config(self, cluster, mail_port, webhook):
-        return {"site": "tebo", "nodes": cluster.addresses, "logs": [cluster.log],
-                "mail": [{"from": "a@example.org", "to": ["b@example.org"],
-                          "server": f"127.0.0.1:{mail_port}"}],
-                "webhook": [{"name": "chat", "fields": {"chat_id": "-1"},
-                             "url": f"http://127.0.0.1:{webhook.server_address[1]}/"}]}
+    def configure(self, cluster, text, site="tebo", nodes=None):
+        self.path("notify.toml", f'site = "{site}"\nnodes = "{nodes or cluster.addresses}"\n{text}')
+        self.state = os.path.join(cluster[site].folder, "notify.json")
 
-    def round(self, config, minutes):
-        """One run, as it were so many minutes after the start. Returns whether all was delivered."""
-        self.state = json.loads(json.dumps(self.state))
-        return kembar_notify.run(config, self.state, START + minutes * MINUTE)
+    def notify(self, *options, code=0, minutes=0):
+        """One run, as it were so many minutes after the last one."""
+        if minutes:
+            with open(self.state, encoding="utf-8") as file:
+                state = json.load(file)
+            for entry in [*state["alarms"].values(), *state["receivers"].values()]:
+                entry.update({key: entry[key] - minutes * 60 for key in ("first", "last", "weekly") if key in entry})
+            with open(self.state, "w", encoding="utf-8") as file:
+                json.dump(state, file)
+        done = run(program("kembar-notify"), "--config", self.path("notify.toml"), "--state", self.state, *options,
+                   env={"KEMBAR_LANG": "en", "no_proxy": "*"})
+        self.assertEqual(done.code, code, str(done))
+        return done
+
+    def shown(self, cluster):
+        """What the node beside the notifier shows at both sites."""
+        return " ".join(alarm["text"] for alarm in cluster.status()["alarms"] if alarm["id"] == "undelivered")
 
     def test_alarms_reach_people_once_and_end(self):
         cluster = self.start_cluster("tebo", "jambi")
         cluster.wait_level()
-        mail, webhook = self.serve(MailServer), self.serve(Webhook)
-        config = self.config(cluster, mail.server_address[1], webhook)
-
-        self.assertTrue(self.round(config, 0))
-        self.assertIn("all is well", mail.received[0])
-        self.assertEqual(webhook.received[0]["chat_id"], "-1")
+        mail, chat = self.serve(MailServer), self.serve(Webhook)
+        self.configure(cluster, mail_to(mail.port) + webhook_to(chat, 'fields = {chat_id = -1}\nlanguage = "id"'))
+        self.notify()
+        self.assertEqual(mail.envelopes, [(["b@example.org"], "Kembar at tebo: Weekly report: all is well.")])
+        self.assertEqual(chat.envelopes, [{"chat_id": -1, "text": "Kembar di tebo: Laporan mingguan: semuanya baik."}])
 
         cluster["jambi"].kill9()
         cluster.wait_state("stalled")
-        for minute in (1, 2, 3):
-            self.assertTrue(self.round(config, minute))
-        self.assertEqual((len(mail.received), len(webhook.received)), (2, 2))
-        for text in (mail.received[1], webhook.received[1]["text"]):
-            self.assertIn("CRITICAL since", text)
+        for _ in range(3):
+            self.notify(minutes=1)
+        self.assertEqual((len(mail.received), len(chat.received)), (2, 2))
+        self.assertRegex(mail.received[1], "CRITICAL since .*jambi does not answer")
+        self.assertRegex(chat.received[1], "KRITIS sejak .*jambi tidak menjawab")
 
         cluster["jambi"].start()
         cluster.wait_level()
         wait_for("the alarms to end", lambda: not cluster.status()["alarms"])
-        for minute in (4, 8, 15, 16):
-            self.assertTrue(self.round(config, minute))
-        self.assertEqual((len(mail.received), len(webhook.received)), (3, 3))
-        self.assertIn("OVER since", webhook.received[2]["text"])
-        self.assertNotIn("CRITICAL", webhook.received[2]["text"])
+        for minutes in (1, 4, 7, 1):
+            self.notify(minutes=minutes)
+        self.assertEqual((len(mail.received), len(chat.received)), (3, 3))
+        self.assertIn("OVER since", mail.received[2])
+        self.assertNotIn("CRITICAL", mail.received[2])
 
-        self.assertTrue(self.round(config, 7 * 24 * 60))
-        self.assertIn("all is well", webhook.received[3]["text"])
-
-    def test_each_kind_of_alarm_is_told_once_and_ends(self):
-        """Also those that no test can cause: here, another program stands in the place of kembarctl."""
-        with open(os.path.join(SOURCE, "replicator", "health", "conditions.cc"), encoding="utf-8") as file:
-            kinds = re.findall(r'Row\(\s*k\w+,\s+"([\w-]+)",\s+k(Critical|Warning|Unknown)', file.read())
-        self.assertGreater(len(kinds), 30)
-        status = self.path("status.json")
-        os.chmod(self.path("kembarctl", f"#!/bin/sh\ncat '{status}'\n"), 0o755)
-        os.environ["PATH"] = f"{self.folder}:{os.environ['PATH']}"
-        mail, webhook = self.serve(MailServer), self.serve(Webhook)
-        config = self.config(self.make_cluster("tebo"), mail.server_address[1], webhook)
-        for kind, severity in kinds:
-            alarm = {"id": kind, "severity": severity.lower(), "text": f"this is {kind}", "advice": "do it"}
-            self.state = {}
-            for minutes, alarms in (((0,), []), ((1, 2, 15, 16, 17), [alarm]), ((18, 27, 28), [])):
-                self.path("status.json", json.dumps({"log": "tebo", "alarms": alarms}))
-                for minute in minutes:
-                    self.assertTrue(self.round(config, minute))
-            for told in (mail.received, [message["text"] for message in webhook.received]):
-                self.assertEqual(len(told), 3, f"{kind}: {told}")
-                self.assertIn(f"{severity.upper()} since", told[1])
-                self.assertIn(f"this is {kind}", told[1])
-                self.assertIn("OVER since", told[2])
-            mail.received.clear()
-            webhook.received.clear()
+        self.notify(minutes=7 * 24 * 60)
+        self.assertIn("all is well", mail.received[3])
 
     def test_a_dead_mail_server_is_told_by_the_webhook(self):
         cluster = self.make_cluster("tebo", "jambi")  # no node answers
-        webhook, port = self.serve(Webhook), free_port()
-        config = self.config(cluster, port, webhook)
-        self.assertFalse(self.round(config, 0))
-        self.assertIn("the state is not known", webhook.received[0]["text"])
-        self.assertFalse(self.round(config, 1))
-        self.assertIn("e-mail to b@example.org could not be delivered", webhook.received[1]["text"])
+        chat, port = self.serve(Webhook), free_port()
+        self.configure(cluster, mail_to(port) + webhook_to(chat))
+        self.notify(code=1)
+        self.assertIn("the state is not known", chat.received[0])
+        self.notify(code=1, minutes=1)
+        self.assertIn("e-mail to b@example.org could not be delivered", chat.received[1])
         mail = self.serve(MailServer, port)
-        self.assertTrue(self.round(config, 2))
+        self.notify(minutes=1)
         self.assertIn("the state is not known", mail.received[0])
 
-    def test_a_dead_mail_server_is_shown(self):
-        """By the node beside it, so that both sites see it."""
-        cluster, port = self.start_cluster("tebo", "jambi"), free_port()
-        config = self.path("notify.toml", f'site = "tebo"\nnodes = "{cluster.addresses}"\n'
-                           f'[[mail]]\nfrom = "a@example.org"\nto = ["b@example.org"]\nserver = "127.0.0.1:{port}"\n')
-        program = [sys.executable, "-B", kembar_notify.__file__, "--config", config,
-                   "--state", os.path.join(cluster["tebo"].folder, "notify.json")]
-        self.assertEqual(run(*program).code, 1)
-        shown = cluster.ctl_json("status")["alarms"]
-        self.assertEqual([(alarm["id"], alarm["nodes"]) for alarm in shown], [("undelivered", ["tebo"])])
-        self.assertIn("e-mail to b@example.org could not be delivered", shown[0]["text"])
-        self.serve(MailServer, port)
-        self.assertEqual(run(*program).code, 0)
-        self.assertEqual(cluster.ctl_json("status")["alarms"], [])
+    def test_a_refused_recipient_and_a_redirect_are_no_delivery(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        mail, chat = self.serve(MailServer), self.serve(Webhook)
+        mail.refused, chat.status = ["kepala@example.org"], 302
+        self.configure(cluster, mail_to(mail.port, to='["kepala@example.org", "b@example.org"]') + webhook_to(chat))
+        for _ in range(4):
+            self.notify(code=1)
+        # The other recipient gets the report, and then the failures. Neither comes twice.
+        self.assertEqual([to for to, _ in mail.envelopes], [["b@example.org"]] * 2)
+        for text in (mail.received[1], self.shown(cluster)):
+            self.assertIn("e-mail to kepala@example.org could not be delivered: the mail server says: 550", text)
+            self.assertIn("webhook chat could not be delivered: it answers with HTTP status 302", text)
+            self.assertNotIn("secret", text)
+        mail.refused, chat.status = [], 200
+        self.notify()
+        self.assertEqual((mail.envelopes[2][0], len(chat.received)), (["kepala@example.org"], 1))
+        self.assertEqual(self.shown(cluster), "")
+
+    def test_verify_checks_the_server_and_sends_no_password_in_clear(self):
+        cluster, mail = self.make_cluster("tebo"), self.serve(MailServer)
+        login = 'user = "kembar"\npassword = "rahasia"\n'
+
+        def attempt(more, code):
+            self.configure(cluster, mail_to(mail.port, login + more))
+            mail.logins.clear()
+            return self.notify("--test", code=code).err, mail.logins
+
+        def offer_certificate_of(name):
+            made = run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                       "-subj", f"/CN={name}", "-keyout", self.path("mail.key"), "-out", self.path("mail.pem"))
+            self.assertEqual(made.code, 0, str(made))
+            mail.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            mail.tls.load_cert_chain(self.path("mail.pem"), self.path("mail.key"))
+
+        trusting = 'verify = true\nauthorities = "mail.pem"'
+        for name, more, code, said, logins in (
+                (None, "", 0, "warning: .*add verify = true", [("rahasia", False)]),
+                (None, "verify = true", 1, "offers no encryption", []),
+                ("localhost", "", 0, "warning", [("rahasia", True)]),
+                ("localhost", "verify = true", 1, "certificate", []),
+                ("other.example.org", trusting, 1, "certificate", []),
+                ("localhost", trusting, 0, "^$", [("rahasia", True)])):
+            with self.subTest(certificate=name, more=more):
+                if name:
+                    offer_certificate_of(name)
+                errors, seen = attempt(more, code)
+                self.assertRegex(errors, said)
+                self.assertEqual(seen, logins)
+
+    def test_a_mistaken_file_fails_the_test_and_is_a_lasting_alarm(self):
+        cluster, mail = self.start_cluster("tebo", "jambi"), self.serve(MailServer)
+        for text, fault, code in (("", "nobody is notified", 0),
+                                  (mail_to(mail.port).replace("[[mail]]", "[[email]]"), "notify.toml:3: email", 0),
+                                  (mail_to(mail.port).replace("[[mail]]", "[mail]"), "write [[mail]]", 2),
+                                  (mail_to(mail.port, "pasword = 'x'"), "did you mean password?", 0)):
+            self.configure(cluster, text)
+            errors = self.notify("--test", code=2).err
+            self.assertIn(fault, errors)
+            self.assertEqual(len(errors.splitlines()), 1, errors)
+            self.notify(code=code)
+            self.assertIn(fault, self.shown(cluster))
+        self.assertIn("pasword", mail.received[0])
+        self.configure(cluster, mail_to(mail.port, to='"Siti Aminah <b@example.org>"'))
+        self.notify()
+        self.assertEqual(self.shown(cluster), "")
+
+    def test_a_hub_names_all_its_silent_logs(self):
+        cluster, chat = self.start_cluster("tebo", "jambi"), self.serve(Webhook)
+        logs = [f"lpse-{n}-kab" for n in range(LOGS)]
+        for log in logs:
+            cluster.ctl("log", "create", log, "--primary", f"tebo={cluster['tebo'].address}",
+                        "--mirror", f"jambi={cluster['jambi'].address}")
+
+        def wait_for_all(state):
+            wait_for(f"state {state} of all logs", lambda: [state] * (LOGS + 1) == [
+                log["state"] for log in cluster.ctl_json("log", "list", node="jambi")], 60)
+
+        wait_for_all("protected")
+        cluster["tebo"].pause()  # as a line that drops all packets
+        wait_for_all("no-primary")
+        self.configure(cluster, f"logs = {json.dumps(logs)}\n" + webhook_to(chat), "jambi", cluster["jambi"].address)
+        self.notify()
+        told = "\n".join(chat.received)
+        self.assertIn(f"There are {LOGS} alarms of this kind", told)
+        self.assertEqual([log for log in logs if log not in told], [])
+        self.assertNotIn("the state is not known", told)
 
 
 if __name__ == "__main__":

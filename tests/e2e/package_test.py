@@ -121,6 +121,14 @@ class PackageTest(unittest.TestCase):
         told = tebo.try_shell("kembar-notify --test")
         self.assertIn("e-mail to lpse@tebokab.go.id, kominfo@tebokab.go.id could not be delivered",
                       told.err)
+        # The node shows what was not delivered, also if its data is not directly in the folder of the services.
+        tebo.stop_kembard()
+        tebo.shell("mkdir /srv/disk && mv /var/lib/kembar/data /srv/disk"
+                   " && sed -i 's|/var/lib/kembar/data|/srv/disk/data|' /etc/kembar/kembard.toml")
+        tebo.start_kembard()
+        tebo.wait_protected()
+        self.assertEqual(tebo.try_shell("kembar-notify", "kembar").code, 1)
+        self.assertIn("could not be delivered", jambi.shell("kembarctl --output json status"))
         tebo.shell("echo kept | kembarctl append --package tender/1 --item note --file -")
 
         # `init` has given the people of both sites the rights that the runbook needs. They type KEMBAR_NODE first.

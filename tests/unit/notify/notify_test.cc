@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+// What kembar-notify reads, remembers and writes. tests/e2e/notify_test.py tries the delivery.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "node/service/config_file.h"
+#include "replicator/base/utf8.h"
+#include "replicator/health/conditions.h"
+#include "tools/notify/config.h"
+#include "tools/notify/letter.h"
+#include "tools/notify/memory.h"
+
+namespace kembar::notify {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::Not;
+
+constexpr int64_t kFirstRun = 1'800'000'000;
+constexpr char kWatched[] = "site = \"tebo\"\nnodes = \"a:1, b:2\"\n";
+constexpr char kOneMail[] = "[[mail]]\nfrom = \"k@x.id\"\nto = [\"a@x.id\"]\nverify = true\n";
+
+Result<Config> NotifyConfig(const std::string& text) {
+  return ParseConfig(text, "notify.toml", {}, Language::kEnglish);
+}
+
+Seen SeenAlarm(const std::string& severity, const std::string& id, const std::string& text) {
+  Seen seen;
+  seen.alarms[AlarmKey("tebo", id, text)] = {severity, "tebo", id, {text, text}, {"do it", "ayo"}};
+  return seen;
+}
+
+// One run in which everything is delivered. Returns the letter, or nothing.
+std::string LetterAt(int64_t minute, const Seen& seen, std::string* state) {
+  const int64_t now = kFirstRun + minute * 60;
+  Memory memory = DecodeMemory(*state);
+  memory.Remember(seen, now);
+  const News news = memory.NewsFor("r", seen, now);
+  std::string text;
+  for (const std::string& line : WriteLetter("tebo", memory, news, Language::kEnglish)) {
+    text += line + "\n";
+  }
+  memory.Told("r", news, now);
+  memory.Tidy({"r"}, now);
+  *state = EncodeMemory(memory);
+  return text;
+}
+
+TEST(NotifyConfigTest, TheSampleHasNoFaultAndNoWarning) {
+  const Result<Config> config =
+      NotifyConfig(*ReadConfigFile(KEMBAR_SOURCE_DIR "/deploy/notify/notify.toml"));
+  ASSERT_TRUE(config.ok()) << config.status().ToString();
+  EXPECT_THAT(config->faults, IsEmpty());
+  EXPECT_THAT(config->warnings, IsEmpty());
+  EXPECT_TRUE(config->mails.at(0).verify);
+}
+
+TEST(NotifyConfigTest, ReadsWhatPeopleWrite) {
+  const Result<Config> config = NotifyConfig(
+      "\xef\xbb\xbfsite = \"tebo\"\nnodes = [\"a:1\", \"b:2\"]\nlogs = \"tebo\"\nlanguage = "
+      "\"id\"\n"
+      "[[mail]]\nfrom = 'Kembar Tebo <k@x.id>'\nto = '\"Aminah, S.E.\" <a@x.id>, b@x.id'\n"
+      "[[webhook]]\nname = 'w'\nurl = 'https://x.id'\nlanguage = 'en'\nfields = {chat_id = "
+      "-100}\n");
+  ASSERT_TRUE(config.ok()) << config.status().ToString();
+  EXPECT_THAT(config->faults, IsEmpty());
+  EXPECT_THAT(config->nodes, ElementsAre("a:1", "b:2"));
+  EXPECT_THAT(config->logs, ElementsAre("tebo"));
+  EXPECT_EQ(config->mails.at(0).from, "k@x.id");
+  EXPECT_THAT(config->mails.at(0).to, ElementsAre("a@x.id", "b@x.id"));
+  EXPECT_EQ(config->mails.at(0).language, Language::kIndonesian);
+  EXPECT_EQ(config->webhooks.at(0).language, Language::kEnglish);
+  EXPECT_THAT(config->webhooks.at(0).fields, HasSubstr("-100"));
+  EXPECT_THAT(config->warnings.at(0).ToString(), HasSubstr("verify = true"));
+}
+
+TEST(NotifyConfigTest, WhatCannotMeanWhatItSaysIsAFault) {
+  const std::string top = kWatched;
+  const std::pair<std::string, const char*> cases[] = {
+      {top, "nobody is notified"},
+      {top + "mail = []\n", "nobody is notified"},
+      {top + "[[email]]\nto = [\"a@x.id\"]\n", "notify.toml:3: email: unknown key or section"},
+      {top + kOneMail + "sever = \"x\"\n", "did you mean server?"},
+      {top + kOneMail + "logs = [\"tebo\"]\n", "notify.toml:7: mail.logs: unknown"},
+      {top + kOneMail + "password = \"x\"\n", "mail.user: is missing"},
+      {top + "logs = []\n" + kOneMail, "logs: is empty"},
+      {top + "language = \"jv\"\n" + kOneMail, "language: must be"},
+      {top + "[[mail]]\nfrom = \"k@x.id\"\nto = []\n", "mail.to: has no address"}};
+  for (const auto& [text, fault] : cases) {
+    const Result<Config> config = NotifyConfig(text);
+    ASSERT_TRUE(config.ok()) << text << config.status().ToString();
+    ASSERT_EQ(config->faults.size(), 1U) << text;
+    EXPECT_THAT(config->faults.front().ToString(), HasSubstr(fault));
+  }
+  EXPECT_THAT(NotifyConfig(top + "[mail]\n").status().ToString(), HasSubstr("write [[mail]]"));
+  EXPECT_THAT(NotifyConfig(kOneMail).status().ToString(), HasSubstr("site: is missing"));
+}
+
+TEST(NotifyMemoryTest, EachKindOfAlarmIsToldOnceAndEnds) {
+  for (const ConditionInfo& info : Conditions()) {
+    const std::string severity(SeverityName(info.severity));
+    std::string state;
+    std::vector<std::pair<int, std::string>> told;
+    for (const int minute : {0, 1, 2, 15, 16, 17, 18, 26, 27, 28}) {
+      const std::string text = "behind by " + std::to_string(minute) + ",000.5 s";
+      const bool there = minute >= 1 && minute <= 17;
+      const Seen seen = there ? SeenAlarm(severity, std::string(info.id), text) : Seen();
+      const std::string letter = LetterAt(minute, seen, &state);
+      if (!letter.empty()) told.emplace_back(minute, letter);
+    }
+    using testing::Pair;
+    EXPECT_THAT(told, ElementsAre(Pair(0, HasSubstr("all is well")),
+                                  Pair(severity == "critical" ? 1 : 16, HasSubstr("Next: do it")),
+                                  Pair(27, HasSubstr("OVER since"))))
+        << info.id;
+  }
+}
+
+TEST(NotifyMemoryTest, TheWeeklyReportNamesAWarningThatWakesNobodyYet) {
+  std::string state;
+  EXPECT_EQ(LetterAt(0, SeenAlarm("warning", "a", "48 are incomplete"), &state),
+            "Kembar at tebo: Weekly report: not all is well.\nStill there: 48 are incomplete\n");
+}
+
+TEST(NotifyMemoryTest, NothingIsOverWhileNobodyCanBeAsked) {
+  std::string state;
+  LetterAt(0, SeenAlarm("critical", "a", "the disk is full"), &state);
+  EXPECT_EQ(LetterAt(30, {.unknown_logs = {"tebo"}}, &state), "");
+  EXPECT_THAT(LetterAt(31, {}, &state), HasSubstr("OVER since"));
+}
+
+TEST(NotifyMemoryTest, ReadsTheStateOfVersion01AndSurvivesADamagedOne) {
+  std::string state = R"({"alarms": {"tebo a lpse7 is # s behind": {"severity": "critical",
+      "text": "t", "advice": "a", "first": 1800000000, "last": 1800000000}},
+      "receivers": {"r": {"known": ["tebo a lpse7 is # s behind"], "weekly": 1800000000}},
+      "undelivered": {"webhook w": ["critical", "webhook w could not be delivered: 500", "a"]}})";
+  EXPECT_EQ(DecodeMemory(state).undelivered.at("webhook w"), "500");
+  EXPECT_EQ(LetterAt(1, SeenAlarm("critical", "a", "lpse7 is 1,200 s behind"), &state), "");
+  for (const char* damaged : {"", "[]", "{\"alarms\": {\"a\": 1}}", "{\"alarms\""}) {
+    EXPECT_THAT(DecodeMemory(damaged).alarms, IsEmpty());
+  }
+}
+
+TEST(NotifyLetterTest, ManyAlarmsAreSummedUpAndNameEveryLog) {
+  Seen seen;
+  for (int n = 0; n < 600; ++n) {
+    const std::string log = "lpse-kabupaten-" + std::to_string(n) + "x";
+    seen.alarms[log] = {"critical", log, "silent", {log + ": no answer", ""}, {"call", ""}};
+  }
+  Memory memory;
+  memory.Remember(seen, kFirstRun);
+  const News news = memory.NewsFor("r", seen, kFirstRun);
+  std::string all;
+  for (const std::string& message :
+       ChatMessages(WriteLetter("hub", memory, news, Language::kEnglish), Language::kEnglish)) {
+    EXPECT_LE(message.size(), kChatBytesMax);
+    all += message + "\n";
+  }
+  EXPECT_THAT(all, HasSubstr("There are 600 alarms of this kind"));
+  for (const auto& entry : seen.alarms) EXPECT_NE(all.find(entry.first), std::string::npos);
+}
+
+TEST(NotifyLetterTest, ALetterBeyondAllLimitsEndsWithWhereToReadTheRest) {
+  std::string line;
+  while (line.size() < 20 * kChatBytesMax) line += "é€";
+  const std::vector<std::string> messages = ChatMessages({line}, Language::kEnglish);
+  ASSERT_EQ(messages.size(), kChatMessagesMax);
+  for (const std::string& message : messages) EXPECT_TRUE(IsUtf8(message));
+  EXPECT_THAT(messages.back(), HasSubstr("kembarctl hub status"));
+}
+
+TEST(NotifyLetterTest, TextStaysText) {
+  const Seen seen = SeenAlarm("critical", "a", "t\r\nBcc: x@y.id\x1b[2J @channel a@x.id");
+  Memory memory;
+  memory.Remember(seen, kFirstRun);
+  const Letter letter =
+      WriteLetter("tebo", memory, memory.NewsFor("r", seen, kFirstRun), Language::kEnglish);
+  const std::string mail = MailMessage({.from = "k@x.id", .to = {"a@x.id"}}, letter, 0, "1");
+  const std::string chat = ChatMessages(letter, Language::kEnglish, {"a@x.id"}).at(0);
+  for (const std::string& text : {mail, chat}) {
+    EXPECT_THAT(text, Not(HasSubstr("\nBcc")));
+    EXPECT_THAT(text, Not(HasSubstr("\x1b")));
+  }
+  EXPECT_THAT(chat, Not(HasSubstr("@channel")));
+  EXPECT_THAT(chat, HasSubstr("a@x.id"));
+}
+
+}  // namespace
+}  // namespace kembar::notify

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+// config.h — notify.toml: which logs are watched, and who is told (docs/notify.md).
+//
+// Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "replicator/health/texts.h"
+
+namespace kembar::notify {
+
+// One section [[mail]].
+struct Mail {
+  std::string from;             // an address alone, such as "kembar@tebo.go.id"
+  std::string from_name;        // what stands before it; may be empty
+  std::vector<std::string> to;  // addresses alone
+  std::string server = "localhost";
+  std::string user;
+  std::string password;
+  bool verify = false;      // check the server's certificate, and send no password in clear
+  std::string authorities;  // those that sign that certificate; empty: the system's
+  Language language = Language::kEnglish;
+};
+
+// One section [[webhook]].
+struct Webhook {
+  std::string name;
+  std::string url;
+  std::string fields = "{}";  // a JSON object, which is posted with the text
+  Language language = Language::kEnglish;
+};
+
+struct Config {
+  std::string site;
+  std::vector<std::string> nodes;
+  std::vector<std::string> logs;  // empty: all that the nodes hold
+  std::string certificate;
+  std::string authorities;
+  std::vector<Mail> mails;
+  std::vector<Webhook> webhooks;
+  // Where the file cannot mean what it says, although the rest of it can be used.
+  std::vector<Status> faults;
+  // What works, but is not safe.
+  std::vector<Status> warnings;
+};
+
+// `defaults` gives site, nodes, certificate and authorities where the file does not. `language` is
+// that of receivers for whom the file names none. kInvalid: nothing can be done with this file.
+Result<Config> ParseConfig(std::string_view text, const std::string& file, Config defaults,
+                           Language language);
+
+// Splits "a:1, b:2" into its addresses.
+std::vector<std::string> NodeAddresses(const std::string& text);
+
+}  // namespace kembar::notify

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/notify/letter.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "replicator/base/escape.h"
+#include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
+
+namespace kembar::notify {
+namespace {
+
+constexpr Words kFrom = {"Kembar at {}: ", "Kembar di {}: "};
+constexpr Words kBegun = {"{} since {}: {}. Next: {}", "{} sejak {}: {}. Selanjutnya: {}"};
+constexpr Words kOver = {"OVER since {}: {}", "SELESAI sejak {}: {}"};
+constexpr Words kLasting = {"Still there: {}", "Masih ada: {}"};
+constexpr Words kAllWell = {"Weekly report: all is well.", "Laporan mingguan: semuanya baik."};
+constexpr Words kNotWell = {"Weekly report: not all is well.",
+                            "Laporan mingguan: tidak semuanya baik."};
+constexpr Words kAlike = {" (There are {} alarms of this kind, in: {})",
+                          " (Ada {} alarm sejenis ini, di: {})"};
+constexpr Words kCut = {"The rest is too long. See: kembarctl hub status",
+                        "Sisanya terlalu panjang. Lihat: kembarctl hub status"};
+constexpr size_t kAlarmBytesMax = 1'500;  // so that one long text does not push out the others
+constexpr size_t kSubjectBytesMax = 120;
+
+// The longest beginning of `text` that has whole characters and at most `bytes_max` bytes.
+std::string_view HeadOf(std::string_view text, size_t bytes_max) {
+  size_t end = 0;
+  while (end < text.size()) {
+    const size_t next = end + FirstCharacter(text.substr(end)).bytes;
+    if (next > bytes_max) break;
+    end = next;
+  }
+  return text.substr(0, end);
+}
+
+std::string ClockText(int64_t moment, Language language) {
+  const int64_t us = moment * 1'000'000;
+  const size_t month = std::stoul(FormatTime(us, "%m")) - 1;
+  return FormatTime(us, "%d ") + Translate(kMonths, language).substr(4 * month, 3) +
+         FormatTime(us, language == Language::kEnglish ? " %H:%M" : " %H.%M");
+}
+
+std::string_view LoudSeverity(const std::string& severity, Language language) {
+  if (severity == "critical") return Words{"CRITICAL", "KRITIS"}.In(language);
+  if (severity == "warning") return Words{"WARNING", "PERINGATAN"}.In(language);
+  return Words{"UNKNOWN", "TIDAK DIKETAHUI"}.In(language);
+}
+
+enum class Tense : uint8_t { kBegunNow, kOverNow, kStillThere };
+
+std::string AlarmLine(const Notice& alarm, Tense tense, Language language) {
+  const std::string whole = PlainLine(alarm.text.In(language));
+  std::string text(HeadOf(whole, kAlarmBytesMax));
+  if (text.size() < whole.size()) text += "…";
+  if (tense == Tense::kStillThere) return Fill(kLasting.In(language), {text});
+  if (tense == Tense::kOverNow) {
+    return Fill(kOver.In(language), {ClockText(alarm.last, language), text});
+  }
+  return Fill(kBegun.In(language),
+              {std::string(LoudSeverity(alarm.severity, language)),
+               ClockText(alarm.first, language), text, PlainLine(alarm.advice.In(language))});
+}
+
+// One line for each alarm, or for each kind of alarm.
+void AddAlarmLines(const Memory& memory, const std::vector<std::string>& keys, Tense tense,
+                   Language language, bool sum_up, Letter* letter) {
+  std::map<std::pair<bool, std::string>, std::vector<const Notice*>> kinds;  // critical ones first
+  for (const std::string& key : keys) {
+    const Notice& alarm = memory.alarms.at(key);
+    const bool alike = sum_up && !alarm.log.empty();
+    kinds[{alarm.severity != "critical", alike ? alarm.id : key}].push_back(&alarm);
+  }
+  for (const auto& [kind, alarms] : kinds) {
+    std::string& line = letter->emplace_back(AlarmLine(*alarms.front(), tense, language));
+    if (alarms.size() == 1) continue;
+    std::set<std::string> logs;
+    for (const Notice* alarm : alarms) logs.insert(alarm->log);
+    std::string names;
+    for (const std::string& log : logs) names += (names.empty() ? "" : ", ") + PlainLine(log);
+    line += Fill(kAlike.In(language), {std::to_string(alarms.size()), names});
+  }
+}
+
+Letter LinesOf(const Memory& memory, const News& news, Language language, bool sum_up) {
+  Letter letter;
+  AddAlarmLines(memory, news.begun, Tense::kBegunNow, language, sum_up, &letter);
+  AddAlarmLines(memory, news.over, Tense::kOverNow, language, sum_up, &letter);
+  if (!news.weekly) return letter;
+  const bool well = news.begun.empty() && news.lasting.empty();
+  letter.emplace_back((well ? kAllWell : kNotWell).In(language));
+  AddAlarmLines(memory, news.lasting, Tense::kStillThere, language, sum_up, &letter);
+  return letter;
+}
+
+std::string ChatLineWith(const std::string& line, const std::vector<std::string>& addresses) {
+  std::string text = ChatLine(line);
+  for (const std::string& address : addresses) {
+    const std::string escaped = ChatLine(address);
+    for (size_t at = 0; (at = text.find(escaped, at)) != std::string::npos; at += address.size()) {
+      text.replace(at, escaped.size(), address);
+    }
+  }
+  return text;
+}
+
+std::string QuotedByte(char c) {
+  constexpr std::string_view kDigits = "0123456789ABCDEF";
+  const size_t byte = static_cast<unsigned char>(c);
+  return {'=', kDigits[byte / 16], kDigits[byte % 16]};
+}
+
+// One line in the encoding quoted-printable (RFC 2045).
+std::string QuotedPrintable(const std::string& line) {
+  constexpr size_t kWidth = 75;
+  std::string text;
+  size_t used = 0;
+  for (size_t i = 0; i < line.size(); ++i) {
+    const char c = line[i];
+    const bool plain = (c > ' ' && c <= '~' && c != '=') || (c == ' ' && i + 1 < line.size());
+    const std::string piece = plain ? std::string(1, c) : QuotedByte(c);
+    if (used + piece.size() > kWidth) {
+      text += "=\r\n";
+      used = 0;
+    }
+    text += piece;
+    used += piece.size();
+  }
+  return text + "\r\n";
+}
+
+// Text for a header. It becomes encoded words (RFC 2047) unless it is ASCII without any of
+// `special`, and does not look like such a word itself.
+std::string HeaderText(std::string_view text, std::string_view special) {
+  const auto is_plain = [special](char c) {
+    return c >= ' ' && c <= '~' && special.find(c) == std::string::npos;
+  };
+  if (std::ranges::all_of(text, is_plain) && text.find("=?") == std::string::npos) {
+    return std::string(text);
+  }
+  constexpr size_t kWordBytes = 18;  // three characters each, in a line of at most 76
+  std::string words;
+  while (!text.empty()) {
+    const std::string_view word = HeadOf(text, kWordBytes);
+    words += words.empty() ? "=?utf-8?q?" : "\r\n =?utf-8?q?";
+    for (const char c : word) words += QuotedByte(c);
+    words += "?=";
+    text.remove_prefix(word.size());
+  }
+  return words;
+}
+
+}  // namespace
+
+Letter WriteLetter(const std::string& site, const Memory& memory, const News& news,
+                   Language language) {
+  Letter letter = LinesOf(memory, news, language, false);
+  size_t bytes = 0;
+  for (const std::string& line : letter) bytes += line.size() + 1;
+  if (bytes > kChatBytesMax) letter = LinesOf(memory, news, language, true);
+  if (!letter.empty()) letter.front().insert(0, Fill(kFrom.In(language), {PlainLine(site)}));
+  return letter;
+}
+
+std::vector<std::string> ChatMessages(const Letter& letter, Language language,
+                                      const std::vector<std::string>& addresses) {
+  std::vector<std::string> messages;
+  for (const std::string& line : letter) {
+    const std::string escaped = ChatLineWith(line, addresses);
+    if (!messages.empty() && messages.back().size() + 1 + escaped.size() <= kChatBytesMax) {
+      messages.back() += "\n" + escaped;
+      continue;
+    }
+    for (std::string_view rest = escaped; !rest.empty();) {
+      std::string_view part = HeadOf(rest, kChatBytesMax);
+      const size_t space = part.rfind(' ');
+      if (part.size() < rest.size() && space != std::string::npos) part = part.substr(0, space + 1);
+      messages.emplace_back(part);
+      rest.remove_prefix(part.size());
+    }
+  }
+  if (messages.size() > kChatMessagesMax) {
+    messages.resize(kChatMessagesMax);
+    messages.back() = kCut.In(language);
+  }
+  return messages;
+}
+
+std::string MailMessage(const Mail& mail, const Letter& letter, int64_t now,
+                        const std::string& id) {
+  std::string from = mail.from;
+  if (!mail.from_name.empty()) {
+    from = HeaderText(mail.from_name, "()<>[]:;@\\,.\"") + " <" + mail.from + ">";
+  }
+  std::string to;
+  for (const std::string& address : mail.to) to += (to.empty() ? "" : ",\r\n ") + address;
+  const std::string_view subject = HeadOf(letter.front(), kSubjectBytesMax);
+  std::string message;
+  const auto header = [&message](const std::string& name, const std::string& value) {
+    message += name + ": " + value + "\r\n";
+  };
+  header("From", from);
+  header("To", to);
+  header("Subject", HeaderText(subject, ""));
+  header("Date", FormatTime(now * 1'000'000, "%a, %d %b %Y %H:%M:%S %z"));
+  header("Message-ID", "<" + id + "@" + mail.from.substr(mail.from.rfind('@') + 1) + ">");
+  header("Auto-Submitted", "auto-generated");
+  header("MIME-Version", "1.0");
+  header("Content-Type", "text/plain; charset=\"utf-8\"");
+  header("Content-Transfer-Encoding", "quoted-printable");
+  message += "\r\n";
+  for (const std::string& line : letter) message += QuotedPrintable(line);
+  return message;
+}
+
+}  // namespace kembar::notify

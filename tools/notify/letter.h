@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// letter.h — the words of a message, and its form as a mail and in a chat. Text from outside stays
+// text in both.
+//
+// Pure, except for the machine's time zone.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/notify/config.h"
+#include "tools/notify/memory.h"
+
+namespace kembar::notify {
+
+// Telegram takes 4,096 characters, and Mattermost has taken 4,000.
+inline constexpr size_t kChatBytesMax = 3'900;
+// Chats refuse whoever sends many messages at once.
+inline constexpr size_t kChatMessagesMax = 10;
+
+// The lines of a message, the worst news first. If they would not fit into one message of a chat,
+// the alarms of each kind are summed up in one line that names their logs.
+using Letter = std::vector<std::string>;
+Letter WriteLetter(const std::string& site, const Memory& memory, const News& news,
+                   Language language);
+
+// The letter as at most kChatMessagesMax texts of at most kChatBytesMax bytes. `addresses` are
+// those of the configuration: they call nobody in a chat, so they are written as they are.
+std::vector<std::string> ChatMessages(const Letter& letter, Language language,
+                                      const std::vector<std::string>& addresses = {});
+
+// The letter with its headers (RFC 5322). `id` must be unique.
+std::string MailMessage(const Mail& mail, const Letter& letter, int64_t now, const std::string& id);
+
+}  // namespace kembar::notify

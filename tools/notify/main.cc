@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+// main.cc — kembar-notify: tells people by e-mail and by webhook that something is wrong, once, and
+// when it is over. A timer runs it every minute at each site (docs/notify.md).
+#include <getopt.h>
+#include <unistd.h>
+
+#include <array>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+
+#include "node/service/clock.h"
+#include "node/service/config_file.h"
+#include "node/service/host.h"
+#include "replicator/base/escape.h"
+#include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/format.h"
+#include "tools/kembarctl/log_copy.h"
+#include "tools/notify/round.h"
+#include "tools/notify/watch.h"
+
+namespace kembar::notify {
+namespace {
+
+constexpr int kDelivered = 0, kNotAllDelivered = 1, kWrongSetUp = 2;
+
+constexpr char kNotifyHelp[] = R"(Usage: kembar-notify [--config FILE] [--state FILE] [--test]
+
+Tells people by e-mail and by webhook that something is wrong, once, and when it is over.
+
+Options:
+  --config FILE  who is told (default: /etc/kembar/notify.toml)
+  --state FILE   what each receiver knows already (default: /var/lib/kembar/notify.json)
+  --test         check the configuration, and send a message to every receiver now
+  -h, --help     show this text
+  --version      show the version
+
+Exit status: 0, everything was delivered; 1, something was not; 2, the configuration is wrong.
+)";
+
+struct NotifyOptions {
+  std::string config = "/etc/kembar/notify.toml";
+  std::string state = std::string(kStateFolder) + "/notify.json";
+  bool test = false;
+};
+
+// Returns the exit status if the program has nothing more to do.
+std::optional<int> ReadOptions(int argc, char** argv, NotifyOptions* options) {
+  const std::array<option, 6> known = {{{"config", required_argument, nullptr, 'c'},
+                                        {"state", required_argument, nullptr, 's'},
+                                        {"test", no_argument, nullptr, 't'},
+                                        {"help", no_argument, nullptr, 'h'},
+                                        {"version", no_argument, nullptr, 'v'},
+                                        {}}};
+  int letter = 0;
+  while ((letter = getopt_long(argc, argv, "h", known.data(), nullptr)) != -1 && letter != '?') {
+    if (letter == 'c') options->config = optarg;
+    if (letter == 's') options->state = optarg;
+    if (letter == 't') options->test = true;
+    if (letter == 'h' || letter == 'v') {
+      std::fputs(letter == 'h' ? kNotifyHelp : "kembar-notify " KEMBAR_VERSION "\n", stdout);
+      return 0;
+    }
+  }
+  if (letter == -1 && optind == argc) return std::nullopt;
+  std::fputs(kNotifyHelp, stderr);
+  return kWrongSetUp;
+}
+
+// The journal reads the number as the line's priority. A person at a terminal does not need it.
+void Complain(const std::string& text, bool error = true) {
+  const char* const priority = isatty(STDERR_FILENO) == 1 ? "" : (error ? "<3>" : "<4>");
+  std::fprintf(stderr, "%s%s: %s\n", priority, error ? "error" : "warning",
+               PlainLine(text).c_str());
+}
+
+// What the file leaves out is taken from where kembarctl takes it.
+Result<Config> LoadConfig(const std::string& file) {
+  const auto variable = [](const char* name) {
+    const char* const value = std::getenv(name);
+    return std::string(value == nullptr ? "" : value);
+  };
+  ctl::Globals saved;
+  saved.tls.certificate = variable("KEMBAR_TLS_CERT");
+  saved.tls.authorities = variable("KEMBAR_TLS_CA");
+  // The services may read the certificate of the drill, but not that of a person.
+  const Status read = ctl::UseSavedSites(ctl::kSavedSites, &saved, true);
+  Config defaults{.site = saved.here,
+                  .nodes = NodeAddresses(saved.node),
+                  .certificate = saved.tls.certificate,
+                  .authorities = saved.tls.authorities};
+  if (!read.ok()) defaults.warnings.push_back(read);
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
+  return ParseConfig(text, file, std::move(defaults), ReaderLanguage());
+}
+
+// Leaves the note that the node of this server reads, and shows as an alarm at both sites.
+Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& troubles) {
+  std::string note;
+  for (const std::string& text : troubles) note += (note.empty() ? "" : "; ") + PlainLine(text);
+  return ctl::WriteSynced(std::filesystem::path(options.state).replace_filename(kUndeliveredNote),
+                          note);
+}
+
+int Notify(const NotifyOptions& options) {
+  const Result<Config> config = LoadConfig(options.config);
+  std::vector<std::string> troubles;
+  for (const Status& fault : config.ok() ? config->faults : std::vector{config.status()}) {
+    Complain(troubles.emplace_back(fault.ToString()));
+  }
+  if (options.test && !troubles.empty()) return kWrongSetUp;
+  std::vector<Status> written;
+  Memory memory;
+  if (config.ok()) {
+    for (const Status& warning : config->warnings) Complain(warning.ToString(), false);
+    if (!options.test) {
+      std::ifstream file(options.state);
+      std::string text;
+      std::getline(file, text, '\0');
+      memory = DecodeMemory(text);
+    }
+    const Seen seen = WatchLogs(*config);
+    RunRound(*config, seen, WallUs() / 1'000'000, &memory);
+    for (const auto& [name, reason] : memory.undelivered) {
+      Complain(troubles.emplace_back(UndeliveredNotice(name, reason).text.english));
+    }
+    if (!options.test) written.push_back(ctl::WriteSynced(options.state, EncodeMemory(memory)));
+  }
+  if (!options.test) written.push_back(LeaveNote(options, troubles));
+  std::erase_if(written, [](const Status& status) { return status.ok(); });
+  for (const Status& failure : written) Complain(failure.ToString());
+  if (!config.ok()) return kWrongSetUp;
+  if (!memory.undelivered.empty() || !written.empty()) return kNotAllDelivered;
+  if (options.test) std::printf("A message was sent to %zu receivers.\n", memory.receivers.size());
+  return kDelivered;
+}
+
+}  // namespace
+}  // namespace kembar::notify
+
+int main(int argc, char** argv) {
+  std::signal(SIGPIPE, SIG_IGN);                    // a server may close its connection at any time
+  setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);  // a site that does not answer is an alarm
+  kembar::notify::NotifyOptions options;
+  const std::optional<int> done = kembar::notify::ReadOptions(argc, argv, &options);
+  return done ? *done : kembar::notify::Notify(options);
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+// memory.h — what kembar-notify remembers between its runs, and what follows from it: which
+// receiver has not yet heard of which alarm, or of its end. Times are seconds since 1970.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/health/texts.h"
+
+namespace kembar::notify {
+
+// A warning that goes by itself wakes nobody. An alarm that comes and goes is one alarm.
+inline constexpr int64_t kWarningAfterS = int64_t{15} * 60;
+inline constexpr int64_t kOverAfterS = int64_t{10} * 60;
+inline constexpr int64_t kWeekS = int64_t{7} * 24 * 3600;
+
+// A finished text in both languages.
+struct Phrase {
+  std::string english;
+  std::string indonesian;
+  const std::string& In(Language language) const {
+    return language == Language::kEnglish ? english : indonesian;
+  }
+};
+
+// An alarm, as people are told of it.
+struct Notice {
+  std::string severity;  // "warning", "critical" or "unknown"
+  std::string log;       // empty: it is about no single log
+  std::string id;        // the same for alarms of one kind; may be empty
+  Phrase text;
+  Phrase advice;
+  int64_t first = 0;  // when it was first and last seen
+  int64_t last = 0;
+};
+
+// What one run has found.
+struct Seen {
+  std::map<std::string, Notice> alarms;  // by a key that stays the same while the alarm lasts
+  std::set<std::string> unknown_logs;    // their state could not be asked for; "": that of all
+};
+
+// The key of an alarm: its log, its id, and its English text without the numbers, which change.
+std::string AlarmKey(const std::string& log, const std::string& id, std::string_view text);
+// The alarm that a message did not reach `receiver`, such as "webhook chat".
+Notice UndeliveredNotice(const std::string& receiver, const std::string& reason);
+
+// What one receiver is to be told: keys of Memory::alarms.
+struct News {
+  std::vector<std::string> begun;
+  std::vector<std::string> over;
+  bool weekly = false;
+  std::vector<std::string> lasting;  // for the weekly report: all others that are there
+
+  bool empty() const { return begun.empty() && over.empty() && !weekly; }
+  bool operator==(const News&) const = default;
+};
+
+struct Memory {
+  struct Receiver {
+    std::set<std::string> known;  // the alarms that it was told of, and that are not over for it
+    int64_t weekly = 0;           // when it got the last weekly report
+  };
+  std::map<std::string, Notice> alarms;
+  std::map<std::string, Receiver> receivers;
+  // The receivers that the last run could not reach, each with the reason.
+  std::map<std::string, std::string> undelivered;
+
+  void Remember(const Seen& seen, int64_t now);
+  News NewsFor(const std::string& receiver, const Seen& seen, int64_t now) const;
+  void Told(const std::string& receiver, const News& news, int64_t now);
+  // Keeps only these receivers, and the alarms that still matter to them.
+  void Tidy(const std::set<std::string>& configured, int64_t now);
+};
+
+// The state file, as JSON. A damaged one gives an empty memory: better told twice than never.
+std::string EncodeMemory(const Memory& memory);
+Memory DecodeMemory(std::string_view text);
+
+}  // namespace kembar::notify

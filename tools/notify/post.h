@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// post.h — hands a message to a mail server or to a webhook, by libcurl. It counts as delivered
+// only if the other end has said that it takes it. No error contains a password or a webhook's
+// path, which may be secret.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tools/notify/config.h"
+
+namespace kembar::notify {
+
+// Returns those of `to` that the message did not reach, each with the reason.
+std::map<std::string, std::string> PostMail(const Mail& mail, const std::vector<std::string>& to,
+                                            const std::string& message);
+
+// Posts {"text": text} and the webhook's fields. A redirect is not followed, and is an error.
+Status PostWebhook(const Webhook& hook, const std::string& text);
+
+}  // namespace kembar::notify

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+// round.h — one run of kembar-notify: tells each receiver what it has not heard yet. What could not
+// be delivered is sent again at the next run, and is an alarm for the other receivers.
+#pragma once
+
+#include "tools/notify/config.h"
+#include "tools/notify/memory.h"
+
+namespace kembar::notify {
+
+// Afterwards, memory->undelivered has the receivers that were not reached. Servers are asked at the
+// same time, so that a silent one holds up no other.
+void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory);
+
+}  // namespace kembar::notify

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+// watch.h — finds the alarms of the watched logs: the same that `kembarctl status` shows for each.
+// All nodes are asked once and at the same time, however many logs there are.
+#pragma once
+
+#include "tools/notify/config.h"
+#include "tools/notify/memory.h"
+
+namespace kembar::notify {
+
+// A log whose state cannot be asked for has a critical alarm that says so. This function sets the
+// program's certificate, so it is called once.
+Seen WatchLogs(const Config& config);
+
+}  // namespace kembar::notify
