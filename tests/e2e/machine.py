@@ -45,10 +45,15 @@ class Machine:
             self.pid = pids.read().strip()
         self.service, self.started, self.log_path = None, [], os.path.join(folder, "services.log")
 
-    def inside(self, command, user="root"):
+    def inside(self, command, user="root", capabilities=()):
         """The command line that runs `command` on this server, with the environment of a new login."""
-        return ["nsenter", "--target", self.pid, "--mount", "--net", "--pid", *self.launcher,
-                "chroot", *[f"--userspec={user}:{user}"] * (user != "root"), self.root,
+        enter = ["chroot", *[f"--userspec={user}:{user}"] * (user != "root"), self.root]
+        if capabilities:
+            names = ",".join(capabilities).lower()
+            uid, gid = self.shell(f"id -u {user}; id -g {user}").split()
+            enter = ["capsh", f"--chroot={self.root}", "--keep=1", f"--groups={gid}", f"--gid={gid}", f"--uid={uid}",
+                     f"--caps={names}+eip", f"--addamb={names}", "--", "-c", 'exec "$@"', "-"]
+        return ["nsenter", "--target", self.pid, "--mount", "--net", "--pid", *self.launcher, *enter,
                 "/usr/bin/env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND=noninteractive", *command]
 
     def try_shell(self, script, user="root"):
@@ -67,17 +72,18 @@ class Machine:
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             preexec_fn=die_with_parent)
 
-    def start(self, command, user):
+    def start(self, command, user, capabilities=()):
         with open(self.log_path, "ab") as log:
-            self.started.append(subprocess.Popen(self.inside(command, user), stdin=subprocess.DEVNULL, stdout=log,
-                                                 stderr=log, preexec_fn=die_with_parent))
+            self.started.append(subprocess.Popen(self.inside(command, user, capabilities), stdin=subprocess.DEVNULL,
+                                                 stdout=log, stderr=log, preexec_fn=die_with_parent))
         return self.started[-1]
 
     def start_service(self, name):
-        """As systemd would: the command and the user of the unit."""
-        unit = self.shell(f"cat /usr/lib/systemd/system/{name}.service")
+        """As systemd would: the command, the user and the capabilities of the unit."""
+        unit = self.shell(f'cat "$(dirname "$(readlink -f /usr/bin/kembard)")/../lib/systemd/system/{name}.service"')
         setting = dict(line.split("=", 1) for line in unit.split("\n") if "=" in line)
-        return self.start(shlex.split(setting["ExecStart"]), setting["User"])
+        return self.start(shlex.split(setting["ExecStart"]), setting["User"],
+                          setting.get("AmbientCapabilities", "").split())
 
     def start_kembard(self):
         self.service = self.start_service("kembard")
@@ -91,8 +97,9 @@ class Machine:
             "kembarctl --output json status").out.replace(" ", ""), 60)
 
     def end(self):
-        self.holder.send_signal(signal.SIGKILL)
-        self.holder.communicate()
+        if self.holder.returncode is None:
+            self.holder.send_signal(signal.SIGKILL)
+            self.holder.communicate()
         for process in self.started:
             process.wait()
 
@@ -109,6 +116,7 @@ def connect(one, other):
     commands = [(one, f"link add line type veth peer name line netns {other.pid}")]
     for here, there in ((one, other), (other, one)):
         commands += [(here, f"address add {ADDRESSES[here.name]} peer {ADDRESSES[there.name]} dev line"),
+                     (here, f"address add {ADDRESSES[here.name]} dev lo"),  # the line goes with either server
                      (here, "link set line up")]
     for machine, command in commands:
         done = run("nsenter", "--target", machine.pid, "--net", "ip", *command.split())
