@@ -85,7 +85,7 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
 Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
   return WriteSynced(
       "notify.draft.toml",
-      Fill("# Whom Kembar tells that something is wrong: docs/install.md\n"
+      Fill("# Whom Kembar tells that something is wrong: docs/notify.md\n"
            "site = {}\nnodes = {}\nlogs = [{}]\ncertificate = {}\nauthorities = {}\n\n"
            "# Enter your own addresses and your mail server.\n"
            "[[mail]]\nfrom = {}\nto = [{}]\nserver = \"localhost:25\"\n"
