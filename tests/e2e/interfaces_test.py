@@ -21,7 +21,7 @@ import urllib.error
 import urllib.request
 
 import interfaces
-from cluster import BIN, LOG, SOURCE, Agent, ClusterTest, die_with_parent, free_port, main, program, run, wait_for
+from cluster import LOG, SOURCE, Agent, ClusterTest, die_with_parent, free_port, main, program, run, wait_for
 from pg_case import DATABASE, OFTEN, LogTail, PgTest
 
 UNLISTED_FAIL = False  # True: a name that the list lacks fails the test, too
@@ -75,6 +75,7 @@ NOTIFY = """
 site = "tebo"
 nodes = "%(nodes)s"
 logs = ["tebo"]
+language = "en"
 certificate = "%(folder)s/person-siti.pem"
 authorities = "%(folder)s/authorities.pem"
 [[mail]]
@@ -83,7 +84,11 @@ to = ["lpse@example.org"]
 server = "127.0.0.1:%(closed)d"
 user = "kembar"
 password = "rahasia"
+verify = true
+authorities = "%(folder)s/authorities.pem"
+language = "id"
 [[webhook]]
+language = "en"
 name = "chat"
 url = "http://127.0.0.1:%(webhook)d/"
 fields = {chat_id = "1"}
@@ -130,12 +135,6 @@ MANUAL = """package,title,unit,value,method,vendor,contract_number,contract_date
 manual/1,Meja,Dinas PUPR,1000,Pengadaan Langsung,CV Maju,027/SPK,2019-08-05,123/LKPP,spk.pdf
 manual/2,Kursi,Dinas PUPR,no amount,Pengadaan Langsung,CV Maju,028/SPK,2019-08-05,,
 """
-
-
-def notifier():
-    built = program("kembar-notify")
-    script = os.path.join(SOURCE, "deploy", "notify", "kembar_notify.py")
-    return [built] if os.path.exists(built) else [sys.executable, script]
 
 
 class Finder(ClusterTest):
@@ -204,7 +203,7 @@ class Definitions(Finder):
     def test_commands(self):
         for name in ("kembarctl", "kembard", "kembar-agent"):
             self.found.update(interfaces.command_lines(name, program(name)))
-        self.found.update(interfaces.command_lines("kembar-notify", *notifier()))
+        self.found.update(interfaces.command_lines("kembar-notify", program("kembar-notify")))
         for names in re.findall(r"^(?:Usage:| {6}) \S+ ([a-z|]+) ", run(CERTIFICATES, "--help").out, re.M):
             self.found.update(f"command kembar-certificates {name}" for name in names.split("|"))
         self.compare("commands")
@@ -251,8 +250,8 @@ class Configuration(Finder):
         self.addCleanup(server.shutdown)
         values = {"nodes": cluster.addresses, "folder": cluster.folder, "closed": free_port(),
                   "webhook": server.server_port}
-        done = run(*notifier(), "--config", self.path("notify.toml", NOTIFY % values), "--test",
-                   "--state", self.path("notify.json"), env={"PATH": f"{os.path.abspath(BIN)}:{os.environ['PATH']}"})
+        done = run(program("kembar-notify"), "--config", self.path("notify.toml", NOTIFY % values), "--test",
+                   "--state", self.path("notify.json"))
         self.assertTrue(posted, str(done))
         self.note_toml("notify", NOTIFY % values)
         self.found.update(interfaces.value_lines("json kembar-notify webhook", posted[0]))
