@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/service/program.h"
 
+#include <fcntl.h>
 #include <pwd.h>
 #include <spawn.h>
 #include <sys/mman.h>
@@ -9,8 +10,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <utility>
 
 #include "node/service/fd.h"
 
@@ -24,6 +27,17 @@ Result<std::string> ReadProgramOutput(const Fd& file, const std::string& name) {
     if (pread(file.get(), text.data(), text.size(), 0) == size) return text;
   }
   return Status(Code::kIo, "the output of " + name + " is not readable, or above 256 MiB");
+}
+
+// Returns a file without a name. It is in memory, unless the kernel is older than Linux 3.17.
+Result<Fd> MakeOutputFile() {
+  if (Fd memory(memfd_create("output", MFD_CLOEXEC)); memory.ok())
+    return Result<Fd>(std::move(memory));
+  const char* const folder = std::getenv("TMPDIR");
+  std::string path = std::string(folder == nullptr ? "/tmp" : folder) + "/kembar-output-XXXXXX";
+  Fd file(mkostemp(path.data(), O_CLOEXEC));
+  if (file.ok() && unlink(path.c_str()) == 0) return Result<Fd>(std::move(file));
+  return Status(Code::kIo, "cannot create " + path + ": " + std::strerror(errno));
 }
 
 }  // namespace
@@ -92,9 +106,9 @@ std::string WaitForProgram(pid_t child) {
 }
 
 Result<ProgramEnd> RunProgram(Program program) {
-  // Files in memory, because a program would wait when a pipe is full.
-  const Fd output(memfd_create("output", MFD_CLOEXEC));
-  const Fd errors(memfd_create("errors", MFD_CLOEXEC));
+  // Files, because a program would wait when a pipe is full.
+  ASSIGN_OR_RETURN(const Fd output, MakeOutputFile());
+  ASSIGN_OR_RETURN(const Fd errors, MakeOutputFile());
   program.output = output.get();
   program.errors = errors.get();
   ASSIGN_OR_RETURN(const pid_t child, StartProgram(program));
