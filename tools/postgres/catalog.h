@@ -57,6 +57,9 @@ struct SchemaTexts {
   std::string pre_data;
   std::string post_data;  // the SQL that comes after the rows
 };
+// Returns a pg_dump that knows a server of this version, such as 100023: the one in PATH if it is
+// new enough, and otherwise the newest that is installed.
+Result<std::string> FindPgDump(int server_version);
 // Runs pg_dump, which must be at least as new as the server. An empty `snapshot` means a new one.
 // Leaves out publications, subscriptions, tablespaces, psql commands, and the tables that this role
 // may not read. The same database always gives the same texts.

@@ -3,9 +3,11 @@
 
 #include <libpq-fe.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
+#include "replicator/base/bytes.h"
 #include "replicator/base/check.h"
 #include "replicator/base/escape.h"
 
@@ -23,7 +25,17 @@ constexpr char kSettings[] =
     "('xmlbinary', 'base64'), ('lc_monetary', 'C'), ('standard_conforming_strings', 'on'), "
     "('search_path', ''), ('row_security', 'off'), ('synchronize_seqscans', 'off'), "
     "('array_nulls', 'on'), ('default_transaction_read_only', 'off'), ('statement_timeout', '0'), "
-    "('lock_timeout', '0'), ('idle_in_transaction_session_timeout', '0')) settings (name, value)";
+    "('lock_timeout', '0'), ('idle_in_transaction_session_timeout', '0'), "
+    "('idle_session_timeout', '0'), ('transaction_timeout', '0')) settings (name, value) "
+    "WHERE pg_catalog.current_setting(name, true) IS NOT NULL";
+
+// Lists the UTF-8 forms of the bytes 128 to 255 in hex, each followed by a comma.
+constexpr char kListForms[] =
+    "DO $$ DECLARE forms text := ''; BEGIN FOR b IN 128..255 LOOP "
+    "BEGIN forms := forms || encode(convert_to(chr(b), 'UTF8'), 'hex'); "
+    "EXCEPTION WHEN untranslatable_character THEN NULL; END; forms := forms || ','; END LOOP; "
+    "PERFORM set_config('kembar.forms', forms, false); END $$; "
+    "SELECT current_setting('kembar.forms')";
 
 constexpr size_t kCopyChunkBytes = size_t{1} << 20;
 
@@ -166,7 +178,23 @@ Status Connection::Failure(const PGresult* result) {
     message += "; " + detail;
   }
   const Code code = gone || sqlstate_.empty() ? Code::kUnavailable : CodeOf(sqlstate_);
-  return {code, where_ + ": " + message, OneLine(field(PG_DIAG_MESSAGE_HINT))};
+  std::string hint = OneLine(field(PG_DIAG_MESSAGE_HINT));
+  FromServer(&message);
+  FromServer(&hint);
+  return {code, where_ + ": " + message, hint};
+}
+
+void Connection::FromServer(std::string* text) const {
+  if (charset_) *text = charset_->ToUtf8(*text);
+}
+
+Result<std::string> Connection::ForServer(std::string_view text) {
+  if (!charset_) return std::string(text);
+  if (std::optional<std::string> bytes = charset_->FromUtf8(text)) return *std::move(bytes);
+  sqlstate_ = "22P05";  // what the server would say
+  return Status(Code::kInvalid, where_ + ": a character has no equivalent in encoding " +
+                                    PQparameterStatus(conn_, "server_encoding") +
+                                    " (SQLSTATE 22P05)");
 }
 
 Result<Rows> Connection::Drain() {
@@ -184,6 +212,12 @@ Result<Rows> Connection::Drain() {
     // A connection that is gone would answer with the same failure for ever.
     if (PQstatus(conn_) != CONNECTION_OK) break;
   }
+  if (!charset_ || !rows.ok()) return rows;
+  for (std::vector<Value>& row : *rows) {
+    for (Value& value : row) {
+      if (value) FromServer(&*value);
+    }
+  }
   return rows;
 }
 
@@ -198,11 +232,16 @@ Result<std::unique_ptr<Connection>> Connection::Open(const ConnectOptions& optio
 Status Connection::Connect(const ConnectOptions& options, bool replication) {
   RETURN_IF_ERROR(CheckDsn(options.dsn));
   // The DSN overrides the keywords before it, and the keywords after it override the DSN.
-  const std::array<const char*, 6> keywords = {"connect_timeout", "dbname", "client_encoding",
-                                               "application_name",
-                                               replication ? "replication" : nullptr};
-  const std::array<const char*, 6> values = {"10", options.dsn.c_str(), "UTF8",
-                                             options.application_name.c_str(), "database"};
+  // libpq ignores an empty value.
+  const std::array<const char*, 7> keywords = {
+      "connect_timeout", "dbname",           "dbname",
+      "client_encoding", "application_name", replication ? "replication" : nullptr};
+  const std::array<const char*, 7> values = {"10",
+                                             options.dsn.c_str(),
+                                             options.database.c_str(),
+                                             "UTF8",
+                                             options.application_name.c_str(),
+                                             "database"};
   conn_ = PQconnectdbParams(keywords.data(), values.data(), /*expand_dbname=*/1);
   CHECK_MSG(conn_ != nullptr, "libpq is out of memory");
   where_ = WhereOf(conn_);
@@ -214,10 +253,47 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
                                 std::to_string(version / 10000) + "; at least 10 is needed"};
   }
   RETURN_IF_ERROR(Execute(kSettings));
-  // Such a database may hold any bytes. The server would refuse to send some of them as UTF-8.
-  const char* encoding = PQparameterStatus(conn_, "server_encoding");
-  if (encoding == nullptr || std::string_view(encoding) != "SQL_ASCII") return {};
-  return Execute("SET client_encoding = 'SQL_ASCII'");
+  return ChooseEncoding(options, replication);
+}
+
+// The server converts to UTF-8, unless it could refuse a text that it holds.
+Status Connection::ChooseEncoding(const ConnectOptions& options, bool replication) {
+  const char* const said = PQparameterStatus(conn_, "server_encoding");
+  const std::string encoding = said == nullptr ? "UTF8" : said;
+  if (encoding == "UTF8" || encoding == "LATIN1") return {};
+  if (encoding != "SQL_ASCII") {
+    if (replication) {  // it accepts only simple statements
+      Connection ordinary;
+      RETURN_IF_ERROR(ordinary.Connect(options, /*replication=*/false));
+      charset_ = ordinary.charset_;
+    } else {
+      RETURN_IF_ERROR(LearnCharset());
+    }
+    if (!charset_) return {};
+  }
+  return Execute("SET client_encoding = " + QuoteLiteral(encoding));
+}
+
+// Sets charset_ if the encoding has one byte for each character, and some of them have no form.
+Status Connection::LearnCharset() {
+  ASSIGN_OR_RETURN(
+      const Value possible,
+      QueryValue("SELECT 1 FROM pg_language WHERE lanname = 'plpgsql' AND "
+                 "has_language_privilege(oid, 'USAGE')"
+                 " AND pg_encoding_max_length(pg_char_to_encoding(getdatabaseencoding())) = 1"));
+  if (!possible) return {};
+  ASSIGN_OR_RETURN(const Value listed, QueryValue(kListForms));
+  std::string_view rest = Text(listed);
+  Charset::Forms forms;
+  for (std::string& form : forms) {
+    const size_t comma = rest.find(',');
+    if (comma == rest.npos)
+      return {Code::kCorrupt, where_ + ": its list of characters is too short"};
+    form = FromHex(rest.substr(0, comma)).value_or("");
+    rest.remove_prefix(comma + 1);
+  }
+  if (std::ranges::count(forms, std::string()) > 0) charset_.emplace(std::move(forms));
+  return {};
 }
 
 Result<Rows> Connection::Query(const std::string& sql, const std::vector<ValueView>& parameters) {
@@ -229,12 +305,15 @@ Result<Rows> Connection::Query(const std::string& sql, const std::vector<ValueVi
     if (parameter && parameter->find('\0') != std::string_view::npos) {
       return Status(Code::kInvalid, where_ + ": a parameter has a zero byte in it");
     }
-    values.push_back(parameter ? texts.emplace_back(*parameter).c_str() : nullptr);
+    ASSIGN_OR_RETURN(texts.emplace_back(), ForServer(parameter.value_or("")));
+    values.push_back(parameter ? texts.back().c_str() : nullptr);
   }
+  ASSIGN_OR_RETURN(const std::string text, ForServer(sql));
   const int count = static_cast<int>(values.size());
-  const int sent = count == 0 ? PQsendQuery(conn_, sql.c_str())
-                              : PQsendQueryParams(conn_, sql.c_str(), count, nullptr, values.data(),
-                                                  nullptr, nullptr, /*resultFormat=*/0);
+  const int sent = count == 0
+                       ? PQsendQuery(conn_, text.c_str())
+                       : PQsendQueryParams(conn_, text.c_str(), count, nullptr, values.data(),
+                                           nullptr, nullptr, /*resultFormat=*/0);
   return sent == 1 ? Drain() : Failure(nullptr);
 }
 
@@ -246,14 +325,16 @@ Result<Value> Connection::QueryValue(const std::string& sql,
 
 Status Connection::ExecuteOne(const std::string& sql) {
   sqlstate_.clear();
-  const ResultPtr result(PQexecParams(conn_, sql.c_str(), 0, nullptr, nullptr, nullptr, nullptr, 0),
-                         PQclear);
+  ASSIGN_OR_RETURN(const std::string text, ForServer(sql));
+  const ResultPtr result(
+      PQexecParams(conn_, text.c_str(), 0, nullptr, nullptr, nullptr, nullptr, 0), PQclear);
   return IsGood(result.get()) ? Status() : Failure(result.get());
 }
 
 Status Connection::CopyOut(const std::string& sql, const EachRow& each) {
   sqlstate_.clear();
-  const ResultPtr result(PQexec(conn_, sql.c_str()), PQclear);
+  ASSIGN_OR_RETURN(const std::string text, ForServer(sql));
+  const ResultPtr result(PQexec(conn_, text.c_str()), PQclear);
   if (PQresultStatus(result.get()) != PGRES_COPY_OUT) return Failure(result.get());
   std::vector<std::string> storage;
   char* buffer = nullptr;
@@ -261,6 +342,8 @@ Status Connection::CopyOut(const std::string& sql, const EachRow& each) {
   while ((size = PQgetCopyData(conn_, &buffer, /*async=*/0)) > 0) {
     std::string_view line(buffer, static_cast<size_t>(size));
     if (line.ends_with('\n')) line.remove_suffix(1);
+    const std::string converted = charset_ ? charset_->ToUtf8(line) : std::string();
+    if (charset_) line = converted;
     auto values = capture::ParseCopyLine(line, &storage);
     if (values.ok() && PQnfields(result.get()) == 0) values->clear();
     Status status = values.ok() ? each(*values) : values.status().Prepend(where_);
@@ -278,7 +361,10 @@ Status Connection::CopyOut(const std::string& sql, const EachRow& each) {
 
 Status Connection::CopyIn(const std::string& sql, std::string_view data) {
   sqlstate_.clear();
-  const ResultPtr result(PQexec(conn_, sql.c_str()), PQclear);
+  ASSIGN_OR_RETURN(const std::string text, ForServer(sql));
+  ASSIGN_OR_RETURN(const std::string converted, ForServer(charset_ ? data : std::string_view()));
+  if (charset_) data = converted;
+  const ResultPtr result(PQexec(conn_, text.c_str()), PQclear);
   if (PQresultStatus(result.get()) != PGRES_COPY_IN) return Failure(result.get());
   bool sent = true;
   for (size_t at = 0; sent && at < data.size(); at += kCopyChunkBytes) {

@@ -5,13 +5,15 @@
 // hints come from the server or say what to set. DateStyle is ISO, IntervalStyle postgres,
 // extra_float_digits 3 and bytea_output hex on every connection, so that text forms are the same
 // wherever a row is read. client_encoding is UTF8. If the server's encoding is SQL_ASCII, the
-// client uses that too, because such a database may hold any bytes.
+// client uses that too, because such a database may hold any bytes. For an encoding with bytes
+// that have no UTF-8 form, the client converts (charset.h); callers see only UTF-8.
 //
 // Thread-safety: a Connection belongs to one thread.
 #pragma once
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,6 +23,7 @@
 #include "replicator/base/status.h"
 #include "replicator/schema/items.h"
 #include "tools/capture/row.h"
+#include "tools/postgres/charset.h"
 
 struct pg_conn;    // libpq defines it
 struct pg_result;  // libpq defines it
@@ -50,6 +53,7 @@ T Number(const Value& value) {
 struct ConnectOptions {
   std::string dsn;                          // as libpq takes it: "host=… dbname=…" or a URI
   std::string application_name = "kembar";  // what synchronous_standby_names matches
+  std::string database = {};                // replaces the database of the DSN
 };
 
 class Connection {
@@ -100,9 +104,17 @@ class Connection {
   // Returns the first error among the results, or else the rows of the last one.
   Result<Rows> Drain();
 
+  // Converts a text that the server has sent, or one that it will get.
+  void FromServer(std::string* text) const;
+  Result<std::string> ForServer(std::string_view text);
+
   pg_conn* conn_ = nullptr;
+  std::optional<Charset> charset_;  // unset: the server converts
 
  private:
+  Status ChooseEncoding(const ConnectOptions& options, bool replication);
+  Status LearnCharset();
+
   std::string where_;
   std::string sqlstate_;
 };

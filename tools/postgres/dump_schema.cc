@@ -2,6 +2,8 @@
 // dump_schema.cc — DumpSchema of catalog.h: runs pg_dump as a child process.
 #include <libpq-fe.h>
 
+#include <algorithm>
+
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "replicator/base/escape.h"
@@ -59,13 +61,6 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   std::string why = OneLine(ReadableText(end.errors.substr(0, 500)));
   if (why.empty()) why = end.failure;
   const auto says = [&why](std::string_view words) { return why.find(words) != std::string::npos; };
-  constexpr std::string_view kServerVersion = "server version: ";
-  if (const size_t at = why.find(kServerVersion); at != std::string::npos) {
-    const size_t from = at + kServerVersion.size();
-    const std::string major = why.substr(from, why.find_first_of(".; ", from) - from);
-    return {Code::kInvalid, "the installed pg_dump is too old: " + why.substr(at),
-            "beside the agent: " + HostSystem().InstallPostgresClient(Number<int>(major))};
-  }
   std::string hint;
   if (says("permission denied")) hint = "the agent's role must be able to read every table";
   const bool away = says("connection to server") || says("canceling statement due to lock");
@@ -112,16 +107,38 @@ Result<std::string> DumpRolesAndSettings(Connection* connection) {
 Result<std::string> DumpSection(Program dump, const std::string& section) {
   dump.words.push_back("--section=" + section);
   const Result<ProgramEnd> end = RunProgram(dump);
-  if (end.status().code() == Code::kNotFound) {
-    return end.status().WithHint(
-        "install PostgreSQL's client programs, at least as new as the server");
-  }
   RETURN_IF_ERROR(end.status());
   if (!end->failure.empty()) return DumpFailure(section, *end);
   return Tidy(end->output);
 }
 
 }  // namespace
+
+// Debian's pg_dump in PATH is a wrapper, which takes the version of the machine's default server.
+// Red Hat's is often older than the server that was installed beside it.
+Result<std::string> FindPgDump(int server_version) {
+  const int major = server_version / 10'000;
+  const HostSystem host;
+  std::string found = "none is installed";
+  std::vector<std::string> programs = {host.PostgresProgram("pg_dump")};
+  if (const std::string newest = host.PostgresFolder("pg_dump"); !newest.empty()) {
+    programs.push_back(newest + "/pg_dump");
+  }
+  for (const std::string& program : programs) {
+    const Result<ProgramEnd> end = RunProgram({.words = {program, "--version"}});
+    if (end.status().code() == Code::kNotFound) continue;
+    RETURN_IF_ERROR(end.status());
+    const std::string& said = end->output;  // "pg_dump (PostgreSQL) 15.4"
+    const size_t at = std::min(said.find_first_of("0123456789"), said.size());
+    if (Number<int>(said.substr(at, said.find_first_not_of("0123456789", at) - at)) >= major)
+      return program;
+    found = "the newest says " + OneLine(ReadableText((said + end->errors).substr(0, 200)));
+  }
+  return Status(
+      Code::kInvalid,
+      "there is no pg_dump for a server of version " + std::to_string(major) + ": " + found,
+      "beside the agent: " + host.InstallPostgresClient(major));
+}
 
 // Both sections come from one snapshot. Otherwise one could have a constraint on a table that the
 // other lacks, and a restore would fail.
@@ -132,7 +149,7 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
     ASSIGN_OR_RETURN(const Value exported, connection->QueryValue("SELECT pg_export_snapshot()"));
     snapshot = Text(exported);
   }
-  const std::string pg_dump = HostSystem().PostgresProgram("pg_dump");
+  ASSIGN_OR_RETURN(const std::string pg_dump, FindPgDump(connection->server_version()));
   Program dump{.words = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
                          "--no-tablespaces", "--encoding=UTF8", "--no-password",
                          "--lock-wait-timeout=1000", "--snapshot=" + snapshot},

@@ -68,7 +68,8 @@ Status ReplicationStream::Start(const std::string& slot, const std::string& publ
   const std::string command = "START_REPLICATION SLOT " + QuoteIdent(slot) +
                               " LOGICAL 0/0 (proto_version '1', publication_names " +
                               QuoteLiteral(QuoteIdent(publication)) + ")";
-  const ResultPtr result(PQexec(conn_, command.c_str()), PQclear);
+  ASSIGN_OR_RETURN(const std::string text, ForServer(command));
+  const ResultPtr result(PQexec(conn_, text.c_str()), PQclear);
   return PQresultStatus(result.get()) == PGRES_COPY_BOTH ? Status() : Failure(result.get());
 }
 
@@ -84,6 +85,17 @@ Status ReplicationStream::WaitReadable(int timeout_ms, int wake_fd) {
   return Status::Ok();
 }
 
+void ReplicationStream::Convert(PgMessage* message) const {
+  if (auto* const relation = std::get_if<RelationMessage>(message)) {
+    FromServer(&relation->name.schema);
+    FromServer(&relation->name.table);
+    for (RelationColumn& column : relation->columns) FromServer(&column.name);
+  } else if (auto* const change = std::get_if<ChangeMessage>(message)) {
+    for (TupleValue& value : change->before) FromServer(&value.text);
+    for (TupleValue& value : change->row) FromServer(&value.text);
+  }
+}
+
 Result<std::optional<PgMessage>> ReplicationStream::Receive(int timeout_ms, int wake_fd) {
   char* buffer = nullptr;
   int size = PQgetCopyData(conn_, &buffer, 1);
@@ -95,6 +107,7 @@ Result<std::optional<PgMessage>> ReplicationStream::Receive(int timeout_ms, int 
   const std::unique_ptr<char, void (*)(void*)> owned(buffer, PQfreemem);
   if (size > 0) {
     ASSIGN_OR_RETURN(PgMessage message, DecodeStreamData({buffer, static_cast<size_t>(size)}));
+    if (charset_) Convert(&message);
     return std::optional<PgMessage>(std::move(message));
   }
   if (size == -2) return Failure(nullptr);

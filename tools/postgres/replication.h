@@ -55,6 +55,7 @@ class ReplicationStream : private Connection {
  private:
   ReplicationStream() = default;
   Status WaitReadable(int timeout_ms, int wake_fd = -1);
+  void Convert(PgMessage* message) const;
 };
 
 std::string EncodeStandbyStatus(Lsn received, Lsn flushed, int64_t now_us, bool reply_wanted);
