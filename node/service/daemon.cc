@@ -197,6 +197,10 @@ std::string ChecksText(const std::vector<Check>& checks) {
   for (const Check& check : checks) {
     if (check.result.ok()) {
       text += "ok   " + PlainLine(check.what) + "\n";
+      if (!check.warning.ok()) {
+        text += "     note: " + PlainLine(check.warning.message()) + "\n";
+        text += "     " + PlainLine(check.warning.hint()) + "\n";
+      }
       continue;
     }
     text += "FIX  " + PlainLine(check.what + ": " + check.result.message()) + "\n";
@@ -212,6 +216,9 @@ std::string ChecksJson(const std::vector<Check>& checks) {
     if (!check.result.ok()) {
       one["fault"] = check.result.message();
       one["hint"] = check.result.hint();
+    } else if (!check.warning.ok()) {
+      one["warning"] = check.warning.message();
+      one["hint"] = check.warning.hint();
     }
     list.push_back(std::move(one));
   }

@@ -21,6 +21,7 @@ namespace kembar {
 struct Check {
   std::string what;  // what was checked, such as "clock"
   Status result;
+  Status warning = {};  // a risk that the operator should know; the check still passes
 };
 
 // The part that each daemon implements. RunDaemon calls all methods from its own thread.

@@ -8,6 +8,7 @@
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
+#include "tools/agent/postgres/setup_checks.h"
 #include "tools/documents/tree.h"
 #include "tools/restore/standby.h"
 
@@ -71,24 +72,13 @@ Status CheckTableRights(const PostgresConfig& config, postgres::Connection* conn
   return {};
 }
 
-// Checks that the server limits the WAL that it keeps while the agent is not connected.
-Status CheckKeptWal(postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(const auto keeps,
-                   connection->QueryValue("SELECT setting FROM pg_catalog.pg_settings "
-                                          "WHERE name = 'max_slot_wal_keep_size'"));
-  if (keeps != "-1") return {};  // before version 13 there is no limit to set
-  return Status(Code::kPrecondition,
-                "while this agent is down, the server keeps WAL for it until its disk is full",
-                "sudo -u postgres psql -c \"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'\" -c "
-                "'SELECT pg_reload_conf()'");
-}
-
 Status CheckMapping(const PostgresConfig& config, postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(connection, config));
   return inventory.mapping_mistake;
 }
 
-void CheckPostgres(const PostgresConfig& config, std::vector<Check>* checks) {
+void CheckPostgres(const AgentConfig& agent, bool log_answers, std::vector<Check>* checks) {
+  const PostgresConfig& config = *agent.postgres;
   Database database(config);
   checks->push_back({"database", database.Connect()});
   if (database.connection() == nullptr) return;
@@ -96,7 +86,9 @@ void CheckPostgres(const PostgresConfig& config, std::vector<Check>* checks) {
   if (!config.mapping_file.empty()) {
     checks->push_back({"mapping", CheckMapping(config, database.connection())});
   }
-  checks->push_back({"room for WAL", CheckKeptWal(database.connection())});
+  for (Check& check : CheckCapture(agent, &database, log_answers)) {
+    checks->push_back(std::move(check));
+  }
 }
 
 Status CheckReadable(const std::string& dir) {
@@ -149,7 +141,8 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
       checks.push_back({"log", CheckLog(config)});
     }
   }
-  if (config.postgres) CheckPostgres(*config.postgres, &checks);
+  const bool log_answers = checks.back().what == "log" && checks.back().result.ok();
+  if (config.postgres) CheckPostgres(config, log_answers, &checks);
   if (config.documents) {
     checks.push_back({"documents", CheckReadable(config.documents->options.dir)});
     checks.push_back({"canary", CheckCanary(config.documents->options)});

@@ -44,6 +44,11 @@ struct PostgresConfig {
 
   uint64_t retained_wal_warn_bytes = uint64_t{4} << 30;
   uint64_t retained_wal_critical_bytes = uint64_t{16} << 30;
+  // When the slot is given up (postgres/harm.h). 0: the limit follows from the server's disk.
+  bool guard = true;
+  uint64_t wal_free_min_bytes = 0;
+  uint64_t retained_wal_max_bytes = 0;
+  std::string wal_dir;  // empty: pg_wal in the server's directory
   int64_t lag_warn_s = 60;
   int64_t lag_critical_s = 300;
   uint64_t transaction_records_max = 4'096;

@@ -2,10 +2,12 @@
 // main.cc — kembar-agent: a daemon that captures a database and files, and fills standbys.
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -13,21 +15,27 @@
 #include "node/service/mutex.h"
 #include "replicator/health/alarms.h"
 #include "tools/agent/component.h"
+#include "tools/agent/postgres/guard.h"
 #include "tools/agent/reporter.h"
 
 namespace kembar::agent {
 namespace {
 
 constexpr char kAcceptNewDatabase[] = "--accept-new-database";
+constexpr char kGuardOption[] = "--guard";
 
 class AgentDaemon final : public Daemon {
  public:
+  // With `only_guards`, the mappings are not read. A mistake in one may be why the agent is dead.
+  explicit AgentDaemon(bool only_guards) : only_guards_(only_guards) {}
   ~AgentDaemon() override { (void)Stop(); }
 
   Status Load(const std::string& file) override {
-    ASSIGN_OR_RETURN(config_, LoadConfig(file));
+    ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
+    ASSIGN_OR_RETURN(config_, only_guards_ ? ParseConfig(text, file) : LoadConfig(file));
     return {};
   }
+  Status Guard() const { return GuardOnce(config_); }
   std::vector<ConfigTable> Tables() override { return AgentTables(&config_); }
   std::vector<Check> Checks() override { return CheckAgent(config_); }
   std::string LogLevel() const override { return config_.log_level; }
@@ -149,6 +157,7 @@ class AgentDaemon final : public Daemon {
     return {.body = page.Text(), .type = kMetricsType};
   }
 
+  const bool only_guards_;
   AgentConfig config_;
   std::atomic<bool> has_one_section_ = false;
   std::unique_ptr<HttpServer> http_;
@@ -163,7 +172,8 @@ class AgentDaemon final : public Daemon {
 }  // namespace kembar::agent
 
 int main(int argc, char** argv) {
-  kembar::agent::AgentDaemon daemon;
+  const std::string_view guard = kembar::agent::kGuardOption;
+  kembar::agent::AgentDaemon daemon(std::find(argv, argv + argc, guard) != argv + argc);
   return kembar::RunDaemon(
       argc, argv,
       {.name = "kembar-agent",
@@ -172,6 +182,10 @@ int main(int argc, char** argv) {
                 "audit now",
        .reads_all_files = true,
        .options = {{kembar::agent::kAcceptNewDatabase,
-                    "Capture although the log holds another database under this name"}}},
+                    "Capture although the log holds another database under this name"}},
+       .jobs =
+           {{kembar::agent::kGuardOption,
+             "Give up the replication slot if its WAL is about to fill the server's disk, and exit",
+             [&daemon](const std::string&) { return daemon.Guard(); }}}},
       &daemon);
 }

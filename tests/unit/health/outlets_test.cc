@@ -344,8 +344,23 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kDocumentRecordsUnreadable,
        OfDocuments([](auto* s) { s->unreadable_records = 1; })},
       {Condition::kUnwatched, OfDocuments([](auto* s) { s->unwatched = 1; })},
-      {Condition::kWalFillsDisk, OfPostgres([](auto* s) { s->slot.retained_bytes = 200; })},
-      {Condition::kWalKept, OfPostgres([](auto* s) { s->slot.retained_bytes = 100; })},
+      {Condition::kWalFillsDisk, OfPostgres([](auto* s) {
+         s->server.slots.push_back(agent::KembarSlot{.retained_bytes = 200});
+       })},
+      {Condition::kWalKept, OfPostgres([](auto* s) {
+         s->server.slots.push_back(agent::KembarSlot{.retained_bytes = 100});
+       })},
+      {Condition::kSlotGivenUp, OfPostgres([](auto* s) { s->server.given_up = "it kept 9 MiB"; })},
+      {Condition::kSlotLeftBehind, OfPostgres([](auto* s) {
+         s->server.slots.push_back(agent::KembarSlot{.name = "kembar_a", .own = false});
+       })},
+      {Condition::kCommitsWait, OfPostgres([](auto* s) {
+         s->server.standby_names = "*";
+         s->server.stalled = s->server.commit_waits = true;
+       })},
+      {Condition::kUpdatesFail, OfPostgres([](auto* s) {
+         s->server.failing.push_back(TableName{"public", "a"});
+       })},
       {Condition::kHistoryGap, OfPostgres([](auto* s) { s->slots_lost = 1; })},
       {Condition::kAuditDifferences, OfPostgres([](auto* s) { s->audit_differences = 1; })},
       {Condition::kAuditLate, OfPostgres([](auto* s) { s->audit_us = Ago(200'000); })},

@@ -2,10 +2,14 @@
 #include "tools/agent/postgres/database.h"
 
 #include <spdlog/spdlog.h>
-#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <sstream>
 
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
+#include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/restore/sql.h"
 
@@ -31,15 +35,24 @@ Lsn LsnOf(const Value& value) {
 }
 
 // Returns why the changes of a table cannot be captured, or an empty text if they can.
-std::string WhyRefused(const postgres::TableInfo& table) {
+std::string WhyRefused(const postgres::TableInfo& table, int version) {
   const capture::TableShape& shape = table.shape;
   for (const capture::Column& column : shape.columns) {
     const bool key = restore::Contains(shape.key, column.name);
     if (column.generated && key) return "its key has the generated column " + column.name;
   }
   const bool by_key = table.replica_identity == 'd' || table.replica_identity == 'i';
-  const bool identified = table.replica_identity == 'f' || (by_key && !shape.key.empty());
-  return identified ? "" : kNoIdentity;
+  if (by_key && !shape.key.empty()) return "";
+  const auto generated = std::ranges::find(shape.columns, true, &capture::Column::generated);
+  if (version >= kVersionGeneratedIdentity && generated != shape.columns.end()) {
+    return "it has the generated column " + generated->name +
+           ", so REPLICA IDENTITY FULL would make its updates fail";
+  }
+  return table.replica_identity == 'f' ? "" : kNoIdentity;
+}
+
+std::string SnapshotSlotPrefix(const PostgresConfig& config) {
+  return config.slot.substr(0, 40) + "_";
 }
 
 }  // namespace
@@ -59,6 +72,27 @@ std::string NamesText(const std::vector<TableName>& tables) {
   return restore::NamesText(names);
 }
 
+std::string SnapshotSlot(const PostgresConfig& config) {
+  return SnapshotSlotPrefix(config) + std::to_string(::getpid()) + "_snapshot";
+}
+
+bool IsSnapshotSlot(const PostgresConfig& config, const std::string& name) {
+  const std::string prefix = SnapshotSlotPrefix(config);
+  const size_t end = name.find_first_not_of("0123456789", prefix.size());
+  return name.starts_with(prefix) && end != std::string::npos && name.substr(end) == "_snapshot";
+}
+
+// The name of a slot has only letters, digits and '_'.
+std::string DropSlotCommand(const std::string& slot) {
+  return "sudo -u postgres psql -c \"SELECT pg_drop_replication_slot('" + slot + "')\"";
+}
+
+bool TableFiles::Includes(uint32_t xid) const {
+  // The numbers of transactions wrap around.
+  const bool ended = static_cast<int32_t>(xid - next_xid) < 0 && std::ranges::count(open, xid) == 0;
+  return ended && !fingerprint.empty();
+}
+
 postgres::ConnectOptions Database::Options(const std::string& role) const {
   // Only the stream uses the plain name. No other connection may look like the synchronous standby.
   return {config_.dsn, config_.application_name + (role.empty() ? "" : "-" + role)};
@@ -72,12 +106,10 @@ Status Database::Connect() {
   ASSIGN_OR_RETURN(
       const Rows rows,
       connection_->Query("SELECT current_setting('wal_level'), rolreplication OR rolsuper, "
-                         "current_user, pg_catalog.pg_is_in_recovery(), (SELECT setting "
-                         "FROM pg_catalog.pg_settings WHERE name = 'data_directory') "
+                         "current_user, pg_catalog.pg_is_in_recovery() "
                          "FROM pg_catalog.pg_roles WHERE rolname = current_user"));
   if (rows.empty()) return Status(Code::kInvalid, where + ": the role is not in pg_roles");
   const std::vector<Value>& row = rows[0];
-  if (where.starts_with("host=/")) data_dir_ = Text(row[4]);
   if (row[3] == "t") {
     return Status(Code::kUnavailable, where + ": the server is a standby",
                   "capture from the primary server");
@@ -92,6 +124,73 @@ Status Database::Connect() {
     return Status(Code::kInvalid, where + ": role " + Text(row[2]) + " may not replicate",
                   "sudo -u postgres psql -c " +
                       ShellWord("ALTER ROLE " + QuoteIdent(Text(row[2])) + " REPLICATION"));
+  }
+  return {};
+}
+
+bool Database::StreamsTruncate() const { return connection_->server_version() >= kVersionTruncate; }
+
+Result<TableFiles> Database::ReadTableFiles() {
+  ASSIGN_OR_RETURN(
+      const Rows rows,
+      connection_->Query(
+          "SELECT (SELECT count(*) || '/' || coalesce(sum(relfilenode::bigint), 0) FROM pg_class"
+          " WHERE oid IN (SELECT prrelid FROM pg_publication_rel)), txid_snapshot_xmax(s) % "
+          "4294967296,"
+          " (SELECT string_agg((x % 4294967296)::text, ' ') FROM txid_snapshot_xip(s) x)"
+          " FROM txid_current_snapshot() s"));
+  const std::vector<Value>& row = rows.at(0);
+  TableFiles files{Text(row[0]), postgres::Number<uint32_t>(row[1]), {}};
+  std::istringstream open(Text(row[2]));
+  for (uint32_t xid = 0; open >> xid;) files.open.push_back(xid);
+  return files;
+}
+
+Status Database::CheckKeys() {
+  if (config_.set_replica_identity) return {};
+  ASSIGN_OR_RETURN(const Inventory tables, ReadInventory(connection(), config_));
+  if (tables.without_identity.empty()) return {};
+  return {Code::kInvalid,
+          "tables without a primary key can't be captured as they are: " +
+              NamesText(tables.without_identity),
+          "set postgres.set_replica_identity = true (the agent then runs ALTER TABLE … REPLICA "
+          "IDENTITY FULL), or name them in postgres.exclude"};
+}
+
+Status Database::CheckNotEmptied() {
+  ASSIGN_OR_RETURN(
+      const Value filled,
+      connection_->QueryValue(
+          "SELECT 1 FROM pg_publication WHERE pubname = $1 UNION ALL SELECT 1 FROM pg_tables"
+          " WHERE schemaname !~ '^pg_' AND schemaname NOT IN ('information_schema', 'kembar') "
+          "LIMIT 1",
+          {config_.publication}));
+  if (filled) return {};
+  return {Code::kPrecondition,
+          connection_->where() + ": the database is empty now, so the log keeps what it has",
+          "load its data, and the agent goes on; or start once with --accept-new-database"};
+}
+
+// Everybody may see the name of a session and its locks, but not its statement. A session holds a
+// lock while it runs one. A psql that only waits for its user is never seen twice with one.
+Status Database::CheckNoReload() {
+  constexpr int kLooks = 20;
+  std::map<std::string, int> seen_busy;  // by process
+  for (int look = 0; look < kLooks; ++look) {
+    ASSIGN_OR_RETURN(
+        const Rows sessions,
+        connection_->Query(
+            "SELECT pid, application_name, pid IN (SELECT pid FROM pg_locks) FROM pg_stat_activity"
+            " WHERE datname = current_database() AND application_name IN ('pg_restore', 'psql')"));
+    if (sessions.empty()) return {};
+    for (const std::vector<Value>& row : sessions) {
+      if (row[1] == "psql" && (row[2] != "t" || ++seen_busy[Text(row[0])] < 2)) continue;
+      return {Code::kUnavailable,
+              connection_->where() + ": session " + Text(row[0]) + " of " + Text(row[1]) +
+                  " may be loading a dump",
+              "the agent goes on when it has ended"};
+    }
+    RETURN_IF_ERROR(connection_->Execute("SELECT pg_sleep(0.1)"));
   }
   return {};
 }
@@ -124,7 +223,7 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
     const bool sent = member != inventory.published.end() && !member->second.empty();
     table.shape.storage = sent ? table.shape.storage + "/" + member->second : "";
     if (!table.has_rows || !Captures(config, name)) continue;
-    const std::string why = WhyRefused(table);
+    const std::string why = WhyRefused(table, connection->server_version());
     if (table.unlogged) {
       inventory.unlogged.push_back(name);
     } else if (why.empty()) {
@@ -132,6 +231,7 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
     } else {
       if (why == kNoIdentity) inventory.without_identity.push_back(name);
       inventory.refused[name] = why;
+      (inventory.unidentified[name] = table.shape).key.clear();
     }
   }
   return inventory;
@@ -152,19 +252,25 @@ Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
 }
 
 Result<Inventory> Database::PrepareTables() {
+  ASSIGN_OR_RETURN(const Publication publication, ReadPublication(/*ours=*/true));
+  if (publication == Publication::kMissing) {
+    // A reload of the database begins like this. The next session finds out.
+    return Status(Code::kUnavailable, "publication " + config_.publication + " was dropped");
+  }
   ASSIGN_OR_RETURN(Inventory inventory, ReadInventory(connection(), config_));
   if (!inventory.without_identity.empty() && config_.set_replica_identity) {
     RETURN_IF_ERROR(SetReplicaIdentityFull(inventory.without_identity));
     ASSIGN_OR_RETURN(inventory, ReadInventory(connection(), config_));
   }
-  RETURN_IF_ERROR(PreparePublication(/*ours=*/true));
+  if (publication != Publication::kRight) {
+    RETURN_IF_ERROR(PreparePublication(/*ours=*/true));
+    ASSIGN_OR_RETURN(inventory, ReadInventory(connection(), config_));
+  }
   RETURN_IF_ERROR(PublishTables(&inventory));
   return inventory;
 }
 
-// After a change of the options, all tables are read again, because ReadInventory notices it.
-Status Database::PreparePublication(bool ours) {
-  const std::string name = QuoteIdent(config_.publication);
+Result<Database::Publication> Database::ReadPublication(bool ours) {
   const int version = connection_->server_version();
   ASSIGN_OR_RETURN(
       const Rows found,
@@ -173,30 +279,76 @@ Status Database::PreparePublication(bool ours) {
                              (version >= kVersionViaRoot ? " AND NOT pubviaroot" : "") +
                              " FROM pg_catalog.pg_publication WHERE pubname = $1",
                          {config_.publication}));
-  const bool all_tables = !found.empty() && found[0][0] == "t";
-  if (!found.empty() && !all_tables && found[0][1] == "t") return {};
-  if (!found.empty() && !ours) {
-    return Status(Code::kInvalid,
-                  connection_->where() + ": publication " + config_.publication +
-                      " is not ours: it is for all tables, or leaves changes out",
-                  "drop it, or set postgres.publication to another name");
+  if (found.empty()) return Publication::kMissing;
+  const bool all_tables = found[0][0] == "t";
+  if (!all_tables && found[0][1] == "t") return Publication::kRight;
+  if (ours) return all_tables ? Publication::kAllTables : Publication::kWrongOptions;
+  return Status(Code::kInvalid,
+                connection_->where() + ": publication " + config_.publication +
+                    " is not ours: it is for all tables, or leaves changes out",
+                "drop it, or set postgres.publication to another name");
+}
+
+// After a change of the options, all tables are read again, because ReadInventory notices it.
+Status Database::PreparePublication(bool ours) {
+  ASSIGN_OR_RETURN(const Publication found, ReadPublication(ours));
+  if (found == Publication::kRight) return {};
+  if (found == Publication::kWrongOptions) {
+    RETURN_IF_ERROR(RepeatCorrection());
+    must_repeat_correction_ = LosesTablesInUse(connection_->server_version());
+    return {};
   }
-  if (all_tables) RETURN_IF_ERROR(connection_->Execute("DROP PUBLICATION " + name));
-  if (found.empty() || all_tables) {
-    const Status status = connection_->Execute("CREATE PUBLICATION " + name);
-    return status.Prepend("create publication " + config_.publication);
-  }
+  const std::string name = QuoteIdent(config_.publication);
+  if (found == Publication::kAllTables)
+    RETURN_IF_ERROR(connection_->Execute("DROP PUBLICATION " + name));
+  const Status status = connection_->Execute("CREATE PUBLICATION " + name);
+  return status.Prepend("create publication " + config_.publication);
+}
+
+Status Database::RepeatCorrection() {
+  const int version = connection_->server_version();
+  must_repeat_correction_ = false;
   return connection_->Execute(
-      "ALTER PUBLICATION " + name + " SET (publish = 'insert, update, delete" +
+      "ALTER PUBLICATION " + QuoteIdent(config_.publication) +
+      " SET (publish = 'insert, update, delete" +
       (version >= kVersionTruncate ? ", truncate'" : "'") +
       (version >= kVersionViaRoot ? ", publish_via_partition_root = false)" : ")"));
+}
+
+// A superuser needs none of this, and the agent could not use what it has given to one.
+Status Database::ShareOwnObjects() {
+  ASSIGN_OR_RETURN(
+      const Rows statements,
+      connection_->Query(
+          "WITH heir AS (SELECT datdba FROM pg_database JOIN pg_roles r ON r.oid = datdba"
+          " WHERE datname = current_database() AND NOT rolsuper AND pg_has_role(datdba, 'USAGE')),"
+          " canary AS (SELECT c.oid, relnamespace, relowner, nspowner FROM pg_class c JOIN "
+          "pg_namespace n"
+          " ON n.oid = relnamespace WHERE nspname = 'kembar' AND relname = 'canary' AND relkind = "
+          "'r')"
+          " SELECT 'GRANT USAGE ON SCHEMA kembar TO PUBLIC', 1 FROM canary"
+          " WHERE NOT has_schema_privilege('public', relnamespace, 'USAGE')"
+          " UNION SELECT 'GRANT SELECT ON kembar.canary TO PUBLIC', 2 FROM canary"
+          " WHERE NOT has_table_privilege('public', oid, 'SELECT')"
+          " UNION SELECT 'ALTER SCHEMA kembar OWNER TO ' || datdba::regrole, 3 FROM canary, heir"
+          " WHERE nspowner <> datdba"
+          " UNION SELECT 'ALTER TABLE kembar.canary OWNER TO ' || datdba::regrole, 4 FROM canary, "
+          "heir"
+          " WHERE relowner <> datdba"
+          " UNION SELECT format('ALTER PUBLICATION %I OWNER TO %s', pubname, datdba::regrole), 5"
+          " FROM pg_publication, heir WHERE pubname = $1 AND pubowner <> datdba ORDER BY 2",
+          {config_.publication}));
+  for (const std::vector<Value>& row : statements)
+    RETURN_IF_ERROR(connection_->Execute(Text(row[0])));
+  return {};
 }
 
 Status Database::PublishTables(Inventory* inventory) {
   const std::string alter = "ALTER PUBLICATION " + QuoteIdent(config_.publication);
   for (const auto& [table, version] : inventory->published) {
     if (!version.empty() && inventory->captured.contains(table)) continue;
-    RETURN_IF_ERROR(connection_->Execute(alter + " DROP TABLE ONLY " + QuoteTable(table)));
+    Status status = connection_->Execute(alter + " DROP TABLE ONLY " + QuoteTable(table));
+    if (!status.ok() && status.code() != Code::kNotFound) return status;  // the guard may be faster
   }
   const std::vector<postgres::TableInfo> tables = inventory->Unpublished();
   if (tables.empty()) return {};
@@ -224,53 +376,82 @@ Status Database::PrepareCanary() {
       "COMMENT ON TABLE kembar.canary IS 'written by kembar-agent: how fresh is the copy?'");
 }
 
+// The application's role owns the table, and could attach code to it. That code would run with the
+// agent's right to replicate. So `sql` runs only if the table has none; the lock keeps it so.
+Result<Value> Database::UseCanary(const std::string& sql,
+                                  const std::vector<postgres::ValueView>& parameters) {
+  const auto use = [&]() -> Result<Value> {
+    ASSIGN_OR_RETURN(
+        const Value plain,
+        connection_->QueryValue(
+            "BEGIN ISOLATION LEVEL READ COMMITTED; LOCK TABLE ONLY kembar.canary IN ROW EXCLUSIVE "
+            "MODE;"
+            " SELECT 1 FROM pg_class c WHERE c.oid = 'kembar.canary'::regclass AND relkind = 'r'"
+            " AND relchecks = 0 AND NOT relispartition"
+            " AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND "
+            "NOT attisdropped"
+            " AND (atthasdef OR atttypid NOT IN ('text'::regtype, 'timestamptz'::regtype)))"
+            " AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND (indexprs IS NOT "
+            "NULL OR indpred IS NOT NULL))"
+            " AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid)"
+            " AND NOT EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid)"
+            " AND NOT EXISTS (SELECT FROM pg_statistic_ext WHERE stxrelid = c.oid)"));
+    if (plain) return connection_->QueryValue(sql, parameters);
+    return Status(Code::kDenied,
+                  "somebody has changed the table kembar.canary: drop it, and restart the agent");
+  };
+  Result<Value> result = use();
+  const std::string sqlstate = connection_->sqlstate();
+  RETURN_IF_ERROR(connection_->Execute(result.ok() ? "COMMIT" : "ROLLBACK"));
+  if (sqlstate == "55P03") return Status(Code::kTimeout, result.status().message());
+  if (sqlstate.starts_with("42") || sqlstate == "3F000")
+    return Status(Code::kDenied, result.status().message());
+  return result;
+}
+
 Status Database::WriteCanary() {
-  return connection_->Execute(
-      "INSERT INTO kembar.canary (source, at) VALUES ($1, pg_catalog.clock_timestamp()) "
-      "ON CONFLICT (source) DO UPDATE SET at = excluded.at",
-      {config_.name});
+  return UseCanary(
+             "INSERT INTO kembar.canary (source, at) VALUES ($1, pg_catalog.clock_timestamp()) "
+             "ON CONFLICT (source) DO UPDATE SET at = excluded.at",
+             {config_.name})
+      .status();
 }
 
 Result<bool> Database::CanaryIsOlder(std::string_view at) {
-  ASSIGN_OR_RETURN(const Value table, connection_->QueryValue(kFindCanary));
+  const Result<Value> newer =
+      UseCanary("SELECT 1 FROM ONLY kembar.canary WHERE source = $1 AND at >= $2::timestamptz",
+                {config_.name, at});
   // A missing table proves nothing, because somebody may have dropped it.
-  if (!table) return false;
-  ASSIGN_OR_RETURN(const Value newer,
-                   connection_->QueryValue("SELECT 1 FROM kembar.canary "
-                                           "WHERE source = $1 AND at >= $2::timestamptz",
-                                           {config_.name, at}));
-  return !newer;
+  if (newer.status().code() == Code::kDenied) return false;
+  RETURN_IF_ERROR(newer.status());
+  return !*newer;
 }
 
 Result<std::optional<SlotState>> Database::ReadSlot() {
   const bool wal_status = connection_->server_version() >= kVersionWalStatus;
+  // A plain role does not see pg_stat_replication, but it sees which standbys the server waits for.
   const std::string sql =
       std::string("SELECT plugin = 'pgoutput' AND database = current_database(), ") +
       (wal_status ? "wal_status" : "'reserved'") +
-      ", confirmed_flush_lsn, pg_catalog.pg_current_wal_lsn(), "
-      "pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_lsn(), restart_lsn)::bigint, "
-      "EXISTS (SELECT 1 FROM pg_catalog.pg_stat_replication r "
-      "WHERE r.pid = s.active_pid AND r.sync_state <> 'async') "
-      "FROM pg_catalog.pg_replication_slots s WHERE slot_name = $1";
+      ", confirmed_flush_lsn, pg_catalog.pg_current_wal_lsn(), restart_lsn, "
+      "current_setting('synchronous_standby_names'), database "
+      "FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
   ASSIGN_OR_RETURN(const Rows rows, connection_->Query(sql, {config_.slot}));
   if (rows.empty()) return std::optional<SlotState>();
   const std::vector<Value>& row = rows[0];
   if (row[0] != "t") {
     return Status(Code::kInvalid,
-                  connection_->where() + ": slot " + config_.slot +
-                      " is not ours: it belongs to another plugin or another database",
-                  "set postgres.slot to another name");
+                  connection_->where() + ": slot " + config_.slot + " is not ours: it belongs to " +
+                      (row[6] ? "another plugin or another database (" + *row[6] + ")"
+                              : "a physical standby"),
+                  "if nothing reads it any more: " + DropSlotCommand(config_.slot) +
+                      "; otherwise set postgres.slot to another name");
   }
   SlotState state{.confirmed = LsnOf(row[2]),
                   .written = LsnOf(row[3]),
-                  .retained_bytes = postgres::Number(row[4]),
-                  .synchronous = row[5] == "t"};
+                  .synchronous = NamesStandby(Text(row[5]), config_.application_name)};
   if (row[1] == "lost" || !row[4]) {
     state.why_lost = "the server has removed WAL that it needs (max_slot_wal_keep_size)";
-  }
-  struct statvfs disk {};
-  if (!data_dir_.empty() && ::statvfs(data_dir_.c_str(), &disk) == 0) {
-    state.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
   }
   return std::optional<SlotState>(std::move(state));
 }

@@ -20,11 +20,20 @@ namespace kembar::agent {
 
 using capture::Lsn;
 
+// From this version on, a generated column in a replica identity makes updates and deletes fail.
+inline constexpr int kVersionGeneratedIdentity = 180'000;
+// The command that lets commits return without this agent.
+inline constexpr char kReleaseCommits[] =
+    "sudo -u postgres psql -c \"ALTER SYSTEM SET synchronous_standby_names = ''\" -c "
+    "'SELECT pg_reload_conf()'";
+
 // Lists the tables to capture, and those that cannot be captured.
 struct Inventory {
   std::map<TableName, postgres::TableInfo> captured;
   std::map<TableName, std::string> refused;  // each with the reason; the log keeps its old rows
   std::vector<TableName> without_identity;   // refused: no key and no REPLICA IDENTITY FULL
+  // The tables that are refused because the stream could not identify their rows. They have no key.
+  std::map<TableName, capture::TableShape> unidentified;
   std::vector<TableName> unlogged;
   Status mapping_mistake;  // what the mapping names, and the tables lack
   // The tables in the publication. The text changes when the table is removed and added again, or
@@ -47,10 +56,18 @@ struct Inventory {
 struct SlotState {
   std::string why_lost;  // empty: its WAL is still there
   Lsn confirmed = 0;
-  Lsn written = 0;  // the server has written WAL up to here
-  uint64_t retained_bytes = 0;
-  bool synchronous = false;                 // commits wait for this agent
-  std::optional<uint64_t> disk_free_bytes;  // free space for WAL; unset if the server is remote
+  Lsn written = 0;           // the server has written WAL up to here
+  bool synchronous = false;  // commits wait for this agent
+};
+
+// Tells whether a published table has got a new file, as it does by TRUNCATE.
+struct TableFiles {
+  std::string fingerprint;     // empty: nothing was read
+  uint32_t next_xid = 0;       // this transaction and later ones had not ended
+  std::vector<uint32_t> open;  // nor had these
+
+  // Whether the fingerprint shows what this transaction has done.
+  bool Includes(uint32_t xid) const;
 };
 
 // One ordinary connection. Its commits never wait for a synchronous standby, which may be this
@@ -66,15 +83,36 @@ class Database {
   // Returns the options for a further connection. `role` is added to its application_name.
   postgres::ConnectOptions Options(const std::string& role) const;
 
+  bool StreamsTruncate() const;
+  Result<TableFiles> ReadTableFiles();
+
+  // kInvalid: captured tables have no key, and the agent may not give them an identity.
+  Status CheckKeys();
+  // kPrecondition: the database has neither a table nor the publication.
+  Status CheckNotEmptied();
+  // kUnavailable: pg_restore or psql is at work in the database. It may take two seconds.
+  Status CheckNoReload();
+
+  enum class Publication : uint8_t { kMissing, kRight, kWrongOptions, kAllTables };
+  // Fails as PreparePublication does, but changes nothing.
+  Result<Publication> ReadPublication(bool ours);
   // Creates the publication. `ours`: the agent has used it before, so it corrects wrong options.
   // Otherwise, wrong options give kInvalid, because the publication may belong to somebody else.
   Status PreparePublication(bool ours);
+  // An old server goes on with the wrong options if a transaction was open while they were
+  // corrected. So they must be set again after the next snapshot, which waits for it.
+  bool must_repeat_correction() const { return must_repeat_correction_; }
+  Status RepeatCorrection();
+  // Lets everybody read the canary, and gives it and the publication to the database's owner. So
+  // that role can dump the database and load the dump, as it could without Kembar.
+  Status ShareOwnObjects();
   // Lists the tables, and sets REPLICA IDENTITY FULL where it is needed and allowed. Then makes our
   // publication have exactly the captured ones. A table that the server refuses to publish is
   // marked as refused. One that is in use stays unpublished.
   Result<Inventory> PrepareTables();
   // Creates the schema and the table of the canary. Fails if the role lacks the rights.
   Status PrepareCanary();
+  // kTimeout: the table is locked. kDenied: it is gone, or is not as the agent has created it.
   Status WriteCanary();
   // Whether the server's canary row is older than `at`, or is missing although its table exists.
   Result<bool> CanaryIsOlder(std::string_view at);
@@ -88,14 +126,23 @@ class Database {
  private:
   Status SetReplicaIdentityFull(const std::vector<TableName>& tables);
   Status PublishTables(Inventory* inventory);
+  Result<postgres::Value> UseCanary(const std::string& sql,
+                                    const std::vector<postgres::ValueView>& parameters);
 
   const PostgresConfig& config_;
   std::unique_ptr<postgres::Connection> connection_;
-  std::string data_dir_;  // set if the server is local and this role may read the setting
+  bool must_repeat_correction_ = false;
 };
 
 // Lists the tables that `connection` sees, now or in its snapshot.
 Result<Inventory> ReadInventory(postgres::Connection* connection, const PostgresConfig& config);
+
+// Names the temporary slot with which this process takes a snapshot.
+std::string SnapshotSlot(const PostgresConfig& config);
+// Whether this is that name, in any process.
+bool IsSnapshotSlot(const PostgresConfig& config, const std::string& name);
+// The command with which an operator drops a slot.
+std::string DropSlotCommand(const std::string& slot);
 
 // Lists tables for a message, such as "a.b, a.c and 3 more".
 std::string NamesText(const std::vector<TableName>& tables);

@@ -81,7 +81,7 @@ Status Session::AdvanceIdle() {
 }
 
 Status Session::Next() {
-  if (held_ && !HoldsStream()) return capturer_.Handle(*std::exchange(held_, std::nullopt));
+  if (held_ && !HoldsStream()) return Handle(*std::exchange(held_, std::nullopt));
   if (held_ || HoldsStream()) {
     context_->wakeup.Wait(50);
     return Status::Ok();
@@ -117,9 +117,16 @@ Status Session::OnMessage(postgres::PgMessage message) {
       return Status::Ok();
     }
   }
-  RETURN_IF_ERROR(capturer_.Handle(message));
+  RETURN_IF_ERROR(Handle(message));
   covered_ = std::max(covered_, capturer_.handled());
   return {};
+}
+
+Status Session::Handle(const postgres::PgMessage& message) {
+  const auto* const begin = std::get_if<postgres::BeginMessage>(&message);
+  // A commit that waits for this agent is not visible in the catalog, so looking would not help.
+  if (begin != nullptr && !stats_.slot.synchronous) RETURN_IF_ERROR(NoticeTruncate(begin->xid));
+  return capturer_.Handle(message);
 }
 
 Status Session::Tick() {

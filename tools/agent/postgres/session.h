@@ -14,21 +14,26 @@
 #include <chrono>
 #include <stop_token>
 
+#include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/reconcile.h"
 #include "tools/agent/postgres/stats.h"
 #include "tools/postgres/replication.h"
 
 namespace kembar::agent {
 
-// The sessions of one capture share this state. Other threads use only the last four members.
+// The sessions of one capture share this state. Other threads use only the members from `wakeup`
+// on.
 struct SessionContext {
   const AgentConfig config;
   FirstStart first;
-  bool discontinued = false;  // the server does not match the end of the log
+  bool discontinued = false;     // the server does not match the end of the log
+  bool may_be_reloaded = false;  // the publication or the slot was missing
   SourceStats stats;
 
   Wakeup wakeup;
   std::atomic<bool> audit_wanted = false;
+  std::atomic<bool> schema_wanted = false;  // the schema must be checked now
+  ServerWatch watch;
   Mutex mutex;
   SourceStats published GUARDED_BY(mutex);
 
@@ -52,7 +57,8 @@ class Session : private CaptureHost {
   using Clock = std::chrono::steady_clock;
   // A snapshot that was requested.
   struct Snapshot {
-    bool audit = false;  // all tables are reconciled, and the result is recorded
+    bool audit = false;               // all tables are reconciled, and the result is recorded
+    bool follows_correction = false;  // see Database::RepeatCorrection
     std::unique_ptr<postgres::ReplicationStream> connection;
     std::optional<postgres::CreatedSlot> slot;
     SchemaDump dump;
@@ -76,7 +82,8 @@ class Session : private CaptureHost {
   // session_start.cc
   Status NoteWrongSetup(Status check);
   Status CheckIdentity(const postgres::SystemIdentity& server, const std::string& recorded);
-  Status CheckHistory(Lsn flushed);
+  Status CheckHistory(const Marker& marker, Lsn flushed);
+  Status AwaitReload();
   Status CheckKeys();
   Status LoadLog();
   Status PrepareServer(const Marker& logged);
@@ -91,6 +98,7 @@ class Session : private CaptureHost {
   Status AdvanceIdle();
   Status Next();
   Status OnMessage(postgres::PgMessage message);
+  Status Handle(const postgres::PgMessage& message);
   Status Tick();
   Status WaitIdle();
   bool Idle() const { return writer_->progress().waiting == 0; }  // everything is acknowledged
@@ -128,6 +136,8 @@ class Session : private CaptureHost {
   Status Sequences();
   Status CheckSchema();
   Status PublishBusyTables();
+  std::vector<v1::Draft> MarkRefused();
+  Status NoticeTruncate(std::optional<uint32_t> xid);
   std::vector<TableShape> Changed() const;
   Status TakeSchema();
   std::vector<v1::Draft> NewSchema(const Result<postgres::SchemaTexts>& dump);
@@ -184,6 +194,8 @@ class Session : private CaptureHost {
   Period large_objects_{postgres_.large_objects_every_s};
   Period schema_{postgres_.schema_check_every_s, Clock::now()};
   Period audit_{postgres_.audit_every_s, Clock::now()};
+  TableFiles files_;  // what NoticeTruncate has last read, and when
+  Clock::time_point files_at_;
   Lsn target_wal_ = 0;  // what the server had written at `target_us_`
   int64_t target_us_ = 0;
 };

@@ -28,6 +28,7 @@ Status Session::Periodic() {
   RETURN_IF_ERROR(when_due(&sequences_, &Session::Sequences));
   if (IsDone(schema_dump_)) RETURN_IF_ERROR(TakeSchema());
   RETURN_IF_ERROR(PublishBusyTables());
+  if (context_->schema_wanted.exchange(false)) RETURN_IF_ERROR(CheckSchema());
   if (schema_.Due() && !schema_dump_.valid()) {
     schema_.done = Clock::now();
     RETURN_IF_ERROR(CheckSchema());
@@ -69,6 +70,7 @@ Status Session::PollServer() {
     target_wal_ = slot->written;
     target_us_ = now_us;
   }
+  RETURN_IF_ERROR(NoticeTruncate(std::nullopt));
   ListNotCaptured();
   context_->Publish();
   // The server reports how far it has decoded only when we ask.
@@ -110,10 +112,9 @@ Status Session::Canary() {
   if (!stats_.canary_on) return {};
   if (stats_.canary_us == 0) stats_.canary_us = WallUs();
   Status status = database_.WriteCanary();
-  const std::string& sqlstate = database_.connection()->sqlstate();
-  // The table is locked, or somebody dropped it: that must not stop the capture.
-  if (status.ok() || sqlstate == "55P03") return {};
-  if (sqlstate != "42P01" && sqlstate != "3F000" && sqlstate != "42501") return status;
+  // The table is locked, or somebody dropped or changed it: that must not stop the capture.
+  if (status.ok() || status.code() == Code::kTimeout) return {};
+  if (status.code() != Code::kDenied) return status;
   SetCanary(status);
   return {};
 }
@@ -156,7 +157,39 @@ Status Session::CheckSchema() {
   if (const size_t tables = batches_.open.drafts.size(); tables > 0) {
     spdlog::info("source={} the schema changed: {} tables are reconciled", source_, tables);
   }
+  for (v1::Draft& table : MarkRefused()) batches_.Add(std::move(table));
   return batches_.Flush();
+}
+
+// Returns records which say that the log may lack rows of the refused tables. A restore then warns.
+std::vector<v1::Draft> Session::MarkRefused() {
+  std::vector<v1::Draft> drafts;
+  for (const auto& [name, why] : inventory_.refused) {
+    const auto& shapes = state_.tables.contains(name) ? state_.tables : inventory_.unidentified;
+    if (!shapes.contains(name)) continue;
+    TableShape shape = shapes.at(name);
+    shape.storage.clear();
+    if (state_.Record(shape)) drafts.push_back(TableDraft(shape));
+  }
+  return drafts;
+}
+
+// PostgreSQL 10 does not send TRUNCATE, but the table gets a new file. So the agent looks at the
+// catalog before it records transaction `xid`, and marks such a table first. One look serves all
+// transactions that have committed by then.
+Status Session::NoticeTruncate(std::optional<uint32_t> xid) {
+  constexpr std::chrono::milliseconds kLookPause{50};
+  // The server may send a transaction a moment before others can see it.
+  constexpr int kLooksMax = 5;
+  if (database_.StreamsTruncate() || (xid && files_.Includes(*xid))) return {};
+  const std::string before = files_.fingerprint;
+  for (int looks = 0; looks < kLooksMax; ++looks) {
+    if (!client::WaitUnlessStopped(stop_, files_at_ + kLookPause)) return Tick();
+    ASSIGN_OR_RETURN(files_, database_.ReadTableFiles());
+    files_at_ = Clock::now();
+    if (!xid || files_.Includes(*xid)) break;
+  }
+  return files_.fingerprint == before ? Status::Ok() : CheckSchema();
 }
 
 // Tries again and again to publish the tables that were in use at the last check of the schema.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_snapshot.cc — see session.h: reconciliations and audits against a snapshot.
 #include <spdlog/spdlog.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <iterator>
@@ -51,14 +50,14 @@ std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDiffere
 Status Session::BeginSnapshot(bool audit) {
   auto snapshot = std::make_unique<Snapshot>();
   snapshot->audit = audit;
+  snapshot->follows_correction = database_.must_repeat_correction();
   if (audit) {
     context_->audit_wanted = false;
     audit_.done = Clock::now();
   }
   ASSIGN_OR_RETURN(snapshot->connection,
                    postgres::ReplicationStream::Open(database_.Options("snapshot")));
-  const std::string name =
-      postgres_.slot.substr(0, 40) + "_" + std::to_string(::getpid()) + "_snapshot";
+  const std::string name = SnapshotSlot(postgres_);
   say_at_ = Clock::now() + seconds(2);
   RETURN_IF_ERROR(snapshot->connection->BeginCreateSlot(name, true));
   snapshot_ = std::move(snapshot);
@@ -122,9 +121,12 @@ Status Session::AdvanceSnapshot() {
     if (snapshot.audit) context_->audit_wanted = true;
     snapshot_after_ = Clock::now() + kAfterFailure;
   }
+  const bool repeats = snapshot.follows_correction;
   capturer_.NoteTouches(nullptr);
   snapshot_.reset();
-  return {};
+  if (!repeats) return {};
+  RETURN_IF_ERROR(database_.RepeatCorrection());
+  return CheckSchema();
 }
 
 // A table that could not be read stays as it is in the log, and is tried again.
@@ -233,6 +235,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
       LeaveOut(difference.table, difference.failure);
     }
   }
+  for (v1::Draft& table : MarkRefused()) RETURN_IF_ERROR(batches_.AddChange(std::move(table)));
   if (std::exchange(rewrite_packages_, false)) {
     RETURN_IF_ERROR(
         batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.text())));

@@ -4,37 +4,34 @@
 #include <spdlog/spdlog.h>
 
 #include <array>
-#include <nlohmann/json.hpp>
+#include <thread>
 
 #include "node/service/clock.h"
 #include "replicator/schema/protocols.h"
+#include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/session.h"
 
 namespace kembar::agent {
 namespace {
-
-// The item "source/SOURCE" identifies the database, so that a replaced one is noticed.
-std::string EncodeIdentity(const postgres::SystemIdentity& identity) {
-  const nlohmann::ordered_json json = {{"system_identifier", identity.system_identifier},
-                                       {"timeline", identity.timeline},
-                                       {"database", identity.database}};
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
-}
-
-postgres::SystemIdentity DecodeIdentity(const std::string& payload) try {
-  const nlohmann::json json = nlohmann::json::parse(payload);
-  return {.system_identifier = json.value("system_identifier", ""),
-          .timeline = json.value("timeline", 0U),
-          .database = json.value("database", "")};
-} catch (const nlohmann::json::exception&) {
-  return {.system_identifier = "unknown", .database = "unknown"};
-}
 
 // Starts one session after the other, until `stop` or until an error must end the agent.
 Status RunSessions(SessionContext* context, const std::stop_token& stop) {
   constexpr client::Millis kRetryFirst{200};
   constexpr client::Millis kRetryLongest{3'000};
   const std::stop_callback wake(stop, [context] { context->wakeup.Wake(); });
+  const ServerWatch::Hooks hooks{.is_copied =
+                                     [context] {
+                                       const MutexLock lock(&context->mutex);
+                                       return context->published.state == "streaming";
+                                     },
+                                 .on_unpublished =
+                                     [context] {
+                                       context->schema_wanted = true;
+                                       context->wakeup.Wake();
+                                     }};
+  const std::jthread watch([context, &hooks](const std::stop_token& ends) {
+    context->watch.Run(ends, *context->config.postgres, hooks);
+  });
   SourceStats& stats = context->stats;
   for (client::Millis pause = kRetryFirst;; pause = std::min(pause * 2, kRetryLongest)) {
     Status status = Session(context, stop).Run();
@@ -63,8 +60,11 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
       new SessionContext{.config = config, .first = first, .stats = {.started_us = WallUs()}});
   context->Publish();
   const auto report = [context](MetricsPage* page) {
+    ServerWatch::Seen seen = context->watch.seen();
     const MutexLock lock(&context->mutex);
-    return ReportOf(context->published, *context->config.postgres, WallUs(), page);
+    SourceStats stats = context->published;
+    stats.NoteServer(std::move(seen.facts), seen.time_us);
+    return ReportOf(stats, *context->config.postgres, WallUs(), page);
   };
   const auto ask_audit = [context] {
     context->audit_wanted = true;
@@ -87,7 +87,9 @@ Status Session::Run() {
   RETURN_IF_ERROR(NoteWrongSetup(log_.CheckOnlyDatabase()));
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
   if (recorded) RETURN_IF_ERROR(NoteWrongSetup(CheckIdentity(identity, *recorded)));
-  RETURN_IF_ERROR(CheckHistory(identity.flushed));
+  ASSIGN_OR_RETURN(const LogStanding before, log_.Standing());
+  if (before.marker.lsn != 0) RETURN_IF_ERROR(AwaitReload());
+  RETURN_IF_ERROR(CheckHistory(before.marker, identity.flushed));
   RETURN_IF_ERROR(NoteWrongSetup(CheckKeys()));
 
   std::vector<v1::Draft> drafts;
@@ -112,25 +114,10 @@ Status Session::NoteWrongSetup(Status check) {
 
 // Another database under the same name must not be mixed into this log.
 Status Session::CheckIdentity(const postgres::SystemIdentity& server, const std::string& recorded) {
-  const auto text = [](const postgres::SystemIdentity& identity) {
-    return "system " + identity.system_identifier + ", database " + identity.database;
-  };
   const postgres::SystemIdentity known = DecodeIdentity(recorded);
-  const bool same = text(known) == text(server);
-  if (!same && !context_->first.accept_new_database) {
-    return {Code::kInvalid,
-            "the log holds another database under the name " + source_ + ": " + text(known) +
-                "; this is " + text(server),
-            "give this one another postgres.name, or start once with --accept-new-database: the "
-            "log then becomes equal to this one, and its history stays"};
-  }
-  if (server.timeline < known.timeline && !context_->first.accept_new_database) {
-    return {Code::kPrecondition,
-            "this server is on timeline " + std::to_string(server.timeline) +
-                ", and the log is on " + std::to_string(known.timeline) +
-                ": another server took over from it",
-            "point postgres.dsn at it, or keep this one: --accept-new-database"};
-  }
+  Status status = CheckSameDatabase(source_, known, server);
+  if (!status.ok() && !context_->first.accept_new_database) return status;
+  const bool same = status.code() != Code::kInvalid;
   if (same && known.timeline == server.timeline) return {};
   context_->discontinued = true;
   spdlog::warn("source={} the server is not as recorded ({}): everything is reconciled", source_,
@@ -141,9 +128,7 @@ Status Session::CheckIdentity(const postgres::SystemIdentity& server, const std:
 // Checks that the server is not an older copy of the one that wrote the log. If its WAL has grown
 // past the log's marker since, the canary reveals the old copy. The capturer also checks this when
 // the server sends the last transaction again.
-Status Session::CheckHistory(Lsn flushed) {
-  ASSIGN_OR_RETURN(const LogStanding standing, log_.Standing());
-  const Marker& marker = standing.marker;
+Status Session::CheckHistory(const Marker& marker, Lsn flushed) {
   if (marker.last && flushed < marker.lsn) {
     spdlog::error("source={} the server is at {} and the log at {}: it was set back", source_,
                   capture::FormatLsn(flushed), capture::FormatLsn(marker.lsn));
@@ -167,14 +152,21 @@ Status Session::CheckHistory(Lsn flushed) {
 // Refuses tables without a key at the first start. Later, such a table only raises an alarm,
 // because the other tables must still be captured.
 Status Session::CheckKeys() {
-  if (postgres_.set_replica_identity || !context_->first.may_refuse) return {};
-  ASSIGN_OR_RETURN(const Inventory tables, ReadInventory(database_.connection(), postgres_));
-  if (tables.without_identity.empty()) return {};
-  return {Code::kInvalid,
-          "tables without a primary key can't be captured as they are: " +
-              NamesText(tables.without_identity),
-          "set postgres.set_replica_identity = true (the agent then runs ALTER TABLE … REPLICA "
-          "IDENTITY FULL), or name them in postgres.exclude"};
+  return context_->first.may_refuse ? database_.CheckKeys() : Status::Ok();
+}
+
+// The office may be loading a dump into this database. The dump has the agent's schema and
+// publication, and its keys come last. So the agent must change nothing there until it has ended.
+Status Session::AwaitReload() {
+  ASSIGN_OR_RETURN(const Database::Publication publication, database_.ReadPublication(true));
+  const Result<std::optional<SlotState>> slot = database_.ReadSlot();
+  RETURN_IF_ERROR(NoteWrongSetup(slot.status()));
+  if (publication == Database::Publication::kMissing || !*slot) context_->may_be_reloaded = true;
+  if (!context_->may_be_reloaded) return {};
+  if (!context_->first.accept_new_database) RETURN_IF_ERROR(database_.CheckNotEmptied());
+  RETURN_IF_ERROR(database_.CheckNoReload());
+  context_->may_be_reloaded = false;
+  return {};
 }
 
 // Reads what the log holds. That includes the package of each row, and the counts of equal rows in
@@ -217,6 +209,10 @@ Status Session::PrepareServer(const Marker& logged) {
     SetCanary(status);
   }
   RETURN_IF_ERROR(NoteWrongSetup(database_.PreparePublication(/*ours=*/logged.lsn != 0)));
+  if (const Status shared = database_.ShareOwnObjects(); !shared.ok()) {
+    spdlog::warn("source={} a dump or reload by the database's owner may fail: {}", source_,
+                 shared.ToString());
+  }
   ASSIGN_OR_RETURN(inventory_, database_.PrepareTables());
   if (!inventory_.unlogged.empty()) {
     spdlog::warn("source={} unlogged tables are not captured: {}", source_,

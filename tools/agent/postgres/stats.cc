@@ -27,13 +27,7 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     add(lag >= critical_lag ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
         {WholeSeconds(lag)});
   }
-  // When the kept WAL is as large as the free space, the disk may soon be full.
-  const bool fills = s.slot.retained_bytes >= config.retained_wal_critical_bytes ||
-                     (s.slot.disk_free_bytes && s.slot.retained_bytes >= *s.slot.disk_free_bytes);
-  if (fills || s.slot.retained_bytes >= config.retained_wal_warn_bytes) {
-    add(fills ? Condition::kWalFillsDisk : Condition::kWalKept,
-        {std::to_string(s.slot.retained_bytes >> 20)});
-  }
+  for (Alarm& alarm : HarmAlarms(s.server, config)) alarms.push_back(std::move(alarm));
   if (!s.trouble.empty()) {
     add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble});
   }
@@ -74,7 +68,11 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
   out.Health(report, {"starting", "copying", "streaming", "waiting"});
   out.Gauge("retained_wal_bytes",
             "WAL that the server keeps for the slot; as of the last answer of the server.",
-            s.slot.retained_bytes);
+            s.server.RetainedBytes());
+  if (s.server.disk) {
+    out.Gauge("wal_disk_free_bytes", "Free room on the disk of the server's WAL.",
+              s.server.disk->free_bytes);
+  }
   out.Gauge("lag_bytes", "WAL that is not covered by the log yet.", s.lag_bytes);
   out.Age("lag_seconds",
           "Time since all that the server had committed was in the log; +Inf: it never was.",
@@ -88,7 +86,7 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
   out.Age("canary_age_seconds",
           "Time since a canary last came into the log; +Inf: none is expected.", s.canary_us);
   out.Gauge("synchronous", "Whether commits of the server wait for this source.",
-            s.slot.synchronous);
+            s.slot.synchronous || NamesStandby(s.server.standby_names, config.application_name));
   out.Gauge("not_captured_tables", "Tables that should be in the log, and are not.",
             s.not_captured.size());
   out.Age("audit_age_seconds", "Time since the last audit; +Inf: none yet.", s.audit_us);

@@ -7,10 +7,12 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/capturer.h"
 #include "tools/agent/postgres/database.h"
+#include "tools/agent/postgres/harm.h"
 
 namespace kembar::agent {
 
@@ -39,7 +41,8 @@ struct SourceStats {
   int64_t server_seen_us = 0;
   int64_t committed_us = 0;  // the commit time of the last transaction in the log
 
-  SlotState slot;  // the slot's state at server_seen_us
+  SlotState slot;      // as the session has last read it
+  ServerFacts server;  // as the watch has last read them; only NoteServer sets them
   uint64_t lag_bytes = 0;
 
   CaptureCounts counts;
@@ -62,6 +65,16 @@ struct SourceStats {
   uint64_t reached_lsn = 0;
   uint64_t copy_steps = 0;  // how far the best attempt of the current copy came
 
+  // Adds what the watch has seen at `time_us`. It also measures while no session does.
+  void NoteServer(ServerFacts facts, int64_t time_us) {
+    constexpr int64_t kSessionIsLateUs = 5'000'000;
+    server = std::move(facts);
+    if (time_us - server_seen_us < kSessionIsLateUs) return;
+    server_seen_us = time_us;
+    if (server.confirmed != 0 && server.written > server.confirmed) {
+      lag_bytes = server.written - server.confirmed;
+    }
+  }
   void NoteProgress(int64_t now_us) {
     progress_us = now_us;
     failing_since_us = 0;

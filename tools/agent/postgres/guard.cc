@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/guard.h"
+
+#include <spdlog/spdlog.h>
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "replicator/base/time.h"
+#include "tools/agent/postgres/database.h"
+#include "tools/agent/postgres/log_client.h"
+
+namespace kembar::agent {
+namespace {
+
+using postgres::Connection;
+using postgres::Rows;
+using postgres::Text;
+
+constexpr std::chrono::seconds kWatchEvery{2};
+constexpr int64_t kStalledAfterNs = 10'000'000'000;
+// The comment of the publication remembers that the slot was given up. It outlives the agent and
+// the guard, and needs no line to the other site.
+constexpr std::string_view kGivenUpComment = "kembar-agent gave up its slot: ";
+
+std::optional<WalDisk> MeasureDirectory(const std::string& directory) {
+  struct statvfs disk {};
+  if (::statvfs(directory.c_str(), &disk) != 0) return std::nullopt;
+  return WalDisk{.measured = directory,
+                 .total_bytes = uint64_t{disk.f_blocks} * disk.f_frsize,
+                 .free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize};
+}
+
+// Only the user postgres may enter the server's directory. So this measures the nearest directory
+// above it that can be reached, unless another disk is mounted in between.
+std::optional<WalDisk> MeasureWalDisk(const std::filesystem::path& wal) {
+  std::filesystem::path above = wal;
+  std::optional<WalDisk> disk;
+  while (!(disk = MeasureDirectory(above))) {
+    if (errno != EACCES || !above.has_relative_path()) return std::nullopt;
+    above = above.parent_path();
+  }
+  if (above == wal) return disk;
+  disk->certain = false;
+  std::error_code error;
+  const std::filesystem::path real = std::filesystem::canonical(above, error);
+  std::ifstream file("/proc/self/mountinfo");
+  const std::string mounts(std::istreambuf_iterator<char>(file), {});
+  if (error || !IsOnDiskOf(mounts, real, real / wal.lexically_relative(above))) return std::nullopt;
+  return disk;
+}
+
+Status ReadKembarSlots(Connection* connection, const PostgresConfig& config, ServerFacts* facts) {
+  ASSIGN_OR_RETURN(
+      const Rows rows,
+      connection->Query(
+          "SELECT slot_name, database, database = current_database(), temporary, active_pid,"
+          " pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn)::bigint, confirmed_flush_lsn"
+          " FROM pg_replication_slots WHERE plugin = 'pgoutput' ORDER BY 1"));
+  for (const auto& row : rows) {
+    const std::string& name = Text(row[0]);
+    const bool streamed = row[2] == "t" && name == config.slot;
+    const bool temporary = row[3] == "t";
+    const bool own = streamed || (row[2] == "t" && temporary && IsSnapshotSlot(config, name));
+    if (!own && (temporary || (name != config.slot && !name.starts_with("kembar_")))) continue;
+    facts->slots.push_back({name, Text(row[1]), own, row[4].has_value(), postgres::Number(row[5])});
+    if (!streamed) continue;
+    facts->streams = row[4].has_value();
+    if (const auto lsn = capture::ParseLsn(Text(row[6])); lsn.ok()) facts->confirmed = *lsn;
+    if (!facts->streams || facts->standby_names.empty()) continue;
+    ASSIGN_OR_RETURN(
+        const postgres::Value lock,
+        connection->QueryValue("SELECT relation::regclass || ', which session ' ||"
+                               " array_to_string(pg_blocking_pids(pid), ' and ') || ' holds'"
+                               " FROM pg_locks WHERE pid = $1::int AND NOT granted",
+                               {Text(row[4])}));
+    facts->lock = Text(lock);
+  }
+  return {};
+}
+
+// The server refuses to update or delete rows of a published table that has no replica identity.
+// From version 18 on, it also refuses if a generated column belongs to that identity.
+Result<std::vector<TableName>> ReadFailingTables(Connection* connection,
+                                                 const PostgresConfig& config) {
+  const std::string generated =
+      std::string("SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped AND ") +
+      (connection->server_version() >= kVersionGeneratedIdentity ? "attgenerated <> ''" : "false");
+  const std::string sql =
+      "SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid"
+      " JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace"
+      " WHERE pubname = $1 AND pubinsert AND pubupdate AND pubdelete AND relkind = 'r'"
+      " AND CASE relreplident WHEN 'n' THEN true WHEN 'f' THEN EXISTS (" +
+      generated +
+      ") ELSE NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid"
+      " AND indimmediate AND CASE relreplident WHEN 'd' THEN indisprimary ELSE indisreplident END"
+      " AND NOT EXISTS (" +
+      generated + " AND attnum = ANY ((indkey::int2[])[0:" +
+      (connection->server_version() >= kVersionGeneratedIdentity ? "indnkeyatts" : "indnatts") +
+      " - 1]))) END ORDER BY 1, 2";
+  ASSIGN_OR_RETURN(const Rows rows, connection->Query(sql, {config.publication}));
+  std::vector<TableName> tables;
+  tables.reserve(rows.size());
+  for (const auto& row : rows) tables.push_back({Text(row[0]), Text(row[1])});
+  return tables;
+}
+
+// A role may end its own sessions. The slot is free only when that session has gone.
+Status DropKembarSlot(Connection* connection, const KembarSlot& slot) {
+  constexpr int kTries = 50;
+  const std::string of_slot = " FROM pg_replication_slots WHERE slot_name = $1";
+  Status status;
+  for (int i = 0; i < kTries; ++i) {
+    if (slot.own) {
+      RETURN_IF_ERROR(
+          connection->Execute("SELECT pg_terminate_backend(active_pid)" + of_slot, {slot.name}));
+    }
+    status =
+        connection->Execute("SELECT pg_drop_replication_slot(slot_name)" + of_slot, {slot.name});
+    if (status.ok() || status.code() == Code::kNotFound) return {};
+    if (connection->sqlstate() != "55006") break;
+    RETURN_IF_ERROR(connection->Execute("SELECT pg_sleep(0.05)"));
+  }
+  return status;
+}
+
+// An empty `why` removes the note.
+Status NoteGivenUp(Connection* connection, const PostgresConfig& config, const std::string& why) {
+  return connection->Execute(
+      "COMMENT ON PUBLICATION " + postgres::QuoteIdent(config.publication) + " IS " +
+      (why.empty() ? "NULL" : postgres::QuoteLiteral(std::string(kGivenUpComment) + why)));
+}
+
+Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const KembarSlot& slot,
+                  ServerFacts* facts) {
+  RETURN_IF_ERROR(DropKembarSlot(connection, slot).Prepend("give up slot " + slot.name));
+  std::erase_if(facts->slots, [&](const KembarSlot& one) { return one.name == slot.name; });
+  facts->given_up = fmt::format("{} kept {} MiB of WAL at {}", slot.name, slot.retained_bytes >> 20,
+                                JsonTime(WallUs()));
+  if (facts->disk)
+    facts->given_up += fmt::format(", {} MiB were free", facts->disk->free_bytes >> 20);
+  spdlog::error("source={} a slot was given up, so that the server's disk does not fill: {}",
+                config.Source(), facts->given_up);
+  const Status noted = NoteGivenUp(connection, config, facts->given_up);
+  if (!noted.ok()) spdlog::warn("source={} {}", config.Source(), noted.ToString());
+  return {};
+}
+
+// Removes the harm that it can, and takes it out of `facts`. One failure does not stop the rest.
+Status RemoveHarm(Connection* connection, const PostgresConfig& config, ServerFacts* facts) {
+  Status failure;
+  for (const KembarSlot& slot : SlotsToGiveUp(*facts, config)) {
+    if (Status status = GiveUpSlot(connection, config, slot, facts); !status.ok()) failure = status;
+  }
+  std::erase_if(facts->failing, [&](const TableName& table) {
+    const Status status =
+        connection->Execute("ALTER PUBLICATION " + postgres::QuoteIdent(config.publication) +
+                            " DROP TABLE ONLY " + postgres::QuoteTable(table));
+    spdlog::warn("source={} the server refuses to update {} while it is published: {}",
+                 config.Source(), table.Display(),
+                 status.ok() ? "it was taken out of the publication" : status.ToString());
+    return status.ok() || status.code() == Code::kNotFound;
+  });
+  return failure;
+}
+
+Result<std::unique_ptr<Connection>> OpenForGuard(const postgres::ConnectOptions& options) {
+  ASSIGN_OR_RETURN(auto connection, Connection::Open(options));
+  RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = 'local'; SET lock_timeout = 200"));
+  return connection;
+}
+
+// Replaces the alarms about harm among those that the log has of this capture.
+Status ReportHarm(const AgentConfig& config, std::vector<Alarm> alarms) {
+  RETURN_IF_ERROR(UseTls(config.tls));
+  LogClient log(config, "agent/" + config.name, client::Millis(3'000));
+  RETURN_IF_ERROR(log.Connect());
+  const std::string item = kTroublePrefix + config.postgres->Source();
+  ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, item));
+  for (Alarm& alarm : alarms) alarm.since_us = WallUs();
+  for (const Alarm& old : recorded ? DecodeTrouble(*recorded, "") : std::vector<Alarm>()) {
+    const auto same = std::ranges::find(alarms, old.condition, &Alarm::condition);
+    if (!IsHarm(old.condition)) {
+      alarms.push_back(old);
+    } else if (same != alarms.end()) {
+      same->since_us = old.since_us;
+    }
+  }
+  if (alarms.empty()) return recorded ? log.Append({DeleteDraft(item)}) : Status::Ok();
+  std::string trouble = EncodeTrouble(WorstFirst(std::move(alarms)));
+  return trouble == recorded ? Status::Ok() : log.Append({PutDraft(item, std::move(trouble))});
+}
+
+}  // namespace
+
+Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig& config) {
+  const Database names(config);
+  ASSIGN_OR_RETURN(
+      const Rows rows,
+      connection->Query(
+          "SELECT current_setting('synchronous_standby_names'), pg_current_wal_lsn(),"
+          " current_setting('max_slot_wal_keep_size', true) <> '-1',"
+          " (SELECT setting FROM pg_settings WHERE name = 'data_directory'),"
+          " inet_client_addr() IS NOT DISTINCT FROM inet_server_addr()"
+          " OR inet_server_addr() << '127.0.0.0/8',"
+          " (SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = $1),"
+          " EXISTS (SELECT FROM pg_stat_activity WHERE application_name = left($2, 63)),"
+          " EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep')",
+          {config.publication, names.Options("watch").application_name}));
+  const std::vector<postgres::Value>& row = rows.at(0);
+  ServerFacts facts;
+  facts.version = connection->server_version();
+  facts.standby_names = Text(row[0]);
+  ASSIGN_OR_RETURN(facts.written, capture::ParseLsn(Text(row[1])));
+  facts.limits_wal = row[2] == "t";
+  if (!config.wal_dir.empty()) {
+    facts.disk = MeasureDirectory(config.wal_dir);
+  } else if (row[3] && row[4] == "t") {
+    facts.disk = MeasureWalDisk(Text(row[3]) + "/pg_wal");
+  }
+  if (Text(row[5]).starts_with(kGivenUpComment)) {
+    facts.given_up = Text(row[5]).substr(kGivenUpComment.size());
+  }
+  facts.agent_runs = row[6] == "t";
+  facts.commit_waits = row[7] == "t";
+  RETURN_IF_ERROR(ReadKembarSlots(connection, config, &facts));
+  ASSIGN_OR_RETURN(facts.failing, ReadFailingTables(connection, config));
+  return facts;
+}
+
+void ServerWatch::Run(const std::stop_token& stop, const PostgresConfig& config,
+                      const Hooks& hooks) {
+  std::string said;
+  do {
+    const Status ended = WatchUntilFailure(stop, config, hooks);
+    if (!ended.ok() && std::exchange(said, ended.message()) != ended.message()) {
+      spdlog::warn("source={} the server is not watched: {}", config.Source(), ended.ToString());
+    }
+  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatchEvery));
+}
+
+Status ServerWatch::WatchUntilFailure(const std::stop_token& stop, const PostgresConfig& config,
+                                      const Hooks& hooks) {
+  ASSIGN_OR_RETURN(const auto connection, OpenForGuard(Database(config).Options("watch")));
+  std::optional<Lsn> awaited;  // what was confirmed at the last look, if the server was ahead
+  int64_t moved_ns = MonoNs();
+  int64_t uncopied_ns = MonoNs();
+  do {
+    ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection.get(), config));
+    if (awaited != facts.confirmed) moved_ns = MonoNs();
+    awaited = facts.confirmed < facts.written ? std::optional(facts.confirmed) : std::nullopt;
+    facts.stalled = awaited && MonoNs() - moved_ns >= kStalledAfterNs;
+    // The alarm outlasts the new copy, because it can reach the log only when the line is back.
+    if (facts.given_up.empty() || !facts.streams || !hooks.is_copied()) uncopied_ns = MonoNs();
+    const bool told = MonoNs() - uncopied_ns >= 2 * config.lag_warn_s * 1'000'000'000;
+    Status status = told ? NoteGivenUp(connection.get(), config, "") : Status::Ok();
+    const size_t failing = facts.failing.size();
+    if (Status removed = RemoveHarm(connection.get(), config, &facts); !removed.ok())
+      status = removed;
+    if (facts.failing.size() < failing) hooks.on_unpublished();
+    if (!status.ok()) spdlog::error("source={} {}", config.Source(), status.ToString());
+    const MutexLock lock(&mutex_);
+    seen_ = {std::move(facts), WallUs()};
+  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatchEvery));
+  return {};
+}
+
+Status GuardOnce(const AgentConfig& config) {
+  if (!config.postgres) return {};
+  const PostgresConfig& source = *config.postgres;
+  postgres::ConnectOptions options = Database(source).Options("guard");
+  Result<std::unique_ptr<Connection>> connection = OpenForGuard(options);
+  Status failure = connection.status();
+  if (!failure.ok()) {
+    // A database that was renamed still has its slot, and every database shows it.
+    options.database = "postgres";
+    connection = OpenForGuard(options);
+    if (!connection.ok()) return failure;
+  }
+  ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection->get(), source));
+  facts.stalled = !facts.streams && !facts.agent_runs;
+  if (Status removed = RemoveHarm(connection->get(), source, &facts); !removed.ok())
+    failure = removed;
+  const std::vector<Alarm> alarms = HarmAlarms(facts, source);
+  for (const Alarm& alarm : alarms) spdlog::warn("source={} {}", source.Source(), AlarmText(alarm));
+  if (const Status told = facts.agent_runs ? Status::Ok() : ReportHarm(config, alarms);
+      !told.ok()) {
+    spdlog::warn("cannot write the alarms to the log: {}", told.ToString());
+  }
+  RETURN_IF_ERROR(failure);
+  for (const KembarSlot& slot : facts.slots) {
+    if ((!slot.own && slot.active) || !FillsDisk(slot, facts, source)) continue;
+    return {Code::kFull,
+            "the WAL of slot " + slot.name +
+                " fills the server's disk, but the slot stays, because " +
+                (source.guard ? "commits may wait for it" : "postgres.guard is false"),
+            "make room on that disk; or to give up the slot: " +
+                std::string(source.guard ? kReleaseCommits : "set postgres.guard = true")};
+  }
+  return {};
+}
+
+}  // namespace kembar::agent

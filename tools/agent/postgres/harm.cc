@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/harm.h"
+
+#include <algorithm>
+#include <cctype>
+#include <sstream>
+
+#include "tools/restore/sql.h"
+
+namespace kembar::agent {
+namespace {
+
+// A healthy slot keeps this much, too, and dropping it would free nothing.
+constexpr uint64_t kWorthDroppingBytes = uint64_t{32} << 20;
+constexpr uint64_t kFreeRoomUsualBytes = uint64_t{5} << 30;
+constexpr uint64_t kKeptBlindlyBytes = uint64_t{32} << 30;
+
+std::string LowerAscii(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return lower;
+}
+
+// Returns the names in "a, b" or in "FIRST 2 (a, "b c")".
+std::vector<std::string> StandbyNames(std::string_view text) {
+  std::vector<std::string> names(1);
+  bool quoted = false;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '"' && quoted && text.substr(i + 1).starts_with('"')) {
+      names.back() += text[++i];
+    } else if (c == '"') {
+      quoted = !quoted;
+    } else if (!quoted && c == '(') {
+      names.assign(1, "");  // the method and the number come before it
+    } else if (!quoted && c == ',') {
+      names.emplace_back();
+    } else if (quoted || (c != ')' && std::isspace(static_cast<unsigned char>(c)) == 0)) {
+      names.back() += c;
+    }
+  }
+  return names;
+}
+
+std::string WholeMiB(uint64_t bytes) { return std::to_string(bytes >> 20); }
+
+std::string WhyCommitsWait(const ServerFacts& facts) {
+  if (!facts.lock.empty()) return "its stream waits for a lock on " + facts.lock;
+  return facts.streams ? "it does not confirm them" : "it does not read its slot";
+}
+
+bool IsAtOrBelow(const std::string& path, const std::string& directory) {
+  return directory == "/" || (path + "/").starts_with(directory + "/");
+}
+
+}  // namespace
+
+uint64_t ServerFacts::RetainedBytes() const {
+  uint64_t most = 0;
+  for (const KembarSlot& slot : slots) {
+    if (slot.own) most = std::max(most, slot.retained_bytes);
+  }
+  return most;
+}
+
+bool NamesStandby(std::string_view standby_names, std::string_view application_name) {
+  return std::ranges::any_of(StandbyNames(standby_names), [&](const std::string& name) {
+    return name == "*" || (!name.empty() && LowerAscii(name) == LowerAscii(application_name));
+  });
+}
+
+uint64_t FreeRoomLimit(const WalDisk& disk, const PostgresConfig& config) {
+  if (config.wal_free_min_bytes > 0) return config.wal_free_min_bytes;
+  return std::min(kFreeRoomUsualBytes, disk.total_bytes / 5);
+}
+
+uint64_t KeptWalLimit(const ServerFacts& facts, const PostgresConfig& config) {
+  if (config.retained_wal_max_bytes > 0) return config.retained_wal_max_bytes;
+  if (facts.limits_wal || (facts.disk && facts.disk->certain)) return 0;
+  return std::max(kKeptBlindlyBytes, 2 * config.retained_wal_critical_bytes);
+}
+
+bool FillsDisk(const KembarSlot& slot, const ServerFacts& facts, const PostgresConfig& config) {
+  const uint64_t kept = slot.retained_bytes;
+  if (const uint64_t limit = KeptWalLimit(facts, config); limit > 0 && kept >= limit) return true;
+  if (!facts.disk || facts.disk->free_bytes >= FreeRoomLimit(*facts.disk, config)) return false;
+  // A disk may be nearly full for other reasons. The capture goes on while its share is small.
+  return kept >= std::max(kWorthDroppingBytes, facts.disk->free_bytes / 2);
+}
+
+std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts, const PostgresConfig& config) {
+  std::vector<KembarSlot> slots;
+  if (!config.guard) return slots;
+  const bool awaited = NamesStandby(facts.standby_names, config.application_name);
+  for (const KembarSlot& slot : facts.slots) {
+    // Nobody knows the name of the agent of another slot, so any standby may be that agent.
+    const bool may_go = slot.own ? !awaited : !slot.active && facts.standby_names.empty();
+    if (may_go && FillsDisk(slot, facts, config)) slots.push_back(slot);
+  }
+  return slots;
+}
+
+std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& config) {
+  std::vector<Alarm> alarms;
+  uint64_t kept = 0;
+  bool fills = false;
+  std::vector<std::string> left;
+  for (const KembarSlot& slot : facts.slots) {
+    if (!slot.own && slot.active) continue;  // its own agent watches it
+    kept = std::max(kept, slot.retained_bytes);
+    fills = fills || FillsDisk(slot, facts, config);
+    if (!slot.own) left.push_back(slot.name + " (" + slot.database + ")");
+  }
+  // When the kept WAL is as large as the free space, the disk may soon be full.
+  fills = fills || kept >= config.retained_wal_critical_bytes ||
+          (facts.disk && kept > 0 && kept >= facts.disk->free_bytes);
+  if (fills || kept >= config.retained_wal_warn_bytes) {
+    alarms.push_back({fills ? Condition::kWalFillsDisk : Condition::kWalKept, {WholeMiB(kept)}});
+  }
+  if (!left.empty()) alarms.push_back({Condition::kSlotLeftBehind, {restore::NamesText(left)}});
+  if (!facts.given_up.empty()) alarms.push_back({Condition::kSlotGivenUp, {facts.given_up}});
+  // If the setting names others, too, one of them may be confirming the commits.
+  const std::vector<std::string> names = StandbyNames(facts.standby_names);
+  const bool waits = facts.commit_waits || (names.size() == 1 && names.front() != "*");
+  if (facts.stalled && waits && NamesStandby(facts.standby_names, config.application_name)) {
+    alarms.push_back({Condition::kCommitsWait, {WhyCommitsWait(facts)}});
+  }
+  std::vector<std::string> failing;
+  failing.reserve(facts.failing.size());
+  for (const TableName& table : facts.failing) failing.push_back(table.Display());
+  if (!failing.empty()) alarms.push_back({Condition::kUpdatesFail, {restore::NamesText(failing)}});
+  return alarms;
+}
+
+bool IsHarm(Condition condition) {
+  using enum Condition;
+  return condition == kWalFillsDisk || condition == kWalKept || condition == kSlotLeftBehind ||
+         condition == kSlotGivenUp || condition == kCommitsWait || condition == kUpdatesFail;
+}
+
+bool IsOnDiskOf(std::string_view mountinfo, const std::string& above, const std::string& path) {
+  std::istringstream lines{std::string(mountinfo)};
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream fields(line);
+    std::string skipped, root, point;
+    fields >> skipped >> skipped >> skipped >> root >> point;
+    for (size_t at = 0; (at = point.find("\\040", at)) != std::string::npos;) {
+      point.replace(at, 4, " ");
+    }
+    if (point.empty() || !IsAtOrBelow(path, point)) continue;
+    // systemd hides a directory from a service by mounting an empty one over it.
+    if (!IsAtOrBelow(above, point) || root.find("/inaccessible") != std::string::npos) return false;
+  }
+  return !mountinfo.empty();
+}
+
+}  // namespace kembar::agent

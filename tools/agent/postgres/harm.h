@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+// harm.h — decides whether the capture harms the server that it reads, and which slots must go so
+// that the server's disk does not fill. guard.h reads the facts and acts.
+//
+// Thread-safety: pure functions and values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/health/conditions.h"
+#include "tools/agent/config.h"
+#include "tools/capture/facts.h"
+
+namespace kembar::agent {
+
+// A replication slot that Kembar has created.
+struct KembarSlot {
+  std::string name;
+  std::string database;
+  bool own = true;      // it belongs to this capture
+  bool active = false;  // somebody reads it
+  uint64_t retained_bytes = 0;
+
+  bool IsLeftBehind() const { return !own && !active; }
+};
+
+// The disk on which the server writes its WAL.
+struct WalDisk {
+  std::string measured;  // the directory that was measured
+  bool certain = true;   // false: it is only a directory above the WAL, which a link may leave
+  uint64_t total_bytes = 0;
+  uint64_t free_bytes = 0;
+};
+
+struct ServerFacts {
+  int version = 0;  // such as 100023
+  std::vector<KembarSlot> slots;
+  std::optional<WalDisk> disk;  // unset: it cannot be measured from here
+  bool limits_wal = false;      // max_slot_wal_keep_size is set
+  std::string standby_names;    // synchronous_standby_names
+  bool agent_runs = false;
+  bool commit_waits = false;  // a session that this role can see waits for a standby
+
+  // These four describe the slot that the agent streams.
+  bool streams = false;
+  capture::Lsn confirmed = 0;
+  capture::Lsn written = 0;  // the server has written WAL up to here
+  std::string lock;          // the lock for which the stream waits; empty: none
+
+  bool stalled = false;            // for some time nothing was confirmed, although the server wrote
+  std::string given_up;            // when and why the slot was given up; empty: it was not
+  std::vector<TableName> failing;  // published tables that the server refuses to update
+
+  // The WAL that the server keeps for this capture.
+  uint64_t RetainedBytes() const;
+};
+
+// Whether a value of synchronous_standby_names makes commits wait for a standby of this name.
+bool NamesStandby(std::string_view standby_names, std::string_view application_name);
+
+// The free room below which a slot is given up.
+uint64_t FreeRoomLimit(const WalDisk& disk, const PostgresConfig& config);
+// The kept WAL at which a slot is given up whatever the free room is. 0: there is no such limit.
+uint64_t KeptWalLimit(const ServerFacts& facts, const PostgresConfig& config);
+// Whether the WAL of this slot is beyond one of the two limits.
+bool FillsDisk(const KembarSlot& slot, const ServerFacts& facts, const PostgresConfig& config);
+// The slots that must be dropped now. A slot for which commits may wait is never among them.
+std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts, const PostgresConfig& config);
+
+std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& config);
+// Whether HarmAlarms is what raises this condition.
+bool IsHarm(Condition condition);
+
+// Whether `path` is on the file system of `above`, a directory that contains it. `mountinfo` is the
+// text of /proc/self/mountinfo.
+bool IsOnDiskOf(std::string_view mountinfo, const std::string& above, const std::string& path);
+
+}  // namespace kembar::agent

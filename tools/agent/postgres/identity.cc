@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/identity.h"
+
+#include <nlohmann/json.hpp>
+
+namespace kembar::agent {
+
+std::string EncodeIdentity(const postgres::SystemIdentity& identity) {
+  const nlohmann::ordered_json json = {{"system_identifier", identity.system_identifier},
+                                       {"timeline", identity.timeline},
+                                       {"database", identity.database}};
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+postgres::SystemIdentity DecodeIdentity(const std::string& payload) try {
+  const nlohmann::json json = nlohmann::json::parse(payload);
+  return {.system_identifier = json.value("system_identifier", ""),
+          .timeline = json.value("timeline", 0U),
+          .database = json.value("database", "")};
+} catch (const nlohmann::json::exception&) {
+  return {.system_identifier = "unknown", .database = "unknown"};
+}
+
+Status CheckSameDatabase(const std::string& source, const postgres::SystemIdentity& known,
+                         const postgres::SystemIdentity& server) {
+  const auto text = [](const postgres::SystemIdentity& identity) {
+    return "system " + identity.system_identifier + ", database " + identity.database;
+  };
+  if (text(known) != text(server)) {
+    return {Code::kInvalid,
+            "the log holds another database under the name " + source + ": " + text(known) +
+                "; this is " + text(server),
+            "give this one another postgres.name, or start once with --accept-new-database: the "
+            "log then becomes equal to this one, and its history stays"};
+  }
+  if (server.timeline >= known.timeline) return {};
+  return {Code::kPrecondition,
+          "this server is on timeline " + std::to_string(server.timeline) + ", and the log is on " +
+              std::to_string(known.timeline) + ": another server took over from it",
+          "point postgres.dsn at it, or keep this one: --accept-new-database"};
+}
+
+}  // namespace kembar::agent

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/setup_checks.h"
+
+#include <algorithm>
+#include <string>
+
+#include "replicator/base/escape.h"
+#include "tools/agent/postgres/guard.h"
+#include "tools/agent/postgres/identity.h"
+#include "tools/agent/postgres/log_client.h"
+#include "tools/restore/sql.h"
+
+namespace kembar::agent {
+namespace {
+
+constexpr int kVersionWalLimit = 130'000;
+constexpr int kVersionSynchronousTruncate = 140'000;
+
+// Makes the tests with which a session begins.
+Status CheckStart(const AgentConfig& config, Database* database, bool log_answers) {
+  const PostgresConfig& source = *config.postgres;
+  ASSIGN_OR_RETURN(const auto stream,
+                   postgres::ReplicationStream::Open(database->Options("check")));
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, stream->IdentifySystem());
+  if (log_answers) {
+    LogClient log(config, source.Source());
+    RETURN_IF_ERROR(log.Connect());
+    ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, kIdentityPrefix + source.Source()));
+    if (recorded) {
+      RETURN_IF_ERROR(CheckSameDatabase(source.Source(), DecodeIdentity(*recorded), server));
+    }
+    ASSIGN_OR_RETURN(const LogStanding standing, log.Standing());
+    const bool captured_before = standing.marker.lsn != 0;
+    RETURN_IF_ERROR(database->ReadPublication(/*ours=*/captured_before).status());
+    if (captured_before) RETURN_IF_ERROR(database->CheckNotEmptied());
+  }
+  RETURN_IF_ERROR(database->CheckKeys());
+  return database->ReadSlot().status();
+}
+
+// Says what protects the server's disk while the slot is not read.
+Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config) {
+  Check check{.what = "room for WAL", .result = {}};
+  for (const Alarm& alarm : HarmAlarms(facts, config)) {
+    if (alarm.condition != Condition::kWalFillsDisk) continue;
+    check.result = {Code::kFull, AlarmText(alarm),
+                    std::string(InfoOf(alarm.condition).advice.english)};
+    return check;
+  }
+  if (!config.wal_dir.empty() && !facts.disk) {
+    check.result = {Code::kInvalid, "postgres.wal_dir cannot be measured: " + config.wal_dir,
+                    "name a directory on the disk of pg_wal that the agent's user can reach"};
+  }
+  if (facts.limits_wal || !check.result.ok()) return check;
+  if (facts.version >= kVersionWalLimit) {
+    check.result = {
+        Code::kPrecondition,
+        "while this agent is down, the server keeps WAL for it until its disk is full",
+        "sudo -u postgres psql -c \"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'\" -c "
+        "'SELECT pg_reload_conf()'"};
+    return check;
+  }
+  const std::string no_limit = "PostgreSQL " + std::to_string(facts.version / 10'000) +
+                               " has no limit for the WAL that it keeps for this agent";
+  if (!config.guard) {
+    check.result = {Code::kPrecondition, no_limit + ", and postgres.guard is false",
+                    "set postgres.guard = true"};
+    return check;
+  }
+  std::string when;
+  if (facts.disk) {
+    when = "when less than " + std::to_string(FreeRoomLimit(*facts.disk, config) >> 20) +
+           " MiB are free in " + facts.disk->measured;
+  }
+  if (const uint64_t limit = KeptWalLimit(facts, config); limit > 0) {
+    when += (facts.disk ? ", or" : "(the free room cannot be measured from here)") +
+            (" when it keeps " + std::to_string(limit >> 20) + " MiB");
+  }
+  std::string hint = "kembar-guard.timer must run: systemctl is-active kembar-guard.timer";
+  if (!facts.disk || !facts.disk->certain) {
+    hint +=
+        "; and set postgres.wal_dir to a directory on the disk of pg_wal, or "
+        "postgres.retained_wal_max to half of the free room there";
+  }
+  check.warning = {Code::kPrecondition, no_limit + ", so the guard gives up the slot " + when,
+                   hint};
+  return check;
+}
+
+Status CheckLeftBehind(const ServerFacts& facts) {
+  for (const KembarSlot& slot : facts.slots) {
+    if (!slot.IsLeftBehind()) continue;
+    return {Code::kPrecondition,
+            "no agent reads slot " + slot.name + " of database " + slot.database +
+                ", and it keeps " + std::to_string(slot.retained_bytes >> 20) + " MiB of WAL",
+            "start its agent; or if that capture has ended: " + DropSlotCommand(slot.name)};
+  }
+  return {};
+}
+
+Check CheckCommits(const ServerFacts& facts, const PostgresConfig& config) {
+  Check check{.what = "commits", .result = {}};
+  if (!NamesStandby(facts.standby_names, config.application_name)) return check;
+  if (facts.confirmed == 0 || !facts.lock.empty()) {
+    check.result = {Code::kPrecondition,
+                    "commits wait for this agent, and it cannot confirm them: " +
+                        (facts.lock.empty() ? "it has no slot yet"
+                                            : "its stream waits for a lock on " + facts.lock),
+                    kReleaseCommits};
+    return check;
+  }
+  std::string text =
+      "commits wait for this agent, so the application stops while the agent or a site is down";
+  if (facts.version < kVersionSynchronousTruncate) {
+    text += "; and before PostgreSQL 14, one TRUNCATE stops every commit until somebody helps";
+  }
+  check.warning = {Code::kPrecondition, text, std::string("to end this: ") + kReleaseCommits};
+  return check;
+}
+
+Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Database* database) {
+  Check check{.what = "statements", .result = {}};
+  if (!facts.failing.empty()) {
+    const std::string statement = "ALTER PUBLICATION " + postgres::QuoteIdent(config.publication) +
+                                  " DROP TABLE ONLY " + postgres::QuoteTable(facts.failing.front());
+    check.result = {
+        Code::kPrecondition,
+        "the server refuses updates and deletes in " + NamesText(facts.failing),
+        "psql " + ShellWord(database->connection()->where()) + " -c " + ShellWord(statement)};
+    return check;
+  }
+  const Result<Inventory> inventory = ReadInventory(database->connection(), config);
+  check.result = inventory.status();
+  if (!inventory.ok()) return check;
+  std::vector<std::string> left_out;
+  for (const auto& [table, why] : inventory->refused) {
+    if (std::ranges::count(inventory->without_identity, table) > 0) continue;
+    left_out.push_back(table.Display() + " (" + why + ")");
+  }
+  if (left_out.empty()) return check;
+  check.warning = {
+      Code::kPrecondition,
+      "these tables are not captured, so that the application can still change them: " +
+          restore::NamesText(left_out),
+      "give each a primary key of ordinary columns and REPLICA IDENTITY DEFAULT, or "
+      "name it in postgres.exclude"};
+  return check;
+}
+
+}  // namespace
+
+std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, bool log_answers) {
+  const PostgresConfig& source = *config.postgres;
+  std::vector<Check> checks = {
+      {"start", CheckStart(config, database, log_answers)},
+      {"pg_dump", postgres::FindPgDump(database->connection()->server_version()).status()}};
+  const Result<ServerFacts> facts = ReadServerFacts(database->connection(), source);
+  if (!facts.ok()) {
+    checks.push_back({"room for WAL", facts.status()});
+    return checks;
+  }
+  checks.push_back(CheckRoomForWal(*facts, source));
+  checks.push_back({"other slots", CheckLeftBehind(*facts)});
+  checks.push_back(CheckCommits(*facts, source));
+  checks.push_back(CheckStatements(*facts, source, database));
+  return checks;
+}
+
+}  // namespace kembar::agent
