@@ -4,7 +4,7 @@
 import signal
 
 from cluster import main, payload_of, say, wait_for
-from pg_case import DATABASE, PUBLICATION, PgTest
+from pg_case import DATABASE, PUBLICATION, CaptureTest
 
 SCHEMA = """
 CREATE TABLE paket (id int PRIMARY KEY); INSERT INTO paket VALUES (1);
@@ -12,7 +12,7 @@ CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1), (2, 2);
 """
 
 
-class Audit(PgTest):
+class Audit(CaptureTest):
     def audit(self, agent):
         """Asks for an audit. Returns how many rows of public.t are (missing, extra, differing)."""
         before = agent.tail.update().json("audit/postgres/epns")

@@ -8,13 +8,13 @@ import subprocess
 
 import spse_workload
 from cluster import die_with_parent, main, program, say, wait_for
-from pg_case import DATABASE, SLOT, PgTest
+from pg_case import DATABASE, SLOT, CaptureTest
 
 SMALL = ("CREATE TABLE t (id integer PRIMARY KEY, isi text); INSERT INTO t SELECT n, md5(n::text) "
          "FROM generate_series(1, 5000) AS n")
 
 
-class BadInput(PgTest):
+class BadInput(CaptureTest):
     def small(self, sql=SMALL, **settings):
         server = self.start_server(**settings)
         server.create_database(DATABASE)
@@ -60,6 +60,7 @@ class BadInput(PgTest):
         server = self.small(SMALL + "; CREATE TABLE lama (a integer, b text)")
         self.refused(self.make_agent(cluster, server, mapping="", set_replica_identity="false"),
                      "public.lama", "REPLICA IDENTITY FULL")
+        self.assertIn("FIX  start: tables without a primary key", self.check_setup(self.agents[-1]).out)
         self.nothing_written(cluster)
         self.assertIsNone(server.slot(SLOT), "a slot was left behind")
         server.sql(DATABASE, "UPDATE lama SET b = ''; DELETE FROM lama")
@@ -71,7 +72,7 @@ class BadInput(PgTest):
     def test_slot_of_somebody_else(self):
         cluster = self.start_cluster("tebo", "jambi")
         server = self.small()
-        server.sql(DATABASE, f"SELECT pg_create_physical_replication_slot('{SLOT}')")
+        server.admin.sql(DATABASE, f"SELECT pg_create_physical_replication_slot('{SLOT}')")
         self.refused(self.make_agent(cluster, server, mapping=""), SLOT, "is not ours")
         say("a slot of this name that belongs to somebody else: refused")
 
@@ -88,7 +89,9 @@ class BadInput(PgTest):
         cluster, server, agent = self.captured_once()
         before = cluster.status()["last_index"]
         other = self.small("CREATE TABLE lain (id integer PRIMARY KEY)")
-        self.refused(self.make_agent(cluster, other, mapping=""), "epns")
+        stranger = self.make_agent(cluster, other, mapping="")
+        self.refused(stranger, "epns")
+        self.assertIn("FIX  start: the log holds another database", self.check_setup(stranger).out)
         self.assertEqual(cluster.status()["last_index"], before)
         agent.start()
         server.sql(DATABASE, "INSERT INTO t VALUES (0, 'lagi')")
@@ -106,10 +109,10 @@ class BadInput(PgTest):
                 config.write(right.replace(old, new))
             return agent.reload()
 
-        self.assertIn("stays as it was", reload(server.dsn(DATABASE), server.dsn("salah")))
+        self.assertIn("stays as it was", reload(agent.dsn, server.dsn("salah")))
         self.assertIn("stays as it was", reload('[postgres]\nname = "epns"', '[postgres]\nname = "salah"'))
         self.assertEqual(agent.labelled("kembar_agent_state", state="streaming"), 1)
-        self.assertIn("read again", reload(server.dsn(DATABASE), other.dsn(DATABASE)))
+        self.assertIn("read again", reload(agent.dsn, other.dsn(DATABASE, user="kembar")))
         wait_for("a critical alarm", lambda: (
             lambda status, text: status == 503 and "holds another database" in text)(*agent.get("/healthz")))
         server.sql(DATABASE, "INSERT INTO t VALUES (-1, 'sementara')")

@@ -13,11 +13,12 @@
 import json
 import os
 import random
+import shutil
 import unittest
 
 import pg_checksum
 import pg_server
-from cluster import LOG, SOURCE, Agent, Awaited, ClusterTest, payload_of, say, wait_for
+from cluster import LOG, SOURCE, Agent, Awaited, ClusterTest, payload_of, program, run, say, wait_for
 from pg_server import PgServer
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -64,6 +65,8 @@ SEQUENCES = """SELECT coalesce(json_agg(json_build_array(nspname, relname, forma
 
 
 class PgTest(ClusterTest):
+    OFFICE = None  # see CaptureTest
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -80,8 +83,8 @@ class PgTest(ClusterTest):
         say(f"seed {seed} (KEMBAR_SEED={seed} repeats the choices)")
         return seed, random.Random(seed)
 
-    def start_server(self, name="postgres", **settings):
-        server = PgServer(name, settings)
+    def start_server(self, name="postgres", programs=None, **settings):
+        server = PgServer(name, settings, programs, self.OFFICE)
         self.servers.append(server)
         return server.start()
 
@@ -98,8 +101,9 @@ class PgTest(ClusterTest):
         agent = Agent(name, os.path.join(self.folder, f"agent{len(self.agents)}"))
         self.agents.append(agent)
         agent.server, agent.database, agent.cluster = server, database, cluster
+        agent.dsn = server.dsn(database, user="kembar" if database == server.office else "postgres")
         agent.write_config(
-            cluster, server.dsn(database), self.mapping() if mapping is None else mapping,
+            cluster, agent.dsn, self.mapping() if mapping is None else mapping,
             "".join(f"{key} = {value}\n" for key, value in {**OFTEN, **settings}.items()))
         agent.tail = LogTail(cluster)
         return agent
@@ -122,6 +126,13 @@ class PgTest(ClusterTest):
         server.wait_confirmed(SLOT, seconds)
         wait_for("the sequences to be in the log", lambda: not self._sequences_missing(agent), seconds)
         agent.cluster.wait_level()
+
+    def check_setup(self, agent):
+        """What `kembar-agent --check` says. As root it becomes the user kembar, who must reach the file."""
+        path = os.path.join(agent.server.folder, "check.toml")
+        shutil.copyfile(agent.config_path, path)
+        os.chmod(path, 0o644)
+        return run(program("kembar-agent"), "--config", path, "--check")
 
     def _sequences_missing(self, agent):
         agent.tail.update()
@@ -162,3 +173,9 @@ class PgTest(ClusterTest):
                     server.stop("immediate")
             else:
                 server.destroy()
+
+
+class CaptureTest(PgTest):
+    """The application and the agent have the plain roles of docs/install.md. `server.admin` is the superuser."""
+
+    OFFICE = DATABASE

@@ -6,14 +6,14 @@ import collections
 import os
 
 from cluster import LOG, main, say
-from pg_case import DATABASE, HERE, PgTest
+from pg_case import DATABASE, HERE, CaptureTest
 from spse_workload import Workload
 
 ROUNDS = int(os.environ.get("KEMBAR_ROUNDS", "12"))
 PACKAGES = int(os.environ.get("KEMBAR_PACKAGES", "150"))  # each time the clients are started
 
 
-class Chaos(PgTest):
+class Chaos(CaptureTest):
     def test_killed_at_random(self):
         self.seed, self.rng = self.seeded()
         self.server = self.start_server()

@@ -8,7 +8,7 @@ import shutil
 
 import pg_checksum
 from cluster import main, say
-from pg_case import DATABASE, HERE, SLOT, PgTest
+from pg_case import DATABASE, HERE, SLOT, CaptureTest
 from spse_workload import Workload
 
 CHANGES = ("DELETE FROM paket WHERE pkt_id IN (SELECT pkt_id FROM paket ORDER BY pkt_id LIMIT 5);"
@@ -16,7 +16,7 @@ CHANGES = ("DELETE FROM paket WHERE pkt_id IN (SELECT pkt_id FROM paket ORDER BY
            "INSERT INTO jejak_audit SELECT * FROM jejak_audit LIMIT 3")
 
 
-class Lost(PgTest):
+class Lost(CaptureTest):
     def prepare(self, cluster):
         """A captured database: (server, agent). self.before and self.index keep its state."""
         self.seed, _ = self.seeded()
@@ -51,7 +51,7 @@ class Lost(PgTest):
         agent.terminate()
         self.play(server)
         server.sql(DATABASE, CHANGES)
-        server.sql(DATABASE, f"SELECT pg_drop_replication_slot('{SLOT}')")
+        server.admin.sql(DATABASE, f"SELECT pg_drop_replication_slot('{SLOT}')")
         self.play(server)
         agent.start()
         self.check_equal(cluster, server, agent, "it is gone")

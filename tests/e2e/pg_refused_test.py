@@ -4,7 +4,7 @@
 import signal
 
 from cluster import LOG, main, payload_of, say, wait_for
-from pg_case import DATABASE, PUBLICATION, SLOT, PgTest
+from pg_case import DATABASE, CaptureTest
 
 SCHEMA = """
 CREATE TABLE paket (id int PRIMARY KEY, nama text);
@@ -20,7 +20,7 @@ CREATE INDEX ON paket (kunci(nama));
 NO_MAPPING = "none of it belongs to a tender package"
 
 
-class RefusedTest(PgTest):
+class RefusedTest(CaptureTest):
     def start(self, sql, **settings):
         server = self.start_server(**settings)
         server.create_database(DATABASE)
@@ -51,6 +51,7 @@ class RefusedTest(PgTest):
         server.sql(DATABASE, "INSERT INTO paket VALUES (0, 'after')")
         self.wait_captured(agent)
         self.assertIn("0", self.rows(cluster, "public.paket"))
+        self.assertEqual(self.restore(cluster, "jambi", server, "pulih")["incomplete_tables"], ["public.aneh"])
         # What is mended is captured, also by a new session.
         agent.terminate()
         server.sql(DATABASE, "ALTER TABLE aneh DROP COLUMN b, ADD PRIMARY KEY (a); INSERT INTO aneh VALUES (7)")
@@ -61,26 +62,20 @@ class RefusedTest(PgTest):
 
     def test_another_owner(self):
         server, cluster = self.start("SELECT 1")
-        server.sql("postgres", f"CREATE ROLE kembar LOGIN REPLICATION; ALTER DATABASE {DATABASE} OWNER TO kembar")
-        server.sql(DATABASE, "SET ROLE kembar; CREATE SCHEMA spse; CREATE TABLE spse.paket (id int PRIMARY KEY); "
-                             "CREATE SEQUENCE spse.nomor")
-        agent = self.make_agent(cluster, server, mapping="")
-        agent.write_config(cluster, server.dsn(DATABASE, user="kembar"), postgres=(
-            f'slot = "{SLOT}"\npublication = "{PUBLICATION}"\ncanary_every_s = 1\n'
-            'schema_check_every_s = 1\nsequences_every_s = 1\nlarge_objects_every_s = 1'))
-        agent.start()
+        server.sql(DATABASE, "CREATE SCHEMA spse; CREATE TABLE spse.paket (id int PRIMARY KEY); CREATE SEQUENCE spse.nomor")
+        agent = self.start_agent(cluster, server, mapping="", set_replica_identity="false")
         self.wait_captured(agent)
-        server.sql(DATABASE, "CREATE TABLE spse.baru (id serial PRIMARY KEY); INSERT INTO spse.baru VALUES (1); "
-                             "SELECT lo_from_bytea(700002, 'x')")
+        server.admin.sql(DATABASE, "CREATE TABLE spse.baru (id serial PRIMARY KEY); INSERT INTO spse.baru VALUES (1); "
+                                   "SELECT lo_from_bytea(700002, 'x')")
         self.wait_said(cluster, "spse.baru", "must be owner of table baru", "no right to read 700002")
         self.check_audits(cluster, server, agent)
-        server.sql(DATABASE, "SET ROLE kembar; SELECT setval('spse.nomor', 90000); INSERT INTO spse.paket VALUES (1); "
+        server.sql(DATABASE, "SELECT setval('spse.nomor', 90000); INSERT INTO spse.paket VALUES (1); "
                              "CREATE TABLE spse.sendiri (id int PRIMARY KEY); INSERT INTO spse.sendiri VALUES (2)")
         wait_for("the other tables to be captured", lambda: self.rows(cluster, "spse.sendiri") == ["2"] and
                  self.rows(cluster, "spse.paket") == ["1"], 60)
         wait_for("the other sequence to be captured", lambda: any(
             record["item"] == "sequence/spse.nomor" and b"90000" in payload_of(record) for record in cluster.records()), 60)
-        server.sql(DATABASE, "ALTER TABLE spse.baru OWNER TO kembar; ALTER LARGE OBJECT 700002 OWNER TO kembar")
+        server.admin.sql(DATABASE, "ALTER TABLE spse.baru OWNER TO epns; ALTER LARGE OBJECT 700002 OWNER TO epns")
         wait_for("the table to be captured", lambda: self.rows(cluster, "spse.baru") == ["1"], 60)
         self.wait_said(cluster, NO_MAPPING, absent=["spse.baru"])
         say("somebody else's table: named with its reason, captured as soon as it can be; the rest goes on")

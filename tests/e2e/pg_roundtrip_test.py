@@ -6,13 +6,13 @@ import os
 import signal
 
 from cluster import main, say, wait_for
-from pg_case import DATABASE, HERE, PgTest
+from pg_case import DATABASE, HERE, CaptureTest
 from spse_workload import Workload
 
 PACKAGES = int(os.environ.get("KEMBAR_PACKAGES", "300"))
 
 
-class Roundtrip(PgTest):
+class Roundtrip(CaptureTest):
     def prepare(self, server, *files):
         server.create_database(DATABASE)
         for name in files:

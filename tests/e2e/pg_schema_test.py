@@ -6,7 +6,7 @@ import os
 
 import pg_checksum
 from cluster import LOG, main, say, wait_for
-from pg_case import DATABASE, HERE, PgTest
+from pg_case import DATABASE, HERE, CaptureTest
 from spse_workload import Workload
 
 # Each step is a transaction of its own.
@@ -55,7 +55,7 @@ REWRITES = [
 ]
 
 
-class SchemaChanges(PgTest):
+class SchemaChanges(CaptureTest):
     def start_captured(self, packages, seed):
         """Starts a database with so many packages, and its capture."""
         server = self.start_server()

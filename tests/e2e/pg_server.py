@@ -11,6 +11,7 @@
 PostgreSQL refuses to run as root. Tests of root start it as the system user postgres, in a directory of its
 own, because postgres cannot enter the directory of the test.
 """
+import copy
 import glob
 import os
 import pwd
@@ -67,9 +68,11 @@ class SqlError(AssertionError):
 
 class PgServer:
     """One server. `settings` are additional lines of postgresql.conf. `programs` is the directory of the
-    server's programs, if it is not the installed server."""
+    server's programs, if it is not the installed server. `office` names a database that is set up as
+    docs/install.md says: it belongs to the plain role epns, which also runs all SQL there."""
 
-    def __init__(self, name="postgres", settings=None, programs=None):
+    def __init__(self, name="postgres", settings=None, programs=None, office=None):
+        self.office = office
         self.name, self.port, self.programs = name, free_port(), programs or bin_dir()
         self.folder = tempfile.mkdtemp(prefix="kembar-pg-")
         self.data = os.path.join(self.folder, "data")
@@ -172,9 +175,19 @@ class PgServer:
 
     # -- questions
 
+    def user(self, database):
+        return "epns" if database == self.office else "postgres"
+
+    @property
+    def admin(self):
+        """This server, with all SQL run by the superuser."""
+        server = copy.copy(self)
+        server.office = None
+        return server
+
     def psql_args(self, database):
         return [os.path.join(bin_dir(), "psql"), "-XAtq", "-v", "ON_ERROR_STOP=1",
-                "-h", "127.0.0.1", "-p", str(self.port), "-U", "postgres", "-d", database]
+                "-h", "127.0.0.1", "-p", str(self.port), "-U", self.user(database), "-d", database]
 
     def try_sql(self, database, sql, seconds=300):
         """Runs psql. Returns out, err and code, also after an error."""
@@ -199,16 +212,23 @@ class PgServer:
         with open(path, encoding="utf-8") as handle:
             return self.sql(database, handle.read())
 
-    def create_database(self, name, template=None):
-        self.sql("postgres", f'CREATE DATABASE "{name}"' +
+    def create_database(self, name, template=None, options=""):
+        if name == self.office:
+            options += " OWNER epns"
+            if not self.sql("postgres", "SELECT 1 FROM pg_roles WHERE rolname = 'kembar'"):
+                self.sql("postgres", "CREATE ROLE epns LOGIN; CREATE ROLE kembar LOGIN REPLICATION; "
+                                     "GRANT epns, pg_read_all_settings TO kembar")
+        self.sql("postgres", f'CREATE DATABASE "{name}" {options}' +
                  (f' TEMPLATE "{template}"' if template else ""))
+        if name == self.office:
+            self.sql("postgres", f'GRANT CREATE ON DATABASE "{name}" TO kembar')
         return self.dsn(name)
 
     def drop_database(self, name):
         self.sql("postgres", f'DROP DATABASE IF EXISTS "{name}" WITH (FORCE)')
 
     def pgbench(self, database, *args, seconds=120):
-        return self._run("pgbench", "-h", "127.0.0.1", "-p", str(self.port), "-U", "postgres", *args,
+        return self._run("pgbench", "-h", "127.0.0.1", "-p", str(self.port), "-U", self.user(database), *args,
                          database, seconds=seconds)
 
     def wal_position(self):
@@ -236,7 +256,7 @@ class PgServer:
             raise Awaited(f"{late}; the slot: {self.slot(slot)}") from None
 
     def checksum(self, database, without=("kembar",)):
-        return pg_checksum.checksum(self, database, without)
+        return pg_checksum.checksum(self.admin, database, without)
 
     # -- inside
 

@@ -7,14 +7,14 @@ import os
 
 import spse_tenders
 from cluster import LOG, main, say
-from pg_case import DATABASE, HERE, SLOT, PgTest
+from pg_case import DATABASE, HERE, SLOT, CaptureTest
 from spse_workload import Workload
 
 ROUNDS = int(os.environ.get("KEMBAR_ROUNDS", "4"))
 ITEM = "row/public.klien_log/"
 
 
-class Snapshot(PgTest):
+class Snapshot(CaptureTest):
     def prepare(self):
         self.seed, self.rng = self.seeded()
         server = self.start_server()
@@ -50,7 +50,7 @@ class Snapshot(PgTest):
         for number in range(ROUNDS):
             work = self.play(server, 60, number)
             if server.slot(SLOT):
-                server.sql(DATABASE, f"SELECT pg_drop_replication_slot('{SLOT}')")
+                server.admin.sql(DATABASE, f"SELECT pg_drop_replication_slot('{SLOT}')")
             work.wait_transactions(self.rng.randrange(1, 100))
             agent.start()
             work.wait_done()

@@ -7,12 +7,12 @@ import subprocess
 
 import pg_server
 from cluster import die_with_parent, main, say, wait_for
-from pg_case import DATABASE, PUBLICATION, SLOT, PgTest
+from pg_case import DATABASE, PUBLICATION, SLOT, CaptureTest
 
 SOURCE = "postgres/epns"
 
 
-class StuckTest(PgTest):
+class StuckTest(CaptureTest):
     def start(self, sql):
         server = self.start_server()
         server.create_database(DATABASE)

@@ -6,13 +6,13 @@ restored from the mirror must have every transaction that a client saw committed
 import os
 
 from cluster import main, say, wait_for
-from pg_case import DATABASE, HERE, PgTest
+from pg_case import DATABASE, HERE, CaptureTest
 from spse_workload import Workload
 
 ROUNDS = int(os.environ.get("KEMBAR_ROUNDS", "3"))
 
 
-class Sync(PgTest):
+class Sync(CaptureTest):
     def test_seen_committed_is_kept(self):
         seed, rng = self.seeded()
         for round_number in range(ROUNDS):
@@ -56,7 +56,8 @@ class Sync(PgTest):
         cluster.stop()
 
     def test_commit_waits_for_the_mirror(self):
-        server, cluster, _ = self.start_synchronous()
+        server, cluster, agent = self.start_synchronous()
+        wait_for("the agent to know that commits wait", lambda: agent.metric("kembar_agent_synchronous") == 1)
         cluster["jambi"].kill9()
         work = Workload(server, DATABASE, 10, 1, clients=1).start()
         self.addCleanup(work.stop)

@@ -3,7 +3,7 @@
 """What PostgreSQL's stream does not tell is noticed: types and names that change the text of rows which nobody
 wrote, and a publication that somebody has changed."""
 from cluster import main, payload_of, say, wait_for
-from pg_case import DATABASE, PUBLICATION, PgTest
+from pg_case import DATABASE, PUBLICATION, CaptureTest
 
 SCHEMA = """
 CREATE TYPE alamat AS (jalan text, kota text);
@@ -17,7 +17,7 @@ INSERT INTO t VALUES (1, 1);
 """
 
 
-class UnseenTest(PgTest):
+class UnseenTest(CaptureTest):
     def wait_row(self, cluster, item, text):
         def newest():
             found = [record for record in cluster.records() if record["item"] == item]

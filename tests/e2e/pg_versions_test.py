@@ -14,8 +14,8 @@ import time
 import unittest
 
 from cluster import main, run, say, wait_for
-from pg_case import DATABASE, PgTest
-from pg_server import PgServer, bin_dir
+from pg_case import DATABASE, CaptureTest
+from pg_server import bin_dir
 from pg_sink_test import SinkAgent
 
 VERSIONS = ["10.6", "11.5", "12.3", "13.23", "14.23", "16.14", "17.10", "18.6"]
@@ -66,14 +66,12 @@ def pg_dump_major():
     return int(re.findall(r"\d+", run(os.path.join(bin_dir(), "pg_dump"), "--version").out)[0])
 
 
-class VersionsTest(PgTest):
+class VersionsTest(CaptureTest):
     def start_version(self, version):
         programs = fetch(version)
         if programs is None:
             raise unittest.SkipTest(f"PostgreSQL {version}: micromamba cannot fetch it here, and {CACHE} has no copy")
-        server = PgServer("v" + version.split(".")[0], programs=programs)
-        self.servers.append(server)
-        return server.start()
+        return self.start_server("v" + version.split(".")[0], programs)
 
     def round_trip(self, version):
         server = self.start_version(version)

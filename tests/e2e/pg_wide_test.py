@@ -5,13 +5,13 @@ stream, in a restore, a comparison and a warm standby."""
 import os
 
 from cluster import Agent, main, say, wait_for
-from pg_case import DATABASE, PgTest
+from pg_case import DATABASE, CaptureTest
 
 # A record takes 16 MiB.
 WIDE = "repeat('x', 17000000)"
 
 
-class WideTest(PgTest):
+class WideTest(CaptureTest):
     def test_wide_rows(self):
         server = self.start_server()
         server.create_database(DATABASE)
