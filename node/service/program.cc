@@ -31,8 +31,9 @@ Result<std::string> ReadProgramOutput(const Fd& file, const std::string& name) {
 
 // Returns a file without a name. It is in memory, unless the kernel is older than Linux 3.17.
 Result<Fd> MakeOutputFile() {
-  if (Fd memory(memfd_create("output", MFD_CLOEXEC)); memory.ok())
+  if (Fd memory(memfd_create("output", MFD_CLOEXEC)); memory.ok()) {
     return Result<Fd>(std::move(memory));
+  }
   const char* const folder = std::getenv("TMPDIR");
   std::string path = std::string(folder == nullptr ? "/tmp" : folder) + "/kembar-output-XXXXXX";
   Fd file(mkostemp(path.data(), O_CLOEXEC));

@@ -287,8 +287,9 @@ Status Connection::LearnCharset() {
   Charset::Forms forms;
   for (std::string& form : forms) {
     const size_t comma = rest.find(',');
-    if (comma == rest.npos)
+    if (comma == rest.npos) {
       return {Code::kCorrupt, where_ + ": its list of characters is too short"};
+    }
     form = FromHex(rest.substr(0, comma)).value_or("");
     rest.remove_prefix(comma + 1);
   }

@@ -130,8 +130,9 @@ Result<std::string> FindPgDump(int server_version) {
     RETURN_IF_ERROR(end.status());
     const std::string& said = end->output;  // "pg_dump (PostgreSQL) 15.4"
     const size_t at = std::min(said.find_first_of("0123456789"), said.size());
-    if (Number<int>(said.substr(at, said.find_first_not_of("0123456789", at) - at)) >= major)
+    if (Number<int>(said.substr(at, said.find_first_not_of("0123456789", at) - at)) >= major) {
       return program;
+    }
     found = "the newest says " + OneLine(ReadableText((said + end->errors).substr(0, 200)));
   }
   return Status(

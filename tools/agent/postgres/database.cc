@@ -299,8 +299,9 @@ Status Database::PreparePublication(bool ours) {
     return {};
   }
   const std::string name = QuoteIdent(config_.publication);
-  if (found == Publication::kAllTables)
+  if (found == Publication::kAllTables) {
     RETURN_IF_ERROR(connection_->Execute("DROP PUBLICATION " + name));
+  }
   const Status status = connection_->Execute("CREATE PUBLICATION " + name);
   return status.Prepend("create publication " + config_.publication);
 }
@@ -338,8 +339,9 @@ Status Database::ShareOwnObjects() {
           " UNION SELECT format('ALTER PUBLICATION %I OWNER TO %s', pubname, datdba::regrole), 5"
           " FROM pg_publication, heir WHERE pubname = $1 AND pubowner <> datdba ORDER BY 2",
           {config_.publication}));
-  for (const std::vector<Value>& row : statements)
+  for (const std::vector<Value>& row : statements) {
     RETURN_IF_ERROR(connection_->Execute(Text(row[0])));
+  }
   return {};
 }
 
@@ -404,8 +406,9 @@ Result<Value> Database::UseCanary(const std::string& sql,
   const std::string sqlstate = connection_->sqlstate();
   RETURN_IF_ERROR(connection_->Execute(result.ok() ? "COMMIT" : "ROLLBACK"));
   if (sqlstate == "55P03") return Status(Code::kTimeout, result.status().message());
-  if (sqlstate.starts_with("42") || sqlstate == "3F000")
+  if (sqlstate.starts_with("42") || sqlstate == "3F000") {
     return Status(Code::kDenied, result.status().message());
+  }
   return result;
 }
 

@@ -144,8 +144,9 @@ Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const Ke
   std::erase_if(facts->slots, [&](const KembarSlot& one) { return one.name == slot.name; });
   facts->given_up = fmt::format("{} kept {} MiB of WAL at {}", slot.name, slot.retained_bytes >> 20,
                                 JsonTime(WallUs()));
-  if (facts->disk)
+  if (facts->disk) {
     facts->given_up += fmt::format(", {} MiB were free", facts->disk->free_bytes >> 20);
+  }
   spdlog::error("source={} a slot was given up, so that the server's disk does not fill: {}",
                 config.Source(), facts->given_up);
   const Status noted = NoteGivenUp(connection, config, facts->given_up);
@@ -262,8 +263,9 @@ Status ServerWatch::WatchUntilFailure(const std::stop_token& stop, const Postgre
     const bool told = MonoNs() - uncopied_ns >= 2 * config.lag_warn_s * 1'000'000'000;
     Status status = told ? NoteGivenUp(connection.get(), config, "") : Status::Ok();
     const size_t failing = facts.failing.size();
-    if (Status removed = RemoveHarm(connection.get(), config, &facts); !removed.ok())
+    if (Status removed = RemoveHarm(connection.get(), config, &facts); !removed.ok()) {
       status = removed;
+    }
     if (facts.failing.size() < failing) hooks.on_unpublished();
     if (!status.ok()) spdlog::error("source={} {}", config.Source(), status.ToString());
     const MutexLock lock(&mutex_);
@@ -286,8 +288,9 @@ Status GuardOnce(const AgentConfig& config) {
   }
   ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection->get(), source));
   facts.stalled = !facts.streams && !facts.agent_runs;
-  if (Status removed = RemoveHarm(connection->get(), source, &facts); !removed.ok())
+  if (Status removed = RemoveHarm(connection->get(), source, &facts); !removed.ok()) {
     failure = removed;
+  }
   const std::vector<Alarm> alarms = HarmAlarms(facts, source);
   for (const Alarm& alarm : alarms) spdlog::warn("source={} {}", source.Source(), AlarmText(alarm));
   if (const Status told = facts.agent_runs ? Status::Ok() : ReportHarm(config, alarms);
