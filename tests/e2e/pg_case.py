@@ -55,6 +55,10 @@ class LogTail:
         return json.loads(payload) if payload else None
 
 
+def _lsn(text):
+    return [int(half, 16) for half in text.split("/")]
+
+
 def _encoded(name):
     """Encodes a name as in the names of items (docs/capture.md)."""
     return "".join(c if c.isalnum() or c in "_-" or ord(c) > 127 else f"%{ord(c):02X}" for c in name)
@@ -123,7 +127,10 @@ class PgTest(ClusterTest):
 
         wait_for("the agent's first copy", made, seconds)
         server.sql(database, "SELECT pg_logical_emit_message(true, 'uji', '')")
+        position = _lsn(server.wal_position())
         server.wait_confirmed(SLOT, seconds)
+        # A new slot begins at the server's position, before its copy is in the log.
+        wait_for("the log to reach the server's position", lambda: _lsn(made()["lsn"]) >= position, seconds)
         wait_for("the sequences to be in the log", lambda: not self._sequences_missing(agent), seconds)
         agent.cluster.wait_level()
 
