@@ -5,6 +5,7 @@ psql reads the SQL file, and a shell reads the proposed commands."""
 import os
 import re
 
+import notify_test
 from cluster import LOG, main, program, run, wait_for
 from pg_case import PgTest
 
@@ -29,6 +30,8 @@ def words_of(command):
 
 
 class HostileNames(PgTest):
+    serve = notify_test.NotifyTest.serve
+
     def test_every_outlet(self):
         self.server = self.start_server()
         self.server.create_database("asal")
@@ -40,8 +43,8 @@ class HostileNames(PgTest):
                                     f"INSERT INTO {quoted(name)} VALUES (1, {quoted(name).replace(chr(34), chr(39))})")
         self.agent = self.start_agent(self.cluster, self.server, "asal", "", set_replica_identity="false")
         self.wait_captured(self.agent)
-        for outlet in (self.sql_file, self.health_pages, self.report, self.command_of_package_list,
-                       self.command_of_check):
+        for outlet in (self.sql_file, self.health_pages, self.mail_and_webhook, self.report,
+                       self.command_of_package_list, self.command_of_check):
             with self.subTest(outlet.__name__):
                 outlet()
 
@@ -68,6 +71,21 @@ class HostileNames(PgTest):
         for daemon in (self.agent, *self.cluster):
             wait_for(f"the alarm at {daemon.name}", lambda: "BARIS2" in daemon.get("/healthz")[1], 60)
             self.assert_plain(daemon.get("/healthz")[1])
+
+    def mail_and_webhook(self):
+        """They tell of the alarm that health_pages has caused."""
+        mail, chat = self.serve(notify_test.MailServer), self.serve(notify_test.Webhook)
+        config = self.path("notify.toml", f'site = "tebo"\nnodes = "{self.cluster.addresses}"\n'
+                           + notify_test.mail_to(mail.port) + notify_test.webhook_to(chat))
+        done = run(program("kembar-notify"), "--config", config, "--state", self.path("notify.json"),
+                   env={"no_proxy": "*"})
+        self.assertEqual(done.code, 0, str(done))
+        letter, message = "\n".join(mail.received).replace("\r\n", "\n"), "\n".join(chat.received)
+        for text in (letter, message):
+            self.assertIn("BARIS2", text)
+            self.assert_plain(text)
+        self.assertIn("@channel <!here>", letter)
+        self.assertNotRegex(message, r"@channel|<!here>|\]\(")
 
     def append(self, package, title):
         self.cluster.ctl("append", "--package", package, "--item", "i", "--file", "/dev/null", "--title", title)
