@@ -14,6 +14,7 @@
 #include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/replication.h"
+#include "tools/restore/float_text.h"
 #include "tools/restore/standby.h"
 
 namespace kembar::restore {
@@ -23,6 +24,9 @@ uint64_t HashOf(std::string_view item) { return std::hash<std::string_view>()(it
 
 // The most database rows that are held in memory for a comparison one by one.
 constexpr uint64_t kRowsAtOnce = 300'000;
+// The most rows and bytes that one statement of FloatText rewrites.
+constexpr size_t kRewrittenRows = 500;
+constexpr size_t kRewrittenBytes = size_t{4} << 20;
 // The most rows that the report lists, for one package and in all.
 constexpr size_t kRowsListed = 10'000;
 constexpr size_t kRowsListedInAll = 200'000;
@@ -63,7 +67,9 @@ class Comparer {
     RETURN_IF_ERROR(SumBothSides());
     const std::optional<uint64_t> suspects = database_.Suspects(logged_);
     const uint64_t rounds = suspects ? 1 + *suspects / kRowsAtOnce : 0;
-    for (uint64_t round = 0; round < rounds; ++round) RETURN_IF_ERROR(LookAtRows(round, rounds));
+    ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection_, captured_));
+    for (uint64_t round = 0; round < rounds; ++round)
+      RETURN_IF_ERROR(LookAtRows(floats, round, rounds));
     for (const std::string& package : only_) {
       // A misspelt package must not be reported as identical.
       if (packages_.contains(package)) continue;
@@ -174,24 +180,51 @@ class Comparer {
 
   // ---- Which rows differ? ----
 
+  // Reads the rows of the log that may differ, with numbers as this server writes them.
+  Status ReadSuspects(const FloatText& floats,
+                      const std::function<Status(const Version&, const ItemName&)>& each) const {
+    std::vector<Version> waiting;
+    std::vector<ItemName> names;
+    size_t bytes = 0;
+    const auto flush = [&]() -> Status {
+      RETURN_IF_ERROR(floats.Rewrite(waiting));
+      for (size_t i = 0; i < waiting.size(); ++i) RETURN_IF_ERROR(each(waiting[i], names[i]));
+      waiting.clear();
+      names.clear();
+      bytes = 0;
+      return {};
+    };
+    RETURN_IF_ERROR(ReadLog(true, [&](const Version& version, const ItemName& name) -> Status {
+      if (!database_.Differs(logged_, version.item)) return {};
+      if (!floats.Concerns(name.table)) return each(version, name);
+      waiting.push_back(version);
+      names.push_back(name);
+      bytes += version.payload.size();
+      return waiting.size() < kRewrittenRows && bytes < kRewrittenBytes ? Status() : flush();
+    }));
+    return flush();
+  }
+
   // Compares the rows that may differ one by one. Each of the `rounds` takes a share of them.
-  Status LookAtRows(uint64_t round, uint64_t rounds) {
-    const auto concerns = [&](const std::string& item) {
-      return database_.Differs(logged_, item) && (HashOf(item) >> 32) % rounds == round;
+  Status LookAtRows(const FloatText& floats, uint64_t round, uint64_t rounds) {
+    const auto is_due = [&](const std::string& item) {
+      return (HashOf(item) >> 32) % rounds == round;
     };
     std::unordered_multimap<std::string, std::string> here;  // item to payload
     RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, FoundRow row) {
-      if (concerns(row.item)) here.emplace(std::move(row.item), std::move(row.payload));
+      if (is_due(row.item) && database_.Differs(logged_, row.item))
+        here.emplace(std::move(row.item), std::move(row.payload));
       return Status::Ok();
     }));
-    RETURN_IF_ERROR(ReadLog(true, [&](const Version& version, const ItemName& name) -> Status {
-      if (!concerns(version.item)) return {};
-      const auto found = here.find(version.item);
-      if (found == here.end()) return AddMissing(version, name);
-      const std::string payload = std::move(found->second);
-      here.erase(found);
-      return payload == version.payload ? Status::Ok() : AddDiffering(version, name, payload);
-    }));
+    RETURN_IF_ERROR(
+        ReadSuspects(floats, [&](const Version& version, const ItemName& name) -> Status {
+          if (!is_due(version.item)) return {};
+          const auto found = here.find(version.item);
+          if (found == here.end()) return AddMissing(version, name);
+          const std::string payload = std::move(found->second);
+          here.erase(found);
+          return payload == version.payload ? Status::Ok() : AddDiffering(version, name, payload);
+        }));
     for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
     return {};
   }

@@ -6,6 +6,7 @@
 #include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
 #include "tools/restore/compare.h"
+#include "tools/restore/float_text.h"
 #include "tools/restore/objects.h"
 
 namespace kembar::restore {
@@ -40,6 +41,7 @@ Result<bool> AddHistories(LogReader* log, uint64_t index, ListQuery query,
 struct PlannedRow {
   const capture::TableShape* table = nullptr;
   std::string package, item;
+  std::string found_as;  // its name as ReadRows gives it, see FloatText
   capture::Row row;
   Digest sha256{};
   RowKey key;                        // empty: the table has no key
@@ -102,8 +104,12 @@ constexpr char kSuspendRules[] =
 class Repairer {
  public:
   Repairer(postgres::Connection* connection, LogReader* log, const Captured& captured,
-           bool overwrite)
-      : connection_(connection), log_(log), captured_(captured), overwrite_(overwrite) {}
+           const FloatText& floats, bool overwrite)
+      : connection_(connection),
+        log_(log),
+        captured_(captured),
+        floats_(floats),
+        overwrite_(overwrite) {}
 
   Result<RepairReport> Run(const RowHistories& rows) {
     report_.boundary = captured_.boundary;
@@ -119,14 +125,17 @@ class Repairer {
  private:
   // ---- What must be written ----
 
-  Result<PlannedRow> Decode(const Version& put) const {
-    const TableName name = ParseItem(put.item).table;
+  Result<PlannedRow> Decode(const Version& logged) const {
+    const TableName name = ParseItem(logged.item).table;
     if (!captured_.tables.contains(name)) {
       return Status(Code::kCorrupt, "the log does not describe table " + name.Display());
     }
+    Version put = logged;
+    RETURN_IF_ERROR(floats_.Rewrite({&put, 1}));
     PlannedRow planned{.table = &captured_.tables.at(name),
                        .package = put.package,
-                       .item = put.item,
+                       .item = logged.item,
+                       .found_as = put.item,
                        .sha256 = capture::StoredDigest(put.payload)};
     ASSIGN_OR_RETURN(planned.row, capture::DecodeRow(put.payload));
     ASSIGN_OR_RETURN(planned.key, KeyOf(planned.row, planned.table->key));
@@ -160,7 +169,10 @@ class Repairer {
     std::map<std::pair<const capture::TableShape*, std::vector<std::string>>, std::vector<RowKey>>
         groups;
     std::map<std::string, std::string> found;
+    std::map<std::string, std::string> items;  // by found_as
     for (const PlannedRow& row : rows) {
+      // After an upgrade of the source, the log has deleted a row and has it with another text.
+      if (!row.deleted || !items.contains(row.found_as)) items[row.found_as] = row.item;
       groups[{row.table, ColumnsToRead(row)}].push_back(row.key);
       found[row.item] = "";
     }
@@ -172,7 +184,7 @@ class Repairer {
         if (table.key.empty()) {
           row.item = KeylessRowItem(table.name, row.sha256, ++equal[row.sha256]);
         }
-        if (found.contains(row.item)) found[row.item] = std::move(row.payload);
+        if (items.contains(row.item)) found[items.at(row.item)] = std::move(row.payload);
         return Status::Ok();
       };
       const auto read = [&](const std::string& condition) {
@@ -181,6 +193,23 @@ class Repairer {
       RETURN_IF_ERROR(table.key.empty() ? read("") : ForKeys(table.name, table.key, keys, read));
     }
     return found;
+  }
+
+  // Whether a version of the row has this digest when its numbers are written by this server.
+  Result<bool> HadInOtherText(const PlannedRow& row, const Digest& digest) const {
+    if (!floats_.Concerns(row.table->name)) return false;
+    const ListQuery query{.package = row.package,
+                          .item_prefix = row.item,
+                          .as_of = AtIndex(report_.boundary.index),
+                          .versions_max = kAllVersions,
+                          .with_payload = true};
+    std::vector<Version> versions;
+    RETURN_IF_ERROR(log_->List(query, [&](Version version) {
+      if (version.item == row.item) versions.push_back(std::move(version));
+      return Status::Ok();
+    }));
+    RETURN_IF_ERROR(floats_.Rewrite(versions));
+    return std::ranges::count(versions, digest, &Version::sha256) != 0;
   }
 
   // Decides what to do with each row. A row that equals no version in the log is kept.
@@ -209,7 +238,11 @@ class Repairer {
     for (const PlannedRow& row : odd) {
       const RowHistory& history = all.at(row.item);
       if (row.deleted && !history.deleted()) continue;
-      const bool known = history.digests.contains(capture::StoredDigest(found.at(row.item)));
+      const Digest digest = capture::StoredDigest(found.at(row.item));
+      bool known = history.digests.contains(digest);
+      if (!known) {
+        ASSIGN_OR_RETURN(known, HadInOtherText(row, digest));
+      }
       if (known && (!row.deleted || (overwrite_ && !row.key.empty()))) {
         plan_.push_back(row);
       } else {
@@ -411,6 +444,7 @@ class Repairer {
   postgres::Connection* const connection_;
   LogReader* const log_;
   const Captured& captured_;
+  const FloatText& floats_;
   const bool overwrite_;
   std::map<TableName, postgres::TableInfo> tables_;  // the tables of the database
   Plan plan_;
@@ -450,8 +484,9 @@ Result<RepairReport> Repair(LogReader* log, const RepairOptions& options) {
   ASSIGN_OR_RETURN(const RowHistories rows, ReadHistories(log, captured.boundary.index, options));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
   RETURN_IF_ERROR(connection->Execute("BEGIN"));
+  ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection.get(), captured));
   Result<RepairReport> report =
-      Repairer(connection.get(), log, captured, options.overwrite).Run(rows);
+      Repairer(connection.get(), log, captured, floats, options.overwrite).Run(rows);
   if (!report.ok()) return RolledBack(report.status());
   if (report->refused.empty()) RETURN_IF_ERROR(connection->Execute("COMMIT").Prepend("commit"));
   return report;

@@ -9,9 +9,11 @@
 #include "node/service/clock.h"
 #include "node/service/metrics_page.h"
 #include "replicator/base/escape.h"
+#include "tools/restore/float_text.h"
 #include "tools/restore/restore.h"
 #include "tools/restore/sequences.h"
 #include "tools/restore/standby.h"
+#include "tools/restore/unlinker.h"
 
 namespace kembar::restore {
 namespace {
@@ -19,6 +21,8 @@ namespace {
 // How long the sink waits for the SQL of a changed table before it fills the database without it.
 constexpr client::Millis kSchemaWait{120'000};
 constexpr size_t kGatheredBytesMax = size_t{64} << 20;
+// The SQLSTATE no_data_found. Here it says that the database lacks a row that the log deletes.
+constexpr char kRowNotFound[] = "P0002";
 
 // Returns the objects of `a` that `b` lacks, or has in another form. Skips roles and privileges:
 // they are created when the standby is promoted.
@@ -79,9 +83,7 @@ class Sink::Applier {
         RETURN_IF_ERROR(SetSequences(connection_, {{name.table, state}}, 0).status());
         return false;
       }
-      case ItemKind::kLargeObject:
-        RETURN_IF_ERROR(WriteLargeObject(connection_, record));
-        return false;
+      case ItemKind::kLargeObject: RETURN_IF_ERROR(ChangeLargeObject(record, name)); return false;
       default: return false;
     }
   }
@@ -104,6 +106,9 @@ class Sink::Applier {
     return added.ok() ? written : added;
   }
 
+  // The large objects that the transaction deletes. They are empty by now.
+  std::set<std::string> TakeUnlinked() { return std::exchange(unlinked_, {}); }
+
   const Captured& captured() const { return captured_; }
   // The SQLSTATE of the last error.
   const std::string& sqlstate() const {
@@ -125,6 +130,16 @@ class Sink::Applier {
       }
     }
     return {};
+  }
+
+  Status ChangeLargeObject(const Version& part, const ItemName& name) {
+    const std::string oid = name.key.substr(0, name.key.find('/'));
+    if (part.deleted && name.key.ends_with("/0")) {
+      unlinked_.insert(oid);
+      return EmptyLargeObject(connection_, oid);
+    }
+    if (!part.deleted) unlinked_.erase(oid);
+    return WriteLargeObject(connection_, part);
   }
 
   // Returns true if the table is new, or if its columns or its key have changed.
@@ -185,19 +200,30 @@ class Sink::Applier {
     return KeyOf(row, captured_.tables.at(table).key);
   }
 
-  // format('%s') gives the text form, also of types that know no equality.
+  // format('%s') gives the text form, also of types that know no equality. This server must write
+  // the text of both sides, because the source's version may write a number in another way.
   Status DeleteEqualRows(const TableName& table, const std::string& payload, int64_t count) {
     ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
     std::string where = "true";
     for (size_t i = 0; i < row.columns.size(); ++i) {
       const std::string column = QuoteIdent(row.columns[i]);
-      // A composite value whose fields are all NULL "IS NULL", but it has a text form.
-      where += row.values[i] ? " AND format('%s', " + column + ") = " + QuoteLiteral(*row.values[i])
-                             : " AND " + column + " IS NULL";
+      const capture::Value& value = row.values[i];
+      // "IS NULL" would also take a composite value whose fields are all NULL.
+      where += " AND num_nulls(" + column + (value ? ") = 0" : ") = 1");
+      if (!value) continue;
+      where += " AND format('%s', " + column + ") = (SELECT " +
+               TextInColumn(table, row.columns[i], *value) + ")";
     }
     const std::string from = " FROM ONLY " + QuoteTable(table) + " WHERE ";
-    return connection_->Execute("DELETE" + from + "ctid = ANY (ARRAY(SELECT ctid" + from + where +
-                                " LIMIT " + std::to_string(count) + "))");
+    ASSIGN_OR_RETURN(
+        const postgres::Rows deleted,
+        connection_->Query("DELETE" + from + "ctid = ANY (ARRAY(SELECT ctid" + from + where +
+                           " LIMIT " + std::to_string(count) + ")) RETURNING 1"));
+    if (std::ssize(deleted) == count) return {};
+    refused_ = kRowNotFound;
+    return {Code::kDiverged, "table " + table.Display() + " has only " +
+                                 std::to_string(deleted.size()) + " of " + std::to_string(count) +
+                                 " rows that the log deletes"};
   }
 
   postgres::Connection* const connection_;
@@ -208,6 +234,7 @@ class Sink::Applier {
   RowWriter writer_;
   std::map<TableName, std::map<std::string, RowChange>> rows_;  // by key, or else by digest
   size_t gathered_ = 0;                                         // bytes
+  std::set<std::string> unlinked_;
 };
 
 double SinkStatus::LagSeconds(int64_t now_us) const {
@@ -235,6 +262,7 @@ class Sink::Session {
   struct Change {
     uint64_t index = 0;  // the record that revealed the change
     bool sql_to_come = false;
+    bool lacks_rows = false;  // the schema is the same, but the database was not equal to the log
     std::string why;
   };
 
@@ -313,6 +341,7 @@ class Sink::Session {
 
   // The database is at the boundary of `captured`. Later records are applied from now on.
   Status FollowFrom(Captured captured) {
+    RETURN_IF_ERROR(FinishUnlinking(connection_.get()));
     RETURN_IF_ERROR(FindNames(connection_.get()));
     ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_.get()));
     const auto all = [](const TableName&) { return true; };
@@ -362,6 +391,9 @@ class Sink::Session {
     const auto filled = FillDatabase(connection_.get(), log_.get(), captured, options, {});
     RETURN_IF_ERROR(filled.status().Prepend("fill the standby database"));
     RETURN_IF_ERROR(MakeSinkTables(connection_.get(), left_out));
+    ASSIGN_OR_RETURN(const auto extra,
+                     FindExtraLargeObjects(connection_.get(), log_.get(), captured.boundary));
+    RETURN_IF_ERROR(BeginUnlinking(connection_.get(), extra).status());
     RETURN_IF_ERROR(CommitAt(connection_.get(), captured.boundary));
     ++facts_.fillings;
     return FollowFrom(captured);
@@ -426,9 +458,12 @@ class Sink::Session {
   Status Judge(const Status& error, const Version& record) {
     const std::string& sqlstate = applier_->sqlstate();
     const bool unknown = sqlstate.starts_with("22") || sqlstate.starts_with("42");
-    if (!unknown && !sqlstate.starts_with("23")) return error.Prepend(record.Which());
+    const bool lacks_rows = sqlstate == kRowNotFound;
+    if (!unknown && !lacks_rows && !sqlstate.starts_with("23"))
+      return error.Prepend(record.Which());
     change_ = Change{.index = record.index,
                      .sql_to_come = unknown,
+                     .lacks_rows = lacks_rows,
                      .why = "at " + record.Which() + ": " + error.message()};
     return {};
   }
@@ -438,10 +473,11 @@ class Sink::Session {
     ASSIGN_OR_RETURN(const Boundary boundary, DecodeBoundary(record));
     if (const Status flushed = applier_->Flush(); !flushed.ok()) return Judge(flushed, record);
     RETURN_IF_ERROR(EnsureTransaction());
+    ASSIGN_OR_RETURN(const bool more, BeginUnlinking(connection_.get(), applier_->TakeUnlinked()));
     RETURN_IF_ERROR(CommitAt(connection_.get(), boundary));
     ++facts_.transactions;
     Arrive(boundary);
-    return {};
+    return more ? FinishUnlinking(connection_.get()) : Status();
   }
 
   // Fills the database at the newest boundary, because schema changes come in bursts. A table's new
@@ -449,7 +485,9 @@ class Sink::Session {
   // it; otherwise the columns would be left out, and the database would need another filling.
   Status FillAnew(const Change change) {
     const auto patience = client::Deadline::After(kSchemaWait);
-    sink_->on_note(true, "the schema has changed: " + change.why);
+    sink_->on_note(!change.lacks_rows, (change.lacks_rows ? "the database is not equal to the log: "
+                                                          : "the schema has changed: ") +
+                                           change.why);
     do {
       ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
       if (newest.index < change.index) continue;

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <set>
 
+#include "replicator/log/record.h"
 #include "tools/restore/sequences.h"
+#include "tools/restore/unlinker.h"
 
 namespace kembar::restore {
 namespace {
@@ -167,8 +169,24 @@ Status DropCaptured(postgres::Connection* connection, const Captured& before,
     RETURN_IF_ERROR(connection->Execute(
         "CREATE SCHEMA IF NOT EXISTS public; GRANT USAGE ON SCHEMA public TO PUBLIC"));
   }
-  // Large objects belong to no schema. Nobody else may write here, so delete them all.
-  return connection->Execute("SELECT lo_unlink(oid) FROM pg_largeobject_metadata");
+  // Large objects belong to no schema. Nobody else may write here, so all of them are ours.
+  return EmptyAllLargeObjects(connection);
+}
+
+Result<std::set<std::string>> FindExtraLargeObjects(postgres::Connection* connection,
+                                                    LogReader* log, const Boundary& boundary) {
+  ASSIGN_OR_RETURN(const postgres::Rows rows,
+                   connection->Query("SELECT oid FROM pg_largeobject_metadata"));
+  std::set<std::string> extra;
+  for (const auto& row : rows) extra.insert(Text(row[0]));
+  const ListQuery query{
+      .package = kNoPackage, .item_prefix = kLargeObjectPrefix, .as_of = AtIndex(boundary.index)};
+  RETURN_IF_ERROR(log->List(query, [&extra](const Version& part) {
+    const std::string key = ParseItem(part.item).key;  // "OID/N"
+    extra.erase(key.substr(0, key.find('/')));
+    return Status::Ok();
+  }));
+  return extra;
 }
 
 Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
@@ -176,6 +194,7 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
   if (!options.trust_schema) RETURN_IF_ERROR(CheckRole(connection.get()));
   RETURN_IF_ERROR(WaitUntilInSync(connection.get(), newest, options));
+  RETURN_IF_ERROR(FinishUnlinking(connection.get()));
   // The lock waits for the sink's current transaction, and keeps it from starting another.
   RETURN_IF_ERROR(connection->Execute("BEGIN; LOCK TABLE kembar.sink_position"));
   ASSIGN_OR_RETURN(const uint64_t index, StandbyIndex(connection.get(), newest.source));

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,9 +46,13 @@ Status MakeSinkTables(postgres::Connection* connection, const std::vector<Refuse
 Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection);
 
 // Drops the captured schemas of both `before` and `after`, inside the caller's transaction.
-// Extensions stay, because only a superuser may create some of them.
+// Extensions stay, because only a superuser may create some of them. Large objects are only
+// emptied.
 Status DropCaptured(postgres::Connection* connection, const Captured& before,
                     const Captured& after);
+// Lists the large objects that the database has, and that the log does not have at `boundary`.
+Result<std::set<std::string>> FindExtraLargeObjects(postgres::Connection* connection,
+                                                    LogReader* log, const Boundary& boundary);
 
 struct PromoteOptions {
   std::string dsn;
