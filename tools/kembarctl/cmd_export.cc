@@ -23,6 +23,17 @@ struct CopyOptions {
   bool incomplete = false;
 };
 
+// True: the copy's records were damaged, and all must be copied again.
+Result<bool> CheckRecords(client::NodeStubs* node, const std::string& log, LogCopy* copy) {
+  return copy->CheckAgainst([&](uint64_t from, const LogCopy::EachFrame& each) {
+    auto request = client::RequestFor<v1::ReadRequest>(log);
+    request.set_from(from);
+    request.set_with_frames(true);
+    return client::ReadRecords(node, request, client::Deadline::Never(),
+                               [&each](const v1::Record& record) { return each(record.frame()); });
+  });
+}
+
 // Begins with the last record that the copy has already. The node has a different one if a failover
 // or a repair has replaced committed records since the last export.
 Status CopyRecords(client::NodeStubs* node, const std::string& log, LogCopy* copy) {
@@ -31,10 +42,7 @@ Status CopyRecords(client::NodeStubs* node, const std::string& log, LogCopy* cop
   request.set_with_frames(true);
   Status added;
   // Without any record from the node, the two histories cannot be compared.
-  if (copy->records() > 0) {
-    added = {Code::kPrecondition, "the copy has more records than the node has committed",
-             "use a node that is in sync; if a failover has lost records, use an empty directory"};
-  }
+  if (copy->records() > 0) added = MoreThanTheNode();
   const auto add = [&](const v1::Record& record) {
     const bool is_new = record.index() > copy->records();
     added = is_new ? copy->AddRecord(record.frame()) : copy->CheckLast(record.frame());
@@ -74,6 +82,8 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->Reader());
   const std::string& log = context->log();
   ASSIGN_OR_RETURN(LogCopy copy, LogCopy::Open(dir, log, /*write=*/true));
+  ASSIGN_OR_RETURN(const bool mended,
+                   CheckRecords(node.get(), log, &copy).Prepend("copy the records of log " + log));
   RETURN_IF_ERROR(CopyRecords(node.get(), log, &copy).Prepend("copy the records of log " + log));
   RETURN_IF_ERROR(CopyChunks(node.get(), log, &copy).Prepend("copy the documents of log " + log));
   ASSIGN_OR_RETURN(const std::string quarantine,
@@ -93,9 +103,12 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
        {"records", proven.records()},
        {"root", ToHex(proven.root())},
        {"bytes", proven.bytes()},
+       {"mended", mended},
        {"missing_chunks", proven.Missing().size()}},
       Stack({Line("{dir} has all {records} records of log {log} and their documents, "
                   "{bytes:bytes}. Everything was read again and is intact."),
+             If("mended", Line("warning: its records were damaged, and were copied again. Do not "
+                               "trust this disk.")),
              If("missing_chunks",
                 Line("{missing_chunks} parts of documents were missing at the node too."))})};
 }

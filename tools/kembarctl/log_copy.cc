@@ -23,6 +23,9 @@ using documents::SystemError;
 
 constexpr size_t kSizeBytes = 4;
 constexpr char kDamagedHint[] = "export the log into an empty directory";
+// Format 1 states no number. Its export could write a new root over damaged records, so its LOG.end
+// vouches for nothing.
+constexpr uint64_t kCopyFormat = 2;
 
 // False: the file ends before `size` bytes were read.
 Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, std::string* out) {
@@ -54,11 +57,17 @@ Status LogCopy::OpenFile(const std::string& path, bool write, File* file, const 
   if (!file->fd.ok()) return SystemError("open " + path);
   // Drop the page cache, so that we read from the disk and not what an export has just written.
   posix_fadvise(file->fd.get(), 0, 0, POSIX_FADV_DONTNEED);
-  RETURN_IF_ERROR(ReadParts(file, each));
-  // An interrupted export may leave an incomplete part at the end.
-  if (write && ftruncate(file->fd.get(), static_cast<off_t>(file->bytes)) != 0) {
-    return SystemError("cut " + path);
+  const Status read = ReadParts(file, each);
+  // An export takes all that follows the damage from the node again.
+  return write && read.code() == Code::kCorrupt ? Status() : read;
+}
+
+// An interrupted export may leave an incomplete part at the end.
+Status LogCopy::Cut(File* file) {
+  if (!file->cut && ftruncate(file->fd.get(), static_cast<off_t>(file->bytes)) != 0) {
+    return SystemError("cut " + file->path);
   }
+  file->cut = true;
   return {};
 }
 
@@ -82,6 +91,7 @@ Status LogCopy::ReadParts(File* file, const Part& each) {
 }
 
 Status LogCopy::AddPart(File* file, std::string_view part) {
+  RETURN_IF_ERROR(Cut(file));
   std::string bytes;
   AppendBigEndian32(&bytes, static_cast<uint32_t>(part.size()));
   bytes.append(part);
@@ -96,7 +106,14 @@ Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bo
   if (error) return Status(Code::kIo, "create " + dir + ": " + error.message());
   LogCopy copy;
   copy.end_path_ = dir + "/" + log + ".end";
-  std::ifstream(copy.end_path_) >> copy.end_records_ >> copy.end_root_;
+  std::string word;
+  std::ifstream(copy.end_path_) >> copy.end_records_ >> copy.end_root_ >> word >> copy.end_format_;
+  if (copy.end_format_ > kCopyFormat) {
+    return Status(Code::kPrecondition,
+                  copy.end_path_ + " states format " + std::to_string(copy.end_format_) +
+                      ", and this program knows formats up to " + std::to_string(kCopyFormat),
+                  "use a newer kembarctl");
+  }
   const auto record = [&](std::string_view frame, uint64_t) { return copy.TakeRecord(frame); };
   RETURN_IF_ERROR(OpenFile(dir + "/" + log + ".records", write, &copy.records_, record));
   const auto chunk = [&](std::string_view bytes, uint64_t begin) {
@@ -122,7 +139,7 @@ Status LogCopy::TakeRecord(std::string_view frame) {
   last_leaf_ = merkle::HashLeaf(frame);
   tree_.Append(last_leaf_, &completed);
   // An export that was interrupted may have left more records after the end.
-  if (records() == end_records_) root_at_end_ = root();
+  if (records() == end_records_) tree_at_end_ = tree_;
   return {};
 }
 
@@ -131,6 +148,46 @@ std::vector<Digest> LogCopy::Missing() const {
   std::copy_if(named_.begin(), named_.end(), std::back_inserter(missing),
                [this](const Digest& digest) { return !held_.contains(digest); });
   return missing;
+}
+
+Result<bool> LogCopy::CheckAgainst(
+    const std::function<Status(uint64_t from, const EachFrame& each)>& read) {
+  const bool whole = CheckEnd().ok();
+  const uint64_t last = std::max(records(), end_records_);
+  merkle::Frontier theirs = whole && end_format_ == kCopyFormat ? tree_at_end_ : merkle::Frontier();
+  if (theirs.size() == last) return false;
+  bool same_end = false, same_last = false, same_root = false;
+  RETURN_IF_ERROR(read(theirs.size() + 1, [&](std::string_view frame) {
+    const Digest leaf = merkle::HashLeaf(frame);
+    std::vector<merkle::Node> completed;
+    theirs.Append(leaf, &completed);
+    if (theirs.size() == end_records_) same_end = ToHex(theirs.Root()) == end_root_;
+    if (theirs.size() == last && records() == last) {
+      same_last = leaf == last_leaf_;
+      same_root = theirs.Root() == root();
+    }
+    return theirs.size() < last;
+  }));
+  if (theirs.size() < last) return MoreThanTheNode();
+  if (same_root) return false;
+  // Two logs that share a record share all before it. So either sign shows that the copy is
+  // damaged, and that it is not the last copy of another history.
+  if (!same_last && (whole || !same_end)) {
+    return Status(Code::kDiverged, records_.path + " holds another history of the log",
+                  kDamagedHint);
+  }
+  RETURN_IF_ERROR(BeginAnew());
+  return true;
+}
+
+Status LogCopy::BeginAnew() {
+  replaced_ = records_.path;
+  const std::string path = replaced_ + ".new";
+  records_ = {.path = path, .fd = Fd(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600))};
+  if (!records_.fd.ok()) return SystemError("open " + path);
+  tree_ = {};
+  named_.clear();
+  return {};
 }
 
 Status LogCopy::CheckLast(std::string_view frame) const {
@@ -150,17 +207,25 @@ Status LogCopy::AddChunk(std::string_view chunk) {
 }
 
 Status LogCopy::Sync() {
-  for (const File* file : {&records_, &chunks_}) {
+  for (File* file : {&records_, &chunks_}) {
+    RETURN_IF_ERROR(Cut(file));
     if (fsync(file->fd.get()) != 0) return SystemError("sync " + file->path);
   }
-  return WriteSynced(end_path_, std::to_string(records()) + " " + ToHex(root()) + "\n");
+  if (!replaced_.empty()) {
+    if (records() < end_records_) return MoreThanTheNode();
+    if (std::rename(records_.path.c_str(), replaced_.c_str()) != 0)
+      return SystemError("replace " + replaced_);
+    records_.path = std::exchange(replaced_, {});
+  }
+  return WriteSynced(end_path_, std::to_string(records()) + " " + ToHex(root()) + "\nformat " +
+                                    std::to_string(kCopyFormat) + "\n");
 }
 
 Status LogCopy::CheckEnd() const {
   if (end_root_.empty()) {
     return {Code::kCorrupt, end_path_ + " cannot be read: no export into this copy has finished"};
   }
-  if (records() >= end_records_ && ToHex(root_at_end_) == end_root_) return {};
+  if (records() >= end_records_ && ToHex(tree_at_end_.Root()) == end_root_) return {};
   return {Code::kCorrupt, records_.path + " was cut or changed: it has " +
                               std::to_string(std::min(records(), end_records_)) + " of " +
                               std::to_string(end_records_) + " records"};
@@ -178,6 +243,11 @@ Result<std::string> LogCopy::ReadChunk(const Digest& digest) const {
   ASSIGN_OR_RETURN(const bool whole, ReadAt(chunks_.fd.get(), chunks_.path, begin, size, &chunk));
   if (whole && Sha256({chunk}) == digest) return chunk;
   return Status(Code::kCorrupt, "chunk " + ToHex(digest) + " in " + chunks_.path + " is damaged");
+}
+
+Status MoreThanTheNode() {
+  return {Code::kPrecondition, "the copy has more records than the node has committed",
+          "use a node that is in sync; if a failover has lost records, use an empty directory"};
 }
 
 Status WriteSynced(const std::string& path, const std::string& text) {

@@ -4,10 +4,10 @@
 // A directory holds of each log:
 //   LOG.records   its committed records, as frames (replicator/log/record.h), from the first one on
 //   LOG.chunks    the contents of its documents, each chunk once
-//   LOG.end       how many records the last finished export had, and their Merkle root
+//   LOG.end       how many records the last finished export had, their Merkle root, and the format
 // The first two files are lists of parts. Each part follows its size (four bytes, big-endian).
-// These files only grow, so a later export adds what is new, and an interrupted one continues.
-// LOG.end reveals a truncated copy. Records refer to chunks by their SHA-256.
+// A later export adds what is new, and an interrupted one continues. LOG.end reveals damage, and
+// then an export writes LOG.records anew. Records refer to chunks by their SHA-256.
 //
 // Thread-safety: none; used by one thread.
 #pragma once
@@ -31,8 +31,8 @@ namespace kembar::ctl {
 class LogCopy {
  public:
   // Reads the whole copy from the disk and checks it. `write` allows adding to the copy, and
-  // creates the directory and its files if necessary. kCorrupt: the records cannot be read. A
-  // damaged chunk counts as missing.
+  // creates the directory and its files if necessary. kCorrupt: the records cannot be read, and
+  // `write` is not set. A damaged chunk counts as missing. Open changes no byte of a copy.
   static Result<LogCopy> Open(const std::string& dir, const std::string& log, bool write);
 
   uint64_t records() const { return tree_.size(); }
@@ -41,6 +41,13 @@ class LogCopy {
   // Returns the chunks that documents in the records refer to, but that the copy lacks.
   std::vector<Digest> Missing() const;
 
+  // Call this before records are added. It compares the records that LOG.end does not vouch for
+  // with those of a node. `read` passes the node's frames from an index on, until `each` returns
+  // false. True: the copy was damaged and is empty now; its old records stay on the disk until
+  // Sync. kPrecondition, kDiverged: the node cannot replace what the copy has or had.
+  using EachFrame = std::function<bool(std::string_view frame)>;
+  Result<bool> CheckAgainst(
+      const std::function<Status(uint64_t from, const EachFrame& each)>& read);
   // Checks a node's record with the index records(). kDiverged: the copy ends with another record.
   Status CheckLast(std::string_view frame) const;
   // Adds the next record. Its index must be records() + 1.
@@ -62,18 +69,23 @@ class LogCopy {
     std::string path;
     Fd fd;
     uint64_t bytes = 0;  // the size of the file without an incomplete part at its end
+    bool cut = false;    // the file was cut to that size
   };
   using Part = std::function<Status(std::string_view part, uint64_t offset)>;
 
   static Status OpenFile(const std::string& path, bool write, File* file, const Part& each);
   static Status ReadParts(File* file, const Part& each);
+  static Status Cut(File* file);
   static Status AddPart(File* file, std::string_view part);
   Status TakeRecord(std::string_view frame);
+  Status BeginAnew();
 
   std::string end_path_;
-  uint64_t end_records_ = 0;                  // the number of records that LOG.end states
-  std::string end_root_;                      // the Merkle root that LOG.end states
-  Digest root_at_end_ = merkle::EmptyRoot();  // the root of the first end_records_ records
+  uint64_t end_records_ = 0;      // the number of records that LOG.end states
+  std::string end_root_;          // the Merkle root that LOG.end states
+  uint64_t end_format_ = 0;       // the format that LOG.end states; 0: none
+  merkle::Frontier tree_at_end_;  // the tree of the first end_records_ records
+  std::string replaced_;  // the path of the damaged file whose place records_ takes; empty: none
   File records_;
   File chunks_;
   merkle::Frontier tree_;
@@ -81,6 +93,9 @@ class LogCopy {
   std::set<Digest> named_;
   std::map<Digest, std::pair<uint64_t, size_t>> held_;  // where each chunk begins, and its size
 };
+
+// The error for a node that lacks records of the copy.
+Status MoreThanTheNode();
 
 // Replaces a file atomically. Returns when it is on the disk.
 Status WriteSynced(const std::string& path, const std::string& text);

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
@@ -109,6 +110,38 @@ TEST_F(LogCopyTest, AnotherHistoryIsNoticed) {
   ASSERT_TRUE(Open().AddRecord(Frame(1, "row", "isi")).ok());
   EXPECT_TRUE(Open().CheckLast(Frame(1, "row", "isi")).ok());
   EXPECT_EQ(Open().CheckLast(Frame(1, "row", "lain")).code(), Code::kDiverged);
+}
+
+// An export of format 1 could write a new root over a damaged record.
+TEST_F(LogCopyTest, AnEndWithoutAFormatVouchesForNothing) {
+  const std::vector<std::string> frames = {Frame(1, "row", "isi"), Frame(2, "row", "isi")};
+  uint64_t sent = 0;
+  const auto node = [&](uint64_t from, const LogCopy::EachFrame& each) {
+    for (; from <= frames.size(); ++from) {
+      ++sent;
+      if (!each(frames[from - 1])) break;
+    }
+    return Status();
+  };
+  LogCopy damaged = Open();
+  ASSERT_TRUE(damaged.AddRecord(Frame(1, "row", "isj")).ok());
+  ASSERT_TRUE(damaged.AddRecord(frames[1]).ok());
+  std::ofstream(Path("end")) << "2 " << ToHex(damaged.root()) << "\n";
+
+  LogCopy copy = Open();
+  EXPECT_TRUE(*copy.CheckAgainst(node));
+  ASSERT_TRUE(copy.AddRecord(frames[0]).ok());
+  EXPECT_EQ(Open(false).root(), damaged.root())
+      << "the old records stay until all new ones are there";
+  ASSERT_TRUE(copy.AddRecord(frames[1]).ok());
+  ASSERT_TRUE(copy.Sync().ok());
+  EXPECT_NE(Open(false).root(), damaged.root());
+  sent = 0;
+  EXPECT_FALSE(*Open().CheckAgainst(node));
+  EXPECT_EQ(sent, 0u) << "an intact copy is not fetched again";
+
+  std::ofstream(Path("end")) << "2 " << ToHex(copy.root()) << "\nformat 3\n";
+  EXPECT_EQ(LogCopy::Open(dir_, "tebo", true).status().code(), Code::kPrecondition);
 }
 
 TEST_F(LogCopyTest, TheDirectoryMayBeASymbolicLink) {
