@@ -15,7 +15,7 @@ build_packages=(
   libgoogle-perftools-dev libpq-dev postgresql-client-15 libgtest-dev libgmock-dev
 )
 package_packages=(debhelper help2man openssl patchelf rpm)
-test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime haproxy postgresql-15
+test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime bindfs haproxy postgresql-15
   python3-xlsxwriter strace time prometheus chromium busybox-static debootstrap libcap2-bin flake8 mypy shellcheck)
 
 packages=("${build_packages[@]}")

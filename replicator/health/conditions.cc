@@ -303,10 +303,10 @@ constexpr ConditionInfo kTable[] = {
     Row(kFilesNotRecorded, "files-not-recorded", kCritical, 0,
         {"{} files or directories of {} cannot be recorded",
          "{} berkas atau direktori dari {} tidak dapat dicatat"},
-        {"they cannot be read, are links, are too large, or have too long a path: see the agent's "
-         "log file",
-         "tidak dapat dibaca, berupa tautan, terlalu besar, atau jalurnya terlalu panjang: lihat "
-         "log agen"}),
+        {"they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, are too large, or "
+         "have too long a path: see the agent's log file",
+         "tidak dapat dibaca (agen memerlukan CAP_DAC_READ_SEARCH), berupa tautan, terlalu besar, "
+         "atau jalurnya terlalu panjang: lihat log agen"}),
     Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,
         {"tables are not captured: {}", "ada tabel yang tidak diambil: {}"},
         {"remove the cause, or exclude the table; it is tried again",

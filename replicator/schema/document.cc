@@ -31,7 +31,10 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   std::string error;           // the first error; empty: none
 
   bool null() override { return Other(); }
-  bool boolean(bool /*value*/) override { return Other(); }
+  bool boolean(bool value) override {
+    if (depth_ == 1 && about_open_) document.open = value;
+    return Other();
+  }
   bool number_float(double /*value*/, const std::string& /*text*/) override { return Other(); }
   bool number_integer(int64_t /*value*/) override { return Other(); }
   bool binary(binary_t& /*value*/) override { return Other(); }
@@ -51,6 +54,7 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   bool start_object(size_t /*size*/) override { return (depth_ == 0 || Other()) && Enter(); }
   bool key(std::string& name) override {
     if (depth_ != 1) return true;
+    about_open_ = name == "open";
     field_ = name == "source" || std::ranges::count(kRequired, name) != 0 ? name : "";
     return field_.empty() || seen.insert(name).second || Fail(name + ": given twice");
   }
@@ -108,7 +112,8 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   }
 
   size_t depth_ = 0;
-  std::string field_;  // the last key at depth 1; empty: an unknown one
+  std::string field_;        // the last key at depth 1; empty: an unknown one
+  bool about_open_ = false;  // that key is "open", of which every value but true means false
 };
 
 }  // namespace
@@ -137,7 +142,7 @@ std::string EncodeDocument(const Document& document) {
     out += ",\"source\":";
     AppendJsonText(document.source, &out);
   }
-  return out + "}";
+  return out + (document.open ? ",\"open\":true}" : "}");
 }
 
 Result<Document> DecodeDocument(std::string_view payload) {

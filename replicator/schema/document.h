@@ -24,6 +24,7 @@ struct Document {
   Digest sha256{};       // the hash of the whole file
   std::vector<Digest> chunks;
   std::string source;  // the source that recorded it, "documents/NAME"; may be empty
+  bool open = false;   // a program still had the file open for writing, so it may be unfinished
   bool operator==(const Document&) const = default;
 };
 

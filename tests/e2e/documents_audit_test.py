@@ -108,7 +108,7 @@ class DocumentsAuditTest(DocumentsCase):
         self.assertIn("paket/1/a.pdf", shown.out)
         self.assertIn("equal: NO", shown.out)
 
-        # A restart does not find the change; an audit does.
+        # The audit is due before the agent reads such files again by itself.
         agent.write_config(self.cluster, self.uploads, "canary_every_s = 0\naudit_every_s = 1").start()
         found = wait_for("the agent's audit to tell it",
                          lambda: [a for a in self.audits() if not a["equal"]])[0]

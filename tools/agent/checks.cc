@@ -91,28 +91,27 @@ void CheckPostgres(const AgentConfig& agent, bool log_answers, std::vector<Check
   }
 }
 
+// Opens each file, because access() does not count capabilities.
 Status CheckReadable(const std::string& dir) {
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
-  documents::TreeScan scan = tree.Scan("", {});
+  constexpr char kByCapability[] =
+      "the agent needs the capability CAP_DAC_READ_SEARCH: name it in AmbientCapabilities= and in "
+      "CapabilityBoundingSet= of its service (sudo systemctl edit kembar-agent)";
+  constexpr char kByOwner[] =
+      "a file server ignores the capability CAP_DAC_READ_SEARCH: run the agent as the user who "
+      "owns the files (User= in sudo systemctl edit kembar-agent), or on the file server itself";
+  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  if (tree.status().code() == Code::kIo) return tree.status().WithHint(kByCapability);
+  RETURN_IF_ERROR(tree.status());
+  documents::TreeScan scan = tree->Scan("", {});
   std::vector<std::string> unreadable = std::move(scan.unreadable);
   for (const auto& [path, facts] : scan.files) {
-    if (::access((dir + "/" + path).c_str(), R_OK) != 0) unreadable.push_back(path);
+    if (tree->OpenFile(path).status().code() == Code::kIo) unreadable.push_back(path);
   }
   if (unreadable.empty()) return {};
-  const std::string rights = "u:" + UserName() + ":rX ";
   return {Code::kPrecondition,
           UserName() + " cannot read " + std::to_string(unreadable.size()) +
               " files or folders in " + dir + ", such as " + unreadable.front(),
-          "sudo setfacl -R -m " + rights + "-m d:" + rights + ShellWord(dir)};
-}
-
-// The canary proves that the capture works. Replacing it needs write access to the folder.
-Status CheckCanary(const documents::SourceOptions& options) {
-  if (options.canary_every_s == 0 || ::access(options.dir.c_str(), W_OK | X_OK) == 0) return {};
-  return {Code::kPrecondition,
-          UserName() + " cannot write to " + options.dir +
-              ", so nobody would notice if documents stopped coming",
-          "sudo setfacl -m u:" + UserName() + ":rwx " + ShellWord(options.dir)};
+          scan.remote ? kByOwner : kByCapability};
 }
 
 Status CheckSink(const SinkConfig& config) {
@@ -145,7 +144,6 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
   if (config.postgres) CheckPostgres(config, log_answers, &checks);
   if (config.documents) {
     checks.push_back({"documents", CheckReadable(config.documents->options.dir)});
-    checks.push_back({"canary", CheckCanary(config.documents->options)});
   }
   if (config.sink) checks.push_back({"standby database", CheckSink(*config.sink)});
   if (config.documents_sink) {

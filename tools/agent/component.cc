@@ -128,6 +128,17 @@ Component MakeStandby(const std::string& name, const Config& config,
   return {run, [=](MetricsPage* page) { return ReportOf(sink->status(), config, WallUs(), page); }};
 }
 
+bool HasCanary(const documents::SourceStatus& status, const documents::SourceOptions& options) {
+  return options.canary_every_s > 0 && status.may_write;
+}
+
+// A canary is recorded before a backlog, so it shows progress during a long first copy, too.
+// Without one, each recorded batch does that.
+int64_t ProgressOf(const documents::SourceStatus& status, const documents::SourceOptions& options) {
+  return HasCanary(status, options) ? status.canary_us
+                                    : std::max(status.caught_up_us, status.recorded_us);
+}
+
 std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
                                    const documents::SourceOptions& options, int64_t now_us) {
   std::vector<Alarm> alarms;
@@ -148,7 +159,7 @@ std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
   }
   const double canary = AgeSeconds(or_start(status.canary_us), now_us);
   const auto stale_s = static_cast<double>(3 * options.canary_every_s) + kBehindWarnS;
-  if (options.canary_every_s > 0 && canary > stale_s) {
+  if (HasCanary(status, options) && canary > stale_s) {
     alarms.push_back({Condition::kCanaryOld, {WholeSeconds(canary)}});
   }
   if (status.unreadable > 0) {
@@ -215,7 +226,7 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
                 .state = s.state,
                 .alarms = DocumentsAlarms(s, options, now_us),
                 .source = s.source,
-                .progress_us = options.canary_every_s > 0 ? s.canary_us : s.caught_up_us,
+                .progress_us = ProgressOf(s, options),
                 .every_s = options.canary_every_s};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
   out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});

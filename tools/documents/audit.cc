@@ -14,8 +14,6 @@ namespace {
 
 constexpr size_t kTroublesRecorded = 100;
 constexpr size_t kTroublesNoted = 10;
-constexpr uint64_t kSliceBytes = uint64_t{4} << 20;  // the most that one turn reads
-constexpr uint64_t kOpenBytes = uint64_t{4} << 10;   // opening a file takes as long as reading this
 
 }  // namespace
 
@@ -59,7 +57,7 @@ Status Auditor::Begin(const Tree& tree) {
   const KnownFiles& now = recorder_->known();
   for (const auto& [path, file] : now) {
     const auto old = before.find(path);
-    if (old != before.end() && old->second == file) continue;
+    if (old != before.end() && old->second.IsSameVersion(file)) continue;
     AddTrouble({file.package, path, tree.Stat(path).ok() ? "content" : kExtraInLog});
   }
   for (const auto& [path, file] : before) {
@@ -122,8 +120,7 @@ void Auditor::ReadSlice(const Tree& tree, const IsHeldFn& is_held) {
     next_ += '\0';
     bytes += kOpenBytes;
   }
-  const uint64_t limit = options_.audit_limit;
-  due_ns_ = MonoNs() + (limit > 0 ? static_cast<int64_t>(bytes * uint64_t{kSecondNs} / limit) : 0);
+  due_ns_ = MonoNs() + PauseNs(bytes, options_.audit_limit);
 }
 
 // Compares the file next_ with the log. `read` says how reading it has ended.

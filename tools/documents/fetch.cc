@@ -75,7 +75,7 @@ Status FindNearest(client::NodeStubs* node, const std::string& log, const v1::As
     Result<Document> document = DecodeDocument(version.payload());
     if (document.ok() && wanted.IsWorseThan(rank, version.index())) {
       wanted.rank = rank;
-      wanted.best = {version.package(), version.index(), *std::move(document)};
+      wanted.best = {version.package(), version.index(), *std::move(document), version.time_us()};
     }
     return true;
   };
@@ -102,7 +102,7 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
     if (!listing.source.empty() && !by.empty() && by != listing.source) return Status::Ok();
     PlacedDocument& placed = by_path[document->path];
     if (placed.index < version.index()) {
-      placed = {version.package(), version.index(), *std::move(document)};
+      placed = {version.package(), version.index(), *std::move(document), version.time_us()};
     }
     return Status::Ok();
   };

@@ -11,6 +11,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -29,6 +30,7 @@ struct PlacedDocument {
   std::string package;
   uint64_t index = 0;  // the index of its record
   Document document;
+  int64_t time_us = 0;  // the time of its record
 };
 
 // What is wrong with one document.
@@ -118,11 +120,20 @@ struct RestoreRules {
   // Sync the whole file system at the end: all files survive a power cut, also those that somebody
   // copied here. Without it, a power cut may bring back the old version of a file.
   bool sync = true;
+  // Who gets the new files and directories; unset: the user who restores.
+  std::optional<Owner> owner = {};
+  // `owner` also gets the equal files that are there already, and their directories. He gets the
+  // directory of the restore if it holds nothing else.
+  bool owner_takes_all = false;
+  // The documents are all that the log has at one moment. So when all of them are there, the
+  // directory also gets that moment's canary file, unless it has a newer one.
+  bool whole = false;
 };
 
 // Writes documents below `dir`, which is created if it does not exist. A file gets its name only
 // after it is complete, synced, and has its mode (only the bits 0777) and time. Errors concern the
 // directory itself, or are kTimeout when a node fell silent. Repeat the call to continue.
+// The agent's own files never count as missing or refused.
 Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
                                        const std::vector<PlacedDocument>& documents,
                                        const std::string& dir, const RestoreRules& rules,

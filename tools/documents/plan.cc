@@ -8,12 +8,21 @@
 
 namespace kembar::documents {
 
-Known KnownFrom(const std::string& package, const Document& document) {
-  return {package, document.size, document.mode, document.mtime_ns, document.sha256};
+Known KnownFrom(const std::string& package, const Document& document, int64_t until_ns) {
+  return {package,         document.size, document.mode, document.mtime_ns,
+          document.sha256, document.open, until_ns};
 }
 
 bool IsAsKnown(const Known& known, const FileFacts& facts) {
   return known.size == facts.size && known.mode == facts.mode && known.mtime_ns == facts.mtime_ns;
+}
+
+bool MayBeRewritten(const Known& known, const FileFacts& facts) {
+  return known.until_ns != 0 && facts.ctime_ns > known.until_ns && IsAsKnown(known, facts);
+}
+
+int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s) {
+  return bytes_per_s > 0 ? static_cast<int64_t>(bytes * uint64_t{kSecondNs} / bytes_per_s) : 0;
 }
 
 bool HasVanished(const std::string& path, const TreeScan& scan) {
@@ -54,8 +63,9 @@ bool Settling::IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns)
   return old || now_ns - since_ns_ >= settle_ns_;
 }
 
-bool Settling::IsLongStable(int64_t now_ns) const {
-  return now_ns - since_ns_ >= std::max(10 * settle_ns_, 30 * kSecondNs);
+bool Settling::IsLongStable(int64_t now_ns, int64_t wall_ns) const {
+  const int64_t long_ns = std::max(10 * settle_ns_, 30 * kSecondNs);
+  return now_ns - since_ns_ >= long_ns || wall_ns - long_ns >= seen_.ctime_ns;
 }
 
 void Candidates::Add(const std::string& path) {

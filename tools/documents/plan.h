@@ -23,14 +23,28 @@ struct Known {
   uint32_t mode = 0;
   int64_t mtime_ns = 0;
   Digest sha256{};
-  bool operator==(const Known&) const = default;
+  bool open = false;     // as in Document
+  int64_t until_ns = 0;  // it has all changes with a ctime up to this one; 0: that is not known
+
+  bool IsSameVersion(const Known& other) const {
+    return package == other.package && size == other.size && mode == other.mode &&
+           mtime_ns == other.mtime_ns && sha256 == other.sha256;
+  }
 };
-Known KnownFrom(const std::string& package, const Document& document);
+Known KnownFrom(const std::string& package, const Document& document, int64_t until_ns = 0);
 // Sorted by path, so the files of a directory are neighbours.
 using KnownFiles = std::map<std::string, Known>;
 
 // Whether the file's size, mode and time are those in the log. The content is not read.
 bool IsAsKnown(const Known& known, const FileFacts& facts);
+// Whether the file looks as in the log, although something has changed it since it was recorded.
+bool MayBeRewritten(const Known& known, const FileFacts& facts);
+
+// Audits and the Rereader read files in the background, and at most this much in one turn.
+inline constexpr uint64_t kSliceBytes = uint64_t{4} << 20;
+inline constexpr uint64_t kOpenBytes = uint64_t{4} << 10;  // to open a file counts as this much
+// The pause after a slice of `bytes` that keeps the limit. A limit of 0 needs no pause.
+int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s);
 
 // Whether `scan` did not find the file. False in a directory that could not be read, because the
 // file may still exist there.
@@ -66,7 +80,7 @@ class Settling {
   // True: the file has not changed for `settle_ns`.
   bool IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns);
   // Whether the file was stable so long that it is recorded even if a process still has it open.
-  bool IsLongStable(int64_t now_ns) const;
+  bool IsLongStable(int64_t now_ns, int64_t wall_ns = 0) const;
 
  private:
   const int64_t settle_ns_;

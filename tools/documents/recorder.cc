@@ -27,13 +27,15 @@ v1::Draft DeletionOf(const std::string& path, const Known& known) {
   return client::MakeDraft(v1::RECORD_KIND_DELETE, known.package, item, {});
 }
 
-// Reads a file, and checks that its name does not belong to a different file by now.
-Status ReadDocument(const Tree& tree, const std::string& path, const ChunkFn& each,
-                    Document* document) {
+// Reads a file, and checks that its name does not belong to a different file by now. Returns the
+// ctime that it had before.
+Result<int64_t> ReadDocument(const Tree& tree, const std::string& path, const ChunkFn& each,
+                             Document* document) {
+  ASSIGN_OR_RETURN(const FileFacts before, tree.Stat(path));
   RETURN_IF_ERROR(ReadContent(tree, path, each, document));
   ASSIGN_OR_RETURN(const FileFacts now, tree.Stat(path));
-  if (IsAsKnown(KnownFrom(kNoPackage, *document), now)) return {};
-  return {Code::kUnavailable, "it changed while it was read"};
+  if (IsAsKnown(KnownFrom(kNoPackage, *document), now)) return before.ctime_ns;
+  return Status(Code::kUnavailable, "it changed while it was read");
 }
 
 }  // namespace
@@ -79,7 +81,8 @@ Status Recorder::Load() {
 
   known_.clear();
   for (const PlacedDocument& placed : listed) {
-    known_.emplace(placed.document.path, KnownFrom(placed.package, placed.document));
+    known_.emplace(placed.document.path,
+                   KnownFrom(placed.package, placed.document, placed.time_us * 1'000));
   }
   mounts_.clear();
   std::istringstream lines(mounts);
@@ -97,7 +100,7 @@ std::string Recorder::PackageOf(const std::string& path) const {
   return mapping_->PackageOfDocument(path).value_or(kNoPackage);
 }
 
-void Recorder::Put(const Document& document, Batch* batch) const {
+void Recorder::Put(const Document& document, int64_t ctime_ns, Batch* batch) const {
   const std::string package = PackageOf(document.path);
   const auto known = known_.find(document.path);
   if (known != known_.end() && known->second.package != package) {
@@ -106,11 +109,11 @@ void Recorder::Put(const Document& document, Batch* batch) const {
   *batch->request.add_drafts() =
       client::MakeDraft(v1::RECORD_KIND_PUT, package, DocumentItem(EncodePath(document.path)),
                         EncodeDocument(document));
-  batch->changes.emplace_back(document.path, KnownFrom(package, document));
+  batch->changes.emplace_back(document.path, KnownFrom(package, document, ctime_ns));
 }
 
-Result<Recorder::Outcomes> Recorder::Record(const Tree& tree,
-                                            const std::vector<std::string>& paths) {
+Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<std::string>& paths,
+                                            const IsOpenFn& is_open) {
   Batch batch;
   uint64_t bytes = 0;
   size_t payload = 0;
@@ -128,11 +131,13 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree,
       break;
     }
     Document document;
-    outcomes.emplace_back(path, ReadDocument(tree, path, upload, &document));
+    const Result<int64_t> ctime_ns = ReadDocument(tree, path, upload, &document);
+    outcomes.emplace_back(path, ctime_ns.status());
     RETURN_IF_ERROR(uploaded.Prepend("upload"));
     if (!outcomes.back().second.ok()) continue;
     document.source = source_;
-    Put(document, &batch);
+    document.open = is_open && is_open(path);
+    Put(document, *ctime_ns, &batch);
     bytes += document.size;
     payload += batch.request.drafts().rbegin()->payload().size();
   }

@@ -44,8 +44,10 @@ class Recorder {
   // example because of permissions or a bad disk, or because it is too large.
   using Outcomes = std::vector<std::pair<std::string, Status>>;
   // Records the first of `paths`, as many as fit into one batch. The result contains only these.
-  // After an error, treat them all as not recorded.
-  Result<Outcomes> Record(const Tree& tree, const std::vector<std::string>& paths);
+  // After an error, treat them all as not recorded. `is_open` says which files get Document::open.
+  using IsOpenFn = std::function<bool(const std::string& path)>;
+  Result<Outcomes> Record(const Tree& tree, const std::vector<std::string>& paths,
+                          const IsOpenFn& is_open = {});
   // Records that these known files were deleted.
   Status Delete(const std::vector<std::string>& paths);
 
@@ -65,7 +67,7 @@ class Recorder {
     std::vector<std::pair<std::string, std::optional<Known>>> changes;  // nullopt: deleted
   };
 
-  void Put(const Document& document, Batch* batch) const;
+  void Put(const Document& document, int64_t ctime_ns, Batch* batch) const;
   Status Append(Batch batch);
 
   const std::string source_;

@@ -86,8 +86,12 @@ bool HasContent(const Tree& tree, const FileFacts& facts, const Document& docume
 
 class Restorer {
  public:
-  Restorer(Fetcher* fetcher, const Tree& tree, bool overwrite)
-      : fetcher_(fetcher), tree_(tree), overwrite_(overwrite) {}
+  Restorer(Fetcher* fetcher, const Tree& tree, const RestoreRules& rules)
+      : fetcher_(fetcher),
+        tree_(tree),
+        overwrite_(rules.overwrite),
+        owner_(rules.owner),
+        takes_all_(rules.owner_takes_all) {}
 
   // Restores the document on a thread of its own. The result is as in OnRestored.
   std::future<Result<bool>> Begin(const Document& document) {
@@ -95,6 +99,7 @@ class Restorer {
     return std::async(std::launch::async, [this, &document, &cleaned]() -> Result<bool> {
       ASSIGN_OR_RETURN(const bool there, IsThere(document));
       if (!there) RETURN_IF_ERROR(Write(document, &cleaned));
+      if (owner_ && takes_all_) RETURN_IF_ERROR(GiveAway(document.path, *owner_));
       return !there;
     });
   }
@@ -137,8 +142,19 @@ class Restorer {
     return fd.ok() && opened == *facts && SetFacts(fd->get(), document).ok();
   }
 
+  // Gives a file to the owner, and the directories between it and the root.
+  Status GiveAway(const std::string& path, const Owner& owner) const {
+    ASSIGN_OR_RETURN(const Fd file, tree_.OpenFile(path));
+    RETURN_IF_ERROR(owner.Take(file.get()));
+    for (std::string above = ParentOf(path); !above.empty(); above = ParentOf(above)) {
+      ASSIGN_OR_RETURN(const Fd directory, tree_.OpenDirectory(above));
+      RETURN_IF_ERROR(owner.Take(directory.get()));
+    }
+    return {};
+  }
+
   Status Write(const Document& document, std::once_flag* cleaned) {
-    const Result<Fd> parent = tree_.OpenParent(document.path, /*create=*/true);
+    const Result<Fd> parent = tree_.OpenParent(document.path, /*create=*/true, owner_);
     if (parent.status().code() == Code::kNotFound) {
       return {Code::kExists, "a part of its path is a file, a symbolic link, or too long"};
     }
@@ -179,6 +195,7 @@ class Restorer {
     if (size != document.size || whole.Finish() != document.sha256) {
       return Status(Code::kNotFound, "its chunks do not match the document that was recorded");
     }
+    if (owner_) RETURN_IF_ERROR(owner_->Take(fd));
     RETURN_IF_ERROR(SetFacts(fd, document));
     if (fsync(fd) != 0) return SystemError("sync");
     return Status::Ok();
@@ -187,6 +204,8 @@ class Restorer {
   Fetcher* const fetcher_;
   const Tree& tree_;
   const bool overwrite_;
+  const std::optional<Owner> owner_;
+  const bool takes_all_;
   std::atomic<uint64_t> count_ = 0;
   // The directories of the documents. Each is cleaned of unfinished files before its first write.
   std::map<std::string, std::once_flag> directories_;
@@ -216,6 +235,29 @@ uint64_t BytesOf(const std::vector<PlacedDocument>& documents) {
   return bytes;
 }
 
+// Whether the root has nothing but what leads to these documents. Then it is no directory such as
+// /tmp, which others need, too.
+bool HoldsOnly(const Tree& tree, const std::vector<PlacedDocument>& documents) {
+  std::set<std::string> ours = {"lost+found"};
+  for (const PlacedDocument& placed : documents) {
+    ours.insert(placed.document.path.substr(0, placed.document.path.find('/')));
+  }
+  std::vector<std::string> names;
+  const auto is_ours = [&ours](const auto& name) { return IsOwnFile(name) || ours.contains(name); };
+  return ListNames(tree.root(), &names) && std::ranges::all_of(names, is_ours);
+}
+
+// An agent would take a directory with an older canary for an old copy, and record nothing.
+Status RenewCanary(Fetcher* fetcher, const PlacedDocument& canary, const Tree& tree,
+                   RestoreRules rules) {
+  const Result<FileFacts> there = tree.Stat(canary.document.path);
+  if (!there.ok() || there->mtime_ns >= canary.document.mtime_ns) return {};
+  rules.overwrite = true;
+  // If no node has its chunk, the old one stays, and the agent asks for a confirmation.
+  const auto accept = [](const PlacedDocument&, const Result<bool>&) { return Status(); };
+  return RestoreEach(fetcher, {canary}, tree, rules, accept);
+}
+
 }  // namespace
 
 void RemoveUnfinished(int directory) {
@@ -239,7 +281,7 @@ bool LooksRestored(const FileFacts& facts, const Document& document) {
 
 Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& documents, const Tree& tree,
                    const RestoreRules& rules, const OnRestored& each) {
-  Restorer restorer(fetcher, tree, rules.overwrite);
+  Restorer restorer(fetcher, tree, rules);
   std::queue<std::future<Result<bool>>> under_way;
   auto next = documents.begin();
   for (const PlacedDocument& placed : documents) {
@@ -264,11 +306,18 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
   std::error_code error;
   std::filesystem::create_directories(dir, error);
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
+  if (rules.owner && rules.owner_takes_all && HoldsOnly(tree, documents)) {
+    RETURN_IF_ERROR(rules.owner->Take(tree.root()).Prepend(dir));
+  }
   RestoreReport report;
+  const PlacedDocument* other_canary = nullptr;
   uint64_t done = 0;
   const uint64_t total = BytesOf(documents);
   const auto count = [&](const PlacedDocument& placed, const Result<bool>& written) {
-    if (!written.ok()) {
+    if (!written.ok() && IsOwnFile(placed.document.path)) {
+      if (placed.document.path == kCanaryFile) other_canary = &placed;
+      if (written.status().code() == Code::kExists) ++report.skipped;
+    } else if (!written.ok()) {
       auto& troubles = written.status().code() == Code::kNotFound ? report.missing : report.refused;
       troubles.push_back({placed.package, placed.document.path, written.status().message()});
     } else if (*written) {
@@ -282,6 +331,9 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
     return Status();
   };
   RETURN_IF_ERROR(RestoreEach(fetcher, documents, tree, rules, count));
+  if (other_canary != nullptr && rules.whole && report.missing.empty() && report.refused.empty()) {
+    RETURN_IF_ERROR(RenewCanary(fetcher, *other_canary, tree, rules));
+  }
   return report;
 }
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
 #include <map>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/documents/audit.h"
 #include "tools/documents/recorder.h"
+#include "tools/documents/rereader.h"
 
 namespace kembar::documents {
 namespace {
@@ -24,6 +26,11 @@ constexpr int64_t kRetryMs = 1'000;
 constexpr int64_t kCoarseNs = 2 * kSecondNs;
 // After this time, deletions no longer wait for files that do not settle.
 constexpr int64_t kLateNs = 30 * kSecondNs;
+// An idle source still takes a turn this often. That is its sign of life when it has no canary.
+constexpr int64_t kIdleNs = 10 * kSecondNs;
+// A tree that other machines can change is scanned this often, but only a fifth of the time.
+constexpr int64_t kRemoteScanNs = 10 * kSecondNs;
+constexpr int64_t kRestsPerScan = 4;
 constexpr uint64_t kLargeBytes = uint64_t{8} << 20;
 constexpr size_t kOfferedFiles = 1'024;  // more than fit into one batch
 constexpr char kCanaryTemporary[] = ".kembar-canary.tmp";
@@ -79,16 +86,22 @@ class DocumentsSource::Capture {
     RETURN_IF_ERROR(RefuseOldCopy(tree));
     if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
     if (options_.canary_every_s > 0 && MonoNs() >= canary_at_ns_) {
-      // Report the error but continue: the agent may have no right to write here.
+      // Report the error but continue: the files can be recorded without a canary.
       canary_trouble_ = WriteCanary(tree).Prepend("canary").message();
       canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
     }
     RETURN_IF_ERROR(RecordReady(tree));
     RETURN_IF_ERROR(DeleteVanished(tree));
     if (!other_root_) RETURN_IF_ERROR(Audit(tree));
+    for (const std::string& path : rereader_.Continue(tree)) {
+      rewritten_.insert(path);
+      candidates_.Add(path);
+    }
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
-    if (candidates_.empty() && vanished_.empty()) facts_.caught_up_us = WallUs();
+    if (candidates_.empty() && vanished_.empty()) {
+      facts_.caught_up_us = facts_.remote ? scan_began_us_ : WallUs();
+    }
     return {};
   }
 
@@ -105,7 +118,7 @@ class DocumentsSource::Capture {
 
   int64_t WaitMs() const {
     if (candidates_.has_ready()) return 0;
-    int64_t until_ns = reconcile_at_ns_;
+    int64_t until_ns = std::min({reconcile_at_ns_, rereader_.due_ns(), MonoNs() + kIdleNs});
     if (options_.canary_every_s > 0) until_ns = std::min(until_ns, canary_at_ns_);
     if (!other_root_) until_ns = std::min(until_ns, auditor_.due_ns());
     const int64_t wait_ms = std::max<int64_t>((until_ns - MonoNs()) / kMsNs, 0) + 1;
@@ -118,6 +131,10 @@ class DocumentsSource::Capture {
   void Recognize(const Tree& tree) {
     const Result<FileFacts> confirmation = tree.Stat(kConfirmFile);
     confirmed_ = confirmation.ok() && spent_ != *confirmation;
+    // An earlier run may have used this confirmation, and could not remove it either.
+    if (confirmed_ && confirmation->ctime_ns / 1'000 < facts_.started_us) {
+      confirmed_ = faccessat(tree.root(), ".", W_OK, 0) == 0;
+    }
     // If the directory contains the log's canary, it is the right one and was mounted late.
     other_root_ =
         root_ && root_ != tree.id() && LookAtCanary(tree, known_) != Canary::kSame && !confirmed_;
@@ -168,6 +185,9 @@ class DocumentsSource::Capture {
     unlinkat(tree.root(), kCanaryTemporary, 0);
     const Fd fd(openat(tree.root(), kCanaryTemporary,
                        O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644));
+    // The directory belongs to the application, which need not let the agent write there.
+    facts_.may_write = fd.ok() || (errno != EACCES && errno != EPERM && errno != EROFS);
+    if (!facts_.may_write) return {};
     const std::string text = options_.Source() + " " + std::to_string(WallNs() / kSecondNs) + "\n";
     const bool written = fd.ok() && write(fd.get(), text.data(), text.size()) == std::ssize(text) &&
                          renameat(tree.root(), kCanaryTemporary, tree.root(), kCanaryFile) == 0;
@@ -186,7 +206,18 @@ class DocumentsSource::Capture {
   bool Differs(const std::string& path, const FileFacts& facts) const {
     const auto known = known_.find(path);
     return known == known_.end() || !IsAsKnown(known->second, facts) ||
-           known->second.package != recorder_.PackageOf(path) || auditor_.differing.contains(path);
+           known->second.package != recorder_.PackageOf(path) ||
+           auditor_.differing.contains(path) || rewritten_.contains(path);
+  }
+
+  bool WasRecordedOpen(const std::string& path) const {
+    const auto known = known_.find(path);
+    return known != known_.end() && known->second.open;
+  }
+
+  Writer WriterOf(const Tree& tree, const std::string& path) const {
+    const Writer writer = tree.WriterOf(path);
+    return writer == Writer::kUnknown ? watcher_.WriterOf(path) : writer;
   }
 
   void TakeHints(const Tree& tree, const Hints& hints) {
@@ -217,10 +248,11 @@ class DocumentsSource::Capture {
         {.skip = [this](const std::string& path) { return Skips(path); },
          .entered = [this](const std::string& path, int fd) { watcher_.Watch(path, fd); }});
     for (const auto& [path, facts] : scan.files) {
-      if (Differs(path, facts)) {
+      if (Differs(path, facts) || WasRecordedOpen(path)) {
         candidates_.Add(path);
       } else {
         candidates_.Erase(path);
+        rereader_.Consider(path, facts, Rereader::FoundBy::kScan);
       }
     }
     for (const std::string& path : Vanished(known_, directory, scan)) {
@@ -235,7 +267,12 @@ class DocumentsSource::Capture {
   Status Reconcile(const Tree& tree) {
     RETURN_IF_ERROR(watcher_.Reset());
     Publish("reconciling");
-    if (vanished_.empty()) lost_lately_ = 0;
+    const int64_t began_ns = MonoNs();
+    scan_began_us_ = WallUs();
+    if (vanished_.empty() && (!facts_.remote || began_ns >= count_anew_at_ns_)) {
+      lost_lately_ = 0;
+      count_anew_at_ns_ = began_ns + options_.reconcile_every_s * kSecondNs;
+    }
     const TreeScan scan = Scan(tree, "");
     std::erase_if(vanished_, [&](const auto& entry) {
       return !known_.contains(entry.first) || !HasVanished(entry.first, scan);
@@ -243,12 +280,22 @@ class DocumentsSource::Capture {
     std::erase_if(unreadable_, [&](const auto& path) { return !scan.linked.contains(path); });
     unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
     for (const std::string& path : scan.linked) NoteLink(path);
-    reconcile_at_ns_ = MonoNs() + options_.reconcile_every_s * kSecondNs;
+    PlanReconciliation(scan.remote, MonoNs() - began_ns);
     ++facts_.reconciliations;
     facts_.reconciled_us = WallUs();
     facts_.symlinks = scan.symlinks;
     facts_.special = scan.special;
     return NoteMounts(scan);
+  }
+
+  void PlanReconciliation(bool remote, int64_t took_ns) {
+    int64_t pause_ns = options_.reconcile_every_s * kSecondNs;
+    if (remote) pause_ns = std::min(pause_ns, std::max(kRemoteScanNs, kRestsPerScan * took_ns));
+    reconcile_at_ns_ = MonoNs() + pause_ns;
+    if (std::exchange(facts_.remote, remote) || !remote) return;
+    source_->on_note(
+        true, "the files are on a network file system, so changes are found by a scan every " +
+                  std::to_string(pause_ns / kSecondNs) + " s");
   }
 
   // Finds directories that are no longer mounted: all their files seem to be deleted. The log
@@ -281,13 +328,21 @@ class DocumentsSource::Capture {
         vanished_.try_emplace(path, now);  // it was deleted, or is no longer a regular file
       } else {
         auditor_.differing.erase(path);
+        rewritten_.erase(path);
       }
       return Verdict::kDrop;
     }
     // Never record the canary of a wrong directory, which would then look like the right one.
-    if (!Differs(path, *facts) || (other_root_ && path == kCanaryFile)) return Verdict::kDrop;
+    if (other_root_ && path == kCanaryFile) return Verdict::kDrop;
+    const bool closed_since = WasRecordedOpen(path) && WriterOf(tree, path) == Writer::kNone;
+    if (!Differs(path, *facts) && !closed_since) {
+      rereader_.Consider(path, *facts, Rereader::FoundBy::kEvent);
+      return Verdict::kDrop;
+    }
     if (!settling->IsStable(*facts, now, WallNs())) return Verdict::kWait;
-    if (!settling->IsLongStable(now) && tree.IsOpenForWriting(path)) return Verdict::kWait;
+    if (!settling->IsLongStable(now, WallNs()) && WriterOf(tree, path) != Writer::kNone) {
+      return Verdict::kWait;
+    }
     return facts->size >= kLargeBytes ? Verdict::kLarge : Verdict::kSmall;
   }
 
@@ -297,17 +352,14 @@ class DocumentsSource::Capture {
     candidates_.Judge(
         [&](const std::string& path, Settling* settling) { return Judge(tree, path, settling); });
     if (!candidates_.has_ready()) return {};
+    const auto is_open = [&](const std::string& path) {
+      return WriterOf(tree, path) == Writer::kSome;
+    };
     ASSIGN_OR_RETURN(const Recorder::Outcomes outcomes,
-                     recorder_.Record(tree, candidates_.Next(kOfferedFiles)));
+                     recorder_.Record(tree, candidates_.Next(kOfferedFiles), is_open));
     for (const auto& [path, status] : outcomes) {
       switch (status.code()) {
-        case Code::kOk:
-          candidates_.Erase(path);
-          vanished_.erase(path);
-          facts_.audit_repaired += auditor_.differing.erase(path);
-          ++facts_.recorded;
-          if (path == kCanaryFile) facts_.canary_us = known_.at(path).mtime_ns / 1'000;
-          break;
+        case Code::kOk: NoteRecorded(path); break;
         case Code::kUnavailable: candidates_.PutBack(path); break;
         case Code::kNotFound: candidates_.Touch(path); break;  // the next turn finds it deleted
         default:
@@ -318,6 +370,20 @@ class DocumentsSource::Capture {
     }
     Report({});
     return {};
+  }
+
+  void NoteRecorded(const std::string& path) {
+    candidates_.Erase(path);
+    vanished_.erase(path);
+    rewritten_.erase(path);
+    facts_.audit_repaired += auditor_.differing.erase(path);
+    ++facts_.recorded;
+    facts_.recorded_us = WallUs();
+    const int64_t mtime_ns = known_.at(path).mtime_ns;
+    if (path == kCanaryFile) facts_.canary_us = mtime_ns / 1'000;
+    if (!IsTimeLimit(mtime_ns)) return;
+    source_->on_note(false, EncodePath(path) + ": its time is not within the years 1677 to 2262, " +
+                                "so the nearest of these is recorded");
   }
 
   // ---- Recording deletions ----------------------------------------------------------------------
@@ -379,6 +445,7 @@ class DocumentsSource::Capture {
     for (const std::string& path : paths) {
       vanished_.erase(path);
       auditor_.differing.erase(path);
+      rewritten_.erase(path);
     }
     NoteHeld("", 0);
     if (confirmed_) {
@@ -475,6 +542,8 @@ class DocumentsSource::Capture {
   const KnownFiles& known_ = recorder_.known();
   Candidates candidates_{options_.settle_ms * kMsNs};
   Auditor auditor_{options_, source_->on_note, &recorder_, &candidates_, &facts_};
+  Rereader rereader_{&known_, options_.audit_limit};
+  std::set<std::string> rewritten_;  // they look as in the log, but have another content
   Hints hints_;
   std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
   std::set<std::string> unreadable_;
@@ -487,7 +556,10 @@ class DocumentsSource::Capture {
   std::string too_many_;               // why deletions need an operator; empty: they do not
   std::optional<FileFacts> spent_;     // the confirmation file that was already used
   bool confirmed_ = false;             // an operator has created a new confirmation file
-  int64_t reconcile_at_ns_ = 0;        // both times are by the steady clock
+  int64_t scan_began_us_ = 0;
+  int64_t reconcile_at_ns_ = 0;  // these three times are by the steady clock
+  int64_t count_anew_at_ns_ =
+      0;  // the frequent scans of a remote tree keep lost_lately_ until then
   int64_t canary_at_ns_ = 0;
   std::string canary_trouble_;
 };

@@ -70,6 +70,9 @@ struct SourceStatus {
   int64_t reconciled_us = 0;
   int64_t caught_up_us = 0;  // at this time, no change was waiting
   int64_t canary_us = 0;     // when the newest canary of the log was written
+  int64_t recorded_us = 0;   // when files were last recorded
+  bool may_write = true;     // false: it has no right to write a canary into the directory
+  bool remote = false;       // events do not tell of all changes, so it scans more often
   // Audits by this process.
   bool auditing = false;           // an audit is running
   int64_t audit_us = 0;            // when the last audit began

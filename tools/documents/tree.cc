@@ -16,6 +16,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
+#include "tools/documents/file_system.h"
 
 namespace kembar::documents {
 namespace {
@@ -37,12 +38,18 @@ std::string Shown(std::string path) {
   return path;
 }
 
+int64_t LimitedNs(const timespec& time) {
+  constexpr int64_t kLimit = kTimeLimitNs / kSecondNs;
+  if (time.tv_sec >= kLimit) return kTimeLimitNs;
+  return time.tv_sec < -kLimit ? -kTimeLimitNs : time.tv_sec * kSecondNs + time.tv_nsec;
+}
+
 FileFacts FactsOf(const struct stat& stat) {
   return {.device = stat.st_dev,
           .inode = stat.st_ino,
           .size = static_cast<uint64_t>(stat.st_size),
-          .mtime_ns = stat.st_mtim.tv_sec * kSecondNs + stat.st_mtim.tv_nsec,
-          .ctime_ns = stat.st_ctim.tv_sec * kSecondNs + stat.st_ctim.tv_nsec,
+          .mtime_ns = LimitedNs(stat.st_mtim),
+          .ctime_ns = LimitedNs(stat.st_ctim),
           .mode = stat.st_mode & 07777U};
 }
 
@@ -56,15 +63,9 @@ Result<FileFacts> StatFile(int at, const std::string& name, const std::string& p
   return FactsOf(facts);
 }
 
-// Whether a file system is mounted there. This includes a bind mount from the same disk.
-bool IsMounted(int directory, const std::string& name) {
-  struct statx facts;
-  return statx(directory, name.c_str(), AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, 0, &facts) == 0 &&
-         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-}
-
 // Adds everything below `directory`, which is open as `at`, to `scan`.
-void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, TreeScan* scan) {
+void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, MountFinder* mounts,
+          TreeScan* scan) {
   std::vector<std::string>& unreadable = scan->unreadable;
   if (std::ranges::count(directory, '/') + 1 >= kDepthMax) return unreadable.push_back(directory);
   if (visitor.entered) visitor.entered(directory, at);
@@ -85,10 +86,14 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Tr
       const bool has_target = fstatat(at, name.c_str(), &facts, 0) == 0;
       if (has_target && S_ISDIR(facts.st_mode)) scan->linked.insert(path);
     } else if (S_ISDIR(facts.st_mode)) {
-      if (IsMounted(at, name)) scan->mounts.insert(path);
       const Fd fd(openat(at, name.c_str(), kDirectoryFlags));
       if (!fd.ok() && Failed(name).code() != Code::kNotFound) unreadable.push_back(path);
-      if (fd.ok()) Walk(path, fd.get(), visitor, scan);
+      if (!fd.ok()) continue;
+      if (mounts->IsMounted(path, fd.get())) {
+        scan->mounts.insert(path);
+        scan->remote = scan->remote || IsRemote(fd.get());
+      }
+      Walk(path, fd.get(), visitor, mounts, scan);
     } else {
       ++scan->special;
     }
@@ -143,17 +148,18 @@ Result<Tree> Tree::Open(const std::string& root) {
   return Tree(std::move(fd), {facts.st_dev, facts.st_ino});
 }
 
-Result<Fd> Tree::OpenParent(const std::string& path, bool create) const {
+Result<Fd> Tree::OpenParent(const std::string& path, bool create,
+                            const std::optional<Owner>& owner) const {
   Fd at(openat(root(), ".", kDirectoryFlags));
   if (!at.ok()) return Failed("open the root");
   std::string_view rest = path;
   for (size_t slash = rest.find('/'); slash != std::string_view::npos; slash = rest.find('/')) {
     const std::string part(rest.substr(0, slash));
-    if (create && mkdirat(at.get(), part.c_str(), 0755) != 0 && errno != EEXIST) {
-      return Failed("create a directory");
-    }
+    const bool made = create && mkdirat(at.get(), part.c_str(), 0755) == 0;
+    if (create && !made && errno != EEXIST) return Failed("create a directory");
     Fd next(openat(at.get(), part.c_str(), kDirectoryFlags));
     if (!next.ok()) return Failed(Shown(path));
+    if (made && owner) RETURN_IF_ERROR(owner->Take(next.get()));
     at = std::move(next);
     rest.remove_prefix(slash + 1);
   }
@@ -168,7 +174,9 @@ TreeScan Tree::Scan(const std::string& path, const Visitor& visitor) const {
   if (!path.empty() && !IsPlainPath(path)) return {.unreadable = {ShortPath(path)}};
   TreeScan scan;
   const Result<Fd> fd = OpenDirectory(path);
-  if (fd.ok()) Walk(path, fd->get(), visitor, &scan);
+  MountFinder mounts(root());
+  scan.remote = fd.ok() && IsRemote(fd->get());
+  if (fd.ok()) Walk(path, fd->get(), visitor, &mounts, &scan);
   if (fd.status().code() == Code::kIo) scan.unreadable.push_back(path);
   return scan;
 }
@@ -203,12 +211,15 @@ Result<Fd> Tree::OpenFile(const std::string& path, FileFacts* facts) const {
 // The kernel refuses a read lease while a process has the file open for writing. We return the
 // lease at once. If a writer comes in between, the kernel sends a signal; it must not be the
 // default SIGIO, which would end this process.
-bool Tree::IsOpenForWriting(const std::string& path) const {
+Writer Tree::WriterOf(const std::string& path) const {
   const Result<Fd> fd = OpenFile(path);
-  if (!fd.ok() || fcntl(fd->get(), F_SETSIG, SIGURG) != 0) return false;
-  if (fcntl(fd->get(), F_SETLEASE, F_RDLCK) != 0) return errno == EAGAIN;
+  if (!fd.ok()) return Writer::kNone;
+  if (IsRemote(fd->get()) || fcntl(fd->get(), F_SETSIG, SIGURG) != 0) return Writer::kUnknown;
+  if (fcntl(fd->get(), F_SETLEASE, F_RDLCK) != 0) {
+    return errno == EAGAIN ? Writer::kSome : Writer::kUnknown;
+  }
   fcntl(fd->get(), F_SETLEASE, F_UNLCK);
-  return false;
+  return Writer::kNone;
 }
 
 Result<std::string> ContentReader::Next() {

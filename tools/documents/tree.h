@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -21,6 +22,7 @@
 #include "node/service/fd.h"
 #include "replicator/base/status.h"
 #include "replicator/schema/document.h"
+#include "tools/documents/owner.h"
 
 namespace kembar::documents {
 
@@ -40,6 +42,13 @@ Status SystemError(const std::string& doing);
 // Adds the entries of an open directory to `names`. False: not all of them could be read.
 bool ListNames(int directory, std::vector<std::string>* names);
 
+// A record holds times from the year 1677 to 2262. A time beyond them counts as this limit.
+inline constexpr int64_t kTimeLimitNs = int64_t{9'223'372'000} * 1'000'000'000;
+inline bool IsTimeLimit(int64_t ns) { return ns == kTimeLimitNs || ns == -kTimeLimitNs; }
+
+// Whether a process has a file open for writing.
+enum class Writer : uint8_t { kNone, kSome, kUnknown };
+
 struct FileFacts {
   uint64_t device = 0;
   uint64_t inode = 0;
@@ -57,6 +66,7 @@ struct TreeScan {
   uint64_t special = 0;
   std::vector<std::string> unreadable;  // files and directories that cannot be read
   std::set<std::string> mounts;         // directories where a file system is mounted
+  bool remote = false;                  // other machines can change a part of it (IsRemote)
 };
 
 class Tree {
@@ -85,11 +95,13 @@ class Tree {
   // Opens a file for reading, and sets `facts` (may be null). Errors: as Stat.
   Result<Fd> OpenFile(const std::string& path, FileFacts* facts = nullptr) const;
   // Opens the directory that contains `path`, part by part, and never through a symbolic link.
-  // `create`: directories that do not exist are created.
-  Result<Fd> OpenParent(const std::string& path, bool create = false) const;
+  // `create`: directories that do not exist are created, and given to `owner` if it is set.
+  Result<Fd> OpenParent(const std::string& path, bool create = false,
+                        const std::optional<Owner>& owner = {}) const;
   Result<Fd> OpenDirectory(const std::string& path) const;
-  // Whether a process has the file open for writing. Also false if the system cannot tell.
-  bool IsOpenForWriting(const std::string& path) const;
+  // The kernel tells this only to the file's owner, or to a process with CAP_LEASE, and only of a
+  // file on a disk of this machine. A file that cannot be opened has no writer.
+  Writer WriterOf(const std::string& path) const;
 
  private:
   Tree(Fd root, Id id) : root_(std::move(root)), id_(std::move(id)) {}

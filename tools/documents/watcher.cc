@@ -9,8 +9,6 @@
 #include <array>
 #include <cerrno>
 
-#include "tools/documents/tree.h"
-
 namespace kembar::documents {
 namespace {
 
@@ -32,6 +30,12 @@ Status Watcher::Reset() {
   inotify_ = std::move(fd);
   paths_.clear();
   unwatched_ = 0;
+  // The event that closes a file may be lost now, so no file is known to be open any more.
+  closed_before_.clear();
+  for (const auto& [path, writer] : writers_) {
+    if (writer == Writer::kNone) closed_before_.insert(path);
+  }
+  writers_.clear();
   return {};
 }
 
@@ -65,6 +69,28 @@ void Watcher::Wait(int64_t wait_ms, Hints* hints) {
   }
 }
 
+Writer Watcher::WriterOf(const std::string& path) const {
+  if (const auto at = writers_.find(path); at != writers_.end()) return at->second;
+  return closed_before_.contains(path) ? Writer::kNone : Writer::kUnknown;
+}
+
+void Watcher::NoteWriter(const inotify_event& event, const std::string& path) {
+  if ((event.mask & IN_MOVED_FROM) != 0) {
+    move_ = event.cookie;
+    moved_ = WriterOf(path);
+  }
+  // A new name may be a hard link, which nobody closes.
+  if ((event.mask & (IN_CREATE | kLeaves)) != 0) {
+    writers_.erase(path);
+    closed_before_.erase(path);
+  }
+  // An application moves an upload into the tree when it is complete.
+  if ((event.mask & IN_MOVED_TO) != 0)
+    writers_[path] = event.cookie == move_ ? moved_ : Writer::kNone;
+  if ((event.mask & IN_MODIFY) != 0) writers_[path] = Writer::kSome;
+  if ((event.mask & IN_CLOSE_WRITE) != 0) writers_[path] = Writer::kNone;
+}
+
 void Watcher::Handle(const inotify_event& event, Hints* hints) {
   const auto is = [&event](uint32_t kinds) { return (event.mask & kinds) != 0; };
   if (is(IN_Q_OVERFLOW)) hints->lost = true;
@@ -76,7 +102,10 @@ void Watcher::Handle(const inotify_event& event, Hints* hints) {
   if (is(IN_UNMOUNT) || (is(kSelfLeaves) && directory.empty())) hints->lost = true;
   if (event.len == 0) return;
   const std::string path = (directory.empty() ? "" : directory + "/") + std::string(event.name);
-  if (!is(IN_ISDIR)) hints->files.insert(path);
+  if (!is(IN_ISDIR)) {
+    hints->files.insert(path);
+    NoteWriter(event, path);
+  }
   if (is(IN_ISDIR) && is(kArrives | kLeaves)) hints->directories.insert(path);
   if (is(IN_ISDIR) && is(kLeaves)) {
     // A directory that was moved keeps its watches under the old name. Remove them.

@@ -15,6 +15,7 @@
 
 #include "node/service/fd.h"
 #include "replicator/base/status.h"
+#include "tools/documents/tree.h"
 
 struct inotify_event;
 
@@ -40,17 +41,25 @@ class Watcher {
   void Wait(int64_t wait_ms, Hints* hints);
   void Wake() { Signal(wake_); }
 
+  // Whether the file is open for writing, as far as the events up to the last Wait tell it.
+  Writer WriterOf(const std::string& path) const;
+
   size_t watches() const { return paths_.size(); }
   // Directories that could not be watched since Reset (fs.inotify.max_user_watches).
   uint64_t unwatched() const { return unwatched_; }
 
  private:
   void Handle(const inotify_event& event, Hints* hints);
+  void NoteWriter(const inotify_event& event, const std::string& path);
 
   Fd inotify_;
   const Fd wake_ = MakeSignal();
   std::unordered_map<int, std::string> paths_;  // watch -> directory
   uint64_t unwatched_ = 0;
+  std::unordered_map<std::string, Writer> writers_;  // by path, from the events since Reset
+  std::set<std::string> closed_before_;              // files that were closed before that Reset
+  uint32_t move_ = 0;                                // the cookie of the last file that left
+  Writer moved_ = Writer::kUnknown;                  // what was known of that file
 };
 
 }  // namespace kembar::documents

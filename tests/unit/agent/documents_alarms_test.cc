@@ -53,6 +53,18 @@ TEST(DocumentsAlarmsTest, DifferencesAreCriticalAndLateAuditsAWarning) {
   EXPECT_THAT(AlarmsOf(status, options), SizeIs(1));
 }
 
+TEST(DocumentsAlarmsTest, NoRightToWriteACanaryIsNoAlarm) {
+  documents::SourceStatus status;
+  status.started_us = kAuditNow - kDay;
+  status.caught_up_us = kAuditNow - 2;
+  status.recorded_us = kAuditNow - 1;
+  EXPECT_THAT(AlarmsOf(status, {}), SizeIs(1));
+  status.may_write = false;
+  EXPECT_THAT(AlarmsOf(status, {}), IsEmpty());
+  MetricsPage page;
+  EXPECT_EQ(ReportOf(status, {}, kAuditNow, &page).progress_us, status.recorded_us);
+}
+
 TEST(DocumentsAlarmsTest, WhatNeverWasIsAsOldAsTheProcess) {
   documents::SourceOptions options;
   documents::SourceStatus status;

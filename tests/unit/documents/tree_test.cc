@@ -204,9 +204,9 @@ TEST_F(TreeTest, AFileThatChangesWhileItIsReadIsNoticed) {
 TEST_F(TreeTest, KnowsWhoWrites) {
   Write("f", "x");
   const Tree tree = OpenTree();
-  EXPECT_FALSE(tree.IsOpenForWriting("f"));
+  EXPECT_EQ(tree.WriterOf("f"), Writer::kNone);
   const Fd writer(open((root_ / "f").c_str(), O_WRONLY | O_CLOEXEC));
-  EXPECT_TRUE(tree.IsOpenForWriting("f"));
+  EXPECT_EQ(tree.WriterOf("f"), Writer::kSome);
 }
 
 // Watches the tree, does something, and gives the hints.

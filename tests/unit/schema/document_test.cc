@@ -35,6 +35,15 @@ TEST(Document, RoundTrips) {
   }
 }
 
+TEST(Document, OnlyTrueSaysThatItWasOpen) {
+  Document document = SampleDocument();
+  document.open = true;
+  std::string payload = EncodeDocument(document);
+  EXPECT_EQ(*DecodeDocument(payload), document);
+  payload.replace(payload.rfind("true"), 4, "[true]");
+  EXPECT_EQ(*DecodeDocument(payload), SampleDocument());
+}
+
 TEST(Document, HasTheseBytes) {
   Document document;
   document.path = "a b";

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// rereader.h — finds files that were rewritten with the same size and time, as `cp -p` and
+// `rsync --inplace` can do it.
+//
+// Only the ctime of such a file is new. But `chown -R` and a restore give all files a new ctime,
+// too. So these files are read again a little in each turn of the source, at a limited rate, and
+// only those with another content are recorded.
+//
+// Thread-safety: none; a Rereader is used by the thread of its source.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/documents/plan.h"
+
+namespace kembar::documents {
+
+class Rereader {
+ public:
+  // `known` outlives the rereader. `bytes_per_s` may be 0: no limit.
+  Rereader(const KnownFiles* known, uint64_t bytes_per_s);
+
+  // Takes a file that looks as the log knows it, and queues it if its ctime is newer. Files of
+  // which an event has just told are read before those that a scan has found.
+  enum class FoundBy : uint8_t { kEvent, kScan };
+  void Consider(const std::string& path, const FileFacts& facts, FoundBy by);
+  // When Continue has something to do, by the steady clock.
+  int64_t due_ns() const;
+  // Reads the next slice if it is due. Returns the files whose content is not that of the log.
+  std::vector<std::string> Continue(const Tree& tree);
+
+ private:
+  bool IsSuspect(const std::string& path, const FileFacts& facts) const;
+  bool OpenNext(const Tree& tree);
+
+  const KnownFiles& known_;
+  const uint64_t bytes_per_s_;
+  int64_t due_ns_;
+  std::set<std::string> first_, later_;
+  std::string path_;                     // the file that reader_ reads
+  std::optional<ContentReader> reader_;  // unset: no file is being read
+  std::map<std::string, int64_t> read_;  // the ctime with which each file was read here
+};
+
+}  // namespace kembar::documents
