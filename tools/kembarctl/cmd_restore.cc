@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_restore.cc — `restore postgres`, `restore documents`, `sink promote` and `cut list`: restore
 // data from the log, as it was at any moment.
+#include <unistd.h>
+
 #include <fstream>
 #include <functional>
 #include <set>
@@ -21,12 +23,22 @@ constexpr char kTrustSchemaHelp[] =
     "Work as a superuser: functions in the captured schema can then do anything on the server";
 
 struct TargetOptions {
-  std::string dsn, dir;
+  std::string dsn, dir, owner;
   std::vector<std::string> tables;
   std::string left_out = "kembar-left-out.sql";
   bool overwrite = false, strict = false, roles = false, trust_schema = false;
   bool accept_behind = false;
 };
+
+// Runs a restore, unless --as-of is in the future, and then says how that option was read.
+template <Result<Answer> (*Restore)(Context*, const TargetOptions&)>
+Result<Answer> WithCheckedAsOf(Context* context, const TargetOptions& options) {
+  const Result<std::string> zone = CheckAsOf(context->selected.as_of, WallUs());
+  if (!zone.ok()) return context->WrongUsage(zone.status().message(), zone.status().hint());
+  Result<Answer> answer = Restore(context, options);
+  if (answer.ok()) Note(*zone);
+  return answer;
+}
 
 // ---- restore postgres --------------------------------------------------------------------------
 
@@ -279,19 +291,66 @@ Json WarnOfNewer(Context* context, const DocumentsOfMoment& found) {
   return *newer;
 }
 
+// Returns who gets the files; nullopt: the user who restores. The application could not use files
+// of root, so root gives them to the owner of the directory.
+Result<std::optional<documents::Owner>> ChooseOwner(Context* context,
+                                                    const TargetOptions& options) {
+  const bool root = geteuid() == 0;
+  if (options.owner.empty()) {
+    std::optional<documents::Owner> owner = documents::OwnerOf(options.dir);
+    if (!root || (owner && owner->user == 0)) owner.reset();
+    return owner;
+  }
+  const Result<documents::Owner> owner = documents::ParseOwner(options.owner);
+  if (!owner.ok()) {
+    return context->WrongUsage("--owner: " + owner.status().message(),
+                               "name the application's user as USER or USER:GROUP");
+  }
+  if (!root && owner->user != geteuid()) {
+    return context->WrongUsage("--owner: only root can give files to another user",
+                               "run the command with sudo");
+  }
+  return std::optional(*owner);
+}
+
+// Warns of the documents that cannot be exactly as they were. Returns them.
+Json WarnOfInexact(const std::vector<documents::PlacedDocument>& all) {
+  constexpr size_t kWarnings = 10;
+  std::vector<documents::Trouble> inexact;
+  for (const documents::PlacedDocument& placed : all) {
+    const Document& document = placed.document;
+    if (!document.open && !documents::IsTimeLimit(document.mtime_ns)) continue;
+    const std::string why = document.open ? "it was still being written when it was recorded"
+                                          : "its real time is not within the years 1677 to 2262";
+    inexact.push_back({placed.package, document.path, why});
+    if (inexact.size() <= kWarnings) Note("warning: " + JsonPath(document.path) + ": " + why);
+  }
+  if (inexact.size() > kWarnings) Note("warning: --output json lists more such files");
+  return TroublesJson(inexact);
+}
+
 Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& options) {
   const int64_t start_ns = MonoNs();
+  ASSIGN_OR_RETURN(const std::optional<documents::Owner> owner, ChooseOwner(context, options));
+  const documents::RestoreRules rules{.overwrite = options.overwrite,
+                                      .owner = owner,
+                                      .owner_takes_all = !options.owner.empty(),
+                                      .whole = context->selected.packages.empty()};
   ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context));
   documents::Fetcher fetcher(context->log(), NodesOf(context, found));
   Result<documents::RestoreReport> report = documents::RestoreDocuments(
-      &fetcher, found.documents, options.dir, {.overwrite = options.overwrite},
-      ShowProgress("restore documents"));
+      &fetcher, found.documents, options.dir, rules, ShowProgress("restore documents"));
   RETURN_IF_ERROR(report.status()
                       .Prepend("restore documents")
                       .WithHint("run the same command again: it continues where it stopped"));
   report->missing.insert(report->missing.end(), found.unreadable.begin(), found.unreadable.end());
   if (!report->refused.empty()) Note("--overwrite replaces files that differ");
+  const Json inexact = WarnOfInexact(found.documents);
   const Json newer = WarnOfNewer(context, found);
+  if (owner) Note("The restored files belong to " + owner->Text() + ".");
+  if (!owner && geteuid() == 0 && report->files > 0) {
+    Note("The files belong to root. For the application, add --owner USER, or use chown -R.");
+  }
   return Answer{{{"files", report->files},
                  {"bytes", report->bytes},
                  {"skipped", report->skipped},
@@ -300,6 +359,8 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"referenced", found.referenced.documents.size()},
                  {"dangling", TroublesJson(found.referenced.dangling)},
                  {"newer", newer},
+                 {"inexact", inexact},
+                 {"owner", owner ? Json(owner->Text()) : Json()},
                  {"seconds", SecondsSince(start_ns)}},
                 ShowDocuments(),
                 report->missing.empty() && report->refused.empty() ? kExitOk : kExitFailed};
@@ -387,7 +448,7 @@ void AddRestoreCommands(CommandLine* line) {
           "command can be run again. docs/restore.md has the whole procedure.");
   line->Add("restore postgres",
             "Restore into an empty PostgreSQL database, or packages into one in use",
-            RunRestorePostgres, o)
+            WithCheckedAsOf<RunRestorePostgres>, o)
       .Option("--dsn", &o->dsn, "The database to write to (libpq DSN)", kRequired)
       .Option("--overwrite", &o->overwrite,
               "With --package or --table: also replace rows in a state that the log does not know, "
@@ -404,9 +465,11 @@ void AddRestoreCommands(CommandLine* line) {
       .Shared({"--as-of", "--source", "--at"});
   line->Add("restore documents",
             "Restore files into a directory; skips equal ones, so you can repeat it",
-            RunRestoreDocuments, o)
+            WithCheckedAsOf<RunRestoreDocuments>, o)
       .Option("--to", &o->dir, "The directory to write to", kRequired)
       .Option("--overwrite", &o->overwrite, "Replace files that differ")
+      .Option("--owner", &o->owner,
+              "USER[:GROUP] who gets the files (default for root: the owner of the directory)")
       .Shared({"--package", "--as-of", "--source", "--at"});
   line->Add("sink", "The warm standby that kembar-agent keeps");
   line->Add("sink promote",

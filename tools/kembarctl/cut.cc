@@ -54,6 +54,17 @@ std::string StandardTime(std::string text, int64_t now_us) {
   return date + text;
 }
 
+// Rewrites the offsets "+07" and "+0700" at the end of a time, also after a blank, as "+07:00".
+std::string StandardOffset(std::string text) {
+  const size_t sign = text.find_last_of("+-");
+  if (sign == std::string::npos || text.find(':') > sign) return text;
+  const std::string digits = text.substr(sign + 1);
+  if (IsDigits(digits) && digits.size() == 2) text += ":00";
+  if (IsDigits(digits) && digits.size() == 4) text.insert(sign + 3, ":");
+  if (text[sign - 1] == ' ') text.erase(sign - 1, 1);
+  return text;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<restore::LogReader>> OpenLog(Context* context) {
@@ -120,14 +131,32 @@ Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us) {
     }
     return restore::AtIndex(index);
   }
-  const Result<int64_t> time_us =
-      ParseTime(IsDate(text) ? text + " 23:59:59.999999" : StandardTime(text, now_us));
+  const Result<int64_t> time_us = ParseTime(
+      IsDate(text) ? text + " 23:59:59.999999" : StandardOffset(StandardTime(text, now_us)));
   if (!time_us.ok()) {
     return Status(Code::kInvalid, "--as-of " + text + " is not a time",
                   "--as-of 2026-12-16 (the end of that day) or --as-of \"2026-12-16 14:30\"");
   }
   as_of.set_time_us(*time_us);
   return as_of;
+}
+
+Result<std::string> CheckAsOf(const std::string& text, int64_t now_us) {
+  constexpr int64_t kClocksApartUs = 60'000'000;
+  const Result<v1::AsOf> as_of = ParseAsOf(text, now_us);
+  if (!as_of.ok() || !as_of->has_time_us()) return std::string();  // AsOf reports the error
+  const int64_t time_us = as_of->time_us();
+  // A day means its end, and today may still be named.
+  const bool today = text == FormatTime(now_us, "%F");
+  if (time_us > now_us + kClocksApartUs && !today) {
+    return Status(
+        Code::kInvalid,
+        "--as-of " + text + " is in the future; on this machine it is now " + FormatTime(now_us),
+        "add a time zone such as WIB or +07; for the newest state, leave --as-of out");
+  }
+  const bool has_zone = !IsDate(text) && !ParseTime(StandardTime(text, now_us) + "Z").ok();
+  if (has_zone) return std::string();
+  return "--as-of was read in this machine's time zone, as " + FormatTime(time_us);
 }
 
 Result<v1::AsOf> AsOf(Context* context) {

@@ -34,11 +34,16 @@ Result<std::vector<Cut>> FindCuts(Context* context);
 // Checks the newest `count` cuts, and returns them, newest first. None if nothing is captured.
 Result<std::vector<Cut>> NewestCuts(Context* context, uint64_t count);
 
-// Reads an index, or a time as ParseTime reads it or FormatMoment prints it. A date means the end
-// of that day, and an empty text means now. A time without a date is on the day of `now_us`.
+// Reads an index, or a time as ParseTime reads it, or as FormatMoment or psql prints it. A date
+// means the end of that day, and an empty text means now. A time without a date is on the day of
+// `now_us`.
 Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us);
 // Reads --as-of: an index, a time, "cut", or nothing. kNotFound: no cut is whole.
 Result<v1::AsOf> AsOf(Context* context);
+
+// Refuses an --as-of in the future, which would restore the newest state. Returns a note that names
+// the time zone, if --as-of is a time without one.
+Result<std::string> CheckAsOf(const std::string& text, int64_t now_us);
 
 // Completes "10074391000" to "paket/10074391000". kNotFound: no match. kInvalid: several.
 Result<std::string> CompletePackage(Context* context, const std::string& name);
