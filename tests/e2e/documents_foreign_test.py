@@ -12,7 +12,7 @@ from foreign_files import CAPABILITIES, ForeignFilesCase, as_nobody
 
 class ForeignFilesTest(ForeignFilesCase):
     def check_open_uploads_wait(self, *open_files):
-        self.upload("later.pdf")  # it was written after them, so they have settled before it
+        self.upload("paket/1/later.pdf")  # it was written after them, so they have settled before it
         for file in open_files:
             path = os.path.relpath(file.name, self.uploads)
             self.assertEqual(self.sizes(path), [], path)
@@ -36,7 +36,7 @@ class ForeignFilesTest(ForeignFilesCase):
         self.launch(agent, as_nobody(CAPABILITIES))
         self.check_open_uploads_wait(self.begin_upload("paket/2/b.pdf", b"half", 0o600))
         self.assertEqual(snapshot(self.restore_documents(self.cluster)[0]), snapshot(self.uploads))
-        self.assertEqual(sorted(os.listdir(self.uploads)), ["later.pdf", "paket"])
+        self.assertEqual(os.listdir(self.uploads), ["paket"])
 
         # It cannot write a canary. It is still known to be alive while nothing is uploaded.
         def signs():
@@ -45,9 +45,11 @@ class ForeignFilesTest(ForeignFilesCase):
         before = signs()
         wait_for("signs of life", lambda: signs() >= before + 2)
         self.assertEqual(agent.documents("alarms"), 0, agent.get("/healthz")[1])
+        self.assertIn("documents/uji", self.cluster.ctl("source", "list").out)
+        self.cluster.ctl("check")
 
     def test_open_uploads_wait_without_a_capability(self):
-        early = self.begin_upload("early.pdf", b"half")
+        early = self.begin_upload("paket/1/early.pdf", b"half")
         self.launch(self.make_agent(), as_nobody(""))
         self.check_open_uploads_wait(early, self.begin_upload("a.pdf", b"half"), self.begin_upload("empty.pdf", b""),
                                      self.begin_upload("new/folder/b.pdf", b"half"))
