@@ -90,24 +90,6 @@ std::string ShellWord(std::string_view text) {
   return word + "'";
 }
 
-std::string MarkdownText(std::string_view text) {
-  std::string line = PlainLine(text);
-  line.erase(0, line.find_first_not_of(' '));  // four spaces would begin a code block
-  const size_t digits = line.find_first_not_of("0123456789");
-  std::string escaped;
-  for (size_t i = 0; i < line.size(); ++i) {
-    const char c = line[i];
-    const bool ends_word = i + 1 == line.size() || line[i + 1] == ' ';
-    const bool begins_list = (i == 0 && (c == '-' || c == '+' || c == '=')) ||
-                             (i > 0 && i == digits && (c == '.' || c == ')') && ends_word);
-    if (begins_list || std::string_view("\\`*_[]<>&|~#$").find(c) != std::string::npos) {
-      escaped += '\\';
-    }
-    escaped += c;
-  }
-  return escaped;
-}
-
 std::string MarkdownBlock(std::string_view text) {
   std::string body;
   while (!text.empty()) {

@@ -100,7 +100,9 @@ def webhook_to(server, more=""):
     return f'[[webhook]]\nname = "chat"\nurl = "http://127.0.0.1:{server.port}/secret"\n{more}\n'
 
 
-class NotifyTest(ClusterTest):
+class NotifyCase(ClusterTest):
+    """Receivers and runs of the notifier, for these tests and others."""
+
     def serve(self, handler, port=0):
         server = Server(port, handler)
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
@@ -130,6 +132,8 @@ class NotifyTest(ClusterTest):
         """What the node beside the notifier shows at both sites."""
         return " ".join(alarm["text"] for alarm in cluster.status()["alarms"] if alarm["id"] == "undelivered")
 
+
+class NotifyTest(NotifyCase):
     def test_alarms_reach_people_once_and_end(self):
         cluster = self.start_cluster("tebo", "jambi")
         cluster.wait_level()

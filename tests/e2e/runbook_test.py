@@ -30,13 +30,9 @@ def steps_of(text):
     return steps
 
 
-class RunbookTest(documents_pair_test.DocumentsPairTest, notify_test.NotifyTest):
+class RunbookTest(documents_pair_test.DocumentsPairTest, notify_test.NotifyCase):
     CERTIFICATES = True
     test_a_pair_of_any_index = None
-    test_alarms_reach_people_once_and_end = None
-    test_each_kind_of_alarm_is_told_once_and_ends = None
-    test_a_dead_mail_server_is_told_by_the_webhook = None
-    test_a_dead_mail_server_is_shown = None
 
     def setUp(self):
         super().setUp()
@@ -65,14 +61,15 @@ class RunbookTest(documents_pair_test.DocumentsPairTest, notify_test.NotifyTest)
         self.identical(self.cluster)
         before = self.server.checksum(DATABASE)
         mail, webhook = self.serve(notify_test.MailServer), self.serve(notify_test.Webhook)
-        config = self.config(self.cluster, mail.server_address[1], webhook)
-        self.assertTrue(self.round(config, 0))
+        tls = f'certificate = "{os.environ["KEMBAR_TLS_CERT"]}"\nauthorities = "{os.environ["KEMBAR_TLS_CA"]}"\n'
+        self.configure(self.cluster, tls + notify_test.mail_to(mail.port) + notify_test.webhook_to(webhook), "jambi")
+        self.notify()
         for lost in (self.agent, self.cluster["tebo"], self.server):
             lost.kill9()
         self.cluster["tebo"].wipe()
         wait_for("Jambi to notice", lambda: '"critical"' in self.cluster.try_ctl(
             "--output", "json", "status", node="jambi").out, 30)
-        self.assertTrue(self.round(config, 1))  # the timer runs every minute
+        self.notify(minutes=1)  # the timer runs every minute
         self.assertIn("the primary site does not answer", mail.received[-1])
         return before
 

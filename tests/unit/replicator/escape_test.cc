@@ -31,10 +31,6 @@ TEST(Escape, AShellWordExpandsNothing) {
 }
 
 TEST(Escape, MarkdownHasNoMarkup) {
-  EXPECT_EQ(MarkdownText("tender/2026-1 (1.5 km)"), "tender/2026-1 (1.5 km)");
-  EXPECT_EQ(MarkdownText("<h1>*a*</h1>\n# [b](c)|"), R"(\<h1\>\*a\*\</h1\> \# \[b\](c)\|)");
-  EXPECT_EQ(MarkdownText("    - a"), R"(\- a)");
-  EXPECT_EQ(MarkdownText("1. a"), R"(1\. a)");
   EXPECT_EQ(MarkdownBlock("a\n\nb\n"), "```\na\n\nb\n```\n");
   EXPECT_EQ(MarkdownBlock("````\r```"), "`````\n```` ```\n`````\n");
 }
