@@ -16,7 +16,7 @@ build_packages=(
 )
 package_packages=(debhelper help2man openssl patchelf rpm)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime bindfs haproxy postgresql-15
-  python3-xlsxwriter strace time prometheus chromium busybox-static debootstrap libcap2-bin flake8 mypy shellcheck)
+  python3-xlsxwriter strace time prometheus chromium busybox-static debootstrap systemd-container libcap2-bin flake8 mypy shellcheck)
 
 packages=("${build_packages[@]}")
 case ${1:-build} in

@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads the commands of docs/install.md, and types them as they are printed.
+
+The numbered sections are the way from the packages to a protected office. The words before a block of commands say
+where it is typed. Section 1 has a table instead, with one command for each kind of system.
+"""
+import os
+import re
+
+from cluster import SOURCE, wait_for
+from servers import Terminal
+
+PLACES = {"in tebo:": ["tebo"], "in jambi:": ["jambi"], "at both sites:": ["tebo", "jambi"]}
+
+
+def sections():
+    """The text of each numbered section, by its number."""
+    with open(os.path.join(SOURCE, "docs", "install.md"), encoding="utf-8") as page:
+        found = re.findall(r"^## (\d)\. (.*?)(?=^## |\Z)", page.read(), re.M | re.S)
+    return {int(number): text for number, text in found}
+
+
+def install_command(system):
+    return re.search(rf"^\| {re.escape(system)} \| `(.*?)` \|$", sections()[1], re.M).group(1)
+
+
+def commands(number):
+    """The commands of a section, each with the site at which it is typed."""
+    found = []
+    for before, block in re.findall(r"([^\n]*)\n```sh\n(.*?)\n```", sections()[number], re.S):
+        sites = [sites for words, sites in PLACES.items() if before.lower().endswith(words)]
+        assert sites, f"the guide does not say where this is typed: {block}"
+        found += [(site, line) for site in sites[0] for line in block.split("\n")]
+    assert found, f"section {number} of the guide has no commands"
+    return found
+
+
+class Reader:
+    """The person who follows the guide. `typed` lists the commands of each site, `shown` what each has printed."""
+
+    def __init__(self, servers, application):
+        self.servers, self.application = servers, application
+        self.typed, self.shown = {site: [] for site in servers}, {}
+
+    def _type(self, site, line):
+        self.typed[site].append(line)
+        return Terminal(self.servers[site], line)
+
+    def install(self, systems):
+        """`systems` says for each site which row of the table is its system."""
+        for terminal in [self._type(site, install_command(system)) for site, system in systems.items()]:
+            terminal.finish()
+
+    def set_up(self):
+        """Accepts each proposal of `init`, and reads the code to the other site."""
+        first, second = commands(2)
+        tebo = self._type(*first)
+        accept_site(tebo)
+        code = tebo.expect(r"this code: +(\S+)\n").group(1)
+        jambi = self._type(*second)
+        accept_site(jambi)
+        jambi.answer("Code that the other site shows: ", code + "\n")
+        self.shown[second] = jambi.finish()
+        tebo.answer(r"SPSE's database.*\]: ", "\n")
+        tebo.answer(r"SPSE's uploads.*\]: ", "\n")
+        tebo.expect("SPSE has no database during this restart")
+        with self.application.paused():
+            tebo.answer("Type yes or no: ", "yes\n")
+            tebo.expect("PostgreSQL runs again")
+        self.shown[first] = tebo.finish()
+
+    def follow(self, number):
+        """Types the commands of a section. Each must succeed."""
+        for site, line in commands(number):
+            if edited := re.match(r"vi (\S+)", line):
+                self.typed[site].append(line)
+                self._enter_address(self.servers[site], edited.group(1))
+            else:
+                wait_for(f"`{line}` to succeed", lambda: self._succeeds(site, line), 60)
+
+    def _succeeds(self, site, line):
+        """False: it has failed in the one way for which the guide says to type it again."""
+        terminal = self._type(site, line)
+        try:
+            self.shown[site, line] = terminal.finish()
+        except AssertionError:
+            if "not captured completely" not in terminal.shown:
+                raise
+        return (site, line) in self.shown
+
+    def _enter_address(self, server, path):
+        text, changes = re.subn(r"(?m)^to = .*", f'to = ["piket@{server.name}.example"]', server.shell(f"cat {path}"))
+        assert changes == 1, text
+        server.write(path, text)
+
+
+def accept_site(terminal):
+    for question in ("This site", "Domain of its institution", "Address for the other site"):
+        terminal.answer(question + r".*\]: ", "\n")

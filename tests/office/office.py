@@ -1,0 +1,174 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The test bed: the office in Tebo with its application at work, and an empty server in Jambi.
+
+    class MyTest(OfficeTest):
+        def test_it(self):
+            self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
+            self.follow_the_guide()
+            self.network.cut(self.jambi)
+
+Before the guide is followed, the servers have nothing of Kembar but the files of its packages in /root.
+A test fails if a statement of the application has failed or has waited too long.
+"""
+import concurrent.futures
+import contextlib
+import glob
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+from application import DATABASE, SELDOM, UPLOADS, Application, file_sums, row_sums
+from cluster import BIN, SOURCE, Awaited, die_with_parent, run, wait_for
+from guide import Reader
+from roots import debian_root
+from servers import Network, Server, require_servers
+
+ADDRESSES = {"tebo": "10.1.0.5", "jambi": "10.2.0.5"}
+# The rows of the guide's table that the test bed can follow, and what deploy/package.sh calls their packages.
+PACKAGES = {"Debian 12": "debian", "another Debian, or Ubuntu": "deb"}
+
+
+class DebianPostgres:
+    """PostgreSQL 15, as Debian 12 installs it."""
+    programs, service, shared = "/usr/lib/postgresql/15/bin", "postgresql@15-main", {}
+
+    def install(self, server):
+        server.shell("apt-get install --yes --no-install-recommends postgresql")
+
+
+class Mailbox:
+    """The mail server of a site. It runs outside the server, but in its network."""
+
+    def __init__(self, server):
+        self.file = tempfile.NamedTemporaryFile("w", prefix="kembar-mail-")
+        self.process = subprocess.Popen(
+            ["nsenter", "--target", str(server.place.holder.pid), "--net", sys.executable, "-B",
+             os.path.join(os.path.dirname(os.path.abspath(__file__)), "mailbox_server.py")],
+            stdout=self.file, preexec_fn=die_with_parent)
+
+    def messages(self):
+        with open(self.file.name, encoding="utf-8") as lines:
+            return [json.loads(line) for line in lines if line.endswith("\n")]
+
+    def end(self):
+        self.process.kill()
+        self.process.wait()
+        self.file.close()
+
+
+class OfficeTest(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        require_servers()
+        signal.signal(signal.SIGTERM, lambda *_: self.fail("the test was told to end"))
+        self.begun = time.monotonic()
+
+    def step(self, what):
+        print(f"{time.monotonic() - self.begun:4.0f} s  {what}", flush=True)
+
+    def ended_later(self, thing):
+        self.addCleanup(thing.end)
+        return thing
+
+    def make_packages(self, systems):
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="kembar-packages-"))
+        os.chmod(folder, 0o755)
+        made = run(os.path.join(SOURCE, "deploy", "package.sh"), folder, seconds=300,
+                   env={"KEMBAR_BIN": os.path.abspath(BIN), "KEMBAR_COMPRESSION": "fast",
+                        "KEMBAR_PACKAGES": " ".join({PACKAGES[system] for system in systems.values()})})
+        self.assertEqual(made.code, 0, str(made))
+        return folder
+
+    def open_office(self, postgres, systems):
+        """`systems` names the system of each site, as the guide's table does."""
+        with concurrent.futures.ThreadPoolExecutor() as meanwhile:
+            downloading = meanwhile.submit(debian_root, ["postgresql"])
+            packages = self.make_packages(systems)
+            downloading.result()
+        root = debian_root(glob.glob(os.path.join(packages, "*.deb")))
+        self.step("the packages and the root are made")
+        self.systems, self.network = systems, self.ended_later(Network())
+        self.servers, self.mailboxes = {}, {}
+        for name, address in ADDRESSES.items():
+            shared = {"/mnt": packages, **(postgres.shared if name == "tebo" else {})}
+            server = self.servers[name] = self.ended_later(Server(name, address, root, self.network, shared))
+            server.power_on()
+            server.shell("cp /mnt/*.deb /root")
+            self.mailboxes[name] = self.ended_later(Mailbox(server))
+        self.tebo, self.jambi = self.servers["tebo"], self.servers["jambi"]
+        postgres.install(self.tebo)
+        self.application = Application(self.tebo, postgres.programs)
+        self.application.install()
+        self.addCleanup(self.assert_unharmed)
+        self.addCleanup(self.application.stop)
+        self.application.start()
+        self.step("the application works")
+
+    def assert_unharmed(self):
+        self.assertEqual(self.application.faults, [])
+
+    def rights_of_uploads(self):
+        """`ls` marks a file that has an ACL. New uploads are left out."""
+        return self.tebo.shell(f"ls -ld /home/file {UPLOADS} {UPLOADS}/[0-9]* {UPLOADS}/[0-9]*/* | cut -c 1-11;"
+                               f" stat -c '%U %G' /home/file {UPLOADS} {UPLOADS}/[0-9]*/*")
+
+    def follow_the_guide(self):
+        """From the packages to a restore drill. Returns the reader."""
+        rights = self.rights_of_uploads()
+        reader = Reader(self.servers, self.application)
+        reader.install(self.systems)
+        self.step("Kembar is installed")
+        reader.set_up()
+        self.step("the first copy is finished")
+        for site, typed in reader.typed.items():
+            self.assertLessEqual(len(typed), 6, site)
+        self.assertRegex(reader.shown["tebo", "kembarctl init"], r"(?s)First copy: 100 %.*first copy is finished")
+        reader.follow(3)
+        for site, mailbox in self.mailboxes.items():
+            self.assertIn(f"piket@{site}.example", [message["to"] for message in mailbox.messages()])
+        reader.follow(4)
+        self.step("the guide is at its end")
+        self.assertEqual(self.rights_of_uploads(), rights)
+        self.assertEqual(len(self.tebo.shell("ls /var/run/postgresql/.s.PGSQL.????").split()), 1, "a second PostgreSQL")
+        self.assert_unharmed()
+        return reader
+
+    def let_it_work(self):
+        """Waits until the application has done each kind of its work once more."""
+        rounds, uploads = self.application.rounds + len(SELDOM), self.application.uploads + 1
+        wait_for("the application to work", lambda: self.application.faults or (
+            self.application.rounds > rounds and self.application.uploads > uploads), 120, poll_s=0.5)
+        self.assert_unharmed()
+
+    def alarms(self, server):
+        """The severity of each alarm, by its id."""
+        status = json.loads(server.try_shell("kembarctl --output json status").out)
+        return {alarm["id"]: alarm["severity"] for alarm in status["alarms"]}
+
+    def assert_mirror_has_everything(self, seconds=90):
+        """Stops the application. Then a restore from Jambi's node must give its rows and files, by our own sums."""
+        self.application.stop()
+        wanted = row_sums(self.tebo, self.application.psql, DATABASE) + file_sums(self.tebo, UPLOADS)
+        self.assertIn("paket|", wanted)
+        self.jambi.shell("psql -c 'DROP ROLE IF EXISTS root' -c 'CREATE ROLE root LOGIN SUPERUSER'", "postgres")
+        restored = []
+
+        def is_equal():
+            self.jambi.shell(
+                "rm -rf /srv/ujian; dropdb --if-exists ujian; createdb ujian;"
+                "kembarctl --yes restore postgres --at jambi --trust-schema --dsn dbname=ujian;"
+                "kembarctl --yes restore documents --at jambi --to /srv/ujian")
+            restored[:] = [row_sums(self.jambi, "psql", "ujian") + file_sums(self.jambi, "/srv/ujian")]
+            return restored == [wanted]
+
+        with contextlib.suppress(Awaited):  # the next line shows what differs
+            wait_for("the mirror to have everything", is_equal, seconds, poll_s=2)
+        self.assertEqual(restored[0], wanted)
+        self.step(f"the mirror has everything, after {self.application.statements} statements"
+                  f" and {self.application.uploads} uploads")

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The system that the servers of the test bed start from: a minimal Debian 12 with systemd, made by debootstrap.
+
+The servers have no way out. So the root also holds apt's lists and the packages that a server will ask for. They are
+downloaded, but not installed: `apt install` on a server does that, as it would with a mirror.
+The root is kept in KEMBAR_OFFICE_ROOTS for later runs.
+"""
+import fcntl
+import os
+import shutil
+import tempfile
+import unittest
+
+from cluster import run
+
+CACHE = os.environ.get("KEMBAR_OFFICE_ROOTS", "/var/tmp/kembar-office")
+RELEASE = "bookworm"
+INSTALLED = ["systemd", "systemd-sysv", "dbus", "sudo", "iproute2", "procps"]
+
+
+def mirror():
+    """The address from which this machine gets Debian."""
+    found = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", f"Codename: {RELEASE}")
+    if not found.out.split():
+        raise unittest.SkipTest(f"apt knows no mirror of Debian {RELEASE}; run apt-get update")
+    return found.out.split()[0]
+
+
+def fetch(what, *command):
+    done = run(*command, seconds=500)
+    if done.code != 0:
+        raise unittest.SkipTest(f"{what} could not be fetched: {done}")
+
+
+def apt_for(root, *words):
+    """Runs this machine's apt, with its settings for the network, on the files of the root."""
+    with tempfile.NamedTemporaryFile("w", suffix=".conf") as settings:
+        settings.write(f'#clear APT::Update;\n#clear DPkg;\nDir "{root}";\n'
+                       f'Dir::State::status "{root}/var/lib/dpkg/status";\nAcquire::GzipIndexes "false";\n'
+                       'Acquire::Languages "none";\nAPT::Install-Recommends "true";\nAPT::Sandbox::User "root";\n')
+        settings.flush()
+        return run("apt-get", "-c", settings.name, "--yes", "--quiet", *words, seconds=500)
+
+
+def bootstrap(root):
+    """It is made in memory, because dpkg waits for the disk at each file."""
+    shutil.rmtree(root, ignore_errors=True)
+    with tempfile.TemporaryDirectory(prefix="kembar-root-") as memory:
+        fetch("Debian", "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec",
+              'mount -t tmpfs -o mode=755 none "$1"; debootstrap --variant=minbase --include="$3" "$4" "$1/root" "$5";'
+              'rm "$1"/root/var/cache/apt/archives/*.deb; cp -ax "$1/root" "$2"',
+              "-", memory, root, ",".join(INSTALLED), RELEASE, mirror())
+    with open(os.path.join(root, "etc/machine-id"), "w", encoding="ascii"):
+        pass  # each server gets its own
+
+
+def debian_root(wanted):
+    """Returns the root. A server can install each of `wanted`: names of packages, and paths of .deb files."""
+    root = os.path.join(CACHE, "-".join([RELEASE, *INSTALLED]))
+    os.makedirs(CACHE, exist_ok=True)
+    with open(root + ".lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(root + ".whole"):  # a root that was cut short is made again
+            bootstrap(root)
+            with open(root + ".whole", "w", encoding="ascii"):
+                pass
+        download = ["--download-only", "install", *wanted]
+        if apt_for(root, *download).code != 0:  # the lists are missing, or name versions that the mirror has dropped
+            updated = apt_for(root, "update", "--error-on=any")
+            if updated.code != 0:
+                raise unittest.SkipTest(f"the lists of Debian's packages could not be fetched: {updated}")
+            done = apt_for(root, *download)
+            assert done.code == 0, f"the packages cannot be installed on Debian {RELEASE}: {done}"
+    return root
