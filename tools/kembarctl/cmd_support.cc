@@ -169,7 +169,7 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
   if (!file.ok()) return documents::SystemError("create " + options.to);
   if (::write(file.get(), text.data(), text.size()) != std::ssize(text) ||
       ::fsync(file.get()) != 0) {
-    const Status failed = documents::SystemError("write " + options.to);
+    Status failed = documents::SystemError("write " + options.to);
     ::unlink(options.to.c_str());
     return failed;
   }

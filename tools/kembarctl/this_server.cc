@@ -110,7 +110,7 @@ Result<AgentFile> ReadAgentFile(const std::string& file) {
 
 Result<std::string> FetchPage(const std::string& address, const std::string& path) {
   ASSIGN_OR_RETURN(const HostPort where, ParseHostPort(address));
-  const Status silent(Code::kUnavailable, address + " does not answer");
+  Status silent(Code::kUnavailable, address + " does not answer");
   const Fd socket = DialDaemon(where);
   const std::string request =
       "GET " + path + " HTTP/1.1\r\nHost: " + address + "\r\nConnection: close\r\n\r\n";

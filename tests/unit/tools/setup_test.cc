@@ -161,7 +161,7 @@ TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {
 }
 
 TEST(SupportFilter, KeepsOnlyTheProgramsOwnWording) {
-  using std::string_literals::operator""s;
+  using namespace std::string_literals;
   OwnWording wording;
   wording.Learn("\x01\x02 jalan desa\0source={} cannot read {}: {}\0Pengadaan Langsung\0"s);
   EXPECT_EQ(wording.Filter("source=db cannot read /up/jalan desa.pdf: Pengadaan Langsung 950000"),
