@@ -25,7 +25,7 @@ constexpr std::string_view kLetters = "23456789ABCDEFGHJKLMNPQRSTUVWXYZ";
 static_assert(kLetters.size() == 32);
 constexpr size_t kCodeLetters = 12;
 constexpr size_t kGroupLetters = 4;
-constexpr auto kAnswerWait = std::chrono::seconds(10);
+constexpr auto kJoinAnswerWait = std::chrono::seconds(10);
 // With a wrong clock, certificates would appear to be not yet valid, or expired.
 constexpr int64_t kClocksApartUs = int64_t{60} * 1'000'000;
 
@@ -136,7 +136,7 @@ Result<v1::Site> WaitForSite(const std::string& listen, const std::string& code,
     return Status(Code::kIo, "cannot listen on " + listen, "is kembard running already?");
   }
   const bool joined = site.wait_for(wait) == std::future_status::ready;
-  server->Shutdown(std::chrono::system_clock::now() + kAnswerWait);  // the answer is sent first
+  server->Shutdown(std::chrono::system_clock::now() + kJoinAnswerWait);  // the answer is sent first
   if (joined) return site.get();
   return Status(Code::kTimeout, "no other site has joined", "type the same command again");
 }
@@ -151,8 +151,9 @@ Result<v1::JoinResponse> JoinSite(const std::string& address, const std::string&
   request.set_proof(Proof(key, "joins", request.nonce(), request.site(), ""));
   const auto join =
       v1::Join::NewStub(grpc::CreateChannel(address, grpc::InsecureChannelCredentials()));
-  ASSIGN_OR_RETURN(const v1::JoinResponse response, Call(join.get(), &v1::Join::Stub::Exchange,
-                                                         request, kAnswerWait, "join " + address));
+  ASSIGN_OR_RETURN(
+      const v1::JoinResponse response,
+      Call(join.get(), &v1::Join::Stub::Exchange, request, kJoinAnswerWait, "join " + address));
   if (!Same(response.proof(),
             Proof(key, "waits", request.nonce(), response.site(), response.log()))) {
     return Status(Code::kInvalid, "the answer of " + address + " does not match this code",
