@@ -11,6 +11,7 @@
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
+#include "replicator/schema/protocols.h"
 
 namespace kembar::format1 {
 namespace {
@@ -19,6 +20,8 @@ using OldJson = nlohmann::ordered_json;
 
 constexpr std::string_view kReferencePrefix = "reference/";
 constexpr std::string_view kCutPrefix = "cut/";
+// With this line the mapping differs from its file. So the agent assigns all rows anew, once.
+constexpr char kChangedRules[] = "\n# The rules for documents were changed in format 1.\n";
 
 // The payload of a put, if it is a JSON object; otherwise null. Kembar's own are hardly nested.
 OldJson ObjectOf(const Record& record) {
@@ -55,17 +58,15 @@ std::string PathIn(std::string_view value, std::string_view base) {
   return IsPlainPath(path) ? path : "";
 }
 
-std::string PlaceOfItem(const std::string& package, const std::string& item) {
-  return package + '\n' + item;  // names have no control characters
+// Names a row by its package, the root of its table, and its key. Empty: there is no such row.
+std::string PlaceOfRow(const std::string& package, const std::string& table,
+                       const std::string& key) {
+  return table.empty() || key.empty() ? "" : package + '\0' + table + '\0' + key;
 }
 
-// The place of the row that a reference names; empty: it names none with a key.
 std::string RowOfReference(const Record& reference) {
   const OldJson json = ObjectOf(reference);
-  const Result<TableName> table = ParseTableName(TextIn(json, "table"));
-  const std::string key = TextIn(json, "key");
-  if (!table.ok() || key.empty() || ParseKeylessKey(key)) return {};
-  return PlaceOfItem(reference.package, RowPrefix(*table) + key);
+  return PlaceOfRow(reference.package, TextIn(json, "table"), TextIn(json, "key"));
 }
 
 // The record stays readable in the log, and has no effect.
@@ -141,7 +142,8 @@ Status Items::Convert(Record* record) {
   if (IsOwnReference(*record)) return ConvertReference(record);
   ConvertContent(record);
   if (referring_.empty() || !record->item.starts_with(kRowPrefix)) return {};
-  const auto row = referring_.find(PlaceOfItem(record->package, record->item));
+  const auto row =
+      referring_.find(PlaceOfRow(record->package, RootOf(*record), ParseItem(record->item).key));
   if (row == referring_.end()) return {};
   row->second = {record->kind == RecordKind::kPut ? record->index : 0, record->documents};
   return {};
@@ -167,8 +169,13 @@ void Items::ConvertContent(Record* record) {
     const OldJson marker = ObjectOf(*record);
     const Result<int64_t> committed = ParseTime(TextIn(marker, "committed"));
     if (committed.ok()) SetMember(marker, "committed", JsonTime(*committed), record);
+  } else if (item.starts_with(kMappingPrefix) && record->kind == RecordKind::kPut) {
+    const auto differ = [](const auto& a, const auto& b) { return a.second != b.second; };
+    const auto begun = mappings_.begin() + static_cast<std::ptrdiff_t>(mapping_);
+    const bool changed = std::adjacent_find(mappings_.begin(), begun, differ) != begun;
+    if (changed && record->payload.size() < kPayloadBytesMax / 2) record->payload += kChangedRules;
   } else if (item.starts_with(kTablePrefix)) {
-    SetMember(ObjectOf(*record), "storage", "format 1", record);
+    SetMember(ObjectOf(*record), "storage", kConvertedStorage, record);
   } else if (item == std::string(kCutPrefix) + record->source && record->kind == RecordKind::kPut) {
     record->item = FittingName(kProgressPrefix, record->source);
     record->payload.clear();
@@ -184,6 +191,10 @@ void Items::ConvertContract(Record* record) {
   if (!contract.contains("entered")) {
     contracts_.erase(place);
     return;
+  }
+  // Format 1 also encoded the characters that are not ASCII.
+  if (const std::string number = TextIn(contract, "contract_number"); !number.empty()) {
+    record->item = ManualItem(number);
   }
   const bool entered = contract["entered"] == true;
   const OldJson entry = {{"entered_by", TextIn(contract, "entered_by")},
@@ -205,26 +216,31 @@ void Items::ConvertContract(Record* record) {
   }  // Otherwise the contract is listed as not entered, and its payload keeps who entered it.
 }
 
-// A row that was recorded before its mapping named the column has only this item to say that it
-// needs the document. The item may come late, when the row names another file already.
+// When a mapping changed, format 1 did not write the rows again. Only these items then said which
+// documents a row needs. An item may come late, when its row names another file already.
 Status Items::ConvertReference(Record* record) {
-  const auto found = referring_.find(RowOfReference(*record));
-  const std::string encoded = record->item.substr(kReferencePrefix.size());
+  const bool adds = record->kind == RecordKind::kPut;
+  std::string& place = rows_of_references_[record->package + '\0' + record->item];
+  if (adds) place = RowOfReference(*record);
+  const auto found = referring_.find(place);
+  const std::optional<std::string> path = DecodePath(record->item.substr(kReferencePrefix.size()));
   MakeNote(record);
-  if (found == referring_.end()) return {};
-  auto& [index, documents] = found->second;
-  const std::optional<std::string> path = DecodePath(encoded);
-  if (index == 0 || !path || documents.size() == kRecordDocumentsMax ||
-      std::ranges::count(documents, DocumentItem(encoded)) > 0) {
-    return {};
+  if (found == referring_.end() || found->second.index == 0 || !path) return {};
+  std::vector<std::string>& documents = found->second.documents;
+  const std::string document = DocumentItem(EncodePath(*path));
+  if (adds == (std::ranges::count(documents, document) > 0)) return {};
+  ASSIGN_OR_RETURN(Record row, read_(found->second.index));
+  if (adds) {
+    const OldJson values = ObjectOf(row);
+    const auto names_it = [&path](const OldJson& value) {
+      return value.is_string() && PathIn(value.get<std::string>(), "").ends_with(*path);
+    };
+    const bool is_named = std::any_of(values.begin(), values.end(), names_it);
+    if (!is_named || documents.size() == kRecordDocumentsMax) return {};
+    documents.push_back(document);
+  } else {
+    std::erase(documents, document);
   }
-  ASSIGN_OR_RETURN(Record row, read_(index));
-  const OldJson values = ObjectOf(row);
-  const auto names_it = [&path](const OldJson& value) {
-    return value.is_string() && PathIn(value.get<std::string>(), "").ends_with(*path);
-  };
-  if (std::none_of(values.begin(), values.end(), names_it)) return {};
-  documents.push_back(DocumentItem(encoded));
   record->kind = RecordKind::kPut;
   record->item = std::move(row.item);
   record->payload = std::move(row.payload);
@@ -232,14 +248,18 @@ Status Items::ConvertReference(Record* record) {
   return {};
 }
 
+std::string Items::RootOf(const Record& row) const {
+  std::string table = ParseItem(row.item).table.Display();
+  const auto shapes = roots_.find(table);
+  if (shapes == roots_.end()) return table;
+  const auto after = shapes->second.upper_bound(row.index);
+  return after == shapes->second.begin() ? table : std::prev(after)->second;
+}
+
 std::vector<std::string> Items::DocumentsOf(const Record& row) const {
   std::vector<std::string> documents;
   if (mapping_ == 0 || mappings_[mapping_ - 1].second.empty()) return documents;
-  std::string root = ParseItem(row.item).table.Display();
-  if (const auto shapes = roots_.find(root); shapes != roots_.end()) {
-    const auto after = shapes->second.upper_bound(row.index);
-    if (after != shapes->second.begin()) root = std::prev(after)->second;
-  }
+  const std::string root = RootOf(row);
   OldJson values;
   for (const PathColumn& rule : mappings_[mapping_ - 1].second) {
     if (rule.table != root) continue;

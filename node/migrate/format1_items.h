@@ -3,8 +3,9 @@
 // one record, so that indices, the positions of sources and warm copies stay valid.
 //
 //   row/…           gets the documents that the mapping's [[document_column]] finds in it
-//   reference/…     becomes a note. If its row lacks the document, it becomes that row again.
+//   reference/…     becomes a note. If it changes what its row needs, it becomes that row again.
 //                   A person's own stays, and refers to the document
+//   mapping/…       gets a comment, if the rules for documents have changed in this log
 //   table/…         gets a `storage` that no table has, so that the agent compares the table once
 //   transaction…/…  has its time in UTC
 //   cut/…           becomes progress/…
@@ -49,6 +50,7 @@ class Items {
     std::string table;  // "public.dokumen"
     std::string column;
     std::string base;
+    bool operator==(const PathColumn&) const = default;
   };
   struct ReferringRow {
     uint64_t index = 0;                  // its newest version; 0: there is none
@@ -59,6 +61,7 @@ class Items {
   void ConvertContent(Record* record);
   void ConvertContract(Record* record);
   Status ConvertReference(Record* record);
+  std::string RootOf(const Record& row) const;  // "public.dokumen", also for a partition
   std::vector<std::string> DocumentsOf(const Record& row) const;
 
   Reader read_;
@@ -67,9 +70,10 @@ class Items {
   bool within_copy_ = false;
   std::vector<std::pair<uint64_t, std::vector<PathColumn>>> mappings_;  // each with its first index
   std::map<std::string, std::map<uint64_t, std::string>> roots_;  // of a table, by first index
-  std::unordered_map<std::string, ReferringRow> referring_;       // by package and item
+  std::unordered_map<std::string, ReferringRow> referring_;       // by package, table and key
   // While it converts:
   size_t mapping_ = 0;  // how many of mappings_ have begun
+  std::unordered_map<std::string, std::string> rows_of_references_;  // by package and item
   std::map<std::pair<std::string, std::string>, Digest> contracts_;  // by package and item
 };
 

@@ -40,6 +40,9 @@ Status CheckTogether(const std::string& name, const Release& release, const std:
 // If CheckTogether has made this message, here or in another program: the part that names both.
 std::optional<std::string> VersionsIn(std::string_view message);
 
+// The `storage` of a table that was recorded in log format 1. No table of a server has this one.
+inline constexpr char kConvertedStorage[] = "format 1";
+
 struct Feature {
   std::string_view name;  // for programs, such as "kept-keys"
   uint32_t protocol;      // the first protocol that has it

@@ -1,26 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/captured.h"
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "replicator/log/record.h"
+#include "replicator/schema/protocols.h"
 
 namespace kembar::restore {
 namespace {
 
 // Returns the newest SQL that the capture itself has appended. Skips versions of other sources.
-Result<std::string> ReadSql(LogReader* log, const char* item, const Boundary& boundary) {
+// In a converted log, a renamed capture may have appended none. Then a restore takes that of the
+// earlier name. The agent, which reads at no transaction, gets none, and so appends its own.
+Result<std::string> ReadSql(LogReader* log, const char* item, const Captured& captured) {
+  const Boundary& boundary = captured.boundary;
+  const auto is_converted = [](auto& table) { return table.second.storage == kConvertedStorage; };
+  const bool inherits =
+      boundary.marker.lsn != 0 && std::ranges::any_of(captured.tables, is_converted);
   ListQuery query{
       .package = kNoPackage, .item_prefix = item, .in_log_order = true, .deleted = true};
   Version newest{.index = boundary.index + 1};
+  std::optional<std::string> inherited;
   while (newest.index > 1 && newest.source != boundary.source) {
     query.as_of = AtIndex(std::exchange(newest, {}).index - 1);
     RETURN_IF_ERROR(log->List(query, [&](Version version) {
       if (version.item == item) newest = std::move(version);
       return Status::Ok();
     }));
+    if (inherits && !inherited && newest.source.starts_with(kDatabaseSources)) {
+      inherited = newest.payload;
+    }
   }
-  return newest.source == boundary.source ? std::move(newest.payload) : std::string();
+  return newest.source == boundary.source ? std::move(newest.payload) : inherited.value_or("");
 }
 
 }  // namespace
@@ -104,8 +117,8 @@ Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary) {
   for (const Version& mapping : mappings) {
     if (ParseItem(mapping.item).key == boundary.source) captured.mapping = mapping.payload;
   }
-  ASSIGN_OR_RETURN(captured.pre_data, ReadSql(log, kPreDataItem, boundary));
-  ASSIGN_OR_RETURN(captured.post_data, ReadSql(log, kPostDataItem, boundary));
+  ASSIGN_OR_RETURN(captured.pre_data, ReadSql(log, kPreDataItem, captured));
+  ASSIGN_OR_RETURN(captured.post_data, ReadSql(log, kPostDataItem, captured));
   return captured;
 }
 

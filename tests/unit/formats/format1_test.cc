@@ -123,6 +123,37 @@ TEST(Format1Items, ALaterMappingDoesNotChangeEarlierRecords) {
   }
 }
 
+TEST(Format1Items, ACorrectedRuleReachesAPartitionWithoutAKey) {
+  const std::string row = "row/s.d_1/~" + ToHex(Sha256({"row"})) + "/1";
+  const std::string names_row = R"({"table":"s.d","key":")" + row.substr(10) + "\"}";
+  Record wrong_one = Put("p/1", "reference/up/a", "");
+  wrong_one.kind = RecordKind::kDelete;
+  const std::vector<Record> log = ConvertedItems(
+      {Put("p/1", row, R"({"path":"/up/a"})"),
+       Put("-", "table/s.d_1", R"({"root":{"schema":"s","table":"d"}})"),
+       Put("-", "mapping/postgres/p", "document_column = [{table='s.d', column='path'}]"),
+       Put("-", "transaction/postgres/p", "{}"), Put("p/1", "reference/up/a", names_row),
+       Put("-", "mapping/postgres/p",
+           "document_column = [{table='s.d', column='path', base='/up'}]"),
+       Put("-", "transaction/postgres/p", "{}"), wrong_one, Put("p/1", "reference/a", names_row)});
+  EXPECT_THAT(log[0].documents, ElementsAre("document/up/a"));
+  EXPECT_EQ(log[7].item, row);
+  EXPECT_THAT(log[7].documents, IsEmpty());
+  EXPECT_EQ(log[8].item, row);
+  EXPECT_THAT(log[8].documents, ElementsAre("document/a"));
+  EXPECT_EQ(log[2].payload.find('#'), std::string::npos);
+  EXPECT_NE(log[5].payload.find("\n#"), std::string::npos);
+}
+
+TEST(Format1Items, AContractGetsTodaysSpellingOfItsNumber) {
+  const auto contract = [](const std::string& entered) {
+    return Put("p/1", "manual/27%E2%80%93A", R"({"contract_number":"27–A","entered":)" + entered);
+  };
+  const std::vector<Record> log = ConvertedItems({contract("false}"), contract("true}")});
+  EXPECT_EQ(log[0].item, "manual/27–A");
+  EXPECT_EQ(log[1].item, "manual-entered/27–A");
+}
+
 TEST(Format1Items, WhatPeopleAppendedStaysAsItIs) {
   const std::string deep = R"({"entered":)" + std::string(100'000, '[');
   for (Record record : {Put("-", "table/s.t", "no JSON"), Put("-", "mapping/x", "= ="),

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "replicator/schema/protocols.h"
 #include "tests/unit/restore/fake_log.h"
 #include "tools/restore/captured.h"
 
@@ -30,6 +31,19 @@ TEST(BoundaryTest, IsTheNewestMarkerAtOrBefore) {
   EXPECT_EQ(newest->source, "postgres/a");
   EXPECT_EQ(newest->marker.lsn, 200u);
   EXPECT_EQ(newest->time_us, 42);
+}
+
+TEST(BoundaryTest, OnlyARestoreOfAConvertedLogTakesTheSchemaOfAnEarlierName) {
+  for (const std::string storage : {kConvertedStorage, "1/2/1,"}) {
+    FakeLog log;
+    log.source = "postgres/lama";
+    log.Put("-", "schema/pre-data", "SQL");
+    log.Put("-", "table/s.t", capture::EncodeTable({{"s", "t"}, {"s", "t"}, {}, {}, storage}));
+    log.source = "postgres/baru";
+    const uint64_t end = log.Put("-", "transaction/postgres/baru", MarkerAt(1));
+    EXPECT_EQ(ReadCaptured(&log, v1::AsOf(), "")->pre_data, storage == "1/2/1," ? "" : "SQL");
+    EXPECT_EQ(ReadCaptured(&log, {.source = log.source, .index = end, .marker = {}})->pre_data, "");
+  }
 }
 
 TEST(BoundaryTest, IsOfTheDatabaseThatWasCapturedLast) {
