@@ -22,6 +22,8 @@ target_link_libraries(kembar_log PUBLIC kembar_schema)
 file(GLOB REPLICATOR_SOURCES CONFIGURE_DEPENDS core/*.cc content/*.cc failover/*.cc health/*.cc)
 add_library(kembar_replicator STATIC ${REPLICATOR_SOURCES})
 target_link_libraries(kembar_replicator PUBLIC kembar_log)
+# g++ 12 warns of the alternatives that a moved std::variant does not hold.
+target_compile_options(kembar_replicator PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
 # Every record of every test goes through these two.
 if(KEMBAR_SANITIZE MATCHES "address")
