@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Interfaces only grow. Finds the commands, options, configuration keys, JSON keys, routes, metrics and protobuf
 fields of the real programs. Fails if a line of tests/interfaces.txt has gone or has changed its type.
+It also fails for a new command, option, configuration key, route or field that the list lacks.
 
 With --update, it adds what the list lacks. It never removes or changes a line.
 A new JSON key or metric is found only if a test here makes a program print it.
@@ -24,7 +25,6 @@ import interfaces
 from cluster import LOG, SOURCE, Agent, ClusterTest, die_with_parent, free_port, main, program, run, wait_for
 from pg_case import DATABASE, OFTEN, LogTail, PgTest
 
-UNLISTED_FAIL = False  # True: a name that the list lacks fails the test, too
 UPDATE = "--update" in sys.argv
 CERTIFICATES = os.path.join(SOURCE, "deploy", "certificates.sh")
 
@@ -152,8 +152,10 @@ class Finder(ClusterTest):
         self.assertFalse(breaches, "\n" + "\n".join(breaches))
         if UPDATE:
             interfaces.add_to_list(section, interfaces.unlisted(everywhere, self.found))
-        elif UNLISTED_FAIL:
-            new = interfaces.new_names(everywhere, self.found)
+        else:
+            # Some JSON keys and metrics appear only at some moments, so a new one is no failure.
+            new = {name for name in interfaces.new_names(everywhere, self.found)
+                   if not name.startswith(("json ", "metric "))}
             self.assertFalse(new, "\n" + "\n".join(sorted(new)) + "\nare new: run this test with --update")
         self.assertTrue(listed or UPDATE, f"the list has no section {section}")
 
@@ -394,6 +396,8 @@ class Capture(Finder, PgTest):
         self.note_toml("drill", DRILL)
         wait_for("both nodes to know of the drill", lambda: all(
             node.metric("kembar_log_drill_seconds") is not None for node in self.cluster))
+        self.server.sql(DATABASE, "INSERT INTO dokumen VALUES (9, NULL, NULL, 1); DELETE FROM dokumen WHERE id = 9")
+        wait_for("a row without a package", lambda: agent.metric("kembar_agent_unmapped_rows_total"))
         self.note_metrics(agent, sink, *self.cluster)
         self.note_routes(agent)
         for command in ("status", "report", "drill list", "recovery", "source list", "cut list", "log read"):
