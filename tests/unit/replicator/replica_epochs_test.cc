@@ -52,18 +52,35 @@ TEST_F(ChangeTest, WhoAgreedToALossIsNotNamedInLaterEpochs) {
 }
 
 TEST_F(ReplicaTest, KeysOfALaterVersionSurviveEveryNewEpoch) {
-  Start("tebo");
   Start("jambi");
-  const Config both = MakeConfig({"tebo", "jambi"});
-  Event("tebo", CreateLog{++ticket_, {.log_uuid = "u", .config = both, .unknown = "witness=x\n"}});
-  Pass(1'000);
-  Kill("tebo");
-  Start("tebo");
-  Pass(1'000);
-  Kill("tebo");
+  // A later version is the primary at tebo, and sends the first record.
+  const uint64_t first = MakeEpoch(1, DirectoryOf("uuid-tebo"));
+  const ControlState later{.log_uuid = "log-1",
+                           .primary = "tebo",
+                           .config = MakeConfig({"tebo", "jambi"}),
+                           .unknown = "witness=x\n"};
+  const std::string frame = EncodeRecord({.index = 1,
+                                          .epoch = first,
+                                          .kind = RecordKind::kEpochStart,
+                                          .item = "epoch",
+                                          .payload = EncodeControl(later)});
+  const FrameBatch batch{.first_index = 1,
+                         .frames = {frame},
+                         .bytes = frame.size(),
+                         .prev_root = merkle::EmptyRoot(),
+                         .root = merkle::HashLeaf(frame)};
+  Event("jambi", Received{"tebo", Entries{.epoch = first,
+                                          .primary = "tebo",
+                                          .log_uuid = "log-1",
+                                          .batch = std::make_shared<FrameBatch>(batch),
+                                          .history = EpochHistory({{first, 1}})}});
+  ASSERT_EQ(Status_("jambi").durable_index, 1U);
   const uint64_t epoch = EpochFor("jambi", 2);
   ASSERT_TRUE(Fence("jambi", epoch, "jambi").status.ok());
   ASSERT_TRUE(Promote("jambi", epoch, MakeConfig({"jambi"})).status.ok());
+  Kill("jambi");
+  Start("jambi");
+  Pass(1'000);
   EXPECT_EQ(Status_("jambi").control_index, 3U);
   EXPECT_EQ(Status_("jambi").control.unknown, "witness=x\n");
 }
