@@ -8,7 +8,7 @@ import os
 import spse_tenders
 import spse_workload
 from cluster import main, say
-from pg_case import DATABASE, PgTest
+from pg_case import DATABASE, CaptureTest
 
 PACKAGES = int(os.environ.get("KEMBAR_PACKAGES", "2000"))
 COPY = "pulih"
@@ -34,7 +34,7 @@ def log_name(n):
     return f"{'nontender' if n % 5 == 0 else 'paket'}/{spse_tenders.package_id(n)}"
 
 
-class Compare(PgTest):
+class Compare(CaptureTest):
     def test_forty_of_two_thousand(self):
         seed, rng = self.seeded()
         server = self.start_server()

@@ -6,7 +6,7 @@ import os
 
 import pg_checksum
 from cluster import LOG, main, say, wait_for
-from pg_case import DATABASE, PgTest
+from pg_case import DATABASE, CaptureTest
 
 PAKET = """
 CREATE TABLE paket (id serial PRIMARY KEY, nama text, pagu int);
@@ -66,7 +66,7 @@ INSERT INTO bast SELECT FROM generate_series(1, 9); INSERT INTO tender (n) SELEC
 INSERT INTO sppbj SELECT nextval('bebas') FROM generate_series(1, 9)"""
 
 
-class Restore(PgTest):
+class Restore(CaptureTest):
     def capture(self, sql, **settings):
         self.source = self.start_server("sumber")
         self.source.create_database(DATABASE)
@@ -87,6 +87,7 @@ class Restore(PgTest):
                                     server.create_database(database), *options, seconds=120)
 
     def test_what_the_server_refuses(self):
+        self.OFFICE = None  # only a superuser can make these objects
         self.capture(PAKET)
         self.source.sql(DATABASE, ODD)
         self.wait_schema()
@@ -135,19 +136,20 @@ class Restore(PgTest):
     def test_a_database_without_encoding(self):
         """Such a database holds bytes that are no UTF-8, and gets them back."""
         self.source = self.start_server("sumber")
-        create = "CREATE DATABASE {} ENCODING SQL_ASCII LC_COLLATE 'C' LC_CTYPE 'C' TEMPLATE template0"
-        self.source.sql("postgres", create.format(DATABASE))
+        options = "ENCODING SQL_ASCII LC_COLLATE 'C' LC_CTYPE 'C'"
+        self.source.create_database(DATABASE, "template0", options)
         self.source.sql(DATABASE, "SET client_encoding = SQL_ASCII; CREATE TABLE paket (nama text PRIMARY KEY);"
                                   "INSERT INTO paket VALUES (E'caf\\xe9'), (E'\\x93kutip\\x94')")
         self.cluster = self.start_cluster("tebo", "jambi")
         self.wait_captured(self.start_agent(self.cluster, self.source, mapping=""))
-        self.source.sql("postgres", create.format("pulih"))
+        self.source.create_database("pulih", "template0", options)
         done = self.cluster.try_ctl("--yes", "--log", LOG, "restore", "postgres", "--dsn", self.source.dsn("pulih"))
         self.assertEqual(done.code, 0, str(done))
         read = "SELECT string_agg(encode(nama::bytea, 'hex'), ' ' ORDER BY nama) FROM paket"
         self.assertEqual(self.source.sql("pulih", read), self.source.sql(DATABASE, read))
 
     def test_a_large_object_comes_with_its_row(self):
+        """The superuser restores it, and the application can read it."""
         self.capture("CREATE TABLE dok (id int PRIMARY KEY, isi oid); INSERT INTO dok VALUES (1, lo_from_bytea(700001, 'abc'))")
         wait_for("the large object", lambda: self.agent.tail.update().latest.get("large-object/700001/0"))
         before = self.cluster.status()["last_index"]

@@ -7,7 +7,7 @@ import os
 import subprocess
 
 from cluster import LOG, main, say, wait_for
-from pg_case import DATABASE, HERE, PgTest
+from pg_case import DATABASE, HERE, CaptureTest
 from pg_server import bin_dir
 
 CHANGES = """
@@ -22,7 +22,7 @@ CREATE INDEX ON pantau.history (clock); TRUNCATE forge.reservations;
 """
 
 
-class Schemas(PgTest):
+class Schemas(CaptureTest):
     def dump(self, server, database):
         """The lines that pg_dump writes, each with its number: rows may stand in any order."""
         done = subprocess.run([os.path.join(bin_dir(), "pg_dump"), "-d", server.dsn(database), "--no-publications",
@@ -44,9 +44,9 @@ class Schemas(PgTest):
             if record["item"] == "schema/post-data"))
         dsn = server.create_database("pulih")
         done = cluster.try_ctl("--yes", "--log", LOG, "--output", "json", "restore", "postgres", "--dsn", dsn, "--at", "jambi",
-                               "--left-out", self.path("left-out.sql"), seconds=120)
+                               "--roles", "--left-out", self.path("left-out.sql"), seconds=120)
         # PostgreSQL itself cannot make a view again that reads itself.
-        self.assertEqual([left["name"] for left in done.json()["left_out"]], ['موارد "%1".lihat diri'], str(done))
+        self.assertEqual({left["name"] for left in done.json()["left_out"]}, {'موارد "%1".lihat diri'}, str(done))
         server.sql(DATABASE, 'DROP VIEW "موارد ""%1"""."lihat diri"')
         before, after = self.dump(server, DATABASE), self.dump(server, "pulih")
         self.assertEqual(((before - after).most_common(20), (after - before).most_common(20)), ([], []))

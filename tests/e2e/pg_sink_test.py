@@ -10,7 +10,7 @@ import metric_names
 import pg_checksum
 from pg_server import SqlError
 from cluster import LOG, Agent, Awaited, main, say, wait_for
-from pg_case import DATABASE, HERE, SLOT, PgTest
+from pg_case import DATABASE, HERE, SLOT, CaptureTest
 from spse_workload import Workload
 
 ROUNDS = int(os.environ.get("KEMBAR_ROUNDS", "6"))
@@ -62,7 +62,7 @@ class SinkAgent(Agent):
         return self.log_tail(1_000_000).count(FILLED)
 
 
-class SinkTest(PgTest):
+class SinkTest(CaptureTest):
     def test_standby(self):
         self.seed, self.rng = self.seeded()
         self.prepare()
@@ -76,6 +76,7 @@ class SinkTest(PgTest):
     def test_the_documented_user(self):
         """The sink's user owns the database and is no superuser. Extensions that a superuser has created stay, and
         what the user may not create is an alarm until the standby is promoted."""
+        self.OFFICE = None  # only a superuser can make these objects
         self.source = self.standby = server = self.start_server()
         server.create_database(DATABASE)
         server.sql(DATABASE, FOR_SUPERUSERS)
@@ -262,8 +263,9 @@ class SinkTest(PgTest):
 
     def serves_afterwards(self):
         """SPSE uses the standby: the sink must end, and roles, triggers and sequences must work."""
-        self.source.sql(DATABASE, "CREATE ROLE pokja LOGIN; GRANT SELECT ON paket TO pokja; "
-                                  "ALTER TABLE jejak_audit OWNER TO pokja; CREATE TABLE penanda (id int PRIMARY KEY)")
+        self.source.admin.sql(DATABASE, "CREATE ROLE pokja LOGIN; GRANT pokja TO kembar; GRANT SELECT ON paket TO pokja;"
+                                        "ALTER TABLE jejak_audit OWNER TO pokja")
+        self.source.sql(DATABASE, "CREATE TABLE penanda (id int PRIMARY KEY)")
         wait_for("the schema in the standby",
                  lambda: self.standby.sql(STANDBY, "SELECT to_regclass('penanda') IS NOT NULL") == "t", 90)
         report = self.cluster.ctl_json("--log", LOG, "--timeout", "90", "sink", "promote", "--dsn",

@@ -2,6 +2,7 @@
 #include "tools/restore/repair.h"
 
 #include <algorithm>
+#include <map>
 
 #include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
@@ -421,22 +422,31 @@ class Repairer {
     return {};
   }
 
-  // Adds the large objects that the planned rows refer to and that the database lacks.
+  // Adds the large objects that the planned rows refer to and that the database lacks. Each gets
+  // the owner of the table that names it, or the application could not read it.
   Status AddLargeObjects() {
-    std::set<std::string> missing;
+    std::map<std::string, const capture::TableShape*> missing;
     for (const PlannedRow& row : plan_) {
       for (const capture::Column& column : row.table->columns) {
         if (row.deleted || (column.type != "oid" && column.type != "lo")) continue;
-        if (const auto oid = row.row.Text(column.name)) missing.emplace(*oid);
+        if (const auto oid = row.row.Text(column.name)) missing.emplace(*oid, row.table);
       }
     }
     if (missing.empty()) return {};
     ASSIGN_OR_RETURN(const auto there,
                      connection_->Query("SELECT oid FROM pg_largeobject_metadata"));
     for (const auto& row : there) missing.erase(Text(row[0]));
-    for (const std::string& oid : missing) {
+    for (const auto& [oid, table] : missing) {
       RETURN_IF_ERROR(
           WriteLargeObjects(connection_, log_, report_.boundary.index, oid + "/").status());
+      ASSIGN_OR_RETURN(
+          const auto statements,
+          connection_->Query("SELECT format('ALTER LARGE OBJECT %s OWNER TO %s', m.oid,"
+                             " c.relowner::regrole) FROM pg_largeobject_metadata m, pg_class c"
+                             " WHERE m.oid = $1::oid AND c.oid = $2::regclass"
+                             " AND m.lomowner <> c.relowner",
+                             {oid, QuoteTable(table->name)}));
+      for (const auto& row : statements) RETURN_IF_ERROR(connection_->Execute(Text(row[0])));
     }
     return {};
   }
