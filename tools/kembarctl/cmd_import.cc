@@ -6,6 +6,7 @@
 #include <new>
 #include <set>
 
+#include "replicator/base/bytes.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/documents/upload.h"
