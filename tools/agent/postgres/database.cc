@@ -346,10 +346,9 @@ Status Database::ShareOwnObjects() {
 }
 
 Status Database::PublishTables(Inventory* inventory) {
-  const std::string alter = "ALTER PUBLICATION " + QuoteIdent(config_.publication);
   for (const auto& [table, version] : inventory->published) {
     if (!version.empty() && inventory->captured.contains(table)) continue;
-    Status status = connection_->Execute(alter + " DROP TABLE ONLY " + QuoteTable(table));
+    Status status = connection_->Execute(UnpublishStatement(config_, table));
     if (!status.ok() && status.code() != Code::kNotFound) return status;  // the guard may be faster
   }
   const std::vector<postgres::TableInfo> tables = inventory->Unpublished();

@@ -16,6 +16,7 @@
 #include "replicator/base/time.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
+#include "tools/agent/postgres/publish.h"
 
 namespace kembar::agent {
 namespace {
@@ -161,9 +162,7 @@ Status RemoveHarm(Connection* connection, const PostgresConfig& config, ServerFa
     if (Status status = GiveUpSlot(connection, config, slot, facts); !status.ok()) failure = status;
   }
   std::erase_if(facts->failing, [&](const TableName& table) {
-    const Status status =
-        connection->Execute("ALTER PUBLICATION " + postgres::QuoteIdent(config.publication) +
-                            " DROP TABLE ONLY " + postgres::QuoteTable(table));
+    const Status status = connection->Execute(UnpublishStatement(config, table));
     spdlog::warn("source={} the server refuses to update {} while it is published: {}",
                  config.Source(), table.Display(),
                  status.ok() ? "it was taken out of the publication" : status.ToString());

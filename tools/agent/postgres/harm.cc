@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/harm.h"
 
+#include <absl/strings/match.h>
+
 #include <algorithm>
 #include <cctype>
 #include <sstream>
@@ -14,12 +16,6 @@ namespace {
 constexpr uint64_t kWorthDroppingBytes = uint64_t{32} << 20;
 constexpr uint64_t kFreeRoomUsualBytes = uint64_t{5} << 30;
 constexpr uint64_t kKeptBlindlyBytes = uint64_t{32} << 30;
-
-std::string LowerAscii(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
-}
 
 // Returns the names in "a, b" or in "FIRST 2 (a, "b c")".
 std::vector<std::string> StandbyNames(std::string_view text) {
@@ -65,7 +61,8 @@ uint64_t ServerFacts::RetainedBytes() const {
 
 bool NamesStandby(std::string_view standby_names, std::string_view application_name) {
   return std::ranges::any_of(StandbyNames(standby_names), [&](const std::string& name) {
-    return name == "*" || (!name.empty() && LowerAscii(name) == LowerAscii(application_name));
+    return name == "*" ||
+           (!name.empty() && absl::EqualsIgnoreCase(name, std::string(application_name)));
   });
 }
 

@@ -78,6 +78,11 @@ bool LosesTablesInUse(int version) {
   return version < kRepaired.front();
 }
 
+std::string UnpublishStatement(const PostgresConfig& config, const TableName& table) {
+  return "ALTER PUBLICATION " + postgres::QuoteIdent(config.publication) + " DROP TABLE ONLY " +
+         postgres::QuoteTable(table);
+}
+
 Status PublishNow(postgres::Connection* connection, const PostgresConfig& config,
                   const std::vector<postgres::TableInfo>& tables) {
   return PublishWithin(connection, config, tables, kPublishAtOnce);

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <future>
+#include <string>
 #include <vector>
 
 #include "tools/agent/config.h"
@@ -17,6 +18,9 @@ namespace kembar::agent {
 
 // Whether a server of this version, such as 110005, has that defect.
 bool LosesTablesInUse(int version);
+
+// The statement that takes a table out of the publication.
+std::string UnpublishStatement(const PostgresConfig& config, const TableName& table);
 
 // Adds all of `tables`, or none. It does not wait for writers. kUnavailable: a table is in use, or
 // the connection is lost.

@@ -8,6 +8,7 @@
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/log_client.h"
+#include "tools/agent/postgres/publish.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -121,8 +122,7 @@ Check CheckCommits(const ServerFacts& facts, const PostgresConfig& config) {
 Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Database* database) {
   Check check{.what = "statements", .result = {}};
   if (!facts.failing.empty()) {
-    const std::string statement = "ALTER PUBLICATION " + postgres::QuoteIdent(config.publication) +
-                                  " DROP TABLE ONLY " + postgres::QuoteTable(facts.failing.front());
+    const std::string statement = UnpublishStatement(config, facts.failing.front());
     check.result = {
         Code::kPrecondition,
         "the server refuses updates and deletes in " + NamesText(facts.failing),
