@@ -49,9 +49,9 @@ std::string AlarmKey(const std::string& log, const std::string& id, std::string_
 }
 
 Notice UndeliveredNotice(const std::string& receiver, const std::string& reason) {
-  constexpr std::string_view kMailTo = "e-mail to ";
-  const std::string indonesian =
-      receiver.starts_with(kMailTo) ? "e-mail ke " + receiver.substr(kMailTo.size()) : receiver;
+  const std::string indonesian = receiver.starts_with(kMailPrefix)
+                                     ? "e-mail ke " + receiver.substr(kMailPrefix.size())
+                                     : receiver;
   return {.severity = "critical",
           .id = "notify",
           .text = {receiver + std::string(kNotDelivered) + reason,

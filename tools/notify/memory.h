@@ -21,6 +21,9 @@ inline constexpr int64_t kWarningAfterS = int64_t{15} * 60;
 inline constexpr int64_t kOverAfterS = int64_t{10} * 60;
 inline constexpr int64_t kWeekS = int64_t{7} * 24 * 3600;
 
+// The name of a receiver of mail is this, followed by its address.
+inline constexpr std::string_view kMailPrefix = "e-mail to ";
+
 // A finished text in both languages.
 struct Phrase {
   std::string english;

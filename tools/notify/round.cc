@@ -11,8 +11,6 @@
 namespace kembar::notify {
 namespace {
 
-constexpr std::string_view kMailPrefix = "e-mail to ";
-
 // The same news for one webhook, or for some addresses of one section [[mail]].
 struct Errand {
   const Mail* mail = nullptr;
