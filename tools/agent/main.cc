@@ -24,6 +24,11 @@ namespace {
 constexpr char kAcceptNewDatabase[] = "--accept-new-database";
 constexpr char kGuardOption[] = "--guard";
 
+Result<AgentConfig> LoadWithoutMappings(const std::string& file) {
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
+  return ParseConfig(text, file);
+}
+
 class AgentDaemon final : public Daemon {
  public:
   // With `only_guards`, the mappings are not read. A mistake in one may be why the agent is dead.
@@ -31,8 +36,7 @@ class AgentDaemon final : public Daemon {
   ~AgentDaemon() override { (void)Stop(); }
 
   Status Load(const std::string& file) override {
-    ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-    ASSIGN_OR_RETURN(config_, only_guards_ ? ParseConfig(text, file) : LoadConfig(file));
+    ASSIGN_OR_RETURN(config_, only_guards_ ? LoadWithoutMappings(file) : LoadConfig(file));
     return {};
   }
   Status Guard() const { return GuardOnce(config_); }

@@ -418,6 +418,10 @@ Status MapIsb(const Row& row, const RowSource& source, MappedRow* mapped) {
   return {};
 }
 
+std::optional<Format> FormatOfFields(const Row& row) {
+  return FormatOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
+}
+
 Status CheckLength(const std::string& what, std::string_view text, size_t bytes_max) {
   if (text.size() <= bytes_max) return {};
   return {Code::kInvalid, what + " is longer than " + std::to_string(bytes_max) + " bytes"};
@@ -430,12 +434,12 @@ Result<MappedRow> MapRow(Format format, std::string_view json, const RowSource& 
   if (json.empty()) return Status(Code::kInvalid, "is empty, because there is a comma too many");
   Row row;
   RETURN_IF_ERROR(row.Parse(json, source.offset));
-  const std::optional<Format> own =
-      FormatOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
-  // An ISB row also names its RUP package, but no RUP row has the code of a tender.
-  if (format == Format::kRup && (own == Format::kOcds || own == Format::kIsb) &&
-      !row.Has(kRupValues[0])) {
-    return Status(Code::kInvalid, "is a row of another format; use " + ImportCommand(*own));
+  if (format == Format::kRup && !row.Has(kRupValues[0])) {
+    // An ISB row also names its RUP package, but no RUP row has the code of a tender.
+    const std::optional<Format> own = FormatOfFields(row);
+    if (own == Format::kOcds || own == Format::kIsb) {
+      return Status(Code::kInvalid, "is a row of another format; use " + ImportCommand(*own));
+    }
   }
   MappedRow mapped;
   mapped.draft.payload = json;
@@ -462,7 +466,7 @@ std::optional<Format> FormatOfColumns(const std::function<bool(const std::string
 std::optional<Format> FormatOfRow(std::string_view json) {
   Row row;
   if (json.size() > kPayloadBytesMax || !row.Parse(json, 0).ok()) return std::nullopt;
-  return FormatOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
+  return FormatOfFields(row);
 }
 
 bool IsAmountColumn(const std::string& key) {
