@@ -2,9 +2,9 @@
 // texts.h — what people read on terminals and pages, in English and in Bahasa Indonesia: words,
 // sentences, numbers and times.
 //
-// Programs write English. Translate finds the same text in the table of texts.cc. So a text stands
-// in one place in both languages, and one that nobody has translated yet is still shown. The
-// sentences of alarms have a table of their own, in conditions.cc.
+// Programs write English. Translate finds the same text in a table (text_table.h). So a text
+// stands in one place in both languages, and one that nobody has translated yet is still shown. The
+// sentences of alarms have a table of their own (condition_table.h).
 //
 // Pure functions, except for the machine's time zone (replicator/base/time.h).
 #pragma once

@@ -48,7 +48,8 @@ std::string SourceText() {
   for (const char* folder : {"replicator", "node", "tools", "proto"}) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(
              std::filesystem::path(KEMBAR_SOURCE_DIR) / folder)) {
-      if (!entry.is_regular_file() || entry.path().filename() == "texts.cc") continue;
+      if (!entry.is_regular_file() || entry.path().filename().string().starts_with("texts_"))
+        continue;
       std::ifstream file(entry.path());
       std::string text{std::istreambuf_iterator<char>(file), {}};
       for (size_t at = text.find("\"\n"); at != text.npos; at = text.find("\"\n", at + 1)) {

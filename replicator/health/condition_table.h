@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// condition_table.h — the parts of the table of conditions (conditions.h). They are the only place
+// with the words of alarms. Each condition has exactly one row, in any part and in any order.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "replicator/health/conditions.h"
+
+namespace kembar::condition_table {
+
+using enum Condition;
+using enum Severity;
+
+inline constexpr bool kUnhealthy = true;
+
+constexpr ConditionInfo Row(Condition condition, std::string_view id, Severity severity,
+                            uint8_t runbook, Words sentence, Words advice, bool unhealthy = false) {
+  return {id, sentence, advice, condition, severity, runbook, unhealthy};
+}
+
+// Advice that several rows give.
+inline constexpr Words kMakeRoom = {
+    "make room on the disk or enlarge it; never delete anything in Kembar's own folder",
+    "kosongkan atau perbesar disk; jangan menghapus apa pun di folder milik Kembar"};
+inline constexpr Words kCallThatSite = {"call that site, and check the line between the sites",
+                                        "telepon situs itu, dan periksa saluran antarsitus"};
+inline constexpr Words kUseSameVersion = {
+    "use the same version of kembarctl as the sites",
+    "pakai kembarctl dengan versi yang sama seperti situs-situs itu"};
+
+// The number in each row is ConditionInfo::runbook.
+std::span<const ConditionInfo> NodeRows();   // what a node sees of itself
+std::span<const ConditionInfo> LogRows();    // what a node, or kembarctl, sees of a log
+std::span<const ConditionInfo> AgentRows();  // what kembar-agent sees
+
+}  // namespace kembar::condition_table

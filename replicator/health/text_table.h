@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// text_table.h — the parts of the table that Translate reads (texts.h). Each part is a file
+// texts_SUBJECT.cc. tests/unit/health/texts_test.cc finds rows that no program uses, and rows that
+// stand twice.
+//
+// Pure.
+#pragma once
+
+#include <span>
+
+#include "replicator/health/texts.h"
+
+namespace kembar::text_table {
+
+using Part = std::span<const Words>();
+
+// Texts that are translated before their values are filled in.
+Part StatusTexts;
+inline constexpr Part* kTextParts[] = {
+    StatusTexts,
+};
+
+// Errors, hints and notes, which come with their values in them.
+Part CommonMessages;
+inline constexpr Part* kMessageParts[] = {
+    CommonMessages,
+};
+
+}  // namespace kembar::text_table
