@@ -69,6 +69,7 @@ enum class Condition : uint8_t {
   kDrillFailed,
   kDrillImpossible,
   kDrillLate,
+  kNotReady,
   // Only kembarctl raises these, because it asks several nodes.
   kFailoverUnfinished,
   kSecondPrimary,

@@ -52,10 +52,14 @@ inline constexpr char kAuditPrefix[] = "audit/";
 inline constexpr char kRetiredPrefix[] = "retired/";
 inline constexpr char kIdentityPrefix[] = "source/";
 inline constexpr char kMountsPrefix[] = "mounts/";
+inline constexpr char kOfficePrefix[] = "office/";      // see tools/capture/office.h
+inline constexpr char kPlacePrefix[] = "place/";        // see tools/documents/places.h
 inline constexpr char kProgressPrefix[] = "progress/";  // rewritten while the source works
 inline constexpr char kTroublePrefix[] = "trouble/";    // exists while the source has alarms
 // The result of a restore drill (replicator/health/drill.h). A node's name follows the prefix.
 inline constexpr char kDrillPrefix[] = "drill/";
+// Whether a site could take over (replicator/health/drill.h). A node's name follows the prefix.
+inline constexpr char kReadinessPrefix[] = "readiness/";
 // The source of a person's appends with kembarctl: this prefix and the person's name. A node that
 // knows people by their certificates lets nobody append under another name.
 inline constexpr char kPersonSource[] = "kembarctl/";
