@@ -100,7 +100,8 @@ class TenderService final : public v1::Tender::Service {
 
   grpc::Status ListPackages(grpc::ServerContext* call, const v1::ListPackagesRequest* request,
                             grpc::ServerWriter<v1::ListPackagesResponse>* writer) override {
-    return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
+    return Stream(call, *request, writer, [&](InventoryScope scope, auto& answers) {
+      scope.with_gone = request->with_deleted();
       return ForEachPackage(store_, scope, [&](const PackageInfo& package) {
         ToProto(package, answers.current()->add_packages());
         return answers.Added(package.package.size() + package.title.size() + package.value.size() +

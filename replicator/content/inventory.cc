@@ -179,7 +179,9 @@ PackageState Judge(const InventoryScope& scope, uint64_t last_index,
 
 Status ForEachPackage(const ItemIndex& index, const InventoryScope& scope,
                       const PackageVisitor& each) {
-  const auto living = [&](const PackageInfo& package) { return package.gone || each(package); };
+  const auto living = [&](const PackageInfo& package) {
+    return (package.gone && !scope.with_gone) || each(package);
+  };
   return InventoryReader(index, scope).Packages({}, living).status();
 }
 

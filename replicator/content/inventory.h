@@ -86,6 +86,7 @@ struct InventoryScope {
   uint64_t as_of = 0;       // records up to this index; at most the commit index
   OtherSites others;        // default: none is known
   DocumentsHere documents;  // from the ledger; default: none is checked
+  bool with_gone = false;   // ForEachPackage also visits the packages whose items are all deleted
   bool operator==(const InventoryScope&) const = default;
 };
 
