@@ -113,6 +113,10 @@ constexpr ConditionInfo kLogRows[] = {
         {"restoring was not tried for {} days", "pemulihan tidak diuji selama {} hari"},
         {"at the mirror site: kembarctl drill run; and is kembar-drill.timer enabled?",
          "di situs cermin: kembarctl drill run; dan apakah kembar-drill.timer aktif?"}),
+    Row(kNotReady, "not-ready", kWarning, 10,
+        {"{} could not take over: {}", "{} tidak akan dapat mengambil alih: {}"},
+        {"at that site, this says what to do: sudo kembarctl takeover --dry-run",
+         "di situs itu, perintah ini menyebutkan caranya: sudo kembarctl takeover --dry-run"}),
     // ---- What kembarctl sees, because it asks several nodes ------------------------------------
     Row(kFailoverUnfinished, "failover-unfinished", kCritical, 0,
         {"a failover is not finished: {} has promised epoch {} to {}",

@@ -16,6 +16,21 @@ constexpr std::array<std::string_view, 3> kWords = {"passed", "failed", "could-n
 // A drill runs each month. A new log has the same time for its first drill.
 constexpr int64_t kLateDays = 40;
 
+std::vector<Alarm> LastDrillAlarms(const DrillsSeen& seen, bool holds_packages, int64_t now_us) {
+  const Drill& last = seen.last;
+  if (last.time_us != 0 && last.result != DrillResult::kPassed) {
+    const bool failed = last.result == DrillResult::kFailed;
+    const std::string why = last.troubles.empty() ? "?" : last.troubles.front();
+    return {{.condition = failed ? Condition::kDrillFailed : Condition::kDrillImpossible,
+             .values = {why},
+             .since_us = last.time_us}};
+  }
+  const int64_t since_us = std::max(last.time_us, seen.log_begun_us);
+  const int64_t days = (now_us - since_us) / kDayUs;
+  if (since_us == 0 || !holds_packages || days < kLateDays) return {};
+  return {{.condition = Condition::kDrillLate, .values = {std::to_string(days)}}};
+}
+
 }  // namespace
 
 std::string_view DrillWord(DrillResult result) { return kWords.at(static_cast<size_t>(result)); }
@@ -56,6 +71,16 @@ Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
   return drill;
 }
 
+std::string EncodeReadiness(const std::vector<std::string>& lacks) {
+  return Json{{"lacks", lacks}}.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+std::vector<std::string> DecodeReadiness(std::string_view payload) try {
+  return Json::parse(payload.begin(), payload.end()).at("lacks").get<std::vector<std::string>>();
+} catch (const Json::exception&) {
+  return {"its report cannot be read"};
+}
+
 bool IsDrillDue(const DrillsSeen& seen, int64_t every_days, int64_t now_us) {
   // The timer that starts drills is not exact.
   constexpr int64_t kHourUs = kDayUs / 24;
@@ -65,18 +90,11 @@ bool IsDrillDue(const DrillsSeen& seen, int64_t every_days, int64_t now_us) {
 }
 
 std::vector<Alarm> DrillAlarms(const DrillsSeen& seen, bool holds_packages, int64_t now_us) {
-  const Drill& last = seen.last;
-  if (last.time_us != 0 && last.result != DrillResult::kPassed) {
-    const bool failed = last.result == DrillResult::kFailed;
-    const std::string why = last.troubles.empty() ? "?" : last.troubles.front();
-    return {{.condition = failed ? Condition::kDrillFailed : Condition::kDrillImpossible,
-             .values = {why},
-             .since_us = last.time_us}};
+  std::vector<Alarm> alarms = LastDrillAlarms(seen, holds_packages, now_us);
+  for (const auto& [site, lack] : seen.unready) {
+    alarms.push_back({.condition = Condition::kNotReady, .values = {site, lack}});
   }
-  const int64_t since_us = std::max(last.time_us, seen.log_begun_us);
-  const int64_t days = (now_us - since_us) / kDayUs;
-  if (since_us == 0 || !holds_packages || days < kLateDays) return {};
-  return {{.condition = Condition::kDrillLate, .values = {std::to_string(days)}}};
+  return alarms;
 }
 
 }  // namespace kembar

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,15 +36,23 @@ std::string EncodeDrill(const Drill& drill);
 // Never fails: an unreadable payload gives a failed drill. `recorded_us`: the time of its record.
 Drill DecodeDrill(std::string_view payload, int64_t recorded_us);
 
+// Whether a site that was set up to take over could do so (item "readiness/SITE").
+std::string EncodeReadiness(const std::vector<std::string>& lacks);
+// Returns what the site lacks; empty: it is ready. Never fails: an unreadable payload is a lack.
+std::vector<std::string> DecodeReadiness(std::string_view payload);
+
 // What a node knows about the drills of a log.
 struct DrillsSeen {
   int64_t log_begun_us = 0;  // when the log's first record was appended; 0: not known
   Drill last;
+  // The sites that could not take over, each with the first thing that it lacks.
+  std::map<std::string, std::string> unready = {};
 };
 // Whether the mirror should run a drill now. One is due `every_days` after the last drill or after
 // the log began, and one day after a drill that did not pass.
 bool IsDrillDue(const DrillsSeen& seen, int64_t every_days, int64_t now_us);
-// Returns the alarm about a failed or late drill. A drill is never late without `holds_packages`.
+// Returns the alarms about a failed or late drill, and about sites that could not take over. A
+// drill is never late without `holds_packages`.
 std::vector<Alarm> DrillAlarms(const DrillsSeen& seen, bool holds_packages, int64_t now_us);
 
 }  // namespace kembar

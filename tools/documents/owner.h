@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// owner.h — the user and the group to whom a restore gives its files. The log does not know them.
+// owner.h — the user and the group to whom a restore gives its files.
 //
 // Thread-safety: the functions may be called from many threads.
 #pragma once
@@ -21,6 +21,7 @@ struct Owner {
   Status Take(int fd) const;
   // Returns "USER:GROUP", with a number where this machine has no name.
   std::string Text() const;
+  bool operator==(const Owner&) const = default;
 };
 
 // Reads USER or USER:GROUP, as names or numbers. Without a group, it takes the user's own.

@@ -50,7 +50,9 @@ FileFacts FactsOf(const struct stat& stat) {
           .size = static_cast<uint64_t>(stat.st_size),
           .mtime_ns = LimitedNs(stat.st_mtim),
           .ctime_ns = LimitedNs(stat.st_ctim),
-          .mode = stat.st_mode & 07777U};
+          .mode = stat.st_mode & 07777U,
+          .user = stat.st_uid,
+          .group = stat.st_gid};
 }
 
 // The facts of the regular file `name` in the directory `at`, or of `at` itself if `name` is empty.
@@ -69,6 +71,7 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
   std::vector<std::string>& unreadable = scan->unreadable;
   if (std::ranges::count(directory, '/') + 1 >= kDepthMax) return unreadable.push_back(directory);
   if (visitor.entered) visitor.entered(directory, at);
+  if (struct stat own; fstat(at, &own) == 0) scan->directories[directory] = FactsOf(own);
   std::vector<std::string> names;
   if (!ListNames(at, &names)) unreadable.push_back(directory);
   for (const std::string& name : names) {
@@ -184,6 +187,13 @@ TreeScan Tree::Scan(const std::string& path, const Visitor& visitor) const {
 Result<FileFacts> Tree::Stat(const std::string& path) const {
   ASSIGN_OR_RETURN(const Fd parent, OpenParent(path));
   return StatFile(parent.get(), FileName(path), path);
+}
+
+Result<FileFacts> Tree::StatDirectory(const std::string& path) const {
+  ASSIGN_OR_RETURN(const Fd directory, OpenDirectory(path));
+  struct stat facts;
+  if (fstat(directory.get(), &facts) != 0) return Failed(Shown(path));
+  return FactsOf(facts);
 }
 
 std::string Tree::LinkOnTheWayTo(const std::string& path) const {

@@ -56,6 +56,8 @@ struct FileFacts {
   int64_t mtime_ns = 0;
   int64_t ctime_ns = 0;
   uint32_t mode = 0;  // permission bits
+  uint32_t user = 0;
+  uint32_t group = 0;
   bool operator==(const FileFacts&) const = default;
 };
 
@@ -67,6 +69,8 @@ struct TreeScan {
   std::vector<std::string> unreadable;  // files and directories that cannot be read
   std::set<std::string> mounts;         // directories where a file system is mounted
   bool remote = false;                  // other machines can change a part of it (IsRemote)
+  // The directories that were read, by path, also the one where the scan began.
+  std::unordered_map<std::string, FileFacts> directories = {};
 };
 
 class Tree {
@@ -90,6 +94,8 @@ class Tree {
   TreeScan Scan(const std::string& path, const Visitor& visitor) const;
   // kNotFound: the path does not exist. kInvalid: it is not a regular file.
   Result<FileFacts> Stat(const std::string& path) const;
+  // The same for a directory; "" is the root. kNotFound: there is no such directory.
+  Result<FileFacts> StatDirectory(const std::string& path) const;
   // Returns the first part of `path` that is a symbolic link, also the last one. Empty: none is.
   std::string LinkOnTheWayTo(const std::string& path) const;
   // Opens a file for reading, and sets `facts` (may be null). Errors: as Stat.

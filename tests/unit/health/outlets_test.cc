@@ -149,6 +149,8 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kDrillImpossible,
        [](auto* node, auto*) { SetDrill(node, DrillResult::kImpossible); }},
       {Condition::kDrillLate, [](auto* node, auto*) { MissDrill(node); }},
+      {Condition::kNotReady,
+       [](auto* node, auto*) { node->logs[kLogId].drills.unready["jambi"] = "no <agent>"; }},
   };
   return *causes;
 }
