@@ -11,7 +11,7 @@ build_packages=(
   libgrpc++-dev grpc-proto protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libabsl-dev
   librocksdb-dev libssl-dev libzstd-dev libspdlog-dev libfmt-dev libcli11-dev
   libtomlplusplus-dev nlohmann-json3-dev prometheus-cpp-dev libsystemd-dev
-  libzip-dev libexpat1-dev libcurl4-openssl-dev
+  libzip-dev libexpat1-dev libcurl4-openssl-dev libmicrohttpd-dev libmd4c-dev libmd4c-html0-dev
   libgoogle-perftools-dev libpq-dev postgresql-client-15 libgtest-dev libgmock-dev
 )
 package_packages=(debhelper help2man openssl patchelf rpm)

@@ -41,7 +41,7 @@ const Methods kMethods[] = {
     {Right::kRead, "/kembar.v1.Log/", {"SourcePosition", "Read", "Watch"}},
     {Right::kRead,
      "/kembar.v1.Tender/",
-     {"ListPackages", "ShowPackage", "PackageHistory", "ListItems", "GetItem"}},
+     {"ListPackages", "ShowPackage", "PackageHistory", "Statement", "ListItems", "GetItem"}},
     {Right::kRead, "/kembar.v1.Blob/", {"Get"}},
     {Right::kAppend, "/kembar.v1.Log/", {"Append", "AppendStream"}},
     {Right::kAppend, "/kembar.v1.Blob/", {"Missing", "Put", "Ensure"}},

@@ -82,6 +82,7 @@ class AlarmJudge {
       versions ? Raise(Condition::kVersionsDiffer, {*versions})
                : Raise(Condition::kLinkRefused, {peer, why});
     }
+    if (!facts_.page_fault.empty()) Raise(Condition::kPageFault, {facts_.page_fault});
     for (const auto& [hook, why] : facts_.failed_hooks) Raise(Condition::kHookFailed, {hook, why});
     if (!facts_.undelivered.empty()) Raise(Condition::kUndelivered, {facts_.undelivered});
     for (const auto& [peer, ms] : facts_.clocks_apart_ms) {

@@ -78,6 +78,7 @@ struct NodeFacts {
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
   std::string access_mistake;         // its entries that have no effect; empty: none
   std::string config_mistake;         // the same for the configuration
+  std::string page_fault;             // why the committee cannot use its page; empty: it can
   uint64_t disk_free_bytes = 0;
   uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
   bool disk_full = false;           // records are refused

@@ -43,6 +43,7 @@ enum class Condition : uint8_t {
   kAccessUnreadable,
   kAccessMistaken,
   kConfigMistaken,
+  kPageFault,
   kHookFailed,
   kUndelivered,
   // A node raises these about a log.

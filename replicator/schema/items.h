@@ -64,6 +64,9 @@ inline constexpr char kReadinessPrefix[] = "readiness/";
 // knows people by their certificates lets nobody append under another name.
 inline constexpr char kPersonSource[] = "kembarctl/";
 inline constexpr char kAcknowledgedPrefix[] = "acknowledged/";  // NODE/Alarm::key follows
+// The committee's page (replicator/schema/accounts.h): a person's name follows; its settings.
+inline constexpr char kAccountPrefix[] = "account/";
+inline constexpr char kPageSettingsItem[] = "page/settings";
 // Files (the encoded path follows, see percent.h), and manual procurement:
 inline constexpr char kDocumentPrefix[] = "document/";
 inline constexpr char kManualPrefix[] = "manual/";

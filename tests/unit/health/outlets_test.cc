@@ -106,6 +106,7 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kAccessUnreadable, [](auto* node, auto*) { node->access_unreadable = "no ]"; }},
       {Condition::kAccessMistaken, [](auto* node, auto*) { node->access_mistake = "persons"; }},
       {Condition::kConfigMistaken, [](auto* node, auto*) { node->config_mistake = "log.id"; }},
+      {Condition::kPageFault, [](auto* node, auto*) { node->page_fault = "page.pem"; }},
       {Condition::kHookFailed, [](auto* node, auto*) { node->failed_hooks["/move"] = "late"; }},
       {Condition::kUndelivered, [](auto* node, auto*) { node->undelivered = "e-mail to lpse"; }},
       {Condition::kLogStopped, [](auto*, auto* log) { log->hard.alarm = "record 7 differs"; }},
