@@ -18,6 +18,7 @@
 #include "replicator/health/conditions.h"
 #include "replicator/health/disk_space.h"
 #include "replicator/health/drill.h"
+#include "replicator/health/proof.h"
 
 namespace kembar {
 
@@ -54,6 +55,7 @@ struct LogFacts : ReplicaStatus {
   // False: its newest records cannot be read, so the sources and drills are not known.
   bool followed = true;
   std::vector<SourceSeen> sources = {};
+  LogProof proof = {};
   DrillsSeen drills = {};
   LogSpace space = {};
 };
@@ -74,6 +76,10 @@ struct NodeFacts {
   std::map<std::string, int64_t> clocks_apart_ms;
   std::map<std::string, std::string> failed_hooks;  // for each hook program, why it has failed
   std::string undelivered;  // what kembar-notify could not deliver at this site; empty: nothing
+  // When kembar-notify last ran on this server (0: never), and for how long it should have run
+  // again. Both are 0 if it is not set up.
+  int64_t notified_us = 0;
+  int64_t notify_silent_ms = 0;
   int64_t certificate_s = INT64_MAX;  // seconds until this node's certificate expires
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
   std::string access_mistake;         // its entries that have no effect; empty: none

@@ -46,6 +46,7 @@ enum class Condition : uint8_t {
   kPageFault,
   kHookFailed,
   kUndelivered,
+  kNotifySilent,
   // A node raises these about a log.
   kLogStopped,
   kNoPrimary,
@@ -55,6 +56,8 @@ enum class Condition : uint8_t {
   kPeerTrouble,
   kSourceSilent,
   kSourceLate,
+  kSourceStale,
+  kStandbySilent,
   kCatchingUp,
   kLeftOut,
   kPackagesIncomplete,
@@ -71,6 +74,11 @@ enum class Condition : uint8_t {
   kDrillImpossible,
   kDrillLate,
   kNotReady,
+  // Evidence that the verdict lacks (verdict.h). No node raises these as alarms.
+  kNoSource,
+  kNotProtectedYet,
+  kNoMoment,
+  kNotHeld,
   // Only kembarctl raises these, because it asks several nodes.
   kFailoverUnfinished,
   kSecondPrimary,

@@ -92,6 +92,11 @@ constexpr ConditionInfo kNodeRows[] = {
         {"do its work by hand, and repair it; it is called again every minute",
          "kerjakan sendiri tugas program itu, lalu perbaiki; program itu diberi tahu lagi setiap "
          "menit"}),
+    Row(kNotifySilent, "notify-silent", kWarning, 0,
+        {"kembar-notify does not run, so nobody gets messages from this site",
+         "kembar-notify tidak berjalan, sehingga tidak ada yang menerima pesan dari situs ini"},
+        {"on that server: systemctl enable --now kembar-notify.timer",
+         "di server itu: systemctl enable --now kembar-notify.timer"}),
     Row(kUndelivered, "undelivered", kWarning, 0,
         {"an alarm did not reach everybody: {}", "alarm tidak sampai ke semua orang: {}"},
         {"tell those people yourself, and check /etc/kembar/notify.toml",

@@ -56,6 +56,8 @@ inline constexpr char kOfficePrefix[] = "office/";      // see tools/capture/off
 inline constexpr char kPlacePrefix[] = "place/";        // see tools/documents/places.h
 inline constexpr char kProgressPrefix[] = "progress/";  // rewritten while the source works
 inline constexpr char kTroublePrefix[] = "trouble/";    // exists while the source has alarms
+// The report of a warm standby. The item's whole name is the standby's name.
+inline constexpr char kStandbyPrefix[] = "standby/";
 // The result of a restore drill (replicator/health/drill.h). A node's name follows the prefix.
 inline constexpr char kDrillPrefix[] = "drill/";
 // Whether a site could take over (replicator/health/drill.h). A node's name follows the prefix.

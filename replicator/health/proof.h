@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+// proof.h — the facts about a log from which its verdict follows (verdict.h). A node finds them in
+// the log, and sends them with its status. Times are microseconds since 1970 UTC; 0: not known.
+//
+// Pure: value types.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "replicator/health/conditions.h"
+
+namespace kembar {
+
+// A capture that is not retired, or a warm standby.
+struct PartProof {
+  std::string name;  // "postgres/epns", "documents/file_prod", "standby/jambi/database"
+  // The log has all that a capture's source accepted before this time. For a standby: the time of
+  // its last report.
+  int64_t time_us = 0;
+  bool fresh = false;    // that time is as recent as it is when all works
+  uint64_t copied = 0;   // rows or files of the first copy that are done
+  uint64_t to_copy = 0;  // how many there are; 0: not known
+  // What a standby has reported. A status has these among the node's alarms instead.
+  std::vector<Alarm> alarms = {};
+};
+
+struct SiteProof {
+  std::string name;
+  int64_t until_us = 0;  // all that the sources accepted before this time can be restored there
+  uint64_t missing_documents = 0;
+};
+
+struct LogProof {
+  std::vector<PartProof> captures = {};
+  std::vector<PartProof> standbys = {};
+  std::vector<SiteProof> sites = {};
+  int64_t last_record_us = 0;  // of the newest record with data; 0: the log has none
+};
+
+}  // namespace kembar

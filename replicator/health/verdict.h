@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// verdict.h — whether a log is safe, and up to which moment (docs/verdict.md).
+//
+// "Safe" must be proven. It needs every piece of evidence, and no open alarm. Every place that says
+// "Safe" or names a moment takes both from here: a node with VerdictOf, kembarctl and kembar-notify
+// from LogView::verdict (tools/kembarctl/status_view.h).
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "replicator/health/alarms.h"
+#include "replicator/health/proof.h"
+
+namespace kembar {
+
+struct VerdictFacts {
+  LogProof proof;
+  std::string primary;
+  std::vector<std::string> members;  // the sites whose copies count, with the primary
+  size_t mirrors_needed = 1;
+  std::map<std::string, int64_t> notified_us;  // by site: when kembar-notify last ran there
+  DrillsSeen drills;
+  std::vector<Alarm> alarms;  // all open alarms of the log and of its nodes
+  // The worst open alarm whose condition this version does not know.
+  Severity other_alarms = Severity::kOk;
+};
+
+// One thing that must hold.
+struct Evidence {
+  // "source", "capture/SOURCE", "sites", "standby/AGENT/KIND", "notify/SITE", "drill" or "alarms"
+  std::string name;
+  bool ok = false;
+  int64_t time_us = 0;  // the time of the fact; 0: it has none
+  std::string english, indonesian;
+
+  const std::string& Text(Language language) const {
+    return language == Language::kEnglish ? english : indonesian;
+  }
+};
+
+struct LogVerdict {
+  bool safe = false;
+  Severity severity = Severity::kUnknown;  // kOk exactly if it is safe
+  // Everything that SPSE accepted before this time can be restored at the other site. This is true
+  // also while the log is not safe. 0: no such moment is known.
+  int64_t safe_until_us = 0;
+  std::vector<std::string> mirrors = {};  // the other sites that hold everything up to then
+  std::vector<SiteProof> sites = {};      // each site with its own moment, the primary first
+  bool captures_nothing = false;          // only imports and appends feed the log
+  std::vector<Evidence> evidence = {};
+  // Why it is not safe, the worst first: the open alarms, and the evidence that is missing.
+  std::vector<Alarm> reasons = {};
+
+  // The moment of one site; 0: not known. After a failover, this is the moment that counts.
+  int64_t UntilAt(const std::string& site) const;
+};
+
+LogVerdict JudgeSafety(const VerdictFacts& facts);
+
+// The verdict as one node sees it. `alarms` may be all of NodeAlarms(node): those of other logs are
+// ignored.
+LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
+                     const std::vector<Alarm>& alarms);
+
+// The verdict in one sentence, without the severity and the full stop: "all tender data up to
+// 13:56:04 WIB is stored in Tebo and in Jambi", or else the worst reason.
+std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language language);
+// "Data up to 13:56:04 WIB is safe in Jambi." Empty: no moment is known.
+std::string MomentSentence(const LogVerdict& verdict, int64_t now_us, Language language);
+
+}  // namespace kembar
