@@ -124,6 +124,7 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
       case PackageState::kComplete: ++counts.complete; break;
       case PackageState::kIncomplete: ++counts.incomplete; break;
       case PackageState::kAtRisk: ++counts.at_risk; break;
+      case PackageState::kUnproven: ++counts.unproven; break;
     }
   }
   RETURN_IF_ERROR(AddLoose(name, log, &counts));

@@ -28,7 +28,8 @@
 #include "replicator/base/status.h"
 #include "replicator/content/ledger.h"
 #include "replicator/core/replica.h"
-#include "replicator/log/item_index.h"
+#include "replicator/log/store.h"
+#include "replicator/schema/needed.h"
 
 namespace kembar {
 
@@ -36,6 +37,7 @@ enum class PackageState : uint8_t {
   kComplete,    // all that it needs is whole here and at enough other sites
   kIncomplete,  // a document that it needs is missing or not whole here
   kAtRisk,      // not known to be whole at other sites, or not yet checked here
+  kUnproven,    // it would be complete, but nothing shows that its files are all there
 };
 
 // The documents that a package needs, its own and those of other packages that its rows refer to.
@@ -57,6 +59,8 @@ struct PackageInfo {
   PackageState state = PackageState::kAtRisk;
   bool gone = true;  // all its items are deleted
   NeededDocuments needed;
+  Assignment assignment = Assignment::kNotNeeded;
+  uint64_t unchecked_documents = 0;  // needed documents with Flaw::kUnchecked
 };
 
 // The latest version of one item, and how many there are.
@@ -117,5 +121,10 @@ Result<PackageInfo> FindPackage(const ItemIndex& index, const InventoryScope& sc
 // returns false to stop.
 Status ForEachItem(const ItemIndex& index, const InventoryScope& scope, const std::string& package,
                    const std::function<bool(const ItemInfo&)>& each);
+
+// Returns the documents that `package` needs, each once, with what is wrong with them.
+Result<std::vector<NeededDocument>> DocumentsOfPackage(const Store& store,
+                                                       const InventoryScope& scope,
+                                                       const std::string& package);
 
 }  // namespace kembar

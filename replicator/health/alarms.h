@@ -40,8 +40,9 @@ struct PackageCounts {
   // How many captured rows and documents there are, and how many of them belong to no package.
   uint64_t rows = 0, loose_rows = 0;
   uint64_t documents = 0, loose_documents = 0;
+  uint64_t unproven = 0;
 
-  uint64_t all() const { return complete + incomplete + at_risk; }
+  uint64_t all() const { return complete + incomplete + at_risk + unproven; }
 };
 
 // One log, as this node sees it.

@@ -25,6 +25,14 @@ struct Document {
   std::vector<Digest> chunks;
   std::string source;  // the source that recorded it, "documents/NAME"; may be empty
   bool open = false;   // a program still had the file open for writing, so it may be unfinished
+  // In hexadecimal. Each is empty unless the mapping compares files by this kind of hash.
+  std::string md5 = {};
+  std::string sha1 = {};
+  // When the log first got this content under this path, in microseconds since 1970 UTC. It is set
+  // when an unchanged file is recorded again. 0: at the time of this record.
+  int64_t received_us = 0;
+
+  int64_t ReceivedUs(int64_t record_us) const { return received_us != 0 ? received_us : record_us; }
   bool operator==(const Document&) const = default;
 };
 

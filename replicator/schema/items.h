@@ -41,6 +41,7 @@ inline constexpr char kTablePrefix[] = "table/";
 inline constexpr char kSequencePrefix[] = "sequence/";
 inline constexpr char kLargeObjectPrefix[] = "large-object/";
 inline constexpr char kPayloadPartPrefix[] = "payload-part/";  // see tools/capture/row.h
+inline constexpr char kAttachmentPrefix[] = "attachment/";     // see attachment.h
 inline constexpr char kSchemaPrefix[] = "schema/";
 inline constexpr char kPreDataItem[] = "schema/pre-data";
 inline constexpr char kPostDataItem[] = "schema/post-data";

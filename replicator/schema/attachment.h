@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+// attachment.h — the items that lead from a package to its files (docs/mapping.md, "In the log").
+//
+// A row of a package holds numbers. The rows that have such a number name files, or hold further
+// numbers. For each of these rows the agent writes one item, `attachment/HOLDER/ROW`, which depends
+// on that row alone. Readers join the items, so rows and files may come in any order.
+//
+// Thread-safety: pure functions and values.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "replicator/schema/document.h"
+#include "replicator/schema/needed.h"
+
+namespace kembar {
+
+enum class HashKind : uint8_t { kNone, kMd5, kSha1, kSha256 };
+std::string_view HashName(HashKind kind);  // "md5", "sha1", "sha256"; empty for kNone
+HashKind HashKindOf(std::string_view name);
+
+// What the application itself says about a file.
+struct StatedFile {
+  std::optional<uint64_t> size = {};
+  HashKind algorithm = HashKind::kNone;
+  std::string hash = {};  // lower-case hexadecimal, unless the application wrote something else
+  bool operator==(const StatedFile&) const = default;
+};
+
+struct AttachmentNumber {
+  std::string table;  // "public.content"
+  std::string number;
+  bool optional = false;  // it is no flaw if no row has this number
+  auto operator<=>(const AttachmentNumber&) const = default;
+};
+
+// The payload of an item.
+struct Attachment {
+  std::string row;                             // the item of the row
+  std::string package;                         // the package in which the log holds the row
+  std::vector<AttachmentNumber> numbers = {};  // the numbers that the row holds
+  // Set for a row of a table of files: the item of its document, or "" if the row has no path.
+  std::optional<std::string> document = {};
+  StatedFile stated = {};
+  bool operator==(const Attachment&) const = default;
+};
+// Equal values have equal bytes.
+std::string EncodeAttachment(const Attachment& attachment);
+// Accepts any bytes, and skips unknown fields. kCorrupt: it is no such payload.
+Result<Attachment> DecodeAttachment(std::string_view payload);
+
+// The first 64 bits of the SHA-256 of a name. Readers keep these instead of a million names.
+using NameId = uint64_t;
+NameId IdOfName(std::string_view name);
+// Who needs a row: a package, or whoever holds a number.
+NameId HolderOfPackage(std::string_view package);
+NameId HolderOfNumber(std::string_view table, std::string_view number);
+
+struct AttachmentName {
+  NameId holder = 0;
+  NameId row = 0;
+};
+std::string AttachmentItem(const AttachmentName& name);
+// The items of all rows of one holder begin with this.
+std::string AttachmentsOf(NameId holder);
+std::optional<AttachmentName> ParseAttachmentItem(std::string_view item);
+
+// Returns kNone, kUnchecked, kSizeDiffers or kHashDiffers.
+Flaw CompareWithStated(const Document& document, const StatedFile& stated);
+
+}  // namespace kembar

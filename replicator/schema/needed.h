@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// needed.h — what is known about a document that a package needs (docs/mapping.md). The enums have
+// the order of those in tender.proto.
+//
+// Thread-safety: values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "replicator/base/digest.h"
+
+namespace kembar {
+
+// How the mapping tells which documents a package needs.
+enum class Assignment : uint8_t {
+  kNotNeeded,  // the package has no captured rows, or no documents are captured
+  kNone,       // the mapping has no rule for documents
+  kByPath,     // only paths assign documents, so a missing file is not noticed
+  kByRows,     // rows name their documents
+};
+
+enum class Flaw : uint8_t {
+  kNone,
+  kUnchecked,    // the agent has not computed the kind of hash that the application states
+  kNoRow,        // a row holds a number that the table of files does not have
+  kNoFile,       // a row names a file that the log does not have
+  kNotWhole,     // this node lacks a part of the content
+  kSizeDiffers,  // the application states another size
+  kHashDiffers,  // the application states another hash
+};
+// Whether a package with such a document is incomplete.
+constexpr bool IsLack(Flaw flaw) { return flaw > Flaw::kUnchecked; }
+
+struct NeededDocument {
+  Flaw flaw = Flaw::kNone;
+  std::string item = {};       // "document/PATH"; empty if no row names a path
+  std::string row = {};        // the item of the package's row that leads to it; empty: its own
+  std::string table = {};      // the table of files, "public.content"; empty: no number leads to it
+  std::string number = {};     // the number in that table
+  uint64_t index = 0;          // its record; 0: the log does not have it
+  int64_t received_us = 0;     // when the log first got this content under this path
+  uint64_t size = 0;           // bytes
+  Digest sha256{};             // of the whole file
+  uint64_t stated_size = 0;    // set for kSizeDiffers: what the application states
+  std::string algorithm = {};  // of the hash that the application states; empty: it states none
+};
+
+}  // namespace kembar

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// needs.h — which rows and documents do these packages need, besides those that are in them?
+// Restores, comparisons and drills all ask here, so they follow the same references as a node that
+// calls a package complete (docs/mapping.md). A node of any release can be asked.
+//
+// Thread-safety: may be called from many threads.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "kembar/v1/tender.pb.h"
+#include "replicator/base/status.h"
+#include "replicator/schema/attachment.h"
+#include "replicator/schema/needed.h"
+#include "tools/client/channel.h"
+
+namespace kembar::client {
+
+struct DocumentNeed {
+  std::string package;  // the first package that needs it
+  StatedFile stated;    // the application's own size and hash, if the mapping names them
+};
+struct LostNumber {
+  std::string package;
+  NeededDocument what;  // with Flaw::kNoRow, or Flaw::kNoFile if the number's row has no path
+};
+
+struct Needs {
+  // The rows that numbers lead to, such as those of the table of files. Each item has the package
+  // in which the log holds it, mostly "-".
+  std::map<std::string, std::string> rows;
+  // The documents that rows name, by item. The log may lack them, or hold them in any package.
+  std::map<std::string, DocumentNeed> documents;
+  std::vector<LostNumber> lost;
+};
+
+// If `packages` is empty, all packages count, and `rows` stays empty.
+Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages);
+
+// Converts what ShowPackage answers, for the texts of replicator/health/package_texts.h.
+NeededDocument NeededFrom(const v1::NeededDocument& in);
+Assignment AssignmentOf(const v1::Package& package);
+
+}  // namespace kembar::client
