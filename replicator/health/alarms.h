@@ -58,6 +58,7 @@ struct LogFacts : ReplicaStatus {
   std::vector<SourceSeen> sources = {};
   LogProof proof = {};
   DrillsSeen drills = {};
+  std::vector<Alarm> incidents = {};  // one alarm for each open incident
   LogSpace space = {};
 };
 

@@ -140,6 +140,12 @@ constexpr ConditionInfo kAgentRows[] = {
          "{} penghapusan ditahan di salinan siaga, karena sangat banyak berkas dihapus sekaligus"},
         {"if they are right, type in the standby directory: touch .kembar-confirm-deletions",
          "bila memang benar, ketik di direktori siaga: touch .kembar-confirm-deletions"}),
+    Row(kStandbyAtLastGood, "standby-at-last-good", kWarning, 14,
+        {"the standby stays at the last good moment, record {}, because an incident is "
+         "open",
+         "salinan siaga tetap pada saat baik terakhir, catatan {}, karena ada insiden yang"
+         " terbuka"},
+        {"see kembarctl incident list", "lihat kembarctl incident list"}),
     Row(kStandbyIncomplete, "standby-incomplete", kWarning, 0,
         {"{} files of the standby are not as in the log, such as {}",
          "{} berkas di salinan siaga belum sama dengan log, misalnya {}"},

@@ -59,6 +59,13 @@ inline constexpr char kProgressPrefix[] = "progress/";  // rewritten while the s
 inline constexpr char kTroublePrefix[] = "trouble/";    // exists while the source has alarms
 // The report of a warm standby. The item's whole name is the standby's name.
 inline constexpr char kStandbyPrefix[] = "standby/";
+// Items about incidents (replicator/schema/incident.h). All of them begin with kIncidentItems.
+inline constexpr char kIncidentItems[] = "incident";
+inline constexpr char kIncidentPrefix[] = "incident/";                 // ID/SOURCE follows
+inline constexpr char kIncidentEndPrefix[] = "incident-ended/";        // ID/SOURCE follows
+inline constexpr char kIncidentWatchPrefix[] = "incident-watch/";      // SOURCE follows
+inline constexpr char kIncidentAcceptPrefix[] = "incident-accepted/";  // SOURCE follows
+inline constexpr char kIncidentExpectPrefix[] = "incident-expected/";  // SOURCE or "all" follows
 // The result of a restore drill (replicator/health/drill.h). A node's name follows the prefix.
 inline constexpr char kDrillPrefix[] = "drill/";
 // Whether a site could take over (replicator/health/drill.h). A node's name follows the prefix.

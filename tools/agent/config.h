@@ -42,6 +42,8 @@ struct PostgresConfig {
   int64_t audit_every_s = 86'400;
   bool audit_repair = true;
 
+  IncidentRules incidents = {};
+
   uint64_t retained_wal_warn_bytes = uint64_t{4} << 30;
   uint64_t retained_wal_critical_bytes = uint64_t{16} << 30;
   // When the slot is given up (postgres/harm.h). 0: the limit follows from the server's disk.

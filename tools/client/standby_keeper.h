@@ -24,6 +24,7 @@ struct StandbyStatus {
   std::string error;               // what is wrong, when the sink is failing or has stopped
   uint64_t applied_index = 0;      // every record up to this index was applied
   int64_t in_sync_us = 0;          // when the standby was last in sync with the log; 0: never
+  uint64_t last_good_index = 0;    // an incident holds the standby at this record; 0: none does
   uint64_t refused = 0;            // files or parts of the database that could not be written
   std::string why_refused;         // the first refused file or part, with the reason
 };

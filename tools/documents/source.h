@@ -15,11 +15,13 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <stop_token>
 #include <string>
 #include <vector>
 
+#include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
 #include "tools/capture/mapping.h"
 #include "tools/documents/plan.h"
@@ -38,6 +40,7 @@ struct SourceOptions {
   std::vector<std::string> exclude;  // patterns that capture::PathPattern accepts
   uint64_t upload_limit = 0;         // bytes a second; 0: no limit
   DeletionLimit mass_delete;
+  IncidentRules incidents = {};
   int64_t audit_every_s = 86'400;             // 0: only when asked for
   uint64_t audit_limit = uint64_t{32} << 20;  // bytes a second that an audit reads; 0: no limit
 
@@ -83,6 +86,8 @@ struct SourceStatus {
 
 using NoteFn = std::function<void(bool good, const std::string& text)>;
 
+class DeletionDesk;
+
 class DocumentsSource {
  public:
   DocumentsSource(SourceOptions options, std::vector<std::string> nodes, std::string log,
@@ -96,6 +101,8 @@ class DocumentsSource {
 
   // Called by Run when something fails (`good` is false) or works again. Set it before Run.
   NoteFn on_note = [](bool, const std::string&) {};
+  // Is told of deletions that are held back, and may allow them. Null: none. Set it before Run.
+  std::shared_ptr<DeletionDesk> desk;
 
  private:
   class Capture;  // everything that only Run's thread uses

@@ -75,6 +75,7 @@ using AddCommands = void(CommandLine* line);
 AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommands,
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
     AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
+AddCommands AddIncidentCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 
