@@ -56,6 +56,9 @@ struct LogFacts : ReplicaStatus {
   // False: its newest records cannot be read, so the sources and drills are not known.
   bool followed = true;
   std::vector<SourceSeen> sources = {};
+  std::vector<Alarm> refused_writers = {};  // agents that run, but may not record their source
+  // The data directory, if the node found it empty although it was a site of this log before.
+  std::string began_empty = {};
   LogProof proof = {};
   DrillsSeen drills = {};
   std::vector<Alarm> incidents = {};  // one alarm for each open incident
@@ -87,6 +90,7 @@ struct NodeFacts {
   std::string access_mistake;         // its entries that have no effect; empty: none
   std::string config_mistake;         // the same for the configuration
   std::string page_fault;             // why the committee cannot use its page; empty: it can
+  std::string not_mounted;            // the mount point of the data directory, if it is bare
   uint64_t disk_free_bytes = 0;
   uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
   bool disk_full = false;           // records are refused

@@ -35,6 +35,8 @@ enum class Condition : uint8_t {
   kNoConnections,
   kNoThreads,
   kLinkRefused,
+  kDiskNotMounted,
+  kBeganEmpty,      // about a log
   kVersionsDiffer,  // kembarctl raises it too
   kClocksFarApart,
   kClocksApart,
@@ -98,6 +100,9 @@ enum class Condition : uint8_t {
   kOwnCertificateEnds,
   // kembar-agent raises these about its captures.
   kCaptureBlocked,
+  kWriterRefused,
+  kWriterReplaced,
+  kWriterStopped,
   kCaptureFails,
   kCaptureFarBehind,
   kCaptureBehind,

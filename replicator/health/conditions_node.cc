@@ -48,6 +48,18 @@ constexpr ConditionInfo kNodeRows[] = {
         {"the link with {} is refused: {}", "hubungan dengan {} ditolak: {}"},
         {"find out which server has an old or a copied data folder, and rebuild that one",
          "cari server yang memakai folder data lama atau salinan, lalu bangun ulang server itu"}),
+    Row(kDiskNotMounted, "disk-not-mounted", kCritical, 8,
+        {"the disk {} is not mounted, so this site stores its data on another disk",
+         "disk {} tidak terpasang, sehingga situs ini menyimpan datanya di disk lain"},
+        {"stop kembard, mount the disk, and start kembard; it goes on with that disk",
+         "hentikan kembard, pasang disk itu, lalu jalankan kembard; disk itu dipakai lagi"}),
+    Row(kBeganEmpty, "began-empty", kWarning, 8,
+        {"this site had data before, but found {} empty and fetches everything again",
+         "situs ini sebelumnya punya data, tetapi mendapati {} kosong dan mengambil semuanya lagi"},
+        {"if its disk is not mounted: stop kembard, mount the disk, and start kembard. If the disk "
+         "is new: kembarctl acknowledge",
+         "bila disknya tidak terpasang: hentikan kembard, pasang disk itu, lalu jalankan kembard. "
+         "Bila disknya baru: kembarctl acknowledge"}),
     Row(kVersionsDiffer, "versions-differ", kCritical, 0,
         {"the versions cannot work together: {}", "versinya tidak dapat bekerja sama: {}"},
         {"upgrade the older one, as docs/upgrade.md says. No data is lost meanwhile",

@@ -53,6 +53,7 @@ inline constexpr char kAuditPrefix[] = "audit/";
 inline constexpr char kRetiredPrefix[] = "retired/";
 inline constexpr char kIdentityPrefix[] = "source/";
 inline constexpr char kMountsPrefix[] = "mounts/";
+inline constexpr char kWriterPrefix[] = "writer/";      // see writer.h
 inline constexpr char kOfficePrefix[] = "office/";      // see tools/capture/office.h
 inline constexpr char kPlacePrefix[] = "place/";        // see tools/documents/places.h
 inline constexpr char kProgressPrefix[] = "progress/";  // rewritten while the source works

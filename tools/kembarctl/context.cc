@@ -133,6 +133,13 @@ double SecondsSince(int64_t start_ns) {
 
 void Print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
 
+void Note(std::string_view english, const std::vector<std::string>& values) {
+  std::string text = Printable(Say(english, values)) + "\n";
+  if (UseColor(STDERR_FILENO)) text = Coloured(text);
+  std::fflush(stdout);
+  std::fwrite(text.data(), 1, text.size(), stderr);
+}
+
 void Note(std::string_view english) {
   std::fflush(stdout);
   std::istringstream lines{std::string(english)};

@@ -114,6 +114,9 @@ double SecondsSince(int64_t start_ns);
 // Prints lines for people on standard error, translated if texts.cc has the text. Control
 // characters are replaced, because a server may have sent them. An empty text prints nothing.
 void Note(std::string_view english);
+// The same for a text with "{}" for each value. The text is translated before the values are filled
+// in, so they stay as they are.
+void Note(std::string_view english, const std::vector<std::string>& values);
 // Prints "error: …" and "hint: …" like Note. In a pipe, both are on one line.
 void PrintError(const Status& status);
 

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// handover.h — what a person tells the agents that record a log's sources: to catch up, to stop,
+// and to give way to another agent. The orders and the answers are items of the log
+// (replicator/schema/writer.h), so the log needs a primary. Each function may be called again after
+// it was interrupted.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/kembarctl/context.h"
+
+namespace kembar::ctl {
+
+struct AwaitedSource {
+  std::string source;  // "postgres/epns_prod"
+  std::string host;    // where its agent runs; empty: not known
+  // Empty: the log has all that the source had accepted when the wait began. Otherwise an English
+  // text that Translate knows, such as "its agent does not answer".
+  std::string why_not;
+};
+
+// Waits until the agent of each source that is not retired has recorded its last row and file. It
+// gives up on an agent that is silent for ten seconds, or makes no progress for --timeout.
+Result<std::vector<AwaitedSource>> AwaitSources(Context* context);
+
+// The same, and then each agent stops recording until MoveSource or ResumeSource. An agent that is
+// down stays stopped when it starts again. With `wait` false, it only gives the order: for a site
+// that is lost.
+Result<std::vector<AwaitedSource>> StopSources(Context* context, bool wait = true);
+
+// Lets the next other agent that comes under this name take the source. `host` is the name of the
+// only machine whose agent may do that (HostName); empty: any.
+Status MoveSource(Context* context, const std::string& source, const std::string& host = "");
+
+// Takes back StopSources and MoveSource, unless another agent has taken the source.
+Status ResumeSource(Context* context, const std::string& source);
+
+struct SourceWriter {
+  std::string id;     // it changes when another agent takes the source; empty: no agent has said it
+  std::string host;   // the name of the agent's machine
+  std::string place;  // the directory, or the database as "NAME at HOST:PORT"
+  bool stopped = false;
+  bool moving = false;  // the next agent may take it
+};
+Result<SourceWriter> WriterOf(Context* context, const std::string& source);
+
+}  // namespace kembar::ctl
