@@ -30,6 +30,7 @@ struct SiteProof {
   std::string name;
   int64_t until_us = 0;  // all that the sources accepted before this time can be restored there
   uint64_t missing_documents = 0;
+  bool fresh = false;  // it has lacked no record and no document for long
 };
 
 struct LogProof {

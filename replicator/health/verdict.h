@@ -9,7 +9,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -21,9 +20,8 @@ namespace kembar {
 struct VerdictFacts {
   LogProof proof;
   std::string primary;
-  std::vector<std::string> members;  // the sites whose copies count, with the primary
   size_t mirrors_needed = 1;
-  std::map<std::string, int64_t> notified_us;  // by site: when kembar-notify last ran there
+  std::vector<PartProof> notifiers;  // kembar-notify at each site that has it, by the site's name
   DrillsSeen drills;
   std::vector<Alarm> alarms;  // all open alarms of the log and of its nodes
   // The worst open alarm whose condition this version does not know.
@@ -66,6 +64,11 @@ LogVerdict JudgeSafety(const VerdictFacts& facts);
 // ignored.
 LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
                      const std::vector<Alarm>& alarms);
+
+// Whether this reason is evidence that is missing, and so no alarm of a node.
+bool IsGap(Condition condition);
+// A node's report about its kembar-notify. `alarms` are those that the node raises.
+PartProof NotifierProof(const std::string& site, int64_t ran_us, const std::vector<Alarm>& alarms);
 
 // The verdict in one sentence, without the severity and the full stop: "all tender data up to
 // 13:56:04 WIB is stored in Tebo and in Jambi", or else the worst reason.
