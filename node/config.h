@@ -34,6 +34,7 @@ struct NodeConfig {
   std::string http;     // where the status page listens; empty: HTTP is off
   std::string data;     // absolute, or relative to the working directory of the process
   uint64_t disk_reserve_bytes = uint64_t{512} << 20;
+  int64_t scrub_every_s = 604'800;
   std::string log_level = "info";
 
   TlsFiles tls;

@@ -34,7 +34,10 @@ namespace kembar {
 // The documents of one log at this node, at one moment.
 struct DocumentsHere {
   uint64_t checked_to = 0;  // records up to this index were checked; 0: none
-  std::shared_ptr<const std::set<uint64_t>> missing;      // indices of documents that are not whole
+  std::shared_ptr<const std::set<uint64_t>> missing;  // indices of documents that are not whole
+  // The packages of records that this node cannot read; null: there are none. The empty name says
+  // that any package may be among them.
+  std::shared_ptr<const std::set<std::string>> damaged = nullptr;
   bool operator==(const DocumentsHere&) const = default;  // compares the pointers
 };
 

@@ -283,6 +283,7 @@ class Replica {
   void OnHeartbeat(const std::string& from, const Heartbeat& heartbeat);
   void OnEntries(const std::string& from, const Entries& entries);
   void AppendEntries(const std::string& from, const Entries& entries);
+  void AppendLost(const std::string& from, const Entries& entries);
   void Truncate(uint64_t after, const std::string& origin, PendingWrite then);
   uint64_t MayBeAcknowledged(bool unproven) const;
   void RaiseAlarm(const std::string& text, uint64_t first_differing);

@@ -16,6 +16,7 @@
 
 #include "replicator/core/replica.h"
 #include "replicator/health/conditions.h"
+#include "replicator/health/damage.h"
 #include "replicator/health/disk_space.h"
 #include "replicator/health/drill.h"
 #include "replicator/health/proof.h"
@@ -63,6 +64,7 @@ struct LogFacts : ReplicaStatus {
   DrillsSeen drills = {};
   std::vector<Alarm> incidents = {};  // one alarm for each open incident
   LogSpace space = {};
+  LogDamage damage = {};
 };
 
 struct NodeFacts {
@@ -94,7 +96,8 @@ struct NodeFacts {
   uint64_t disk_free_bytes = 0;
   uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
   bool disk_full = false;           // records are refused
-  int64_t disk_full_us = 0;         // when the disk will be full; 0: not known
+  DiskHealth disk_health = {};
+  int64_t disk_full_us = 0;  // when the disk will be full; 0: not known
   // Contents of documents are refused; they need more free space than records.
   bool documents_refused = false;
   bool stopping = false;

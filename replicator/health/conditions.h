@@ -28,6 +28,8 @@ enum class Condition : uint8_t {
   // A node raises these about itself.
   kStoreClosed,
   kStatusUnreadable,
+  kFilesDamaged,
+  kScrubOverdue,
   kDiskFull,
   kDocumentsRefused,
   kDiskFillsSoon,
@@ -56,6 +58,9 @@ enum class Condition : uint8_t {
   kSolo,
   kOneCopy,
   kPeerTrouble,
+  kDataDamaged,
+  kPeerDamaged,
+  kDiskRepaired,
   kSourceSilent,
   kSourceLate,
   kSourceStale,

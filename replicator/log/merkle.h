@@ -43,6 +43,7 @@ class Frontier {
   void AppendKnown(const Digest& last_completed);
   uint64_t size() const { return size_; }
   Digest Root() const;
+  const std::vector<Digest>& edge() const { return edge_; }
 
  private:
   friend Result<Frontier> LoadFrontier(uint64_t size, const NodeReader& read);

@@ -101,6 +101,9 @@ struct FrameBatch {
   size_t bytes = 0;    // sum of frame sizes
   Digest prev_root{};  // Merkle root of all records before first_index
   Digest root{};       // Merkle root up to and including last_index()
+  // Not empty: a damaged disk has lost these records, and this is merkle::Frontier::edge after
+  // them. Their frames are empty, except those of control records.
+  std::vector<Digest> lost_edge = {};
 
   uint64_t last_index() const { return first_index + frames.size() - 1; }
 };

@@ -120,6 +120,13 @@ class LogStore {
   using StoredVisitor = std::function<bool(std::string_view frame, std::string_view hashes)>;
   virtual Status VisitStored(const std::string& log, uint64_t from, uint64_t to,
                              const StoredVisitor& each) const = 0;
+  // The control records among `from` to `to`, by their index. They are read from copies, so they
+  // are known even if the disk has damaged these records.
+  virtual Result<std::map<uint64_t, std::string>> ControlFrames(const std::string& /*log*/,
+                                                                uint64_t /*from*/,
+                                                                uint64_t /*to*/) const {
+    return Status(Code::kUnimplemented, "this store has no copies of control records");
+  }
 
   virtual Result<std::vector<QuarantineInfo>> Quarantines(const std::string& log) const = 0;
   virtual Result<std::vector<std::string>> QuarantinedFrames(const std::string& log, uint64_t id,
