@@ -28,18 +28,6 @@ std::string Decode(std::string_view text) {
   return PercentToBytes(plain);
 }
 
-HttpQuery ParseQuery(std::string_view text) {
-  HttpQuery query;
-  while (!text.empty()) {
-    const std::string_view one = text.substr(0, text.find('&'));
-    text.remove_prefix(std::min(one.size() + 1, text.size()));
-    const size_t equals = std::min(one.find('='), one.size());
-    query.emplace(Decode(one.substr(0, equals)),
-                  Decode(one.substr(std::min(equals + 1, one.size()))));
-  }
-  return query;
-}
-
 HttpAnswer Refuse(int status, const std::string& why) {
   return {.body = std::to_string(status) + ": " + why + "\n", .status = status};
 }
@@ -57,6 +45,18 @@ HttpAnswer Find(const HttpPages& pages, std::string_view target) {
 }
 
 }  // namespace
+
+HttpQuery ParseQuery(std::string_view text) {
+  HttpQuery query;
+  while (!text.empty()) {
+    const std::string_view one = text.substr(0, text.find('&'));
+    text.remove_prefix(std::min(one.size() + 1, text.size()));
+    const size_t equals = std::min(one.find('='), one.size());
+    query.emplace(Decode(one.substr(0, equals)),
+                  Decode(one.substr(std::min(equals + 1, one.size()))));
+  }
+  return query;
+}
 
 std::string AnswerHttp(const HttpPages& pages, std::string_view request) {
   const std::string_view line = request.substr(0, request.find('\r'));

@@ -25,6 +25,8 @@ struct HttpAnswer {
 };
 // The parameters of a request: "?lang=id".
 using HttpQuery = std::multimap<std::string, std::string>;
+// Reads "lang=id&log=tebo": a query, or the fields of a form.
+HttpQuery ParseQuery(std::string_view text);
 // The function that answers each path. The server's thread calls them.
 using HttpPages = std::map<std::string, std::function<HttpAnswer(const HttpQuery&)>>;
 
