@@ -29,7 +29,10 @@ int main(int argc, char** argv) {
        .about = "One node of Kembar, a replication system for tender data",
        .options = {{kembar::kRebuildOption,
                     "Repair a damaged data directory: it is renamed (never deleted), and the "
-                    "node starts as an empty mirror that fetches everything from its peers"}},
+                    "node starts as an empty mirror that fetches everything from its peers"},
+                   {kembar::kSalvageOption,
+                    "Start although the write-ahead log is damaged: the node gives up what follows "
+                    "the damage, and keeps the damaged files"}},
        .jobs = {{kembar::migrate::kMigrateOption,
                  "Bring the data directory to the format of this version, and exit. It needs no "
                  "peer, and the old files are kept",

@@ -67,6 +67,8 @@ struct Parts {
   }
   void Watch();
   void CheckDisk();
+  void CheckQuotas(const NodeConfig& at);
+  void SettleEnds();
   LogFacts FactsOf(const std::string& log, ReplicaStatus status, std::string* unreadable) const;
   // Collects the facts that decide the alarms of these logs and of the node itself.
   NodeFacts Facts(Engine::Statuses logs) const;
@@ -76,6 +78,7 @@ struct Parts {
   const NodeConfig config;  // as it was at the start; Current() gives what may have changed since
   const std::function<void()> on_failure;
   std::string address;  // where others reach this node
+  bool salvage = false;
   const int64_t started_ms = MonoMs();
 
   mutable Mutex mutex;
@@ -87,6 +90,8 @@ struct Parts {
   // In the order of their creation. They are destroyed in reverse order.
   std::optional<ListeningSocket> http_socket;
   std::shared_ptr<Access> access;  // null without TLS
+  Quotas quotas;
+  std::optional<Quotas::Bytes> taken_before;  // at the last watch; all of it is written by now
   std::unique_ptr<RocksStore> store;
   RpcServer server;
   std::unique_ptr<Engine> engine;
@@ -145,14 +150,17 @@ Status Parts::OpenStore() {
                                             .node_name = config.name,
                                             .now_us = WallUs(),
                                             .block_cache_bytes = config.cache_bytes,
-                                            .write_buffer_bytes = config.write_buffer_bytes}));
+                                            .write_buffer_bytes = config.write_buffer_bytes,
+                                            .salvage = salvage}));
   std::error_code error;
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);
   if (error) return {Code::kIo, "protect " + config.data + ": " + error.message()};
   spdlog::info("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
 
   // The chunks are inside the data directory, so that a copy of that directory is complete.
-  ASSIGN_OR_RETURN(blobs, BlobStore::Open({.dir = config.data + "/blobs"}));
+  ASSIGN_OR_RETURN(
+      blobs,
+      BlobStore::Open({.dir = config.data + "/blobs", .quotas = &quotas, .salvage = salvage}));
   disk = std::make_unique<DiskWatch>(config.data);
   delays = std::make_unique<DelayHistory>(config.data);
   const BlobStats stats = blobs->Stats();
@@ -196,7 +204,8 @@ Status Parts::StartEngine() {
                                .heartbeat_ms = config.heartbeat_ms,
                                .silence_ms = config.silence_ms,
                                .queue_max = config.queue_max,
-                               .loop = server.loop()};
+                               .loop = server.loop(),
+                               .quotas = &quotas};
   engine_options.accept_log = [this](const std::string& log, const std::string& peer) {
     return AcceptsLog(*Current(), log, peer);
   };
@@ -273,6 +282,7 @@ Status Parts::StartServer() {
 // Tells the engine and the store of chunks which logs have no room for new data.
 void Parts::CheckDisk() {
   const std::shared_ptr<const NodeConfig> at = Current();
+  CheckQuotas(*at);
   const bool changed = disk->Look({.reserve_bytes = at->disk_reserve_bytes, .shares = at->shares},
                                   store->FreeBytes(), [this] { return LogBytes(); });
   const DiskUse space = disk->Space();
@@ -285,9 +295,38 @@ void Parts::CheckDisk() {
   engine->SetRefused(space.full ? kDiskNearlyFull : "", std::move(refused));
 }
 
+// Measures the logs exactly at the start, and when one may have reached its quota.
+void Parts::CheckQuotas(const NodeConfig& at) {
+  Quotas::Bytes own;
+  for (const LogShare& share : at.shares) own[share.log] = share.quota_bytes;
+  const uint64_t others = own["*"];
+  quotas.SetQuotas(std::move(own), others);
+  const std::optional<Quotas::Bytes> written = std::exchange(taken_before, quotas.Taken());
+  const std::map<std::string, std::string> refused = RefusedLogs(disk->Space());
+  const auto is_refused = [&refused](const std::string& log) { return refused.contains(log); };
+  if (written && std::ranges::all_of(quotas.Full(), is_refused)) return;
+  const Status flushed = written ? store->Flush() : Status();
+  const auto sizes = flushed.ok() ? LogBytes() : flushed;
+  if (!sizes.ok())
+    return spdlog::error("log_sizes_unknown error=\"{}\"", sizes.status().ToString());
+  quotas.SetSizes(*sizes, written.value_or(Quotas::Bytes()));
+  taken_before = quotas.Taken();
+  disk->MeasureAtNextLook();
+}
+
+void Parts::SettleEnds() {
+  for (const auto& [log, end] : store->lost_ends()->Unsettled()) {
+    const auto statuses = engine->ReadStatus(log);
+    if (!statuses.ok() || !SettlesLostEnd(end, statuses->at(log))) continue;
+    const Status saved = store->lost_ends()->Settle(log);
+    if (!saved.ok()) spdlog::error("lost_ends_unwritten error=\"{}\"", saved.ToString());
+  }
+}
+
 // Runs once a second, until the store is closed.
 void Parts::Watch() {
   CheckDisk();
+  SettleEnds();
   if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), *sources, delays.get());
   std::string error = engine->stats().store_error;
   if (!error.empty()) {
@@ -357,6 +396,8 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   } else {
     *unreadable = quarantines.status().ToString();
   }
+  facts.lost_end = store->lost_ends()->Of(log);
+  if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;
   Status followed = sources->Describe(log, &facts);
   if (followed.ok()) followed = follower->status(log);
   facts.followed = followed.ok();
@@ -458,6 +499,7 @@ class Node final : public Daemon {
     if (older_.prepare) RETURN_IF_ERROR(older_.prepare(config_.data));
     grpc::reflection::InitProtoReflectionServerBuilderPlugin();  // before the server is made
     auto parts = std::make_unique<Parts>(config_, on_failure_);
+    parts->salvage = options.contains(kSalvageOption);
     if (const Status started = parts->Start(); !started.ok()) {
       parts.reset();
       return started.hint().ends_with(kDamageHint) ? WithWayOut(config_, started) : started;

@@ -46,6 +46,7 @@ struct OlderFormats {
 std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_failure,
                                 OlderFormats older = {});
 
+inline constexpr char kSalvageOption[] = "--salvage";
 inline constexpr char kRebuildOption[] = "--rebuild";
 // For `kembard --rebuild`: renames a damaged data directory, and returns its new name,
 // DATA.damaged-YYYYMMDD-HHMMSS (local time). The node then starts as an empty mirror and fetches

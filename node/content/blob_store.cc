@@ -11,7 +11,9 @@
 
 #include "node/service/clock.h"
 #include "node/service/fd.h"
+#include "node/service/quotas.h"
 #include "node/store/format.h"
+#include "node/store/lost_ends.h"
 #include "node/store/rocks_database.h"
 #include "replicator/base/time.h"
 
@@ -136,8 +138,12 @@ Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& optio
       .damage_hint = kDamagedHint,
       .cache = rocksdb::NewLRUCache(size_t{16} << 20),
       .write_buffer_bytes = options.write_buffer_bytes,
-      .open_files_max = 512};
+      .open_files_max = 512,
+      .salvage = options.salvage};
+  if (std::error_code error; options.salvage && std::filesystem::exists(options.dir, error))
+    RETURN_IF_ERROR(KeepWals(options.dir, WallUs()));
   std::unique_ptr<BlobStore> store(new BlobStore());
+  store->quotas_ = options.quotas;
   ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(database));
   RETURN_IF_ERROR(store->db_->CheckFormat(Family::kUnnamed, "format", kChunksFormat));
   // Missing and truncated blob files are reported at once, before `verify` finds them.
@@ -232,6 +238,7 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
                         std::to_string(reserve_bytes_ + 2 * bytes) + " bytes are free",
                     "free some space where " + db_->dir() + " is");
     }
+    if (quotas_ != nullptr && !quotas_->Take(log, bytes)) return QuotaIsMeasured(log);
     RETURN_IF_ERROR(Write(&batch));
   }
   MutexLock lock(&mutex_);

@@ -44,11 +44,14 @@ class WriteBatch;
 
 namespace kembar {
 
+class Quotas;
 class RocksDatabase;
 
 struct BlobStoreOptions {
   std::string dir;
   size_t write_buffer_bytes = size_t{32} << 20;
+  Quotas* quotas = nullptr;  // null: what a log writes is not counted
+  bool salvage = false;      // give up what follows damage in the write-ahead log
 };
 
 struct BlobStats {
@@ -156,6 +159,7 @@ class BlobStore {
   Status WriteAndDelete(const std::string& log, const Digest& digest, rocksdb::WriteBatch* batch);
 
   std::unique_ptr<RocksDatabase> db_;
+  Quotas* quotas_ = nullptr;
   std::atomic<uint64_t> reserve_bytes_ = 0;
   std::atomic<bool> doubtful_ = false;
   OnStoredFn on_stored_;

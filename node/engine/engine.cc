@@ -201,11 +201,23 @@ void Engine::PostOrder(const std::string& log, Event order, Ticket ticket, Reply
       waiter.position = append->position;
       waiter.records = append->drafts.size();
       for (const Draft& draft : append->drafts) waiter.bytes += draft.payload.size();
+      if (!HasRoom(log, waiter.bytes, waiter.records)) {
+        return OnReply(log, {.ticket = ticket, .status = QuotaIsMeasured(log)});
+      }
     }
     const Status begun = Begin(log, std::move(order), now);
     if (!begun.ok()) OnReply(log, {.ticket = ticket, .status = begun});
   };
   Post(std::move(run), std::move(done));
+}
+
+// True also for a log that is unknown or refused, because the answer then comes from elsewhere.
+bool Engine::HasRoom(const std::string& log, uint64_t bytes, size_t records) {
+  constexpr uint64_t kBytesBesideRecord =
+      512;  // its names, its hashes and its entries in the index
+  if (options_.quotas == nullptr || pump_.Find(log) == nullptr) return true;
+  return !pump_.WhyRefused(log).empty() ||
+         options_.quotas->Take(log, bytes + records * kBytesBesideRecord);
 }
 
 Status Engine::Begin(const std::string& log, Event order, Now now) {
@@ -328,6 +340,9 @@ void Engine::PeerMessage(const std::string& peer, const std::string& log, Messag
       }
       spdlog::info("log_joined log={} peer={}", log, peer);
     }
+    // The primary sends again what is not acknowledged.
+    const auto* const entries = std::get_if<Entries>(&message);
+    if (entries && !HasRoom(log, entries->batch->bytes, entries->batch->frames.size())) return;
     pump_.Step(log, Received{peer, std::move(message)}, now);
   });
 }

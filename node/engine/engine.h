@@ -23,6 +23,7 @@
 
 #include "node/engine/commits.h"
 #include "node/engine/engine_disk.h"
+#include "node/service/quotas.h"
 
 namespace kembar {
 
@@ -39,6 +40,7 @@ struct EngineOptions {
   // The loop on which the engine runs; null: it starts its own. The owner must stop this loop after
   // the engine, and before the engine is destroyed.
   EventLoop* loop = nullptr;
+  Quotas* quotas = nullptr;  // null: what a log writes is not counted
 };
 
 class Engine final : public Commits, private PumpOwner {
@@ -116,6 +118,7 @@ class Engine final : public Commits, private PumpOwner {
   void Turn();
   Status Begin(const std::string& log, Event order, Now now);  // an append or an operator's order
   Status CheckGone(const std::string& log, Now now) const;
+  bool HasRoom(const std::string& log, uint64_t bytes, size_t records);
   Status Join(const std::string& log, const std::string& peer, Now now);
   Result<Statuses> StatusOf(const std::string& log, Now now) const;
   Status WhyWaiting(const std::string& log, const Waiter& waiter, Now now) const;

@@ -199,6 +199,8 @@ class AdminService final : public v1::Admin::Service {
       ASSIGN_OR_RETURN(const Reply reply, Order(*call, log, order));
       FillDocuments(log, response->mutable_documents());
       if (!reply.fence) return reply.status;
+      ASSIGN_OR_RETURN(const bool end_lost, LacksEnd(log));
+      response->set_end_lost(end_lost);
       const auto& held = reply.fence->held;
       response->set_promised_epoch(reply.fence->promised_epoch);
       response->set_promised_to(reply.fence->promised_to);
@@ -448,6 +450,12 @@ class AdminService final : public v1::Admin::Service {
   }
 
   // Names the packages of the first few missing documents. Each costs the reading of one record.
+  Result<bool> LacksEnd(const std::string& log) const {
+    ASSIGN_OR_RETURN(Engine::Statuses status, engine_->ReadStatus(log));
+    const std::optional<LostEnd> end = parts_.facts(std::move(status)).logs[log].lost_end;
+    return end && !end->settled;
+  }
+
   void FillDocuments(const std::string& log, v1::DocumentsHeld* out) const {
     if (parts_.ledgers == nullptr) return;
     const DocumentsHere here = parts_.ledgers->Documents(log);

@@ -78,7 +78,7 @@ rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   db.create_if_missing = options.use == DatabaseUse::kWrite;
   db.create_missing_column_families = db.create_if_missing;  // a creation may have been interrupted
   db.paranoid_checks = true;
-  db.track_and_verify_wals_in_manifest = true;
+  db.track_and_verify_wals_in_manifest = !options.salvage;
   // Recycled files do not allow a strict recovery: after the new writes they contain old ones.
   db.recycle_log_file_num = 0;
   // After a failure the store stays closed. RocksDB must not resume by itself.
@@ -259,7 +259,7 @@ Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions 
 Status RocksDatabase::OpenFiles() {
   const std::string doing = "open data directory";
   const bool peeks = options_.use == DatabaseUse::kPeek;
-  const Result<rocksdb::WALRecoveryMode> mode = peeks
+  const Result<rocksdb::WALRecoveryMode> mode = peeks || options_.salvage
                                                     ? rocksdb::WALRecoveryMode::kPointInTimeRecovery
                                                     : CheckWals(dir()).Prepend(doing + " " + dir());
   if (mode.status().code() == Code::kCorrupt) {
@@ -290,7 +290,7 @@ Status RocksDatabase::OpenFiles() {
           ? rocksdb::DB::Open(options, dir(), all, &handles_, &opened)
           : rocksdb::DB::OpenForReadOnly(options, dir(), all, &handles_, &opened);
   rocks_.reset(opened);
-  if (const std::string& hole = continuity_.hole(); !hole.empty()) {
+  if (const std::string& hole = continuity_.hole(); !hole.empty() && !options_.salvage) {
     return {Code::kCorrupt,
             doing + " " + dir() + ": " + hole +
                 ": a write-ahead log file is missing or was restored from elsewhere",

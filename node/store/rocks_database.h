@@ -85,6 +85,7 @@ struct RocksDatabaseOptions {
   bool logged = true;  // false: there is no write-ahead log, and only Flush makes writes durable
   rocksdb::Env* env = rocksdb::Env::Default();
   DatabaseUse use = DatabaseUse::kWrite;
+  bool salvage = false;  // a damaged write-ahead log is recovered up to the damage
 };
 
 class RocksDatabase {

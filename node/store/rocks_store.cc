@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/store/rocks_store.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -99,10 +101,16 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
   RocksDatabaseOptions of_log = common;
   of_log.families = {Family::kMeta, Family::kLog, Family::kQuarantine};
   of_log.env = ZeroAheadEnv();
+  of_log.salvage = options.salvage;
   std::unique_ptr<RocksStore> store(new RocksStore());
   store->quarantine_chunk_bytes_ = options.quarantine_chunk_bytes;
+  ASSIGN_OR_RETURN(store->lost_ends_,
+                   LostEnds::BeforeRecovery(options.dir, options.salvage, options.now_us));
   ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(std::move(of_log)));
+  const bool lacks = store->lost_ends_->Lacks(store->db_->rocks()->GetLatestSequenceNumber());
   RETURN_IF_ERROR(store->CheckIdentity(options));
+  if (lacks) RETURN_IF_ERROR(store->NoteLostEnds(options.now_us));
+  RETURN_IF_ERROR(store->lost_ends_->BeginAt(store->db_->rocks()->GetLatestSequenceNumber()));
   Status indexed = store->OpenIndex(common);
   if (const Code code = indexed.code();
       code == Code::kCorrupt || code == Code::kIo || code == Code::kInvalid) {
@@ -116,6 +124,20 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
   }
   RETURN_IF_ERROR(indexed.Prepend("create the index of " + options.dir));
   return store;
+}
+
+Status RocksStore::NoteLostEnds(int64_t now_us) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
+  const View view(*db_);
+  std::map<std::string, uint64_t> last_indices;
+  for (const std::string& log : logs) {
+    ASSIGN_OR_RETURN(last_indices[log], LastIndexFrom(view, log, 0));
+    spdlog::error(
+        "end_lost log={} last_index={} dir=\"{}\" cause=\"the write-ahead log lacks synced "
+        "writes\"",
+        log, last_indices[log], db_->dir());
+  }
+  return lost_ends_->Add(last_indices, now_us);
 }
 
 // A new directory gets its identity together with its format.
@@ -361,10 +383,13 @@ Status RocksStore::FinishRemoval(const std::string& log) {
   const std::string doing = "finish the removal of log " + log;
   RETURN_IF_ERROR(db_->Drop(kRecordFamilies, keys::LogPrefix(log)).Prepend(doing));
   RETURN_IF_ERROR(index_->db().Drop(kIndexFamilies, keys::LogPrefix(log)).Prepend(doing));
+  RETURN_IF_ERROR(lost_ends_->Forget(log).Prepend(doing));
   rocksdb::WriteBatch batch;
   batch.Delete(db_->family(Family::kMeta), keys::RemovedKey(log));
   return db_->Write(&batch).Prepend(doing);
 }
+
+Status RocksStore::Flush() { return db_->Flush(); }
 
 Result<uint64_t> RocksStore::FreeBytes() const { return FreeBytesAt(db_->dir()); }
 

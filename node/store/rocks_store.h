@@ -20,6 +20,7 @@
 
 #include "node/service/peer.h"
 #include "node/store/format.h"
+#include "node/store/lost_ends.h"
 #include "replicator/log/store.h"
 
 namespace kembar {
@@ -39,6 +40,7 @@ struct RocksOptions {
   size_t write_buffer_bytes = size_t{128} << 20;  // one budget for all logs
   // A truncation copies records to quarantine in pieces of this size.
   size_t quarantine_chunk_bytes = size_t{4} << 20;
+  bool salvage = false;  // give up what follows damage in the write-ahead log; see LostEnds
 };
 
 class RocksDatabase;
@@ -105,6 +107,9 @@ class RocksStore final : public Store {
   uint64_t DiskBytes() const;  // the size of all its files
   // Approximately how many of these bytes each log uses.
   Result<std::map<std::string, uint64_t>> LogBytes() const;
+  Status Flush();  // moves the newest records into tables, where LogBytes measures them exactly
+
+  LostEnds* lost_ends() const { return lost_ends_.get(); }
 
  private:
   class WriteGroup;
@@ -112,6 +117,7 @@ class RocksStore final : public Store {
 
   RocksStore() = default;
   Status CheckIdentity(const RocksOptions& options);
+  Status NoteLostEnds(int64_t now_us);
   // `options` are those of the log's database.
   Status OpenIndex(RocksDatabaseOptions options);
   Status BringIndexUp(const std::string& log);
@@ -121,6 +127,7 @@ class RocksStore final : public Store {
   size_t quarantine_chunk_bytes_ = 0;
   std::unique_ptr<RocksDatabase> db_;
   std::unique_ptr<IndexWriter> index_;
+  std::unique_ptr<LostEnds> lost_ends_;
   std::string node_uuid_;
   int64_t created_us_ = 0;
 

@@ -24,7 +24,8 @@ constexpr size_t kBatchHeaderBytes = 12;
 constexpr size_t kSectorBytes = 512;  // what a disk writes wholly or not at all
 enum Fragment : uint8_t { kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
-uint32_t Crc32c(std::string_view bytes) {
+// `before` is the checksum of the bytes that come before these.
+uint32_t Crc32c(std::string_view bytes, uint32_t before = 0) {
   static const auto kTable = [] {
     std::array<uint32_t, 256> table{};
     for (uint32_t i = 0; i < 256; ++i) {
@@ -34,9 +35,15 @@ uint32_t Crc32c(std::string_view bytes) {
     }
     return table;
   }();
-  uint32_t crc = ~0u;
+  uint32_t crc = ~before;
   for (char c : bytes) crc = (crc >> 8) ^ kTable[(crc ^ static_cast<unsigned char>(c)) & 0xff];
   return ~crc;
+}
+
+// RocksDB stores its checksums masked.
+uint32_t Unmasked(uint32_t masked) {
+  const uint32_t rotated = masked - 0xa282ead8u;
+  return (rotated >> 17) | (rotated << 15);
 }
 
 bool AllZero(std::string_view bytes) {
@@ -57,10 +64,20 @@ Piece ParsePiece(std::string_view rest) {
   length |= static_cast<size_t>(reader.U8()) << 8;
   uint8_t type = reader.U8();
   if (type < kFull || type > kLast || rest.size() < kHeaderBytes + length) return {};
-  uint32_t rotated = masked - 0xa282ead8u;  // RocksDB stores its checksums masked
-  uint32_t crc = (rotated >> 17) | (rotated << 15);
-  if (Crc32c(rest.substr(kHeaderBytes - 1, 1 + length)) != crc) return {};
+  if (Crc32c(rest.substr(kHeaderBytes - 1, 1 + length)) != Unmasked(masked)) return {};
   return {type, kHeaderBytes + length};
+}
+
+// Whether the fragment at the beginning of `rest` has arrived wholly, and only its length is wrong.
+bool HasWrongLength(std::string_view rest) {
+  if (rest.size() < kHeaderBytes) return false;
+  const uint32_t stated = Unmasked(ByteReader(rest).U32());
+  uint32_t crc = 0;
+  for (size_t at = kHeaderBytes - 1; at < rest.size(); ++at) {
+    crc = Crc32c(rest.substr(at, 1), crc);
+    if (crc == stated) return true;
+  }
+  return false;
 }
 
 // Follows one file block by block.
@@ -93,7 +110,7 @@ class Scanner {
     if (piece.size == 0 || begins == in_write_) {
       damaged_ = true;
       damaged_at_ = in_write_ ? write_at_ : offset_ + at;
-      missing_ = LacksSector(block, at);
+      missing_ = LacksSector(block, at) && !HasWrongLength(rest);
       return at;
     }
     if (begins) write_at_ = offset_ + at;

@@ -168,6 +168,7 @@ class RocksStore::WriteGroup {
 
 Status RocksStore::Write(std::span<const LogWrite> writes) {
   if (failed_.ok()) failed_ = WriteGroup(this).Write(writes);
+  if (failed_.ok()) failed_ = lost_ends_->NoteWritten(db_->rocks()->GetLatestSequenceNumber());
   return failed_;
 }
 

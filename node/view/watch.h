@@ -31,6 +31,7 @@ class DiskWatch {
   // The sizes of the logs are measured every few seconds, and when much was written.
   using MeasureFn = std::function<Result<std::map<std::string, uint64_t>>()>;
   bool Look(const DiskLimits& limits, const Result<uint64_t>& free, const MeasureFn& measure_logs);
+  void MeasureAtNextLook() { measure_at_ms_ = 0; }  // for Look's thread
   DiskUse Space() const;
 
  private:

@@ -68,6 +68,7 @@ class Pump {
   // Sets the reason why each log refuses new records. `all` applies to the logs that are not in
   // `logs`. An empty reason means that the log accepts records.
   void SetRefused(std::string all, std::map<std::string, std::string> logs, Now now);
+  std::string WhyRefused(const std::string& log) const;  // empty: there is room
   // Passes a Tick to the logs that are due. They take turns, so that many logs do not send
   // their heartbeats at once.
   void Tick(Now now);
@@ -93,7 +94,6 @@ class Pump {
   void Touch(Slot* slot);
   void MoveTick(Slot* slot, int64_t when_ms);
   void StepSlot(Slot* slot, Event event, Now now);
-  std::string WhyRefused(const std::string& log) const;
 
   const ReplicaOptions options_;
   const Store* const store_;

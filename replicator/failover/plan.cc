@@ -36,6 +36,30 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
   result->doubts.push_back(std::move(doubt));
 }
 
+// A node that has lost its end cannot vouch for anything. The others must be enough without it.
+void JudgeEnds(const std::vector<NodeFact>& promises, Completeness* result) {
+  const NodeFact* const best = MostAdvanced(promises);
+  if (best == nullptr) return;
+  const ControlState& control = best->held.control;
+  std::vector<std::string> lost;
+  size_t sound = 0;
+  for (const NodeFact& node : promises) {
+    const Member* const member = control.config.Find(node.name);
+    if (node.end_lost) {
+      lost.push_back(node.name);
+    } else if (control.config.HasMember(node.name) && member->directory == node.held.directory) {
+      if (node.name == control.primary) return;  // it holds all that it has acknowledged
+      ++sound;
+    }
+  }
+  const bool waits = control.config.mode == Mode::kMaxProtection;
+  if (waits && sound + control.config.RequiredMirrors() >= control.config.members.size()) return;
+  for (const std::string& name : lost) {
+    result->doubts.push_back("the write-ahead log of " + name +
+                             " was missing or damaged, so it may have lost its newest records");
+  }
+}
+
 bool Answers(const NodeFact* node) { return node != nullptr && node->reachable; }
 
 Status Refuse(std::string why, std::string hint) {
@@ -136,6 +160,14 @@ Status CheckSwitchover(const Request& request, const Plan& plan) {
                     plan.old_primary);
 }
 
+std::vector<std::string> WithoutContact(const std::vector<NodeFact>& nodes) {
+  std::vector<std::string> names;
+  for (const NodeFact& node : nodes) {
+    if (node.held.durable_index != 0 && node.contact_ms_ago < 0) names.push_back(node.name);
+  }
+  return names;
+}
+
 std::string SecondsAgo(int64_t ms) { return std::to_string(ms / 1000) + " s ago"; }
 
 std::string NodeLine(const NodeFact& node) {
@@ -156,6 +188,7 @@ std::string NodeLine(const NodeFact& node) {
   if (node.documents.missing > 0) {
     line += "; " + std::to_string(node.documents.missing) + " document(s) are missing";
   }
+  if (node.end_lost) line += "; its disk has lost its newest writes";
   if (!node.held.alarm.empty()) line += "; STOPPED: " + node.held.alarm;
   return line;
 }
@@ -198,6 +231,7 @@ Completeness JudgeCompleteness(const std::string& candidate,
   std::transform(promises.begin(), promises.end(), witnesses.begin(),
                  [](const NodeFact& node) { return node.held; });
   Completeness result{Enough(witnesses, candidate, /*own=*/false)};
+  JudgeEnds(promises, &result);
   result.records_proven = result.doubts.empty();
   if (const NodeFact* self = FindNode(promises, candidate)) {
     JudgeDocuments(*self, promises, &result);
@@ -234,6 +268,11 @@ std::string AssuranceOf(const Request& request, const Completeness& proof) {
          ", and will not before they have met";
 }
 
+std::string DiskAssuranceOf(const Plan& plan) {
+  if (plan.unconfirmed.empty()) return "";
+  return "the disk of " + Join(plan.unconfirmed, " and of ") + " is not an old copy or a snapshot";
+}
+
 Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request) {
   RETURN_IF_ERROR(CheckAllowed(nodes, request));
   const NodeFact* latest = MostAdvanced(nodes);
@@ -258,6 +297,7 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   }
   const NodeFact* old_primary = FindNode(nodes, plan.old_primary);
   plan.old_primary_answers = Answers(old_primary) && old_primary->is_primary;
+  if (!Answers(old_primary)) plan.unconfirmed = WithoutContact(expected);
   plan.candidate_stopped = !FindNode(nodes, request.to)->held.alarm.empty();
   const bool stays = plan.old_primary == request.to;
   if (plan.old_primary_answers && stays && request.without.empty() && !request.accept_loss &&
@@ -287,7 +327,11 @@ std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const 
   const std::string held =
       "node " + request.to + " holds records 1 to " + std::to_string(candidate.held.durable_index);
   if (plan.outlook.proven()) {
-    lines.push_back("complete: " + held + ", which is everything that was acknowledged");
+    const std::string word = DiskAssuranceOf(plan);
+    lines.push_back((word.empty() ? "complete: " : "complete ON YOUR WORD: ") + held +
+                    ", which is everything that was acknowledged" +
+                    (word.empty() ? "" : ", if it is true that"));
+    if (!word.empty()) lines.push_back("  " + word + ",");
     if (!plan.old_primary_answers && plan.old_primary != request.to) {
       lines.push_back("  provided that nobody has let " + plan.old_primary + " go on without " +
                       request.to + " since they last met (failover --without)");

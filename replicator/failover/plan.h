@@ -40,6 +40,8 @@ struct NodeFact {
   int64_t in_sync_ms_ago = -1;  // the time since it last held everything that the primary held
   Witness held;
   DocumentsHeld documents;
+  bool end_lost =
+      false;  // its disk has lost synced writes, and no peer has confirmed its log since
 };
 
 // Whether the candidate provably holds every acknowledged record, and its documents. The claim
@@ -81,7 +83,10 @@ struct Plan {
   Config config;                      // the membership to promote the candidate with
   Completeness outlook;               // what the promises will show if nothing changes meanwhile
   bool old_primary_answers = false;   // the old primary answers, and still calls itself primary
-  bool candidate_stopped = false;     // an alarm has stopped the log at the candidate
+  // Mirrors that have heard no primary since they started, while the old primary does not answer.
+  // Nobody but the operator can know that their disks are no old copies.
+  std::vector<std::string> unconfirmed;
+  bool candidate_stopped = false;  // an alarm has stopped the log at the candidate
   // The old primary stops taking records first, and the candidate catches up with it.
   bool drains = false;
 };
@@ -100,6 +105,10 @@ uint64_t FirstFreeEpoch(const std::vector<NodeFact>& nodes, const std::string& c
 // The assurance that the operator gives with `--without`, because the nodes cannot prove it. Empty
 // if none is needed, or if there are doubts that an assurance cannot remove.
 std::string AssuranceOf(const Request& request, const Completeness& proof);
+
+// The same about the disks of Plan::unconfirmed. It is not recorded as an assurance of the new
+// epoch, because no node can have gone on without the others if it is false.
+std::string DiskAssuranceOf(const Plan& plan);
 
 // The account: a line for each node, then what is proven and what is in doubt.
 std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const Request& request,

@@ -308,7 +308,7 @@ Proposer::Next Proposer::OnPromises() {
   if (AwaitsDocuments(proof)) return AskCandidate(Backoff(100));
   if (Status status = CheckLoss(proof); !status.ok()) return Fail(std::move(status));
   result_.lossless = proof.proven();
-  result_.assurance = AssuranceOf(request_, proof);
+  result_.assurance = proof.proven() ? DiskAssuranceOf(plan_) : AssuranceOf(request_, proof);
   state_ = NextState(*latest, proof);
   return Do(Promote{candidate_, epoch_, state_}, &Proposer::OnPromoted);
 }

@@ -133,6 +133,10 @@ class AlarmJudge {
       const std::string sets = std::to_string(log.quarantines);
       RaiseUntilAcknowledged(log, Condition::kQuarantine, sets, facts_.node_uuid + "/" + sets);
     }
+    if (const std::optional<LostEnd>& end = log.lost_end) {
+      RaiseUntilAcknowledged(log, end->settled ? Condition::kEndWasLost : Condition::kEndLost,
+                             std::to_string(end->last_index), std::to_string(end->found_us));
+    }
     if (log.packages && log.packages->incomplete > 0) {
       Raise(Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)});
     }

@@ -20,6 +20,7 @@
 #include "replicator/health/disk_space.h"
 #include "replicator/health/drill.h"
 #include "replicator/health/proof.h"
+#include "replicator/log/lost_end.h"
 
 namespace kembar {
 
@@ -64,6 +65,7 @@ struct LogFacts : ReplicaStatus {
   DrillsSeen drills = {};
   std::vector<Alarm> incidents = {};  // one alarm for each open incident
   LogSpace space = {};
+  std::optional<LostEnd> lost_end = {};
   LogDamage damage = {};
 };
 
@@ -107,6 +109,9 @@ struct NodeFacts {
 
 // The Alarm::key of the alarms about a loss at the beginning of this epoch: "loss-accepted/7".
 std::string LossKey(uint64_t epoch);
+
+// Whether this status, which is younger than the loss, ends the doubt about the end of its log.
+bool SettlesLostEnd(const LostEnd& end, const ReplicaStatus& status);
 
 // Returns no alarm while the certificate is valid for another month.
 std::vector<Alarm> CertificateAlarms(int64_t seconds_left);

@@ -74,6 +74,8 @@ enum class Condition : uint8_t {
   kLooseDocuments,
   kNoDocuments,
   kQuarantine,
+  kEndLost,
+  kEndWasLost,
   kLossAccepted,
   kLossByOnePerson,
   kFilesLost,

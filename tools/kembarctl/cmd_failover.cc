@@ -35,6 +35,7 @@ void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
   fact->promised_epoch = answer.promised_epoch();
   fact->promised_to = answer.promised_to();
   fact->commit_index = answer.commit_index();
+  fact->end_lost = answer.end_lost();
   const v1::DocumentsHeld& documents = answer.documents();
   fact->documents = {.checked_to = documents.checked_to(),
                      .missing = documents.missing(),
@@ -139,6 +140,7 @@ class FailoverRun {
                    {"primary", request_.to},
                    {"from_index", result.from_index},
                    {"lost", lost},
+                   {"assurance", result.assurance},
                    {"seconds", seconds}},
                   Fixed(text)};
   }

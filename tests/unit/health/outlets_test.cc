@@ -139,6 +139,14 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kNoDocuments,
        [](auto* node, auto*) { Count(node, "postgres/epns", {.complete = 1, .rows = 1}); }},
       {Condition::kQuarantine, [](auto* node, auto*) { node->logs[kLogId].quarantines = 1; }},
+      {Condition::kEndLost,
+       [](NodeFacts* node, ReplicaStatus*) {
+         node->logs[kLogId].lost_end = LostEnd{1, 7, false};
+       }},
+      {Condition::kEndWasLost,
+       [](NodeFacts* node, ReplicaStatus*) {
+         node->logs[kLogId].lost_end = LostEnd{1, 7, true};
+       }},
       {Condition::kLossAccepted, AcceptLoss},
       {Condition::kLossByOnePerson,
        [](auto* node, auto* log) {
