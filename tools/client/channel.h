@@ -19,12 +19,16 @@
 
 namespace kembar::client {
 
+class Losses;
+
 struct NodeStubs {
   std::string address;
   std::unique_ptr<v1::Admin::Stub> admin;
   std::unique_ptr<v1::Log::Stub> log;
   std::unique_ptr<v1::Tender::Stub> tender;
   std::unique_ptr<v1::Blob::Stub> blob;
+  // If this is set, items whose records the node cannot read are noted here, and are no error.
+  std::shared_ptr<Losses> losses = nullptr;
 };
 
 // Returns an empty request for this log.

@@ -56,6 +56,8 @@ class Context {
   Globals globals;
   Selection selected;
   bool wrong_usage = false;  // the command line is wrong: exit code 2
+  // Set for a command that must get all it can out of a damaged last copy; see Reader.
+  std::shared_ptr<client::Losses> losses;
 
   // Returns the cluster, after one Refresh. kUnavailable: no node answers.
   Result<client::Cluster*> Connect();
@@ -68,7 +70,8 @@ class Context {
   Result<const client::NodeView*> Site(const std::string& name);
   // Returns the primary, or else the node with the highest commit index.
   Result<const client::NodeView*> BestNode();
-  // Returns the node to read from: the one that --at names, or else BestNode.
+  // Returns the node to read from: the one that --at names, or else BestNode. It reads past
+  // damage, if `losses` is set and no other site has mended the damage or could.
   Result<std::shared_ptr<client::NodeStubs>> Reader();
   // Returns the object that finds the primary for appends. The context owns it.
   Result<client::PrimaryFollower*> Follower();
@@ -102,6 +105,7 @@ class Context {
  private:
   std::unique_ptr<client::Cluster> cluster_;
   std::string log_;
+  bool told_uncommitted_ = false;
   std::unique_ptr<client::PrimaryFollower> follower_;
   std::map<std::string, uint64_t> positions_;  // source -> the last position that Append chose
 };

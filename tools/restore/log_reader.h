@@ -66,6 +66,8 @@ class LogReader {
   // Reads one item with its payload. nullopt: it did not exist at `as_of`, or was deleted.
   Result<std::optional<Version>> Get(const std::string& package, const std::string& item,
                                      const v1::AsOf& as_of);
+  // Whether a reading so far has left this item out, or has taken an older version, for damage.
+  bool IsLost(const std::string& package, const std::string& item) const;
   Result<std::vector<v1::Package>> Packages(const v1::AsOf& as_of);
   // Passes the records from index `from` on to `each` as they are committed, until `deadline`, or
   // until `each` returns false or an error. Control records are passed, too.
