@@ -69,6 +69,7 @@ class SlowLineTest(ClusterTest):
         target["tebo"].address = line.address
         target.ctl("--timeout", 3, "import", "export", copy, node="tebo")
         self.assertGreater(line.forward.bytes, RECORD_BYTES * 3 // 4)
+        target.wait_level()
         self.assertEqual([package["package"] for package in target.packages(at="jambi")], ["paket/1"])
 
 
