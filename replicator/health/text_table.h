@@ -15,8 +15,10 @@ namespace kembar::text_table {
 using Part = std::span<const Words>();
 
 // Texts that are translated before their values are filled in.
+Part LossTexts;
 Part StatusTexts;
 inline constexpr Part* kTextParts[] = {
+    LossTexts,
     StatusTexts,
 };
 

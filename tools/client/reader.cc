@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "tools/client/losses.h"
+
 namespace kembar::client {
 namespace {
 
@@ -34,10 +36,34 @@ v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
   return request;
 }
 
+Status ListAnswers(NodeStubs* node, v1::ListItemsRequest request,
+                   const Each<v1::ListItemsResponse>& each) {
+  request.set_past_damage(node->losses != nullptr);
+  const auto take = [&](const v1::ListItemsResponse& response) {
+    if (!node->losses) return each(response);
+    for (const v1::LostItem& item : response.lost_items()) node->losses->Add(item);
+    for (const v1::LostRecords& records : response.lost()) node->losses->Add(records);
+    return each(response);
+  };
+  return ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take);
+}
+
+Result<v1::ItemVersion> GetItem(NodeStubs* node, v1::GetItemRequest request) {
+  request.set_past_damage(node->losses != nullptr);
+  const std::string what = "read item " + request.item() + " of log " + request.log();
+  ASSIGN_OR_RETURN(auto answer, Call(node->tender.get(), &v1::Tender::Stub::GetItem, request,
+                                     Millis::max(), what));
+  if (node->losses) {
+    for (const v1::LostItem& item : answer.lost_items()) node->losses->Add(item);
+  }
+  if (!answer.has_item()) return Status(Code::kNotFound, what + ": no version can be read");
+  return std::move(*answer.mutable_item());
+}
+
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
                  const Each<v1::ItemVersion>& each) {
   const auto take = [&](const auto& response) { return GiveEach(response.items(), each); };
-  return ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take);
+  return ListAnswers(node, request, take);
 }
 
 Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,

@@ -6,6 +6,7 @@
 
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/losses.h"
 #include "tools/kembarctl/status_view.h"
 
 namespace kembar::ctl {
@@ -104,6 +105,17 @@ int Show(const CLI::App& app, const Context& context, const Result<Answer>& answ
   const Status trouble = answer.ok() ? answer->trouble : answer.status();
   if (trouble.ok()) return answer->code;
   return Fail(app, trouble, context.wrong_usage ? kExitUsage : kExitFailed);
+}
+
+// The commands that bring data back take all that a damaged last copy still has.
+Result<Answer> RunCommand(const CommandLine::Run& run, const std::string& path, Context* context) {
+  if (!path.starts_with("kembarctl restore ") && path != "kembarctl export" &&
+      path != "kembarctl takeover") {
+    return run(context);
+  }
+  const auto losses = context->losses = std::make_shared<client::Losses>();
+  Result<Answer> answer = run(context);
+  return WithLosses(std::move(answer), losses->list());
 }
 
 // ---- completion bash ---------------------------------------------------------------------------
@@ -262,7 +274,7 @@ int Main(int argc, char** argv) {
   if (status.ok()) status = UseTls(context.globals.tls);
   // Help is needed most when the configuration or the certificate is broken.
   if (!status.ok() && !app.got_subcommand("support")) return Fail(app, status, kExitUsage);
-  const int code = Show(app, context, line.RunOf(command)(&context));
+  const int code = Show(app, context, RunCommand(line.RunOf(command), PathOf(command), &context));
   if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
   PrintError(Status(Code::kIo, "standard output could not be written"));
   return code == kExitOk ? kExitFailed : code;

@@ -7,6 +7,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
+#include "tools/client/losses.h"
 #include "tools/documents/upload.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/import_plan.h"
@@ -34,22 +35,77 @@ Result<bool> CheckRecords(client::NodeStubs* node, const std::string& log, LogCo
   });
 }
 
+Status AddLost(const v1::LostRecords& lost, client::Losses* losses, LogCopy* copy) {
+  if (lost.first_index() <= copy->records()) {
+    return {Code::kCorrupt,
+            "the node cannot read record " + std::to_string(copy->records()) +
+                ", with which the copy ends, so the two cannot be compared",
+            "keep this copy, and export into an empty directory"};
+  }
+  losses->Add(lost);
+  return copy->AddGap(lost.last_index(), lost.edge());
+}
+
 // Begins with the last record that the copy has already. The node has a different one if a failover
-// or a repair has replaced committed records since the last export.
-Status CopyRecords(client::NodeStubs* node, const std::string& log, LogCopy* copy) {
+// or a repair has replaced committed records since the last export. With `losses`, records that the
+// node cannot read become gaps.
+Status CopyRecords(client::NodeStubs* node, const std::string& log, client::Losses* losses,
+                   LogCopy* copy) {
   auto request = client::RequestFor<v1::ReadRequest>(log);
   request.set_from(copy->records());
   request.set_with_frames(true);
+  request.set_past_damage(losses != nullptr);
   Status added;
   // Without any record from the node, the two histories cannot be compared.
   if (copy->records() > 0) added = MoreThanTheNode();
+  const auto add_lost = [&](const v1::LostRecords& lost) {
+    added = AddLost(lost, losses, copy);
+    return added.ok();
+  };
   const auto add = [&](const v1::Record& record) {
     const bool is_new = record.index() > copy->records();
     added = is_new ? copy->AddRecord(record.frame()) : copy->CheckLast(record.frame());
     return added.ok();
   };
-  RETURN_IF_ERROR(client::ReadRecords(node, request, client::Deadline::Never(), add));
+  const auto take = [&](const v1::ReadResponse& answer) {
+    return (losses == nullptr || std::ranges::all_of(answer.lost(), add_lost)) &&
+           std::ranges::all_of(answer.records(), add);
+  };
+  RETURN_IF_ERROR(client::ReadStream(node->log, &v1::Log::Stub::Read, request, take));
   return added;
+}
+
+// Whether the node can read all records for which the copy has gaps.
+Result<bool> FillsGaps(client::NodeStubs* node, const std::string& log, const LogCopy& copy) {
+  for (const auto& [first, last] : copy.gaps()) {
+    auto request = client::RequestFor<v1::ReadRequest>(log);
+    request.set_from(first);
+    request.set_to(last);
+    const Status read = client::ReadRecords(node, request, client::Deadline::Never(),
+                                            [](const v1::Record&) { return true; });
+    if (read.code() == Code::kCorrupt) return false;
+    RETURN_IF_ERROR(read);
+  }
+  return !copy.gaps().empty();
+}
+
+// True: the copy's records were damaged, and were all copied again. A copy that is written anew
+// gets no gaps, because the old one may have what the node has lost since.
+Result<bool> UpdateRecords(Context* context, client::NodeStubs* node, LogCopy* copy) {
+  const std::string& log = context->log();
+  ASSIGN_OR_RETURN(const bool mended, CheckRecords(node, log, copy));
+  ASSIGN_OR_RETURN(bool fills, FillsGaps(node, log, *copy));
+  if (fills) {
+    ASSIGN_OR_RETURN(fills, copy->BeginWithoutGaps());
+  }
+  for (const auto& [first, last] : copy->gaps()) {
+    v1::LostRecords earlier;
+    earlier.set_first_index(first);
+    earlier.set_last_index(last);
+    if (context->losses) context->losses->Add(earlier);
+  }
+  RETURN_IF_ERROR(CopyRecords(node, log, mended || fills ? nullptr : node->losses.get(), copy));
+  return mended;
 }
 
 // Copies the contents of documents. Skips chunks that the node itself lacks.
@@ -76,15 +132,33 @@ Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy
   return {};
 }
 
+// Names the documents of which the copy lacks chunks.
+Status NoteLostDocuments(LogCopy* copy, client::Losses* losses) {
+  const std::vector<Digest> missing = copy->Missing();
+  if (missing.empty() || losses == nullptr) return {};
+  const auto is_missing = [&](const Digest& chunk) {
+    return std::ranges::binary_search(missing, chunk);
+  };
+  return copy->ForEachRecord([&](std::string_view frame) -> Status {
+    ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
+    if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
+    const Result<Document> document = DecodeDocument(record.payload);
+    if (document.ok() && std::ranges::any_of(document->chunks, is_missing)) {
+      losses->AddPut(record.package, record.item, record.index);
+    }
+    return {};
+  });
+}
+
 // Brings the copy up to date with the node, and verifies it by reading it again from the disk.
 Result<Answer> RunExport(Context* context, const CopyOptions& options) {
   const std::string& dir = options.dir;
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->Reader());
   const std::string& log = context->log();
   ASSIGN_OR_RETURN(LogCopy copy, LogCopy::Open(dir, log, /*write=*/true));
-  ASSIGN_OR_RETURN(const bool mended,
-                   CheckRecords(node.get(), log, &copy).Prepend("copy the records of log " + log));
-  RETURN_IF_ERROR(CopyRecords(node.get(), log, &copy).Prepend("copy the records of log " + log));
+  ASSIGN_OR_RETURN(
+      const bool mended,
+      UpdateRecords(context, node.get(), &copy).Prepend("copy the records of log " + log));
   RETURN_IF_ERROR(CopyChunks(node.get(), log, &copy).Prepend("copy the documents of log " + log));
   ASSIGN_OR_RETURN(const std::string quarantine,
                    QuarantineLines(context, {.node = context->selected.at}));
@@ -97,6 +171,15 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
     return Status(Code::kCorrupt, dir + " does not hold what was written to it",
                   "use another disk");
   }
+  RETURN_IF_ERROR(NoteLostDocuments(&copy, context->losses.get()));
+  const bool whole = proven.gaps().empty() && proven.Missing().empty();
+  const Layout done =
+      whole ? Line(
+                  "{dir} has all {records} records of log {log} and their documents, "
+                  "{bytes:bytes}. Everything was read again and is intact.")
+            : Line(
+                  "{dir} has what can be read of the {records} records of log {log} and of their "
+                  "documents, {bytes:bytes}. It is NOT complete.");
   return Answer{
       {{"log", log},
        {"dir", dir},
@@ -104,9 +187,9 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
        {"root", ToHex(proven.root())},
        {"bytes", proven.bytes()},
        {"mended", mended},
+       {"gaps", proven.gaps().size()},
        {"missing_chunks", proven.Missing().size()}},
-      Stack({Line("{dir} has all {records} records of log {log} and their documents, "
-                  "{bytes:bytes}. Everything was read again and is intact."),
+      Stack({done,
              If("mended", Line("warning: its records were damaged, and were copied again. Do not "
                                "trust this disk.")),
              If("missing_chunks",
@@ -115,6 +198,10 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
 
 Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(Answer exported, RunExport(context, options));
+  if (exported.json["gaps"] != 0) {
+    return Status(Code::kCorrupt, "the copy lacks records, so nothing was deleted",
+                  "export into an empty directory");
+  }
   const std::string& node = context->selected.at;
   exported.json["removed_from"] = node;
   exported.layout = Stack({exported.layout, Line("Log {log} is deleted from {removed_from}.")});
@@ -180,11 +267,30 @@ Status AppendCopy(Context* context, const CopyPlan& plan, LogCopy* copy, uint64_
   std::unique_ptr<client::Appender> appender;
   std::string source;  // the source whose records the appender takes
   std::vector<v1::Draft> batch;
+  std::string batch_source;
+  uint64_t position = 0;  // that of `batch`
+  const auto end_batch = [&]() -> Status {
+    if (batch.empty()) return {};
+    if (!appender || batch_source != source) {
+      if (appender) RETURN_IF_ERROR(appender->Finish());  // so that the records keep their order
+      source = batch_source;
+      ASSIGN_OR_RETURN(appender, context->StartAppender(SourceOfImported(source), nullptr));
+    }
+    std::vector<v1::Draft> drafts = std::exchange(batch, {});
+    if (position <= appender->last_position()) return {};
+    RETURN_IF_ERROR(uploader.Ensure());
+    *appended += drafts.size();
+    return appender->Append(position, std::move(drafts));
+  };
   const auto take = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView view, ViewRecord(frame));
     const bool is_put = view.kind == RecordKind::kPut;
     if (!is_put && view.kind != RecordKind::kDelete) return {};  // it concerned the old log
     ++*read;
+    // The end of the batch before may be in a gap.
+    if (view.source != batch_source || view.position != position) RETURN_IF_ERROR(end_batch());
+    batch_source = view.source;
+    position = view.position;
     if (plan.Lacks(view)) {
       v1::Record record;
       RETURN_IF_ERROR(FrameToProto(std::string(frame), /*with_frame=*/false, &record));
@@ -193,17 +299,7 @@ Status AppendCopy(Context* context, const CopyPlan& plan, LogCopy* copy, uint64_
       }
       batch.push_back(client::MakeDraft(record));
     }
-    if (!view.batch_end || batch.empty()) return {};
-    if (!appender || view.source != source) {
-      if (appender) RETURN_IF_ERROR(appender->Finish());  // so that the records keep their order
-      source = view.source;
-      ASSIGN_OR_RETURN(appender, context->StartAppender(SourceOfImported(source), nullptr));
-    }
-    std::vector<v1::Draft> drafts = std::exchange(batch, {});
-    if (view.position <= appender->last_position()) return {};
-    RETURN_IF_ERROR(uploader.Ensure());
-    *appended += drafts.size();
-    return appender->Append(view.position, std::move(drafts));
+    return view.batch_end ? end_batch() : Status();
   };
   RETURN_IF_ERROR(copy->ForEachRecord(take));
   return appender ? appender->Finish() : Status();
@@ -218,6 +314,13 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
         .WithHint(
             "copy the files again from an intact copy, or export the log again; to import what is "
             "left: --incomplete");
+  }
+  if (!copy.gaps().empty() && !options.incomplete) {
+    return Status(Code::kCorrupt,
+                  "nothing was imported: the copy lacks records from " +
+                      std::to_string(copy.gaps().begin()->first) +
+                      " on, which its node could not read",
+                  "to import what is left: --incomplete");
   }
   ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(context, &copy));
   uint64_t read = 0, appended = 0;

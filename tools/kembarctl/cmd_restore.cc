@@ -223,6 +223,7 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
 }
 
 Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {
+  if (options.strict) context->losses.reset();
   RETURN_IF_ERROR(CompletePackages(context));
   const Selection& selected = context->selected;
   std::set<TableName> tables;

@@ -7,6 +7,7 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <iostream>
 #include <sstream>
 
@@ -54,7 +55,19 @@ Result<const client::NodeView*> Context::BestNode() {
 Result<std::shared_ptr<client::NodeStubs>> Context::Reader() {
   ASSIGN_OR_RETURN(const client::NodeView* node,
                    selected.at.empty() ? BestNode() : Site(selected.at));
-  return cluster_->Stubs(node->address);
+  std::shared_ptr<client::NodeStubs> stubs = cluster_->Stubs(node->address);
+  const v1::LogStatus* const status = node->Log(log_);
+  if (status == nullptr) return stubs;
+  const auto holds = [this](const client::NodeView& view) { return view.Log(log_) != nullptr; };
+  const bool alone = std::ranges::count_if(cluster_->nodes(), holds) == 1;
+  if (losses && !stubs->losses && (alone || status->damage().records() > 0)) stubs->losses = losses;
+  const bool more =
+      cluster_->Primary(log_) == nullptr && status->durable_index() > status->commit_index();
+  if (more && !std::exchange(told_uncommitted_, true)) {
+    Note("note: {} holds {} more records, which can be read only after a failover",
+         {node->name, FormatCount(status->durable_index() - status->commit_index())});
+  }
+  return stubs;
 }
 
 Result<client::PrimaryFollower*> Context::Follower() {

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -26,6 +27,10 @@ constexpr char kDamagedHint[] = "export the log into an empty directory";
 // Format 1 states no number. Its export could write a new root over damaged records, so its LOG.end
 // vouches for nothing.
 constexpr uint64_t kCopyFormat = 2;
+
+// No frame begins with this byte.
+constexpr char kGapMark = '\xff';
+constexpr size_t kGapHeaderBytes = 1 + 2 * sizeof(uint64_t);
 
 // False: the file ends before `size` bytes were read.
 Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, std::string* out) {
@@ -124,7 +129,34 @@ Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bo
   return copy;
 }
 
+// Without an edge, zeros stand for it, and the root only shows whether the copy has changed.
+Status LogCopy::TakeGap(std::string_view part) {
+  const Status damaged(
+      Code::kCorrupt,
+      "the gap after record " + std::to_string(records()) + " in " + records_.path + " is damaged",
+      kDamagedHint);
+  if (part.size() < kGapHeaderBytes) return damaged;
+  const uint64_t first = ReadBigEndian64(part.substr(1, sizeof(uint64_t)));
+  const uint64_t last = ReadBigEndian64(part.substr(1 + sizeof(uint64_t), sizeof(uint64_t)));
+  std::string_view edge = part.substr(kGapHeaderBytes);
+  const size_t edge_bytes = static_cast<size_t>(std::popcount(last)) * sizeof(Digest);
+  if (first != records() + 1 || last < first || (!edge.empty() && edge.size() != edge_bytes))
+    return damaged;
+  if (edge.empty()) root_known_ = false;
+  const auto next_hash = [&edge](uint8_t, uint64_t) -> Result<Digest> {
+    if (edge.empty()) return Digest{};
+    const Digest hash = DigestFromBytes(edge.substr(0, sizeof(Digest)));
+    edge.remove_prefix(sizeof(Digest));
+    return hash;
+  };
+  ASSIGN_OR_RETURN(tree_, merkle::LoadFrontier(last, next_hash));
+  gaps_[first] = last;
+  if (records() == end_records_) tree_at_end_ = tree_;
+  return {};
+}
+
 Status LogCopy::TakeRecord(std::string_view frame) {
+  if (frame.starts_with(kGapMark)) return TakeGap(frame);
   const Result<RecordView> record = ViewRecord(frame);
   if (!record.ok() || record->index != records() + 1) {
     return {Code::kCorrupt,
@@ -187,6 +219,8 @@ Status LogCopy::BeginAnew() {
   if (!records_.fd.ok()) return SystemError("open " + path);
   tree_ = {};
   named_.clear();
+  gaps_.clear();
+  root_known_ = true;
   return {};
 }
 
@@ -198,6 +232,21 @@ Status LogCopy::CheckLast(std::string_view frame) const {
 Status LogCopy::AddRecord(std::string_view frame) {
   RETURN_IF_ERROR(TakeRecord(frame));
   return AddPart(&records_, frame);
+}
+
+Status LogCopy::AddGap(uint64_t last_index, std::string_view edge) {
+  std::string part(1, kGapMark);
+  AppendBigEndian64(&part, records() + 1);
+  AppendBigEndian64(&part, last_index);
+  return AddRecord(part.append(edge));
+}
+
+Result<bool> LogCopy::BeginWithoutGaps() {
+  if (!root_known_ || !CheckEnd().ok()) return false;
+  fills_gaps_ = true;
+  tree_at_end_ = {};
+  RETURN_IF_ERROR(BeginAnew());
+  return true;
 }
 
 Status LogCopy::AddChunk(std::string_view chunk) {
@@ -213,6 +262,9 @@ Status LogCopy::Sync() {
   }
   if (!replaced_.empty()) {
     if (records() < end_records_) return MoreThanTheNode();
+    if (fills_gaps_ && !CheckEnd().ok()) {
+      return {Code::kDiverged, replaced_ + " holds another history of the log", kDamagedHint};
+    }
     if (std::rename(records_.path.c_str(), replaced_.c_str()) != 0)
       return SystemError("replace " + replaced_);
     records_.path = std::exchange(replaced_, {});
@@ -232,7 +284,9 @@ Status LogCopy::CheckEnd() const {
 }
 
 Status LogCopy::ForEachRecord(const std::function<Status(std::string_view frame)>& each) {
-  return ReadParts(&records_, [&](std::string_view frame, uint64_t) { return each(frame); });
+  return ReadParts(&records_, [&](std::string_view frame, uint64_t) {
+    return frame.starts_with(kGapMark) ? Status() : each(frame);
+  });
 }
 
 Result<std::string> LogCopy::ReadChunk(const Digest& digest) const {

@@ -6,6 +6,7 @@
 //   LOG.chunks    the contents of its documents, each chunk once
 //   LOG.end       how many records the last finished export had, their Merkle root, and the format
 // The first two files are lists of parts. Each part follows its size (four bytes, big-endian).
+// A gap in LOG.records stands for records that no site could read (docs/FORMAT.md).
 // A later export adds what is new, and an interrupted one continues. LOG.end reveals damage, and
 // then an export writes LOG.records anew. Records refer to chunks by their SHA-256.
 //
@@ -38,6 +39,8 @@ class LogCopy {
   uint64_t records() const { return tree_.size(); }
   Digest root() const { return tree_.Root(); }
   uint64_t bytes() const { return records_.bytes + chunks_.bytes; }
+  // The first and the last index of each gap.
+  const std::map<uint64_t, uint64_t>& gaps() const { return gaps_; }
   // Returns the chunks that documents in the records refer to, but that the copy lacks.
   std::vector<Digest> Missing() const;
 
@@ -52,6 +55,11 @@ class LogCopy {
   Status CheckLast(std::string_view frame) const;
   // Adds the next record. Its index must be records() + 1.
   Status AddRecord(std::string_view frame);
+  // Adds a gap up to this index. `edge` is that of the Merkle tree there; empty: it is not known.
+  Status AddGap(uint64_t last_index, std::string_view edge);
+  // Empties a copy that has gaps, so that it can be made whole. Its records stay on the disk until
+  // Sync, which refuses other records than the copy had. False: that could not be checked.
+  Result<bool> BeginWithoutGaps();
   Status AddChunk(std::string_view chunk);
   // Writes LOG.end. Returns when everything is on the disk.
   Status Sync();
@@ -59,7 +67,7 @@ class LogCopy {
   // describes the files as Open has found them.
   Status CheckEnd() const;
 
-  // Calls `each` with every record, in order. Its first error ends the reading.
+  // Calls `each` with every record, in order, and skips gaps. Its first error ends the reading.
   Status ForEachRecord(const std::function<Status(std::string_view frame)>& each);
   // kNotFound: the copy lacks the chunk. kCorrupt: the chunk has changed since Open.
   Result<std::string> ReadChunk(const Digest& digest) const;
@@ -78,6 +86,7 @@ class LogCopy {
   static Status Cut(File* file);
   static Status AddPart(File* file, std::string_view part);
   Status TakeRecord(std::string_view frame);
+  Status TakeGap(std::string_view part);
   Status BeginAnew();
 
   std::string end_path_;
@@ -90,6 +99,9 @@ class LogCopy {
   File chunks_;
   merkle::Frontier tree_;
   Digest last_leaf_{};  // the hash of the last record
+  std::map<uint64_t, uint64_t> gaps_;
+  bool root_known_ = true;  // false: the edge of a gap is missing, and the root is not the log's
+  bool fills_gaps_ = false;
   std::set<Digest> named_;
   std::map<Digest, std::pair<uint64_t, size_t>> held_;  // where each chunk begins, and its size
 };

@@ -119,6 +119,9 @@ Result<Captured> ReadCaptured(LogReader* log, const Boundary& boundary) {
   }
   ASSIGN_OR_RETURN(captured.pre_data, ReadSql(log, kPreDataItem, captured));
   ASSIGN_OR_RETURN(captured.post_data, ReadSql(log, kPostDataItem, captured));
+  // Rows without their keys and indexes are better than no rows.
+  if (captured.post_data.empty() && log->IsLost(kNoPackage, kPostDataItem))
+    captured.post_data = "\n";
   return captured;
 }
 

@@ -6,6 +6,7 @@
 
 #include "replicator/log/record.h"
 #include "tools/capture/row.h"
+#include "tools/client/losses.h"
 #include "tools/client/reader.h"
 
 namespace kembar::restore {
@@ -60,6 +61,11 @@ Status LogReader::List(const ListQuery& query, const EachVersion& each) {
   const auto take = [&](Result<Version> version) {
     if (stop_.stop_requested()) version = Status(Code::kCancelled, "stopping");
     failed = version.ok() ? MakeWhole(&*version) : version.status();
+    if (version.ok() && failed.code() == Code::kCorrupt && node_->losses) {
+      node_->losses->AddPut(version->package, version->item, version->index);  // a part is lost
+      failed = {};
+      return true;
+    }
     if (failed.ok() && (!version->deleted || query.deleted)) failed = each(*std::move(version));
     return failed.ok();
   };
@@ -70,12 +76,11 @@ Status LogReader::List(const ListQuery& query, const EachVersion& each) {
     return std::all_of(answer.records().begin(), answer.records().end(),
                        [&](const std::string& frame) { return take(FromFrame(frame)); });
   };
-  const Status status =
-      query.in_log_order
-          ? client::ReadStream(node_->tender, &v1::Tender::Stub::ListItems, request, take_records)
-          : client::ListItems(node_.get(), request, [&](const v1::ItemVersion& version) {
-              return take(FromProto(version));
-            });
+  const Status status = query.in_log_order ? client::ListAnswers(node_.get(), request, take_records)
+                                           : client::ListItems(node_.get(), request,
+                                                               [&](const v1::ItemVersion& version) {
+                                                                 return take(FromProto(version));
+                                                               });
   RETURN_IF_ERROR(failed);
   return status.Prepend("list items of log " + log_ + " at " + node_->address);
 }
@@ -86,11 +91,10 @@ Result<std::optional<Version>> LogReader::Get(const std::string& package, const 
   request.set_package(package);
   request.set_item(item);
   *request.mutable_as_of() = as_of;
-  const auto answer = client::Call(node_->tender.get(), &v1::Tender::Stub::GetItem, request,
-                                   client::Millis::max(), "read item " + item + " of log " + log_);
+  const auto answer = client::GetItem(node_.get(), std::move(request));
   if (answer.status().code() == Code::kNotFound) return std::optional<Version>();
   RETURN_IF_ERROR(answer.status());
-  ASSIGN_OR_RETURN(Version version, FromProto(answer->item()));
+  ASSIGN_OR_RETURN(Version version, FromProto(*answer));
   if (version.deleted) return std::optional<Version>();
   RETURN_IF_ERROR(MakeWhole(&version));
   return std::optional<Version>(std::move(version));
@@ -121,6 +125,10 @@ Status LogReader::Watch(uint64_t from, const client::Deadline& deadline,
   };
   const Status status = client::WatchRecords(node_.get(), request, deadline, take);
   return status.ok() || status.code() == Code::kTimeout ? more.status() : status;
+}
+
+bool LogReader::IsLost(const std::string& package, const std::string& item) const {
+  return node_ && node_->losses && node_->losses->Has(package, item);
 }
 
 Status LogReader::MakeWhole(Version* version) {

@@ -35,6 +35,35 @@ TEST(MakePlan, LostPrimaryIsReplacedWithoutDoubt) {
   EXPECT_EQ(plan->config.sync_mirrors, 1u);
 }
 
+TEST(JudgeCompleteness, ANodeThatHasLostItsEndVouchesForNothing) {
+  const auto proven = [](const ControlState& control, const std::vector<std::string>& names,
+                         const std::string& lost) {
+    std::vector<NodeFact> nodes;
+    nodes.reserve(names.size());
+    for (const std::string& name : names) {
+      nodes.emplace_back(MakeNode(name, control)).end_lost = name == lost;
+    }
+    return JudgeCompleteness("jambi", nodes).records_proven;
+  };
+  EXPECT_FALSE(proven(kTwo, {"jambi"}, "jambi"));
+  EXPECT_TRUE(proven(kTwo, {"tebo", "jambi"}, "jambi")) << "the primary has no more";
+  EXPECT_TRUE(proven(kTwo, {"tebo", "jambi"}, "tebo")) << "jambi has all that was acknowledged";
+  EXPECT_TRUE(proven(kThree, {"jambi", "padang"}, ""));
+  EXPECT_FALSE(proven(kThree, {"jambi", "padang"}, "padang")) << "it may have been the only mirror";
+}
+
+TEST(MakePlan, OnlyTheOperatorVouchesForAMirrorThatHasHeardNobody) {
+  NodeFact jambi = MakeNode("jambi", kTwo);
+  const Request request{.to = "jambi", .without = {"tebo"}};
+  jambi.contact_ms_ago = 60'000;
+  EXPECT_EQ(DiskAssuranceOf(*MakePlan({MakeSilent("tebo"), jambi}, request)), "");
+  jambi.contact_ms_ago = -1;
+  const Plan plan = *MakePlan({MakeSilent("tebo"), jambi}, request);
+  EXPECT_THAT(DiskAssuranceOf(plan), HasSubstr("disk of jambi is not an old copy"));
+  EXPECT_THAT(AccountLines({MakeSilent("tebo"), jambi}, request, plan),
+              Contains(HasSubstr("snapshot")));
+}
+
 TEST(MakePlan, RefusesWhenTheTargetDoesNotAnswer) {
   const auto plan = MakePlan({MakeNode("tebo", kTwo), MakeSilent("jambi")}, {.to = "jambi"});
   ASSERT_FALSE(plan.ok());

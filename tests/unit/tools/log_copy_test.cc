@@ -90,6 +90,36 @@ TEST_F(LogCopyTest, AnInterruptedExportGoesOn) {
   EXPECT_EQ(seen, 2u);
 }
 
+TEST_F(LogCopyTest, AGapKeepsTheRootAndIsFilledOnlyByTheSameRecords) {
+  merkle::Frontier tree;
+  std::vector<merkle::Node> completed;
+  std::string edge;
+  for (uint64_t index = 1; index <= 4; ++index) {
+    tree.Append(merkle::HashLeaf(Frame(index, "a", "x")), &completed);
+    if (index != 3) continue;
+    for (const Digest& hash : tree.edge()) edge += AsBytes(hash);
+  }
+  {
+    LogCopy copy = Open();
+    ASSERT_TRUE(copy.AddRecord(Frame(1, "a", "x")).ok());
+    EXPECT_EQ(copy.AddGap(3, "short").code(), Code::kCorrupt);
+    ASSERT_TRUE(copy.AddGap(3, edge).ok());
+    ASSERT_TRUE(copy.AddRecord(Frame(4, "a", "x")).ok());
+    ASSERT_TRUE(copy.Sync().ok());
+  }
+  for (const std::string payload : {"another history", "x"}) {
+    LogCopy copy = Open();
+    EXPECT_EQ(copy.root(), tree.Root());
+    EXPECT_EQ(copy.gaps(), (std::map<uint64_t, uint64_t>{{2, 3}}));
+    ASSERT_TRUE(*copy.BeginWithoutGaps());
+    for (uint64_t index = 1; index <= 4; ++index) {
+      ASSERT_TRUE(copy.AddRecord(Frame(index, "a", index == 2 ? payload : "x")).ok());
+    }
+    EXPECT_EQ(copy.Sync().ok(), payload == "x");
+  }
+  EXPECT_TRUE(Open(/*write=*/false).gaps().empty());
+}
+
 TEST_F(LogCopyTest, ACopyThatWasCutIsNotWhole) {
   LogCopy copy = Open();
   ASSERT_TRUE(copy.AddRecord(Frame(1, "row", "isi")).ok());

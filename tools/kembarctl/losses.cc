@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/losses.h"
+
+#include <map>
+#include <string>
+
+#include "replicator/schema/items.h"
+#include "tools/kembarctl/context.h"
+
+namespace kembar::ctl {
+namespace {
+
+constexpr size_t kLostItemsListed = 1000;
+
+struct LostCount {
+  uint64_t missing = 0;
+  uint64_t older = 0;  // an older version stands in
+
+  void Add(const v1::LostItem& item) { ++(item.stand_in() == 0 ? missing : older); }
+};
+
+Json LostCountsJson(const std::map<std::string, LostCount>& counts, const char* key) {
+  return ListOf(counts, [key](const auto& entry) -> Json {
+    return {{key, entry.first}, {"missing", entry.second.missing}, {"older", entry.second.older}};
+  });
+}
+
+Json LossesJson(const client::Losses::List& lost) {
+  std::map<std::string, LostCount> tables, packages;
+  Json items = Json::array(), others = Json::array();
+  for (const auto& [names, item] : lost.items) {
+    const ItemName name = ParseItem(item.item());
+    if (name.kind == ItemKind::kRow) tables[name.table.Display()].Add(item);
+    packages[item.package()].Add(item);
+    Json& list = name.kind == ItemKind::kRow ? items : others;
+    if (list.size() == kLostItemsListed) continue;
+    list.push_back({{"package", item.package()},
+                    {"item", item.item()},
+                    {"index", item.index()},
+                    {"stand_in", OrNull(item.stand_in() != 0, item.stand_in())}});
+  }
+  const auto range = [](const auto& entry) -> Json {
+    return {{"first", entry.first}, {"last", entry.second}};
+  };
+  return {{"tables", LostCountsJson(tables, "table")},
+          {"packages", LostCountsJson(packages, "package")},
+          {"rows", items},
+          {"others", others},
+          {"unnamed", ListOf(lost.unnamed, range)}};
+}
+
+Layout ShowLosses() {
+  const auto older = If("stand_in", Line("  an older version stands in for it"));
+  return Stack(
+      {Rows("damaged.tables",
+            "DAMAGED TABLE {table} | ROWS LOST {missing} | OLDER VERSION {older}"),
+       Rows("damaged.packages",
+            "DAMAGED PACKAGE {package} | LOST {missing} | OLDER VERSION {older}"),
+       Each("damaged.others", Stack({Line("lost: {item}"), older})),
+       Each("damaged.unnamed",
+            Line("lost: records {first:plain} to {last:plain}, whose contents are not known"))});
+}
+
+}  // namespace
+
+Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& lost) {
+  if (lost.empty()) return answer;
+  const Json json = LossesJson(lost);
+  if (!answer.ok() || !answer->json.is_object()) {
+    Note(ShowLosses()({{"damaged", json}}));
+    if (!answer.ok()) return answer;
+  } else {
+    answer->json["damaged"] = json;
+    answer->layout = Stack({answer->layout, ShowLosses()});
+  }
+  if (!answer->trouble.ok()) PrintError(answer->trouble);
+  answer->trouble = {
+      Code::kCorrupt,
+      "some records or documents are damaged or missing at this site, and all others were taken",
+      "keep this disk; an offline copy or another site may have them"};
+  return answer;
+}
+
+}  // namespace kembar::ctl
