@@ -254,7 +254,9 @@ Result<NodeConfig> ParseConfig(std::string_view text, const std::string& file) {
 
 Result<NodeConfig> LoadConfig(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-  return ParseConfig(text, file);
+  ASSIGN_OR_RETURN(NodeConfig config, ParseConfig(text, file));
+  config.file = file;
+  return config;
 }
 
 std::vector<ConfigTable> NodeTables(NodeConfig* config) {

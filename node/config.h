@@ -28,6 +28,7 @@ namespace kembar {
 inline constexpr uint64_t kBlobReserves = 2;
 
 struct NodeConfig {
+  std::string file;  // from which this was loaded; empty: from none
   std::string name;
   std::string listen = "127.0.0.1:7401";
   std::string address;  // where others reach this node; never empty after parsing

@@ -17,6 +17,8 @@
 #include "node/service/listener.h"
 #include "node/store/rocks_store.h"
 #include "node/view/follower.h"
+#include "node/view/moments.h"
+#include "node/view/notified.h"
 #include "node/view/package_counts.h"
 #include "node/view/sources.h"
 #include "node/view/watch.h"
@@ -72,6 +74,7 @@ struct Parts {
   LogFacts FactsOf(const std::string& log, ReplicaStatus status, std::string* unreadable) const;
   // Collects the facts that decide the alarms of these logs and of the node itself.
   NodeFacts Facts(Engine::Statuses logs) const;
+  void AddProofs(NodeFacts* facts) const;
   NodeSnapshot Snapshot() const;
   Result<std::map<std::string, uint64_t>> LogBytes() const;
 
@@ -103,6 +106,7 @@ struct Parts {
   std::unique_ptr<BlobRunner> runner;
   std::unique_ptr<SpotChecks> spot_checks;
   std::unique_ptr<Sources> sources;
+  std::unique_ptr<Moments> moments;
   std::unique_ptr<PackageCounter> package_counter;
   std::unique_ptr<Follower> follower;
   std::unique_ptr<Links> links;
@@ -227,6 +231,7 @@ Status Parts::StartEngine() {
   package_counter = std::make_unique<PackageCounter>(engine.get(), std::move(counter_options));
   sources =
       std::make_unique<Sources>(store.get(), config.name, access ? OwnIdentity()->institution : "");
+  moments = std::make_unique<Moments>(store.get());
   follower = std::make_unique<Follower>(
       engine.get(), std::vector<Fold*>{sources.get(), package_counter.get(), ledgers.get()});
   blobs->OnStored([this](const std::string& log, std::span<const Digest> digests) {
@@ -260,6 +265,7 @@ Status Parts::StartServer() {
                            .address = address,
                            .peers = std::bind_front(&Links::Peers, links.get()),
                            .facts = std::bind_front(&Parts::Facts, this),
+                           .raise = std::bind_front(&Sources::RaiseFor, sources.get()),
                            .check_files = [this] { return store->CheckFiles(); },
                            .serving = std::bind_front(&Parts::IsServing, this),
                            .wait_ms = config.append_wait_ms};
@@ -409,6 +415,22 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   return facts;
 }
 
+// A log whose proof cannot be read has none, and so is not safe.
+void Parts::AddProofs(NodeFacts* facts) const {
+  MomentFacts known{.node = facts->node,
+                    .now_us = facts->wall_us,
+                    .source_silence_ms = facts->source_silence_ms,
+                    .clocks_apart_ms = facts->clocks_apart_ms};
+  for (auto& [log, one] : facts->logs) {
+    known.here = ledgers->Documents(log);
+    known.told = ledgers->Others(log);
+    const Status proven = one.followed ? moments->Prove(log, known, &one) : Status::Ok();
+    if (!proven.ok() || !one.followed) one.proof = {};
+    // kNotFound: the log has just been removed.
+    if (!proven.ok() && proven.code() != Code::kNotFound) facts->unreadable = proven.ToString();
+  }
+}
+
 NodeFacts Parts::Facts(Engine::Statuses logs) const {
   NodeFacts facts;
   facts.node = config.name;
@@ -430,6 +452,8 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   }
   facts.failed_hooks = hooks->Failures();
   facts.undelivered = ReadUndelivered(config.data);
+  DescribeNotify(config.file, config.data, MonoMs() - started_ms, &facts);
+  AddProofs(&facts);
   facts.certificate_s = OwnSecondsValid();
   if (access) facts.access_unreadable = access->trouble().message();
   if (access) facts.access_mistake = access->mistake().message();

@@ -7,6 +7,7 @@
 
 #include "node/service/metrics_page.h"
 #include "node/service/refusals.h"
+#include "replicator/health/verdict.h"
 #include "replicator/log/epoch_history.h"
 
 namespace kembar {
@@ -195,6 +196,13 @@ void AddAlarms(const MetricGroup& m, const NodeSnapshot& snapshot) {
         .Gauge("alarm", "Alarms by condition; those of the node itself have no log.", count);
   }
   for (const auto& [log, facts] : snapshot.logs) {
+    const LogVerdict verdict = VerdictOf(snapshot, log, alarms);
+    m.With("log", log)
+        .Gauge("log_safe", "Whether the log is safe, as this node sees it.", verdict.safe);
+    m.With("log", log)
+        .Gauge("log_safe_until_timestamp_seconds",
+               "The other site can restore all that was accepted before; 0: nothing.",
+               verdict.safe_until_us / 1'000'000);
     for (const Severity severity : {Severity::kCritical, Severity::kWarning}) {
       const MetricGroup group = m.With("log", log).With("severity", SeverityName(severity));
       group.Gauge("log_alarms", "Alarms of the log by severity.", of_log[{log, severity}]);

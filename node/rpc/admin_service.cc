@@ -16,6 +16,7 @@
 #include "node/view/verify.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/proof.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/utf8.h"
@@ -159,6 +160,8 @@ class AdminService final : public v1::Admin::Service {
       v1::LogStatus* to = response->add_logs();
       ToProto(log, known, to);
       AddFacts(known, to);
+      ToProto(known.proof, to->mutable_proof());
+      to->mutable_proof()->set_notified_us(facts.notified_us);
       FillDocuments(log, to->mutable_documents());
       for (v1::PeerStatus& peer : *to->mutable_peers()) {
         const auto now = peers.find(peer.name());
@@ -169,6 +172,15 @@ class AdminService final : public v1::Admin::Service {
       }
     }
     return grpc::Status::OK;
+  }
+
+  grpc::Status RaiseAlarms(ServerContext* call, const v1::RaiseAlarmsRequest* request,
+                           v1::OrderResponse* /*response*/) override {
+    return gate_.Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
+      RETURN_IF_ERROR(gate_.LogToAppend(*call, log, request->reporter()).status());
+      parts_.raise(log, request->source(), request->alarms(), request->for_ms());
+      return kembar::Status();
+    });
   }
 
   grpc::Status CreateLog(ServerContext* call, const v1::ConfigRequest* request,

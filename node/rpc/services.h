@@ -37,6 +37,10 @@ struct ServiceParts {
   std::function<PeerViews()> peers;
   // What the node knows about itself and about these logs.
   std::function<NodeFacts(Engine::Statuses logs)> facts;
+  // Raises alarms of a source for a while; see Sources::RaiseFor.
+  std::function<void(const std::string& log, const std::string& source, std::string_view trouble,
+                     int64_t for_ms)>
+      raise;
   std::function<Status()> check_files;  // checks the store's files, for Verify
   std::function<bool()> serving;        // false: the node is stopping, or its store is closed
 

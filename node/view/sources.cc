@@ -5,6 +5,7 @@
 #include <set>
 
 #include "node/service/clock.h"
+#include "replicator/health/reports.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/identity.h"
@@ -19,15 +20,16 @@ constexpr size_t kCapturesMax = 64;
 constexpr size_t kAcknowledgementsMax = 1'000;
 constexpr size_t kTroubleBytesMax = size_t{64} << 10;
 constexpr size_t kTroubleAlarmsMax = 32;
+constexpr int64_t kRaisedForMaxMs = 600'000;
 
 // The canary shows a capture of documents that has not reported any progress.
 constexpr char kCanaryItem[] = "document/.kembar-canary";
 static_assert(std::string_view(kCanaryItem).ends_with(kCanaryFile));
 
 // The items that this fold reads.
-constexpr const char* kPrefixes[] = {kProgressPrefix, kTroublePrefix, kRetiredPrefix,
-                                     kIdentityPrefix, kDrillPrefix,   kAcknowledgedPrefix,
-                                     kCanaryItem};
+constexpr const char* kPrefixes[] = {kProgressPrefix,     kStandbyPrefix,  kTroublePrefix,
+                                     kRetiredPrefix,      kIdentityPrefix, kDrillPrefix,
+                                     kAcknowledgedPrefix, kCanaryItem};
 
 // The institution of the person who has appended as `source`. Empty: that is not a person.
 std::string InstitutionOfPerson(std::string_view source) {
@@ -45,7 +47,60 @@ void KeepNewest(std::map<Key, uint64_t>* records, Key key, uint64_t index) {
   records->erase(std::ranges::min_element(*records, {}, [](auto& entry) { return entry.second; }));
 }
 
+std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
+  alarms = WorstFirst(std::move(alarms));
+  if (alarms.size() > kTroubleAlarmsMax) alarms.resize(kTroubleAlarmsMax);
+  return alarms;
+}
+
 }  // namespace
+
+void Sources::TakeStandby(const Record& record, Log* state) {
+  if (record.item.starts_with(kRetiredPrefix)) {
+    state->standbys.erase(record.item.substr(sizeof kRetiredPrefix - 1));
+    return;
+  }
+  state->standbys.erase(record.item);
+  if (record.kind != RecordKind::kPut) return;
+  if (state->standbys.size() >= kCapturesMax) {
+    const auto last_heard = [](const auto& one) { return one.second.index; };
+    state->standbys.erase(std::ranges::min_element(state->standbys, {}, last_heard));
+  }
+  StandbyHeartbeat said =
+      DecodeStandbyHeartbeat(record.payload.substr(0, kTroubleBytesMax), record.item);
+  const PartProof seen{.name = record.item,
+                       .time_us = record.clock_us != 0 ? record.clock_us : record.time_us,
+                       .alarms = WorstFew(std::move(said.alarms))};
+  state->standbys[record.item] = {seen, record.index, said.every_s, MonoMs()};
+}
+
+// A standby may miss two reports.
+std::vector<PartProof> Sources::StandbysOf(const Log& state) {
+  constexpr int64_t kGraceS = 15;
+  std::vector<PartProof> standbys;
+  for (const auto& [name, standby] : state.standbys) {
+    const int64_t silent_ms =
+        std::max((WallUs() - standby.seen.time_us) / 1'000, MonoMs() - standby.read_ms);
+    standbys.emplace_back(standby.seen).fresh =
+        silent_ms <= (2 * standby.every_s + kGraceS) * 1'000;
+  }
+  return standbys;
+}
+
+void Sources::RaiseFor(const std::string& log, const std::string& source, std::string_view trouble,
+                       int64_t for_ms) {
+  Raised now{.until_ms = MonoMs() + std::clamp<int64_t>(for_ms, 0, kRaisedForMaxMs)};
+  if (!trouble.empty()) {
+    now.alarms = WorstFew(DecodeTrouble(trouble.substr(0, kTroubleBytesMax), source));
+  }
+  const MutexLock lock(&mutex_);
+  // A source that the log does not name is not shown. So nobody can fill the memory.
+  const auto known = logs_.find(log);
+  if (known == logs_.end() || !known->second.sources.contains(source)) return;
+  std::erase_if(raised_[log],
+                [&](const auto& one) { return !known->second.sources.contains(one.first); });
+  raised_[log][source] = std::move(now);
+}
 
 void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
   const std::string key = record.item.substr(record.item.find('/', sizeof kAcknowledgedPrefix) + 1);
@@ -59,6 +114,10 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
 
 void Sources::Take(const Record& record, Log* state) const {
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
+  if (record.item.starts_with(kStandbyPrefix) ||
+      record.item.starts_with(std::string(kRetiredPrefix) + kStandbyPrefix)) {
+    return TakeStandby(record, state);
+  }
   ItemName name = ParseItem(record.item);
   if (name.kind == ItemKind::kDocument) {
     if (record.item != kCanaryItem || !record.source.starts_with(kDocumentsSources)) return;
@@ -79,8 +138,7 @@ void Sources::Take(const Record& record, Log* state) const {
   if (name.kind == ItemKind::kTrouble) {
     seen.alarms.clear();
     if (record.kind == RecordKind::kPut) {
-      seen.alarms = WorstFirst(DecodeTrouble(record.payload.substr(0, kTroubleBytesMax), name.key));
-      if (seen.alarms.size() > kTroubleAlarmsMax) seen.alarms.resize(kTroubleAlarmsMax);
+      seen.alarms = WorstFew(DecodeTrouble(record.payload.substr(0, kTroubleBytesMax), name.key));
     }
   }
   const bool is_progress = name.kind == ItemKind::kProgress;
@@ -106,6 +164,15 @@ std::vector<SourceSeen> Sources::Of(const std::string& log) const {
     SourceSeen& seen = sources.emplace_back(source.seen);
     // The primary's clock may be ahead of this one, or may have been.
     seen.silent_ms = std::max((wall_us - seen.time_us) / 1'000, now_ms - source.read_ms);
+    const auto of_log = raised_.find(log);
+    if (of_log == raised_.end() || !of_log->second.contains(name)) continue;
+    const Raised& raised = of_log->second.at(name);
+    if (now_ms >= raised.until_ms) continue;
+    for (const Alarm& alarm : raised.alarms) {
+      std::erase_if(seen.alarms,
+                    [&](const Alarm& old) { return old.condition == alarm.condition; });
+      seen.alarms.push_back(alarm);
+    }
   }
   return sources;
 }
@@ -116,11 +183,20 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
     const MutexLock lock(&mutex_);
     if (const auto known = logs_.find(log); known != logs_.end()) {
       facts->drills = known->second.drills;
+      facts->proof.standbys = StandbysOf(known->second);
       return AddAcknowledged(log, known->second, facts);
     }
   }
   // The follower has not come to this log yet. Acknowledged alarms must not return meanwhile.
   ASSIGN_OR_RETURN(const Log state, Read(log, facts->commit_index));
+  // Nor may the log seem to have no captures.
+  if (facts->sources.empty()) {
+    for (const auto& [name, source] : state.sources) {
+      facts->sources.emplace_back(source.seen).silent_ms =
+          std::max<int64_t>(WallUs() - source.seen.time_us, 0) / 1'000;
+    }
+  }
+  facts->proof.standbys = StandbysOf(state);
   return AddAcknowledged(log, state, facts);
 }
 
@@ -171,6 +247,7 @@ Status Sources::Apply(const std::string& log, std::span<const RecordView> record
 Status Sources::Forget(const std::string& log) {
   const MutexLock lock(&mutex_);
   logs_.erase(log);
+  raised_.erase(log);
   return {};
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // sources.h — a fold of what agents and people report in a log: when each capture last made
-// progress and what is wrong with it, the last restore drill, and which alarms are acknowledged. So
-// every site sees when a capture has stopped, or fails repeatedly.
+// progress and what is wrong with it, how the warm standbys are, the last restore drill, and which
+// alarms are acknowledged. So every site sees when a capture has stopped, or fails repeatedly.
 //
 // The agent writes its reports into the log (tools/agent/reporter.h). Other records of a capture do
 // not prove progress, because a session that fails at once also appends some. Imports run only when
@@ -9,7 +9,8 @@
 //
 // Each record is read once. Acknowledgements that are not from a person cannot hide a real one.
 //
-// Thread-safety: Of and Describe may be called from any thread. The follower calls the rest.
+// Thread-safety: Of, Describe and RaiseFor may be called from any thread. The follower calls the
+// rest.
 #pragma once
 
 #include <cstdint>
@@ -38,6 +39,11 @@ class Sources final : public Fold {
   // Adds the sources, the drills and the acknowledgements to `facts`, which has the log's status.
   Status Describe(const std::string& log, LogFacts* facts) const;
 
+  // Raises alarms of a capture for a while, beside those in the log. They replace those of the last
+  // call. `trouble` is as in the log; empty: there are none.
+  void RaiseFor(const std::string& log, const std::string& source, std::string_view trouble,
+                int64_t for_ms);
+
   Applied applied(const std::string& log) const override;
   Status Apply(const std::string& log, std::span<const RecordView> records,
                const Applied& end) override;
@@ -50,9 +56,20 @@ class Sources final : public Fold {
     bool progressed = false;  // it has reported progress at least once
     int64_t read_ms = 0;      // when this node read the record, by its steady clock
   };
+  struct Standby {
+    PartProof seen;
+    uint64_t index = 0;
+    int64_t every_s = 0;
+    int64_t read_ms = 0;
+  };
+  struct Raised {
+    std::vector<Alarm> alarms;
+    int64_t until_ms = 0;  // by the steady clock
+  };
   struct Log {
     Applied applied;
     std::map<std::string, Source> sources;
+    std::map<std::string, Standby> standbys;
     DrillsSeen drills;
     // By Alarm::key: the newest record in which one of our people has acknowledged it at this node.
     std::map<std::string, uint64_t> acknowledged;
@@ -63,6 +80,8 @@ class Sources final : public Fold {
   // What the records up to `as_of` say.
   Result<Log> Read(const std::string& log, uint64_t as_of) const;
   void Take(const Record& record, Log* state) const;
+  static void TakeStandby(const Record& record, Log* state);
+  static std::vector<PartProof> StandbysOf(const Log& state);
   void TakeAcknowledgement(const Record& record, Log* state) const;
   Status AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const;
 
@@ -70,6 +89,8 @@ class Sources final : public Fold {
   const std::string node_, institution_;
   mutable Mutex mutex_;
   std::map<std::string, Log> logs_ GUARDED_BY(mutex_);
+  // By log and by source: the alarms that did not come through the log.
+  std::map<std::string, std::map<std::string, Raised>> raised_ GUARDED_BY(mutex_);
 };
 
 }  // namespace kembar

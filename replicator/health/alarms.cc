@@ -14,6 +14,8 @@ namespace {
 constexpr int64_t kDayS = 86'400;
 constexpr int64_t kClocksApartMs = 2'000;
 constexpr int64_t kClocksFarApartMs = 60'000;
+// kembar-notify runs every minute, and one run may take more than a minute.
+constexpr int64_t kNotifySilentMs = 240'000;
 constexpr int64_t kOrderDiskDays = 60;  // how long it takes to buy a disk
 constexpr uint64_t kNearQuotaPercent = 80;
 // Many tables of SPSE belong to no package, such as those of its users. Few documents do.
@@ -85,6 +87,9 @@ class AlarmJudge {
     if (!facts_.page_fault.empty()) Raise(Condition::kPageFault, {facts_.page_fault});
     for (const auto& [hook, why] : facts_.failed_hooks) Raise(Condition::kHookFailed, {hook, why});
     if (!facts_.undelivered.empty()) Raise(Condition::kUndelivered, {facts_.undelivered});
+    if (facts_.notify_silent_ms > kNotifySilentMs) {
+      Raise(Condition::kNotifySilent).since_us = facts_.notified_us;
+    }
     for (const auto& [peer, ms] : facts_.clocks_apart_ms) {
       if (ms <= kClocksApartMs) continue;
       Raise(ms > kClocksFarApartMs ? Condition::kClocksFarApart : Condition::kClocksApart,
@@ -148,6 +153,7 @@ class AlarmJudge {
     for (const SourceSeen& source : log.sources) {
       if (!source.retired) JudgeSource(source);
     }
+    JudgeReports(log);
   }
 
   // A log beyond its quota is in trouble, which JudgeLog reports.
@@ -182,6 +188,22 @@ class AlarmJudge {
     const Condition condition =
         source.silent_ms >= limit_ms ? Condition::kSourceSilent : Condition::kSourceLate;
     Raise(condition, {source.source}).since_us = Since(source.silent_ms);
+  }
+
+  // While the log takes no records, nobody can report. Its own alarm says so.
+  void JudgeReports(const LogFacts& log) {
+    for (const PartProof& standby : log.proof.standbys) RaiseAll(standby.alarms);
+    if (log.state != LogState::kProtected && log.state != LogState::kSolo) return;
+    for (const PartProof& standby : log.proof.standbys) {
+      if (!standby.fresh)
+        Raise(Condition::kStandbySilent, {standby.name}).since_us = standby.time_us;
+    }
+    for (const PartProof& capture : log.proof.captures) {
+      const auto seen = std::ranges::find(log.sources, capture.name, &SourceSeen::source);
+      if (capture.fresh || capture.time_us == 0 || seen == log.sources.end()) continue;
+      if (seen->silent_ms >= facts_.source_silence_ms / 3) continue;  // JudgeSource has told it
+      Raise(Condition::kSourceStale, {capture.name}).since_us = capture.time_us;
+    }
   }
 
   const NodeFacts& facts_;

@@ -17,9 +17,11 @@ using Part = std::span<const Words>();
 // Texts that are translated before their values are filled in.
 Part LossTexts;
 Part StatusTexts;
+Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
     LossTexts,
     StatusTexts,
+    VerdictTexts,
 };
 
 // Errors, hints and notes, which come with their values in them.

@@ -13,7 +13,6 @@ constexpr Words kStatusTexts[] = {
     {"Unknown", "Tidak diketahui"},
     {"all tender data up to {} is stored in {}", "semua data tender sampai {} tersimpan di {}"},
     {"There is nothing to do.", "Tidak ada yang perlu dilakukan."},
-    {"nothing is wrong", "tidak ada masalah"},
     {"this server does not hold a log yet", "server ini belum menyimpan log"},
     {"{} has not answered since {}", "{} tidak menjawab sejak {}"},
     {"Data up to {} is safe in {}.", "Data sampai {} aman di {}."},

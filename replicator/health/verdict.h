@@ -47,6 +47,7 @@ struct LogVerdict {
   // Everything that SPSE accepted before this time can be restored at the other site. This is true
   // also while the log is not safe. 0: no such moment is known.
   int64_t safe_until_us = 0;
+  std::string primary = {};
   std::vector<std::string> mirrors = {};  // the other sites that hold everything up to then
   std::vector<SiteProof> sites = {};      // each site with its own moment, the primary first
   bool captures_nothing = false;          // only imports and appends feed the log

@@ -56,6 +56,7 @@ class Shapes(ClusterTest):
         cluster = self.start_cluster("tebo", "jambi")
         self.check_status(cluster)
         self.check_append_and_read(cluster)
+        self.check_safe(cluster)
         self.check_import_and_packages(cluster)
         self.check_as_of(cluster)
         self.check_find(cluster)
@@ -88,10 +89,14 @@ class Shapes(ClusterTest):
             self.assertLessEqual(NODE_KEYS, node.keys())
             self.assertTrue(node["reachable"])
             self.assertEqual(node["role"], "primary" if node["name"] == "tebo" else "mirror")
+        self.assertEqual((status["safe"], status["safe_until"]), (False, None))
+        wait_for("check to miss the data", lambda: "WARNING - not protected yet" in cluster.try_ctl("check").out)
+
+    def check_safe(self, cluster):
         done = wait_for("check to be content", lambda: self.check_says(cluster, 0))
         self.assertTrue(done.out.startswith("KEMBAR OK - "), str(done))
         text = cluster.ctl("status").out
-        self.assertRegex(text, r"^Safe: all tender data up to .* is stored in Jambi and in Tebo\.\n")
+        self.assertRegex(text, r"^Safe: all tender data up to .* is stored in Jambi and in Tebo\. .*captures nothing")
         self.assertNotIn("epoch", text)
 
     def check_says(self, cluster, code, *options):
@@ -241,7 +246,7 @@ class Shapes(ClusterTest):
         unsure = cluster.try_ctl("failover", "--to", "Jambi", "--without", "Tebo")  # as `status` writes them
         self.assert_refused_without_answer(unsure)
         result = cluster.failover("jambi", "tebo")
-        self.assertEqual(set(result), {"epoch", "primary", "from_index", "lost", "seconds"})
+        self.assertEqual(set(result), {"epoch", "primary", "from_index", "lost", "assurance", "safe_until", "seconds"})
         self.assertEqual((result["primary"], result["lost"]), ("jambi", "none"))
         self.assertGreater(result["epoch"], 1)
         self.assertLess(result["seconds"], 5)
@@ -272,8 +277,9 @@ class Hub(ClusterTest):
             cluster.ctl("log", "create", log, "--primary", f"{log}={cluster[log].address}",
                         "--mirror", f"hub={cluster['hub'].address}")
             cluster.wait_state("protected")
+            self.assertNotIn(log, [one["log"] for one in cluster.ctl_json("log", "list", node="hub") if one["safe"]])
+            self.assertEqual(cluster.append("item", "x").code, 0)
         self.check_overview(cluster)
-        self.assertEqual(cluster.append("item", "x").code, 0)
         shown = ("--log", "tebo", "package", "show", "test/1", "--at", "hub")
         wait_for("the mirror to know it committed", lambda: cluster.try_ctl(*shown).code == 0)
         self.check_nodes(cluster, {"hub", "tebo"})

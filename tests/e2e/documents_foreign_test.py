@@ -46,7 +46,7 @@ class ForeignFilesTest(ForeignFilesCase):
         wait_for("signs of life", lambda: signs() >= before + 2)
         self.assertEqual(agent.documents("alarms"), 0, agent.get("/healthz")[1])
         self.assertIn("documents/uji", self.cluster.ctl("source", "list").out)
-        self.cluster.ctl("check")
+        wait_for("the log to be safe", lambda: self.cluster.try_ctl("check").code == 0)
 
     def test_open_uploads_wait_without_a_capability(self):
         early = self.begin_upload("paket/1/early.pdf", b"half")

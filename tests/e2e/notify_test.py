@@ -136,12 +136,15 @@ class NotifyCase(ClusterTest):
 class NotifyTest(NotifyCase):
     def test_alarms_reach_people_once_and_end(self):
         cluster = self.start_cluster("tebo", "jambi")
-        cluster.wait_level()
+        cluster.append("item", "data")
+        wait_for("the log to be safe", lambda: cluster.status()["safe"])
         mail, chat = self.serve(MailServer), self.serve(Webhook)
         self.configure(cluster, mail_to(mail.port) + webhook_to(chat, 'fields = {chat_id = -1}\nlanguage = "id"'))
         self.notify()
         self.assertEqual(mail.envelopes, [(["b@example.org"], "Kembar at tebo: Weekly report: all is well.")])
-        self.assertEqual(chat.envelopes, [{"chat_id": -1, "text": "Kembar di tebo: Laporan mingguan: semuanya baik."}])
+        self.assertRegex(mail.received[0], r"tebo is safe now\. Data up to .* is safe in Jambi\.")
+        self.assertEqual([envelope["chat_id"] for envelope in chat.envelopes], [-1])
+        self.assertRegex(chat.received[0], "^Kembar di tebo: Laporan mingguan: semuanya baik.\ntebo sekarang aman.")
 
         cluster["jambi"].kill9()
         cluster.wait_state("stalled")
@@ -149,6 +152,7 @@ class NotifyTest(NotifyCase):
             self.notify(minutes=1)
         self.assertEqual((len(mail.received), len(chat.received)), (2, 2))
         self.assertRegex(mail.received[1], "CRITICAL since .*jambi does not answer")
+        self.assertRegex(mail.received[1], r"tebo is NOT safe now\. Data up to .* is safe in Jambi\.")
         self.assertRegex(chat.received[1], "KRITIS sejak .*jambi tidak menjawab")
 
         cluster["jambi"].start()

@@ -8,6 +8,7 @@ Each machine is a view of this one (machine.py). portable_long_test.py tries oth
 """
 import glob
 import os
+import re
 import shlex
 import tempfile
 import unittest
@@ -111,7 +112,8 @@ class PackageTest(unittest.TestCase):
         self.check_installed(tebo, "kembar-node")
         tebo.wait_protected()
         for machine in self.machines:
-            self.assertIn("Safe: ", machine.shell("kembarctl doctor"))
+            wait_for("doctor to miss the data", lambda machine=machine: re.match(
+                r"Warning: not protected yet.*\nAll \d+ checks", machine.shell("kembarctl doctor")))
         # A person's certificate that ends is noticed before no command works any more.
         tebo.shell("cd /etc/kembar && kembar-certificates person tebo.go.id lama 20")
         for command in ("check", "status", "doctor"):

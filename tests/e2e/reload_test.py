@@ -144,9 +144,8 @@ class ReloadTest(ClusterTest):
         def check_others():
             for log in modest:
                 self.assertEqual(self.append(log, 10_000).code, 0, log)
-            bad = [log["log"] for log in cluster.ctl_json("hub", "status", node="hub")
-                   if log["severity"] != "ok"]
-            self.assertEqual(bad, ["rakus"])
+            wait_for("all other logs to be well", lambda: ["rakus"] == [
+                log["log"] for log in cluster.ctl_json("hub", "status", node="hub") if log["severity"] != "ok"])
 
         self.assertIn("over its quota of 4MiB", fill_until_refused())
         check_others()

@@ -21,7 +21,7 @@ class SourceSilentTest(DocumentsCase):
     def test_a_capture_that_stops_is_seen_everywhere(self):
         # Alarms after two seconds; the canary comes every second.
         cluster = self.start_cluster("tebo", "jambi", limits="source_silence_s = 2")
-        self.wait_check(cluster, 0)  # without a capture, there is no alarm
+        wait_for("check to miss a source", lambda: "not protected yet" in self.check(cluster).out)
         agent = self.start_agent(cluster, "canary_every_s = 1")
         self.write("paket/1/a.pdf", self.content(100))
         self.identical(cluster)

@@ -89,7 +89,9 @@ Report StandbyReport(const std::string& name, const auto& status, double lag_s,
   alarms.insert(alarms.end(), own_alarms.begin(), own_alarms.end());
   Report report{.component = status.source.empty() ? name : name + " " + status.source,
                 .state = status.state,
-                .alarms = WorstFirst(std::move(alarms))};
+                .alarms = WorstFirst(std::move(alarms)),
+                .every_s = std::clamp<int64_t>(config.lag_warn_s / 2, 2, 30),
+                .standby = name == "sink" ? "database" : "documents"};
   out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
   out.Gauge("lag_seconds", "How far the standby is behind the log; +Inf: it was never in sync.",
             std::floor(lag_s));
@@ -227,7 +229,12 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
                 .alarms = DocumentsAlarms(s, options, now_us),
                 .source = s.source,
                 .progress_us = ProgressOf(s, options),
-                .every_s = options.canary_every_s};
+                .every_s = options.canary_every_s,
+                .captured_us = s.captured_us,
+                .slack_s = s.remote || s.unwatched > 0 ? options.reconcile_every_s : 0,
+                .work = s.recorded + s.deleted,
+                .copied = s.files,
+                .to_copy = s.files + s.pending};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
   out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});
   out.Gauge("files", "Files in the log that are not deleted.", s.files);

@@ -29,6 +29,14 @@ struct Report {
   std::string source = {};  // the source's name, such as "postgres/epns_prod"
   int64_t progress_us = 0;  // when it last made progress; 0: it has not yet
   int64_t every_s = 0;      // how often it makes progress when all is well
+  // The log has all that the source accepted before this time; 0: this process knows no such time.
+  int64_t captured_us = 0;
+  int64_t slack_s = 0;  // how far that time may be behind when all is well
+  uint64_t work = 0;    // changes whenever data was recorded
+  // Rows or files that the first copy has recorded, and how many there are (0: not known).
+  uint64_t copied = 0, to_copy = 0;
+  // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
+  std::string standby = {};
 };
 
 struct Component {

@@ -6,91 +6,280 @@
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
+#include <memory>
+#include <set>
 
 #include "node/service/clock.h"
+#include "proto/wire/credentials.h"
+#include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/log_client.h"
+#include "tools/client/reader.h"
 
 namespace kembar::agent {
 namespace {
 
 constexpr std::chrono::seconds kLookEvery{1};
-constexpr int64_t kLastsUs = 5'000'000;     // an alarm that ends sooner is not recorded
-constexpr int64_t kRewriteUs = 30'000'000;  // the pause before a changed text is written
-constexpr int64_t kProgressEveryS = 30;     // for a capture without its own period
+constexpr int64_t kLastsUs = 5'000'000;  // an alarm that ends sooner is not recorded
+constexpr int64_t kRewriteMs = 30'000;   // the pause before a changed text is written
+constexpr int64_t kProgressEveryS = 30;  // for a capture without its own period
+// A newer moment is written this often, and sooner if it covers new data.
+constexpr int64_t kMomentEveryMs = 30'000, kMomentSoonMs = 5'000;
+constexpr int64_t kRaiseEveryMs = 10'000;
+constexpr int64_t kRaisedForMs = 150'000;  // the guard's timer tells them every minute
+constexpr int64_t kDeniedPauseMs = 60'000;
 
-// Runs until something fails. The next call reads the log again, because we do not know which
-// records have arrived.
-Status ReportUntilFailure(const std::stop_token& stop, const AgentConfig& config,
-                          const std::function<std::vector<Report>()>& look) {
-  LogClient log(config, "agent/" + config.name, client::Millis(3'000));
-  RETURN_IF_ERROR(log.Connect());
-  std::map<std::string, ReportDiary> diaries;  // by source
-  do {
-    std::vector<v1::Draft> drafts;
-    for (const Report& report : look()) {
-      const std::string& source = report.source;
-      if (source.empty()) continue;
-      if (!diaries.contains(source)) {
-        ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, kTroublePrefix + source));
-        diaries.try_emplace(source, source, recorded.value_or(""));
-      }
-      std::ranges::move(diaries.at(source).Look(report, WallUs()), std::back_inserter(drafts));
-    }
-    if (!drafts.empty()) RETURN_IF_ERROR(log.Append(std::move(drafts)));
-  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
-  return {};
+// The agents of two institutions may have the same name.
+std::string StandbyItemsOf(const AgentConfig& config) {
+  const Identity* const self = OwnIdentity();
+  return kStandbyPrefix + (self == nullptr ? "" : self->institution + "/") + config.name + "/";
 }
+
+class LogReporter {
+ public:
+  explicit LogReporter(const AgentConfig& config) : config_(config) {}
+
+  void Tell(std::vector<Report> reports) {
+    const LookTime now{WallUs(), MonoMs()};
+    if (now.mono_ms < denied_until_ms_) return;
+    const Status written = Write(&reports, now);
+    if (!written.ok()) {
+      // The next call reads the log again, because we do not know which records have arrived.
+      log_.reset();
+      const bool denied = written.code() == Code::kDenied;
+      if (denied) denied_until_ms_ = now.mono_ms + kDeniedPauseMs;
+      spdlog::log(denied ? spdlog::level::warn : spdlog::level::debug,
+                  "cannot write reports to the log: {}", written.ToString());
+    }
+    for (const Report& report : reports) {
+      if (report.source.starts_with(kDatabaseSources)) RaiseHarm(report, !written.ok(), now);
+    }
+  }
+
+  // When the agent ends, the log gets the newest moments, unless it has just failed to take
+  // records.
+  void TellLast(const std::vector<Report>& reports) {
+    std::vector<v1::Draft> drafts;
+    const LookTime now{WallUs(), MonoMs()};
+    for (const Report& report : reports) {
+      if (report.source.empty()) continue;
+      if (log_ == nullptr || !diaries_[report.source].known()) return;
+      if (auto draft = diaries_[report.source].LastLook(report, now)) drafts.push_back(*draft);
+    }
+    const Status written = drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
+    if (!written.ok()) spdlog::info("the last report was not written: {}", written.ToString());
+  }
+
+ private:
+  Status Connect() {
+    log_ = std::make_unique<LogClient>(config_, "agent/" + config_.name, client::Millis(3'000));
+    loaded_.clear();
+    standbys_.clear();
+    RETURN_IF_ERROR(log_->Connect());
+    return log_->List({.package = kNoPackage, .item_prefix = StandbyItemsOf(config_)},
+                      [this](const restore::Version& version) {
+                        if (!version.deleted) standbys_.insert(version.item);
+                        return Status::Ok();
+                      });
+  }
+
+  Status Load(const std::string& source, LookTime now) {
+    if (loaded_.contains(source)) return {};
+    ASSIGN_OR_RETURN(const auto trouble, log_->Get(kNoPackage, kTroublePrefix + source));
+    ASSIGN_OR_RETURN(const auto progress, log_->Get(kNoPackage, kProgressPrefix + source));
+    diaries_[source].Load(trouble.value_or(""), progress, now);
+    loaded_.insert(source);
+    return {};
+  }
+
+  Status Write(std::vector<Report>* reports, LookTime now) {
+    if (log_ == nullptr) RETURN_IF_ERROR(Connect());
+    // A moment of one capture would pass for that of the whole log, while another is not named yet.
+    bool all_known = true;
+    for (const Report& report : *reports) {
+      if (report.source.empty()) continue;
+      RETURN_IF_ERROR(Load(report.source, now));
+      all_known = all_known && diaries_[report.source].known();
+    }
+    std::vector<v1::Draft> drafts;
+    std::set<std::string> standbys;
+    for (Report& report : *reports) {
+      std::vector<v1::Draft> more;
+      if (!all_known) report.captured_us = 0;
+      if (!report.source.empty()) more = diaries_[report.source].Look(report, now);
+      if (!report.standby.empty()) {
+        const std::string& item = *standbys.insert(StandbyItemsOf(config_) + report.standby).first;
+        if (loaded_.insert(item).second) diaries_[item].Load({}, std::nullopt, now);
+        more = diaries_[item].LookAtStandby(item, report, now);
+      }
+      std::ranges::move(more, std::back_inserter(drafts));
+    }
+    // A standby that has left the configuration is not missed. During a reload, all may be away.
+    if (reports->size() == last_count_) {
+      for (const std::string& item : standbys_) {
+        if (standbys.contains(item)) continue;
+        drafts.push_back(DeleteDraft(item));
+        loaded_.erase(item);
+      }
+      standbys_.clear();
+    }
+    standbys_.merge(standbys);
+    last_count_ = reports->size();
+    return drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
+  }
+
+  void RaiseHarm(const Report& report, bool log_is_closed, LookTime now) {
+    std::vector<Alarm> alarms;
+    if (log_is_closed) alarms = report.alarms;
+    std::erase_if(alarms, [](const Alarm& alarm) { return !IsHarm(alarm.condition); });
+    if (alarms.empty() ? !raised_ms_ : raised_ms_ && now.mono_ms - *raised_ms_ < kRaiseEveryMs) {
+      return;
+    }
+    raised_ms_ = alarms.empty() ? std::nullopt : std::optional(now.mono_ms);
+    const Status raised = RaiseAtNodes(config_, report.source, alarms);
+    if (!raised.ok()) spdlog::debug("cannot tell any node of alarms: {}", raised.ToString());
+  }
+
+  const AgentConfig& config_;
+  std::unique_ptr<LogClient> log_;              // null: not connected
+  std::map<std::string, ReportDiary> diaries_;  // by source, or by the item of a standby
+  std::set<std::string> loaded_;                // the diaries that know what the log holds
+  std::set<std::string> standbys_;              // the items of standbys that the log holds
+  size_t last_count_ = 0;                       // how many reports the last look had
+  std::optional<int64_t> raised_ms_;            // when the nodes were last told of harm directly
+  int64_t denied_until_ms_ = 0;
+};
 
 }  // namespace
 
-ReportDiary::ReportDiary(const std::string& source, const std::string& recorded)
-    : recorded_(recorded) {
-  if (recorded.empty()) return;
-  for (const Alarm& alarm : DecodeTrouble(recorded, source)) {
-    since_us_[alarm.condition] = alarm.since_us;
+void ReportDiary::Load(const std::string& trouble, const std::optional<std::string>& progress,
+                       LookTime now) {
+  recorded_ = trouble;
+  has_progress_ = progress.has_value();
+  progress_us_ = 0;
+  written_ms_.reset();
+  written_ = DecodeCaptureReport(progress.value_or("")).value_or(CaptureReport{});
+  // The moment of an earlier process stays true. One in the future comes from a wrong clock.
+  if (until_us_ == 0 && written_.until_us != 0 && written_.until_us <= now.wall_us) {
+    until_us_ = written_.until_us;
+    until_ms_ = now.mono_ms - std::max((now.wall_us - until_us_) / 1'000, written_.behind_ms);
   }
+  if (trouble.empty()) return;
+  for (const Alarm& alarm : DecodeTrouble(trouble, "")) since_us_[alarm.condition] = alarm.since_us;
 }
 
-// Encodes the alarms that have lasted long enough. The result is empty if there are none.
-std::string ReportDiary::TroubleOf(const Report& report, int64_t now_us) {
+std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
   std::map<Condition, int64_t> since_us;
   std::vector<Alarm> lasting;
   for (Alarm alarm : report.alarms) {
     const auto known = since_us_.find(alarm.condition);
-    alarm.since_us = known == since_us_.end() ? now_us : known->second;
+    // The clock may have been set back.
+    alarm.since_us = known == since_us_.end() ? now_us : std::min(known->second, now_us);
     since_us[alarm.condition] = alarm.since_us;
     if (now_us - alarm.since_us >= kLastsUs) lasting.push_back(std::move(alarm));
   }
   since_us_ = std::move(since_us);
-  return lasting.empty() ? std::string() : EncodeTrouble(lasting);
+  return lasting;
 }
 
-std::vector<v1::Draft> ReportDiary::Look(const Report& report, int64_t now_us) {
-  std::vector<v1::Draft> drafts;
+// A new moment is put on the steady clock at once, so that it stays right if the wall clock is set.
+void ReportDiary::NoteMoment(const Report& report, LookTime now) {
+  if (std::exchange(work_, report.work) != report.work) worked_us_ = now.wall_us;
+  if (report.captured_us == 0 || report.captured_us == until_us_) return;
+  if (report.captured_us > now.wall_us) return;
+  until_us_ = report.captured_us;
+  until_ms_ = now.mono_ms - (now.wall_us - until_us_) / 1'000;
+}
+
+bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
   // Use half of the period, because it is not exact. The clock may also be set back.
   const int64_t every_s = report.every_s > 0 ? report.every_s : kProgressEveryS;
-  if (std::abs(report.progress_us - progress_us_) >= every_s * 500'000) {
-    progress_us_ = report.progress_us;
-    drafts.push_back(PutDraft(kProgressPrefix + report.source, {}));
-  }
-  std::string trouble = TroubleOf(report, now_us);
+  if (std::abs(report.progress_us - progress_us_) >= every_s * 500'000) return true;
+  // A capture that cannot begin is named by its alarm instead.
+  if (!has_progress_) return report.state != "starting" && report.state != "waiting";
+  const int64_t waited_ms = written_ms_ ? now.mono_ms - *written_ms_ : kMomentEveryMs;
+  if (until_us_ == 0) return report.copied > written_.copied && waited_ms >= kMomentSoonMs;
+  if (until_us_ == written_.until_us) return false;
+  // The first moment, or the first after a long time.
+  if (std::abs(until_us_ - written_.until_us) >= 2 * kMomentEveryMs * 1'000) return true;
+  return waited_ms >= (written_.until_us < worked_us_ ? kMomentSoonMs : kMomentEveryMs);
+}
+
+v1::Draft ReportDiary::Progress(const Report& report, LookTime now) {
+  has_progress_ = true;
+  progress_us_ = report.progress_us;
+  written_ms_ = now.mono_ms;
+  written_ = {.until_us = until_us_,
+              .behind_ms = now.mono_ms - until_ms_,
+              .slack_s = report.slack_s,
+              .copied = report.copied,
+              .to_copy = report.to_copy};
+  return PutDraft(kProgressPrefix + report.source, EncodeCaptureReport(written_));
+}
+
+std::optional<v1::Draft> ReportDiary::LastLook(const Report& report, LookTime now) {
+  NoteMoment(report, now);
+  if (until_us_ == 0 || until_us_ == written_.until_us) return std::nullopt;
+  return Progress(report, now);
+}
+
+std::vector<v1::Draft> ReportDiary::Look(const Report& report, LookTime now) {
+  std::vector<v1::Draft> drafts;
+  NoteMoment(report, now);
+  if (IsProgressDue(report, now)) drafts.push_back(Progress(report, now));
+  const std::vector<Alarm> lasting = Lasting(report, now.wall_us);
+  std::string trouble = lasting.empty() ? std::string() : EncodeTrouble(lasting);
   const bool begins_or_ends = trouble.empty() != recorded_.empty();
-  if (trouble == recorded_ || (!begins_or_ends && now_us - trouble_written_us_ < kRewriteUs)) {
+  if (trouble == recorded_ || (!begins_or_ends && now.mono_ms - trouble_written_ms_ < kRewriteMs)) {
     return drafts;
   }
   const std::string item = kTroublePrefix + report.source;
   drafts.push_back(trouble.empty() ? DeleteDraft(item) : PutDraft(item, trouble));
   recorded_ = std::move(trouble);
-  trouble_written_us_ = now_us;
+  trouble_written_ms_ = now.mono_ms;
   return drafts;
+}
+
+// That a standby is not filled is told at once: its first report must not say that it works.
+std::vector<v1::Draft> ReportDiary::LookAtStandby(const std::string& item, const Report& report,
+                                                  LookTime now) {
+  StandbyHeartbeat heartbeat{.every_s = report.every_s, .alarms = Lasting(report, now.wall_us)};
+  if (heartbeat.alarms.empty() && report.state != "following") heartbeat.alarms = report.alarms;
+  std::string kinds;
+  for (const Alarm& alarm : heartbeat.alarms) kinds.append(InfoOf(alarm.condition).id).append(" ");
+  const bool due = !written_ms_ || now.mono_ms - *written_ms_ >= report.every_s * 1'000;
+  if (std::exchange(recorded_, kinds) == kinds && !due) return {};
+  written_ms_ = now.mono_ms;
+  return {PutDraft(item, EncodeStandbyHeartbeat(heartbeat))};
 }
 
 void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
                  const std::function<std::vector<Report>()>& look) {
+  LogReporter reporter(config);
   do {
-    const Status ended = ReportUntilFailure(stop, config, look);
-    if (!ended.ok()) spdlog::debug("cannot write reports to the log: {}", ended.ToString());
+    reporter.Tell(look());
   } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
+  reporter.TellLast(look());
+}
+
+Status RaiseAtNodes(const AgentConfig& config, const std::string& source,
+                    const std::vector<Alarm>& alarms) {
+  auto request = client::RequestFor<v1::RaiseAlarmsRequest>(config.log);
+  request.set_reporter("agent/" + config.name);
+  request.set_source(source);
+  if (!alarms.empty()) {
+    request.set_alarms(EncodeTrouble(alarms));
+    request.set_for_ms(kRaisedForMs);
+  }
+  client::Cluster cluster(config.nodes);
+  Status last(Code::kUnavailable, "no node is known");
+  bool taken = false;
+  for (const std::string& address : config.nodes) {
+    last = client::Call(cluster.Stubs(address)->admin.get(), &v1::Admin::Stub::RaiseAlarms, request,
+                        client::Millis(2'000), address)
+               .status();
+    taken = taken || last.ok();
+  }
+  return taken ? Status::Ok() : last;
 }
 
 }  // namespace kembar::agent

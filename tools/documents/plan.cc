@@ -5,6 +5,7 @@
 #include <set>
 
 #include "node/service/clock.h"
+#include "replicator/schema/items.h"
 
 namespace kembar::documents {
 
@@ -69,7 +70,15 @@ bool Settling::IsLongStable(int64_t now_ns, int64_t wall_ns) const {
 }
 
 void Candidates::Add(const std::string& path) {
-  if (!ready_.contains(path)) settling_.try_emplace(path, Entry{Settling(settle_ns_)});
+  if (ready_.contains(path)) return;
+  if (settling_.try_emplace(path, Entry{Settling(settle_ns_), added_}).second) ++added_;
+}
+
+bool Candidates::HasOneOfFirst(uint64_t count) const {
+  const auto is_one = [count](const auto& entry) {
+    return entry.second.number < count && entry.first != kCanaryFile;
+  };
+  return std::ranges::any_of(settling_, is_one) || std::ranges::any_of(ready_, is_one);
 }
 
 void Candidates::Touch(const std::string& path) {

@@ -111,6 +111,11 @@ class Candidates {
   // Returns the next ready files, at most `most`.
   std::vector<std::string> Next(size_t most) const;
 
+  // How many files have become candidates so far, and whether one of the first `count` still is.
+  // The canary is no data, and does not count.
+  uint64_t added() const { return added_; }
+  bool HasOneOfFirst(uint64_t count) const;
+
   bool has_ready() const { return !ready_.empty(); }
   size_t size() const { return settling_.size() + ready_.size(); }
   bool empty() const { return size() == 0; }
@@ -118,11 +123,13 @@ class Candidates {
  private:
   struct Entry {
     Settling settling;
-    bool last = false;  // PutBack was called for it, so it waits behind the others
+    uint64_t number = 0;  // how many files had become candidates before
+    bool last = false;    // PutBack was called for it, so it waits behind the others
     std::list<std::string>::iterator place = {};  // its place in order_, once it is ready
   };
 
   const int64_t settle_ns_;
+  uint64_t added_ = 0;
   std::map<std::string, Entry> settling_;
   std::map<std::string, Entry> ready_;
   std::list<std::string> order_;  // the paths of ready_; the first is recorded next

@@ -15,6 +15,7 @@
 #include "node/service/clock.h"
 #include "replicator/schema/percent.h"
 #include "tools/documents/audit.h"
+#include "tools/documents/horizon.h"
 #include "tools/documents/recorder.h"
 #include "tools/documents/rereader.h"
 
@@ -80,6 +81,8 @@ class DocumentsSource::Capture {
       RETURN_IF_ERROR(recorder_.Load());
       last_root_.reset();
     }
+    const int64_t began_us = WallUs();
+    watcher_.Wait(0, &hints_);  // so that this turn knows of every change before `began_us`
     ASSIGN_OR_RETURN(const Tree tree, Tree::Open(options_.dir));
     Recognize(tree);
     TakeHints(tree, std::exchange(hints_, {}));
@@ -102,6 +105,9 @@ class DocumentsSource::Capture {
     if (candidates_.empty() && vanished_.empty()) {
       facts_.caught_up_us = facts_.remote ? scan_began_us_ : WallUs();
     }
+    const bool blind = other_root_ || !facts_.held.empty() || !unreadable_.empty();
+    const int64_t seen_us = facts_.remote || watcher_.unwatched() > 0 ? scan_began_us_ : began_us;
+    facts_.captured_us = horizon_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
     return {};
   }
 
@@ -121,6 +127,8 @@ class DocumentsSource::Capture {
     int64_t until_ns = std::min({reconcile_at_ns_, rereader_.due_ns(), MonoNs() + kIdleNs});
     if (options_.canary_every_s > 0) until_ns = std::min(until_ns, canary_at_ns_);
     if (!other_root_) until_ns = std::min(until_ns, auditor_.due_ns());
+    const int64_t again_ns = MonoNs() + 2 * kSecondNs;  // for a moment after the newest files
+    if (facts_.captured_us < facts_.recorded_us) until_ns = std::min(until_ns, again_ns);
     const int64_t wait_ms = std::max<int64_t>((until_ns - MonoNs()) / kMsNs, 0) + 1;
     if (candidates_.empty() && vanished_.empty()) return wait_ms;
     return std::min(wait_ms, std::clamp<int64_t>(options_.settle_ms / 4, 20, 500));
@@ -556,6 +564,7 @@ class DocumentsSource::Capture {
   std::string too_many_;               // why deletions need an operator; empty: they do not
   std::optional<FileFacts> spent_;     // the confirmation file that was already used
   bool confirmed_ = false;             // an operator has created a new confirmation file
+  Horizon horizon_;
   int64_t scan_began_us_ = 0;
   int64_t reconcile_at_ns_ = 0;  // these three times are by the steady clock
   int64_t count_anew_at_ns_ =

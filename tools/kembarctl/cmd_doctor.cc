@@ -2,14 +2,18 @@
 // cmd_doctor.cc — `doctor`: says what is wrong with Kembar on this server, and what to type.
 #include <absl/strings/ascii.h>
 
+#include <algorithm>
 #include <filesystem>
 
+#include "node/service/clock.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "proto/wire/identity.h"
 #include "replicator/health/alarms.h"
 #include "tools/kembarctl/first_copy.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/kembarctl/status_verdict.h"
+#include "tools/kembarctl/status_view.h"
 
 namespace kembar::ctl {
 namespace {
@@ -58,10 +62,70 @@ Status CheckOwnCertificate(const Context& context) {
               self.name + " 365"};
 }
 
+// The verdict of the log; on a hub, that of its worst log.
+Result<LogVerdict> AskForVerdict(Context* context) {
+  if (context->globals.node.empty()) {
+    return Status(Code::kPrecondition, "no site can be asked whether the data is safe");
+  }
+  ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->Connect());
+  if (!context->globals.log.empty() || cluster->Logs().size() < 2) {
+    RETURN_IF_ERROR(context->Open());
+    return MakeLogView(cluster->nodes(), context->log()).verdict;
+  }
+  std::vector<LogVerdict> verdicts;
+  for (const client::NodeView& node : cluster->nodes()) {
+    for (const v1::LogStatus& log : node.status.logs()) {
+      verdicts.push_back(VerdictAtNode(node, log.log()));
+    }
+  }
+  return std::ranges::min(verdicts, [](const LogVerdict& a, const LogVerdict& b) {
+    return a.severity == b.severity ? a.safe_until_us < b.safe_until_us
+                                    : IsWorse(a.severity, b.severity);
+  });
+}
+
+// The first lines of `doctor` for a server without faults. It may still protect nothing.
+std::string DoctorHeadline(const Result<LogVerdict>& asked, size_t passed) {
+  const Language language = ReaderLanguage();
+  const std::string checks = Say("All {} checks of this server passed.", {FormatCount(passed)});
+  if (!asked.ok()) {
+    return SeverityWord(Severity::kUnknown, language) + ": " +
+           Printable(Say(asked.status().message())) + ".\n" + checks + "\n";
+  }
+  std::string text = SeverityWord(asked->severity, language) + ": " +
+                     Printable(VerdictSentence(*asked, WallUs(), language)) + ".\n";
+  const std::string moment = MomentSentence(*asked, WallUs(), language);
+  if (!asked->safe && !moment.empty()) text += Printable(moment) + "\n";
+  return text + checks + "\n";
+}
+
+// The exit code stays that of the checks, because `check` is the command that tests the verdict.
+Answer WithVerdict(Context* context, Answer answer) {
+  const Result<LogVerdict> asked = AskForVerdict(context);
+  LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
+  const bool faultless = answer.code == kExitOk;
+  verdict.safe = verdict.safe && faultless;
+  answer.json.update(VerdictJson(verdict));
+  const std::string moment = MomentSentence(verdict, WallUs(), ReaderLanguage());
+  std::string head = moment.empty() ? "" : Printable(moment) + "\n";
+  std::string next;
+  if (faultless) head = DoctorHeadline(asked, answer.json["passed"].get<size_t>());
+  if (faultless && !verdict.reasons.empty()) {
+    const Words& advice = InfoOf(verdict.reasons.front().condition).advice;
+    next = "\n" + NextText(std::string(advice.In(ReaderLanguage())));
+  }
+  answer.layout = [=, faults = answer.layout](const Json& json) {
+    const std::string text = faults(json);
+    const size_t second_line = text.find('\n') + 1;
+    return (faultless ? "" : text.substr(0, second_line)) + head + text.substr(second_line) + next;
+  };
+  return answer;
+}
+
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   ASSIGN_OR_RETURN(Json checks, CheckDaemons(options.dir));
   checks.push_back(CheckJsonOf("kembarctl", "certificate", CheckOwnCertificate(*context)));
-  return FaultsOf(checks);
+  return WithVerdict(context, FaultsOf(checks));
 }
 
 }  // namespace
@@ -111,8 +175,7 @@ Answer FaultsOf(const Json& checks) {
                      {"notes", notes}};
   const Layout hint = If("hint", Line("   {hint}"));
   const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
-  if (faults.empty())
-    return Answer{json, Stack({Line("Safe: all {passed} checks passed."), noted})};
+  if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
   return Answer{json,
                 Stack({Line("Warning: {count} faults, {passed} checks passed."),
                        Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted,

@@ -12,6 +12,7 @@
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/status_verdict.h"
 
 namespace kembar::ctl {
 namespace {
@@ -141,6 +142,7 @@ class FailoverRun {
                    {"from_index", result.from_index},
                    {"lost", lost},
                    {"assurance", result.assurance},
+                   {"safe_until", TimeOrNull(safe_until_us_)},
                    {"seconds", seconds}},
                   Fixed(text)};
   }
@@ -224,14 +226,21 @@ class FailoverRun {
   // Says up to when each source was captured. What it accepted later was never in the log.
   void AddSources(std::vector<std::string>* account) {
     const client::NodeView* view = cluster_->Find(request_.to);
-    const v1::LogStatus* status = view == nullptr ? nullptr : view->Log(log_);
-    if (status == nullptr) return;
-    for (const v1::SourceStatus& source : status->sources()) {
-      if (source.retired()) continue;
-      account->push_back(source.source() + " had been captured up to " +
-                         FormatTime(source.last_time_us()) +
-                         "; what it accepted after that was never in the log");
+    if (view == nullptr || view->Log(log_) == nullptr) return;
+    const VerdictFacts facts = ProofOfNodes({view}, log_);
+    for (const PartProof& capture : facts.proof.captures) {
+      account->push_back(capture.time_us == 0
+                             ? capture.name + " has never been captured completely"
+                             : capture.name + " had been captured up to " +
+                                   FormatTime(capture.time_us) +
+                                   "; what it accepted after that may not be in the log");
     }
+    safe_until_us_ = JudgeSafety(facts).UntilAt(request_.to);
+    account->push_back(
+        safe_until_us_ == 0
+            ? Say("No moment is known up to which {} has everything.", {SiteName(request_.to)})
+            : Say("Data up to {} is safe in {}.",
+                  {FormatTime(safe_until_us_), SiteName(request_.to)}));
   }
 
   failover::Answer CarryOut(const failover::Confirm& action) {
@@ -241,6 +250,8 @@ class FailoverRun {
     Note(std::string(request_.switchover ? "switchover" : "failover") + " of log " + log_ + " to " +
          request_.to + ": what is known");
     for (const std::string& line : answer.account) Note("  " + line);
+    // The log keeps the account. A report reads the moment from this line.
+    if (safe_until_us_ != 0) answer.account.push_back("safe_until=" + JsonTime(safe_until_us_));
     constexpr char kQuestion[] = "type the name of the site that becomes primary to continue:";
     answer.yes = context_->Confirm(kQuestion, request_.to).ok();
     confirmed_ns_ = MonoNs();
@@ -300,6 +311,7 @@ class FailoverRun {
   failover::Proposer proposer_;
   std::vector<NodeFact> facts_;  // the answers to the last AskStatus
   int64_t confirmed_ns_ = 0;
+  int64_t safe_until_us_ = 0;  // of the site that becomes primary, when the operator was asked
 };
 
 Result<Answer> RunApprove(Context* context, const FailoverOptions& options) {

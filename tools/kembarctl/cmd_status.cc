@@ -11,6 +11,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/status_verdict.h"
 #include "tools/kembarctl/status_view.h"
 
 namespace kembar::ctl {
@@ -28,13 +29,23 @@ struct HubLog {
   const client::NodeView* node = nullptr;
   // The status is empty if the alarm concerns the whole node.
   const v1::LogStatus* status = &v1::LogStatus::default_instance();
-  const v1::Alarm* alarm = nullptr;  // null: there is none
+  std::optional<v1::Alarm> alarm = {};  // or the evidence that is missing
+  LogVerdict verdict = {};
 
-  Severity severity() const {
-    return alarm == nullptr ? Severity::kOk : FromProto(alarm->severity());
-  }
+  Severity severity() const { return alarm ? FromProto(alarm->severity()) : Severity::kOk; }
   std::string name() const { return status->log().empty() ? node->name : status->log(); }
 };
+
+// An alarm of the whole node has a line of its own. It makes no log look worse, but none is safe.
+void AddHubVerdict(HubLog* log) {
+  log->verdict = VerdictAtNode(*log->node, log->status->log());
+  const auto is_own = [](const Alarm& reason) { return IsGap(reason.condition); };
+  const std::vector<Alarm>& reasons = log->verdict.reasons;
+  auto reason = std::ranges::find_if(reasons, is_own);
+  if (reason == reasons.end() && log->node->status.alarms().empty()) reason = reasons.begin();
+  if (reason == reasons.end() || log->severity() == Severity::kCritical) return;
+  ToProto(*reason, log->node->name, &log->alarm.emplace());
+}
 
 // Returns all logs, the worst first, and ignores --log. The result points into the cluster's nodes.
 Result<std::vector<HubLog>> AllLogs(Context* context) {
@@ -51,8 +62,11 @@ Result<std::vector<HubLog>> AllLogs(Context* context) {
       const auto [place, is_new] = places.try_emplace(alarm.log(), logs.size());
       if (is_new) logs.push_back({&node});
       HubLog& log = logs[place->second];
-      if (log.alarm == nullptr) log.alarm = &alarm;  // a node names its worst alarms first
+      if (!log.alarm) log.alarm = alarm;  // a node names its worst alarms first
     }
+  }
+  for (HubLog& log : logs) {
+    if (!log.status->log().empty()) AddHubVerdict(&log);
   }
   std::ranges::stable_sort(logs, IsWorse, &HubLog::severity);
   return logs;
@@ -65,13 +79,15 @@ size_t Count(const std::vector<HubLog>& logs, Severity severity) {
 Json HubJson(const std::vector<HubLog>& logs) {
   return ListOf(logs, [](const HubLog& log) -> Json {
     const v1::LogStatus& status = *log.status;
-    const v1::Alarm& alarm = log.alarm == nullptr ? v1::Alarm::default_instance() : *log.alarm;
+    const v1::Alarm& alarm = log.alarm ? *log.alarm : v1::Alarm::default_instance();
     const v1::PackageTotals& count = status.packages();
     return {{"log", status.log()},
             {"node", log.node->name},
             {"primary", status.primary()},
             {"state", LogStateText(status.state())},
             {"severity", SeverityName(log.severity())},
+            {"safe", log.verdict.safe},
+            {"safe_until", TimeOrNull(log.verdict.safe_until_us)},
             {"alarm", alarm.text()},
             {"since", TimeOrNull(alarm.since_us())},
             {"packages", count.complete() + count.incomplete() + count.at_risk()},
@@ -80,14 +96,15 @@ Json HubJson(const std::vector<HubLog>& logs) {
 }
 
 std::string HubText(const std::vector<HubLog>& logs) {
-  std::vector<Cells> table = {{Say("LOG"), Say("STATE"), Say("SINCE")}};
+  std::vector<Cells> table = {{Say("LOG"), Say("STATE"), Say("SINCE"), Say("SAFE UNTIL")}};
   for (const HubLog& log : logs) {
-    if (log.alarm == nullptr) continue;
+    if (!log.alarm) continue;
     std::optional<Alarm> alarm = FromProto(*log.alarm);
     std::string since;
     if (alarm && alarm->since_us != 0) since = FormatMoment(std::exchange(alarm->since_us, 0));
-    table.push_back(
-        {log.name(), alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(), since});
+    const int64_t until_us = log.verdict.safe_until_us;
+    table.push_back({log.name(), alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(),
+                     since, until_us == 0 ? "" : FormatMoment(until_us)});
   }
   const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
   std::string verdict =
@@ -105,7 +122,8 @@ Result<Answer> RunLogList(Context* context) {
   ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
   return Answer{
       HubJson(logs),
-      Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages}"),
+      Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
+                  "SAFE UNTIL {safe_until:time}"),
              Line("{:size} logs")})};
 }
 
@@ -264,7 +282,9 @@ Result<Answer> RunSourceList(Context* context) {
 
 Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
   ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
-  if (std::ranges::count(view.sources, source, &v1::SourceStatus::source) == 0) {
+  const bool is_standby = source.starts_with(kStandbyPrefix) &&
+                          std::ranges::count(view.verdict.evidence, source, &Evidence::name) > 0;
+  if (!is_standby && std::ranges::count(view.sources, source, &v1::SourceStatus::source) == 0) {
     // A source that is not listed, such as a directory without a canary, may still have records.
     ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
     ASSIGN_OR_RETURN(const auto last, ReadSourcePosition(follower, source, context->deadline()));
@@ -356,7 +376,8 @@ void AddStatusCommands(CommandLine* line) {
   line->Add("source retire",
             "Tell Kembar that a capture has ended for good, so that it raises no more alarms",
             RunSourceRetire, word)
-      .Option("source", word.get(), "Its name, such as postgres/epns", kRequired)
+      .Option("source", word.get(), "Its name, such as postgres/epns, or that of a warm standby",
+              kRequired)
       .Shared({"--reason"});
   line->Add("report",
             "A page to sign, as Markdown: what has happened to the log, or the state of a package",

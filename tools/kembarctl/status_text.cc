@@ -38,17 +38,20 @@ std::string Silence(const NodeRow& row) {
 }
 
 Summary ExplainSafe(const LogView& view) {
-  std::vector<std::string> sites;
-  std::optional<int64_t> to_us;
-  for (const NodeRow& row : view.nodes) {
-    if (!row.counts || !row.data_to_us) continue;
-    sites.push_back(row.name);
-    to_us = std::min(to_us.value_or(*row.data_to_us), *row.data_to_us);
-  }
-  if (!to_us) return {.verdict = Say("nothing is wrong")};
-  return {.verdict = Say("all tender data up to {} is stored in {}",
-                         {FormatMoment(*to_us), InSites(sites, ReaderLanguage())}),
-          .lines = {Say("There is nothing to do.")}};
+  LogVerdict verdict = view.verdict;  // with the sites in the order of the table
+  std::ranges::stable_sort(verdict.sites, {}, [&view](const SiteProof& site) {
+    return std::ranges::find(view.nodes, site.name, &NodeRow::name);
+  });
+  Summary summary{.verdict = Printable(VerdictSentence(verdict, WallUs(), ReaderLanguage()))};
+  if (view.verdict.safe) summary.lines = {Say("There is nothing to do.")};
+  return summary;
+}
+
+// Adds the moment up to which the other site has everything, if one is known.
+Summary WithMoment(const LogView& view, Summary summary) {
+  const std::string moment = MomentSentence(view.verdict, WallUs(), ReaderLanguage());
+  if (!moment.empty()) summary.lines.insert(summary.lines.begin(), Printable(moment));
+  return summary;
 }
 
 Summary ExplainTwoPrimaries(const LogView& view, const std::string& other) {
@@ -129,7 +132,7 @@ Summary Summarise(const LogView& view) {
   }
   for (const AlarmRow& row : view.alarms) {
     if (!row.alarm || row.alarm->condition != Condition::kVersionsDiffer) continue;
-    return ExplainVersions(view, row);
+    return WithMoment(view, ExplainVersions(view, row));
   }
   const NodeRow* primary = FindRow(view, view.primary);
   const NodeRow* mirror = BestMirror(view);
@@ -146,7 +149,7 @@ Summary Summarise(const LogView& view) {
   const AlarmRow& worst = view.alarms.front();
   Summary summary{.verdict = AlarmOf(worst, view)};
   if (worst.alarm) summary.next = InfoOf(worst.alarm->condition).advice.In(ReaderLanguage());
-  return summary;
+  return WithMoment(view, std::move(summary));
 }
 
 std::string OtherAlarms(const LogView& view, const Summary& summary) {
@@ -197,6 +200,11 @@ std::vector<Cells> Facts(const LogView& view) {
     const bool files = name.starts_with(kDocumentsSources);
     table.push_back({Say(files ? "Documents" : "Database"), name.substr(name.find('/') + 1),
                      Say("sent {} ago", {DurationText(source.silent_ms(), ReaderLanguage())}), ""});
+  }
+  for (const Evidence& one : view.verdict.evidence) {
+    if (!one.name.starts_with(kStandbyPrefix)) continue;
+    table.push_back({Say("Warm standby"), Printable(one.name.substr(sizeof kStandbyPrefix - 1)),
+                     Say(one.ok ? "works" : "does not work"), ""});
   }
   // Take the counts of packages from the primary, or else from the mirror with the most records.
   const NodeRow* counter = FindRow(view, view.primary);
@@ -277,10 +285,15 @@ std::string CheckLine(const LogView& view, const Limits& limits) {
     if (!alarm.nodes.empty()) text += absl::StrJoin(alarm.nodes, " and ") + ": ";
     text += alarm.text;
   }
-  if (text.empty()) {
+  if (view.verdict.safe) {
     text = "log " + view.log + " is safe, " + std::to_string(view.commit_index) +
            " records are stored at all sites";
   }
+  if (view.verdict.safe_until_us != 0) {
+    text += "; data up to " + FormatTime(view.verdict.safe_until_us) + " is in " +
+            absl::StrJoin(view.verdict.mirrors, " and ");
+  }
+  if (view.verdict.captures_nothing) text += "; the log captures nothing";
   return PluginLine(WorstOf(view), text, Figures(view, limits));
 }
 

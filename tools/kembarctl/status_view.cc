@@ -10,6 +10,7 @@
 #include "proto/wire/rpc_status.h"
 #include "replicator/health/alarms.h"
 #include "replicator/log/epoch_history.h"
+#include "tools/kembarctl/status_verdict.h"
 
 namespace kembar::ctl {
 namespace {
@@ -150,14 +151,6 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   if (!row.reachable) AddTrouble(row.versions_differ.value_or("does not answer"), &row);
   SetContact(reports, &row);
   SetLag(view, own, peer, &row);
-  if (!row.lag_seconds) return row;
-  // The lag is known as of the time of an answer.
-  const int64_t now_us = (own != nullptr ? *own : reports.front()).node->status.wall_us();
-  row.data_to_us = now_us - static_cast<int64_t>(*row.lag_seconds * 1e6);
-  if (own == nullptr) return row;
-  for (const v1::SourceStatus& source : own->log->sources()) {
-    if (!source.retired()) row.data_to_us = std::min(*row.data_to_us, source.last_time_us());
-  }
   return row;
 }
 
@@ -262,7 +255,8 @@ void JudgeSources(const Limits& limits, LogView* view) {
   if (limits.warn_source_s == 0 && limits.crit_source_s == 0) return;
   std::erase_if(view->alarms, [](const AlarmRow& alarm) {
     return alarm.id == InfoOf(Condition::kSourceSilent).id ||
-           alarm.id == InfoOf(Condition::kSourceLate).id;
+           alarm.id == InfoOf(Condition::kSourceLate).id ||
+           alarm.id == InfoOf(Condition::kSourceStale).id;
   });
   const auto beyond = [](double age, double limit) { return limit > 0 && age >= limit; };
   for (const v1::SourceStatus& source : view->sources) {
@@ -270,6 +264,32 @@ void JudgeSources(const Limits& limits, LogView* view) {
     const bool silent = beyond(AgeSeconds(source), limits.crit_source_s);
     if (!silent && !beyond(AgeSeconds(source), limits.warn_source_s)) continue;
     Raise(silent ? Condition::kSourceSilent : Condition::kSourceLate, {source.source()}, view);
+  }
+}
+
+// Judges the log by what the nodes prove, and by the alarms that the view has by now.
+void SetVerdict(const std::vector<NodeView>& nodes, const Limits& limits, LogView* view) {
+  std::vector<const NodeView*> members;
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (view->nodes[i].role != NodeRole::kRemoved) members.push_back(&nodes[i]);
+  }
+  VerdictFacts facts = ProofOfNodes(members, view->log);
+  if (limits.warn_source_s != 0 || limits.crit_source_s != 0) {
+    for (PartProof& capture : facts.proof.captures) capture.fresh = capture.time_us != 0;
+  }
+  for (const AlarmRow& row : view->alarms) {
+    if (row.alarm) facts.alarms.push_back(*row.alarm);
+    if (!row.alarm) facts.other_alarms = std::min(facts.other_alarms, row.severity, IsWorse);
+  }
+  view->verdict = JudgeSafety(facts);
+  const bool had_alarms = !view->alarms.empty();
+  for (const Alarm& reason : view->verdict.reasons) {
+    if (had_alarms && !IsGap(reason.condition)) continue;
+    Raise(reason.condition, reason.values, view);
+    view->alarms.back().gap = true;
+  }
+  for (NodeRow& row : view->nodes) {
+    if (const int64_t until_us = view->verdict.UntilAt(row.name)) row.data_to_us = until_us;
   }
 }
 
@@ -352,6 +372,7 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
   JudgeReach(&view);
   JudgeLag(limits, &view);
   JudgeSources(limits, &view);
+  SetVerdict(nodes, limits, &view);
   SortAlarms(&view.alarms);
   return view;
 }
@@ -376,9 +397,7 @@ Releases ReleasesOf(const LogView& view) {
   return releases;
 }
 
-Severity WorstOf(const LogView& view) {
-  return view.alarms.empty() ? Severity::kOk : view.alarms.front().severity;
-}
+Severity WorstOf(const LogView& view) { return view.verdict.severity; }
 
 Json SourcesJson(const LogView& view) {
   return ListOf(view.sources, [](const v1::SourceStatus& source) -> Json {
@@ -392,7 +411,9 @@ Json SourcesJson(const LogView& view) {
 }
 
 Json StatusJson(const LogView& view) {
-  const Json alarms = ListOf(view.alarms, [](const AlarmRow& row) -> Json {
+  std::vector<AlarmRow> open = view.alarms;
+  std::erase_if(open, [](const AlarmRow& row) { return row.gap; });
+  const Json alarms = ListOf(open, [](const AlarmRow& row) -> Json {
     return {{"id", row.id},
             {"severity", SeverityName(row.severity)},
             {"text", row.text},
@@ -411,6 +432,7 @@ Json StatusJson(const LogView& view) {
             {"lag_records", OrNull(row.lag_records)},
             {"lag_bytes", OrNull(row.lag_bytes)},
             {"lag_seconds", OrNull(row.lag_seconds)},
+            {"data_until", TimeOrNull(row.data_to_us.value_or(0))},
             {"last_contact", TimeOrNull(row.last_contact_us.value_or(0))},
             {"packages", PackagesJson(row.packages)},
             {"trouble", row.trouble},
@@ -423,21 +445,23 @@ Json StatusJson(const LogView& view) {
     const std::vector<std::string> without = MembersWithout(feature, releases);
     return {{"name", feature.name}, {"on", without.empty()}, {"waits_for", without}};
   });
-  return Json{{"log", view.log},
-              {"epoch", EpochNumber(view.epoch)},
-              {"restarts", EpochCount(view.epoch)},
-              {"primary", OrNull(!view.primary.empty(), view.primary)},
-              {"mode", ModeText(view.config.mode())},
-              {"state", LogStateText(view.state)},
-              {"last_index", view.last_index},
-              {"commit_index", view.commit_index},
-              {"sync_mirrors", view.config.sync_mirrors()},
-              {"left_out", ListOf(view.config.left_out(), &v1::Member::name)},
-              {"alarms", alarms},
-              {"sources", SourcesJson(view)},
-              {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
-              {"features", features},
-              {"nodes", std::move(nodes)}};
+  Json json = {{"log", view.log},
+               {"epoch", EpochNumber(view.epoch)},
+               {"restarts", EpochCount(view.epoch)},
+               {"primary", OrNull(!view.primary.empty(), view.primary)},
+               {"mode", ModeText(view.config.mode())},
+               {"state", LogStateText(view.state)},
+               {"last_index", view.last_index},
+               {"commit_index", view.commit_index},
+               {"sync_mirrors", view.config.sync_mirrors()},
+               {"left_out", ListOf(view.config.left_out(), &v1::Member::name)},
+               {"alarms", alarms},
+               {"sources", SourcesJson(view)},
+               {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
+               {"features", features},
+               {"nodes", std::move(nodes)}};
+  json.update(VerdictJson(view.verdict));
+  return json;
 }
 
 }  // namespace kembar::ctl

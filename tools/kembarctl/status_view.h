@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "replicator/health/drill.h"
+#include "replicator/health/verdict.h"
 #include "replicator/schema/protocols.h"
 #include "tools/client/cluster.h"
 #include "tools/kembarctl/layout.h"
@@ -38,8 +39,7 @@ struct NodeRow {
   std::optional<uint64_t> lag_bytes;  // reported by the primary
   std::optional<double> lag_seconds;
   std::optional<int64_t> last_contact_us;  // its last contact with any other node of the log
-  // The site holds all data of its sources up to this time. It is the oldest of these times: when
-  // the site last held the whole log, and when each capture last made progress.
+  // The site can restore all that the sources accepted before this time.
   std::optional<int64_t> data_to_us;
   std::optional<v1::PackageTotals> packages;
   std::string trouble;
@@ -58,6 +58,7 @@ struct AlarmRow {
   std::string text;  // in English
   std::vector<std::string> nodes;
   std::optional<Alarm> alarm;  // unset: a condition that this version does not know
+  bool gap = false;            // it is no alarm, but evidence that the verdict lacks
 };
 
 // The thresholds at which kembarctl raises an alarm.
@@ -89,8 +90,9 @@ struct LogView {
   // The captures that feed the log, sorted by name. Each has the newest report of any node, with
   // the longest silence.
   std::vector<v1::SourceStatus> sources;
-  std::vector<AlarmRow> alarms;  // the worst first
+  std::vector<AlarmRow> alarms;  // why the log is not safe, the worst first
   DrillsSeen drills;
+  LogVerdict verdict = {};
 };
 
 // What a node says about the drills of a log.
@@ -108,7 +110,7 @@ LogView MakeLogView(const std::vector<client::NodeView>& asked, const std::strin
 const NodeRow* BestMirror(const LogView& view);
 // The releases of all nodes that count or will count again. They decide which features are on.
 Releases ReleasesOf(const LogView& view);
-// The severity of the worst alarm. kOk: there is no alarm.
+// kOk: the log is safe.
 Severity WorstOf(const LogView& view);
 Json StatusJson(const LogView& view);
 Json SourcesJson(const LogView& view);

@@ -23,6 +23,14 @@ constexpr Words kAlike = {" (There are {} alarms of this kind, in: {})",
                           " (Ada {} alarm sejenis ini, di: {})"};
 constexpr Words kCut = {"The rest is too long. See: kembarctl hub status",
                         "Sisanya terlalu panjang. Lihat: kembarctl hub status"};
+constexpr Words kLogSafe = {"{} is safe now.", "{} sekarang aman."};
+constexpr Words kLogNotSafe = {"{} is NOT safe now.", "{} sekarang TIDAK aman."};
+constexpr Words kNoMomentKnown = {"No moment is known up to which the other site has everything.",
+                                  "Tidak diketahui sampai kapan data di situs lain lengkap."};
+constexpr Words kLogsSafe = {
+    "{} of {} logs are safe now. The moment of each: kembarctl log list",
+    "{} dari {} log sekarang aman. Waktu masing-masing: kembarctl log list"};
+constexpr size_t kVerdictLinesMax = 5;
 constexpr size_t kAlarmBytesMax = 1'500;  // so that one long text does not push out the others
 constexpr size_t kSubjectBytesMax = 120;
 
@@ -85,14 +93,42 @@ void AddAlarmLines(const Memory& memory, const std::vector<std::string>& keys, T
   }
 }
 
-Letter LinesOf(const Memory& memory, const News& news, Language language, bool sum_up) {
+// News that is about no single log is about all of them.
+void AddVerdictLines(const Memory& memory, const News& news,
+                     const std::map<std::string, LogSafety>& logs, Language language,
+                     Letter* letter) {
+  std::set<std::string> named;
+  for (const auto* keys : {&news.begun, &news.over}) {
+    for (const std::string& key : *keys) named.insert(memory.alarms.at(key).log);
+  }
+  Letter lines;
+  size_t safe = 0;
+  for (const auto& [log, standing] : logs) {
+    safe += standing.safe ? 1 : 0;
+    if (!news.weekly && !named.contains("") && !named.contains(log)) continue;
+    const std::string& moment = standing.moment.In(language);
+    lines.push_back(Fill((standing.safe ? kLogSafe : kLogNotSafe).In(language), {PlainLine(log)}) +
+                    " " + PlainLine(moment.empty() ? kNoMomentKnown.In(language) : moment));
+  }
+  if (lines.size() > kVerdictLinesMax) {
+    lines = {Fill(kLogsSafe.In(language), {std::to_string(safe), std::to_string(logs.size())})};
+  }
+  letter->insert(letter->end(), lines.begin(), lines.end());
+}
+
+Letter LinesOf(const Memory& memory, const News& news, Language language, bool sum_up,
+               const std::map<std::string, LogSafety>& logs) {
   Letter letter;
   AddAlarmLines(memory, news.begun, Tense::kBegunNow, language, sum_up, &letter);
   AddAlarmLines(memory, news.over, Tense::kOverNow, language, sum_up, &letter);
-  if (!news.weekly) return letter;
-  const bool well = news.begun.empty() && news.lasting.empty();
-  letter.emplace_back((well ? kAllWell : kNotWell).In(language));
-  AddAlarmLines(memory, news.lasting, Tense::kStillThere, language, sum_up, &letter);
+  if (news.weekly) {
+    const auto is_safe = [](const auto& log) { return log.second.safe; };
+    const bool well =
+        news.begun.empty() && news.lasting.empty() && std::ranges::all_of(logs, is_safe);
+    letter.emplace_back((well ? kAllWell : kNotWell).In(language));
+    AddAlarmLines(memory, news.lasting, Tense::kStillThere, language, sum_up, &letter);
+  }
+  if (!letter.empty()) AddVerdictLines(memory, news, logs, language, &letter);
   return letter;
 }
 
@@ -156,11 +192,11 @@ std::string HeaderText(std::string_view text, std::string_view special) {
 }  // namespace
 
 Letter WriteLetter(const std::string& site, const Memory& memory, const News& news,
-                   Language language) {
-  Letter letter = LinesOf(memory, news, language, false);
+                   Language language, const std::map<std::string, LogSafety>& logs) {
+  Letter letter = LinesOf(memory, news, language, false, logs);
   size_t bytes = 0;
   for (const std::string& line : letter) bytes += line.size() + 1;
-  if (bytes > kChatBytesMax) letter = LinesOf(memory, news, language, true);
+  if (bytes > kChatBytesMax) letter = LinesOf(memory, news, language, true, logs);
   if (!letter.empty()) letter.front().insert(0, Fill(kFrom.In(language), {PlainLine(site)}));
   return letter;
 }

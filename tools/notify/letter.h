@@ -5,6 +5,7 @@
 // Pure, except for the machine's time zone.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -19,10 +20,11 @@ inline constexpr size_t kChatBytesMax = 3'900;
 inline constexpr size_t kChatMessagesMax = 10;
 
 // The lines of a message, the worst news first. If they would not fit into one message of a chat,
-// the alarms of each kind are summed up in one line that names their logs.
+// the alarms of each kind are summed up in one line that names their logs. The last lines give
+// the verdict of those `logs` that the news is about.
 using Letter = std::vector<std::string>;
 Letter WriteLetter(const std::string& site, const Memory& memory, const News& news,
-                   Language language);
+                   Language language, const std::map<std::string, LogSafety>& logs = {});
 
 // The letter as at most kChatMessagesMax texts of at most kChatBytesMax bytes. `addresses` are
 // those of the configuration: they call nobody in a chat, so they are written as they are.

@@ -44,10 +44,17 @@ struct Notice {
   int64_t last = 0;
 };
 
+// The verdict of a log.
+struct LogSafety {
+  bool safe = false;
+  Phrase moment;  // "Data up to 13:56:04 WIB is safe in Jambi."; empty: no moment is known
+};
+
 // What one run has found.
 struct Seen {
   std::map<std::string, Notice> alarms;  // by a key that stays the same while the alarm lasts
   std::set<std::string> unknown_logs;    // their state could not be asked for; "": that of all
+  std::map<std::string, LogSafety> logs = {};
 };
 
 // The key of an alarm: its log, its id, and its English text without the numbers, which change.

@@ -51,10 +51,10 @@ void AddMailErrands(const Mail& mail, const Seen& seen, int64_t now, Memory* mem
 }
 
 // Returns, for each receiver of the errand, why it was not reached. Empty: it was reached.
-std::vector<std::string> RunErrand(const Config& config, const Memory& memory, const Errand& errand,
-                                   int64_t now) {
+std::vector<std::string> RunErrand(const Config& config, const Memory& memory, const Seen& seen,
+                                   const Errand& errand, int64_t now) {
   const Language language = errand.mail != nullptr ? errand.mail->language : errand.hook->language;
-  const Letter letter = WriteLetter(config.site, memory, errand.news, language);
+  const Letter letter = WriteLetter(config.site, memory, errand.news, language, seen.logs);
   if (errand.mail != nullptr) {
     std::map<std::string, std::string> failed = PostMail(
         *errand.mail, errand.addresses, MailMessage(*errand.mail, letter, now, RandomUuid()));
@@ -121,7 +121,7 @@ void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory) {
   running.reserve(errands.size());
   for (const Errand& errand : errands) {
     running.push_back(std::async(std::launch::async, RunErrand, std::cref(config),
-                                 std::cref(*memory), std::cref(errand), now));
+                                 std::cref(*memory), std::cref(seen), std::cref(errand), now));
   }
   for (const auto& one : running) one.wait();  // they read the memory
   for (size_t i = 0; i < errands.size(); ++i) NoteErrand(errands[i], running[i].get(), now, memory);

@@ -61,6 +61,7 @@ class Answers {
 void AddUnknownLog(const std::string& log, const Status& why, Seen* seen) {
   const std::string name = log.empty() ? "Kembar" : log;
   seen->unknown_logs.insert(log);
+  seen->logs[name] = {};
   seen->alarms[log + " unknown"] = {
       .severity = "critical",
       .log = log,
@@ -72,7 +73,12 @@ void AddUnknownLog(const std::string& log, const Status& why, Seen* seen) {
 }
 
 void AddAlarmsOf(const ctl::LogView& view, const std::string& site, Seen* seen) {
+  seen->logs[view.log] = {view.verdict.safe,
+                          {MomentSentence(view.verdict, 0, Language::kEnglish),
+                           MomentSentence(view.verdict, 0, Language::kIndonesian)}};
   for (const ctl::AlarmRow& row : view.alarms) {
+    // It runs right now, so the node's alarm is about to end.
+    if (row.id == InfoOf(Condition::kNotifySilent).id && row.nodes == std::vector{site}) continue;
     // That is this program's own note, which it tells in its own words.
     if (row.id == InfoOf(Condition::kUndelivered).id && row.nodes == std::vector{site}) continue;
     const std::string text = ReadableText(row.text);  // the state file is JSON

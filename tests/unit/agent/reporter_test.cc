@@ -21,8 +21,20 @@ class ReportDiaryTest : public ::testing::Test {
                         .source = "postgres/epns",
                         .progress_us = kBegin + progressed * kSecond,
                         .every_s = 10};
+    return Written(diary_.Look(report, At(second)));
+  }
+  // The same for a capture whose moment is at this second, and whose progress stands still.
+  std::string LookAtMoment(LookTime now, int64_t captured, uint64_t work = 0) {
+    const Report report{.state = "streaming",
+                        .source = "postgres/epns",
+                        .captured_us = kBegin + captured * kSecond,
+                        .work = work};
+    return Written(diary_.Look(report, now));
+  }
+  static LookTime At(int64_t second) { return {kBegin + second * kSecond, second * 1'000}; }
+  std::string Written(const std::vector<v1::Draft>& drafts) {
     std::string text;
-    for (const v1::Draft& draft : diary_.Look(report, kBegin + second * kSecond)) {
+    for (const v1::Draft& draft : drafts) {
       text += draft.kind() == v1::RECORD_KIND_DELETE ? "-" : "+";
       text += draft.item().substr(0, draft.item().find('/'));
       payload_ = draft.payload();
@@ -30,7 +42,7 @@ class ReportDiaryTest : public ::testing::Test {
     return text;
   }
 
-  ReportDiary diary_{"postgres/epns", ""};
+  ReportDiary diary_;
   std::string payload_;
 };
 
@@ -40,6 +52,46 @@ TEST_F(ReportDiaryTest, WritesProgressNowAndThen) {
   EXPECT_EQ(Look(10, 10), "+progress");
   EXPECT_EQ(Look(60, 10), "") << "it is stuck";
   EXPECT_EQ(Look(61, -3'600), "+progress") << "the clock was set back";
+}
+
+TEST_F(ReportDiaryTest, WritesAMomentSoonerIfItCoversNewData) {
+  EXPECT_EQ(LookAtMoment(At(2), 0), "+progress");
+  EXPECT_EQ(DecodeCaptureReport(payload_)->until_us, kBegin);
+  EXPECT_EQ(DecodeCaptureReport(payload_)->behind_ms, 2'000);
+  EXPECT_EQ(LookAtMoment(At(20), 18), "");
+  EXPECT_EQ(LookAtMoment(At(32), 30), "+progress");
+  EXPECT_EQ(LookAtMoment(At(34), 32, 1), "");
+  EXPECT_EQ(LookAtMoment(At(37), 35, 1), "+progress");
+  EXPECT_EQ(LookAtMoment(At(300), 35, 1), "") << "it is stuck";
+}
+
+TEST_F(ReportDiaryTest, MeasuresTheAgeOfAMomentWithoutTheWallClock) {
+  LookAtMoment(At(0), 0);
+  EXPECT_EQ(LookAtMoment(At(10), 9), "");
+  EXPECT_EQ(LookAtMoment({kBegin - 3'600 * kSecond, 100'000}, 9), "+progress");
+  EXPECT_EQ(DecodeCaptureReport(payload_)->behind_ms, 91'000);
+}
+
+TEST_F(ReportDiaryTest, KeepsTheMomentOfAnEarlierProcess) {
+  diary_.Load("", EncodeCaptureReport({.until_us = kBegin}), At(500));
+  EXPECT_EQ(Look(501, 501), "+progress");
+  EXPECT_EQ(DecodeCaptureReport(payload_)->until_us, kBegin);
+  EXPECT_EQ(DecodeCaptureReport(payload_)->behind_ms, 501'000);
+}
+
+TEST_F(ReportDiaryTest, WritesAStandbyRegularlyAndWhenItsAlarmsChange) {
+  Report report{.state = "filling", .alarms = {{Condition::kStandbyFilling}}, .every_s = 30};
+  const auto look = [&](int64_t second) {
+    return Written(diary_.LookAtStandby("standby/a/database", report, At(second)));
+  };
+  EXPECT_EQ(look(0), "+standby");
+  EXPECT_EQ(DecodeStandbyHeartbeat(payload_, "a").alarms.size(), 1U);
+  EXPECT_EQ(look(9), "");
+  report = {.state = "following", .every_s = 30};
+  EXPECT_EQ(look(10), "+standby");
+  EXPECT_TRUE(DecodeStandbyHeartbeat(payload_, "a").alarms.empty());
+  EXPECT_EQ(look(39), "");
+  EXPECT_EQ(look(40), "+standby");
 }
 
 TEST_F(ReportDiaryTest, WritesAnAlarmThatLasts) {
@@ -60,7 +112,7 @@ TEST_F(ReportDiaryTest, WritesAnAlarmThatLasts) {
 
 TEST_F(ReportDiaryTest, GoesOnWithWhatTheLogHolds) {
   const Alarm old{Condition::kCaptureFails, {"timeout"}, {}, {}, kBegin - 500 * kSecond};
-  diary_ = ReportDiary("postgres/epns", EncodeTrouble({old}));
+  diary_.Load(EncodeTrouble({old}), "", At(0));
   EXPECT_EQ(Look(0, 0, {{Condition::kCaptureFails, {"timeout"}}}), "+progress")
       << "it stands there";
   EXPECT_EQ(Look(1, 0), "-trouble");

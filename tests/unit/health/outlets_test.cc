@@ -13,6 +13,7 @@
 
 #include "node/http/pages.h"
 #include "proto/wire/convert.h"
+#include "proto/wire/proof.h"
 #include "replicator/health/conditions.h"
 #include "replicator/schema/protocols.h"
 #include "tests/unit/tools/node_views.h"
@@ -46,6 +47,8 @@ NodeSnapshot WellNode() {
   status.state = LogState::kProtected;
   status.durable_index = 100;
   status.control.config.members = {{"tebo", "tebo:1"}, {"jambi", "jambi:1"}};
+  node.logs[kLogId].proof = {.sites = {{"tebo", kNow, 0, true}, {"jambi", kNow, 0, true}},
+                             .last_record_us = kNow};
   return node;
 }
 
@@ -218,6 +221,50 @@ void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
               HasSubstr("kembar_alarm{log=\"" + alarms[0].log + "\",id=\"" + std::string(info.id) +
                         "\",severity=\"" + severity + "\"} 1\n"));
   ExpectAtKembarctl(info, alarms[0]);
+}
+
+// ---- Evidence that is missing or old ----------------------------------------------------------
+
+const std::map<Condition, NodeCause>& SilenceCauses() {
+  static const auto* const causes = new std::map<Condition, NodeCause>{
+      {Condition::kNotifySilent, [](auto* node, auto*) { node->notify_silent_ms = 300'000; }},
+      {Condition::kSourceStale,
+       [](auto* node, auto*) {
+         SetSilence(node, 100);
+         node->logs[kLogId].proof.captures = {{.name = "postgres/epns", .time_us = kNow}};
+       }},
+      {Condition::kStandbySilent,
+       [](auto* node, auto*) { node->logs[kLogId].proof.standbys = {{.name = "standby/a/b"}}; }},
+  };
+  return *causes;
+}
+
+// These are no alarms, but the log is not safe.
+void ExpectGap(const ConditionInfo& info) {
+  NodeSnapshot node = WellNode();
+  ASSERT_TRUE(VerdictOf(node, kLogId, {}).safe);
+  LogProof& proof = node.logs[kLogId].proof;
+  const uint64_t to_copy = info.condition == Condition::kNotProtectedYet ? 9 : 0;
+  if (info.condition == Condition::kNoSource) {
+    proof.last_record_us = 0;
+  } else if (info.condition == Condition::kNotHeld) {
+    proof.sites[1].fresh = false;
+  } else {
+    proof.captures = {{.name = "postgres/epns", .to_copy = to_copy}};
+  }
+  const LogVerdict verdict = VerdictOf(node, kLogId, NodeAlarms(node));
+  ASSERT_THAT(verdict.reasons, SizeIs(1));
+  EXPECT_EQ(verdict.reasons[0].condition, info.condition);
+  EXPECT_THAT(RenderMetrics(node), HasSubstr("kembar_log_safe{log=\"lpse\"} 0\n"));
+  std::vector<client::NodeView> nodes = Both();
+  for (client::NodeView& view : nodes) {
+    LogOf(&view)->clear_proof();
+    ToProto(proof, LogOf(&view)->mutable_proof());
+  }
+  const ctl::LogView view = ctl::MakeLogView(nodes, kLogId);
+  EXPECT_EQ(ctl::WorstOf(view), info.severity);
+  EXPECT_THAT(ctl::CheckLine(view, {}), HasSubstr(AlarmText(verdict.reasons[0])));
+  ExpectForPeople(info, view);
 }
 
 // ---- What only several nodes show --------------------------------------------------------------
@@ -416,6 +463,10 @@ TEST(Outlets, ShowEachConditionWithTheSameSeverity) {
     SCOPED_TRACE(info.id);
     if (const auto node = NodeCauses().find(info.condition); node != NodeCauses().end()) {
       ExpectFromNode(info, node->second);
+    } else if (SilenceCauses().contains(info.condition)) {
+      ExpectFromNode(info, SilenceCauses().at(info.condition));
+    } else if (IsGap(info.condition)) {
+      ExpectGap(info);
     } else if (const auto nodes = CausesAmongNodes().find(info.condition);
                nodes != CausesAmongNodes().end()) {
       ExpectAmongNodes(info, nodes->second);

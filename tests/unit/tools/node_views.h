@@ -26,6 +26,22 @@ inline void SetControl(v1::LogStatus* log) {
   }
 }
 
+// Both sites hold everything up to this time.
+inline void SetProof(v1::LogStatus* log, int64_t until_us) {
+  v1::LogProof* proof = log->mutable_proof();
+  proof->Clear();
+  v1::LogProof::Part* capture = proof->add_captures();
+  capture->set_name("postgres/epns");
+  capture->set_time_us(until_us);
+  capture->set_fresh(true);
+  for (const char* name : {"tebo", "jambi"}) {
+    v1::LogProof::Site* site = proof->add_sites();
+    site->set_name(name);
+    site->set_until_us(until_us);
+    site->set_fresh(true);
+  }
+}
+
 inline client::NodeView View(const std::string& name, v1::Role role) {
   client::NodeView view{.name = name, .address = name + ":1", .reachable = true};
   view.status.set_node(name);
@@ -44,6 +60,7 @@ inline client::NodeView View(const std::string& name, v1::Role role) {
   log->set_primary_contact_ms_ago(role == v1::ROLE_PRIMARY ? 0 : 50);
   log->set_in_sync_ms_ago(role == v1::ROLE_PRIMARY ? 0 : 50);
   SetControl(log);
+  SetProof(log, kNow - 3'000'000);
   if (role == v1::ROLE_PRIMARY) {
     auto* peer = log->add_peers();
     peer->set_name("jambi");

@@ -63,6 +63,7 @@ TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
   LogOf(&nodes[0])->set_state(v1::LOG_STATE_NO_PRIMARY);
   LogOf(&nodes[0])->set_primary_contact_ms_ago(540'000);
   LogOf(&nodes[0])->set_in_sync_ms_ago(541'000);
+  SetProof(LogOf(&nodes[0]), kNow - 541'000'000);
   const std::string text = Text(nodes);
   EXPECT_THAT(text, StartsWith("Critical: Tebo has not answered since 15 Nov 2023 05:04:20 WIB.\n"
                                "Data up to 15 Nov 2023 05:04:19 WIB is safe in Jambi.\n"
@@ -84,11 +85,41 @@ TEST_F(StatusTextTest, TheMirrorSiteIsAway) {
   peer->set_durable_index(80);
   peer->set_contact_ms_ago(180'000);
   peer->set_in_sync_ms_ago(181'000);
+  LogOf(&nodes[1])->mutable_proof()->mutable_sites(1)->set_until_us(kNow - 181'000'000);
   const std::string text = Text(nodes);
   EXPECT_THAT(text, StartsWith("Critical: Jambi has not answered since 15 Nov 2023 05:10:20 WIB.\n"
                                "What SPSE accepted after 15 Nov 2023 05:10:19 WIB is in Tebo only, "
                                "for now.\n\n"));
   EXPECT_THAT(text, HasSubstr("\nNext: call Jambi. Only the line? Wait; it catches up by itself."));
+}
+
+TEST_F(StatusTextTest, TheFirstCopyIsNotFinished) {
+  std::vector<client::NodeView> nodes = Well();
+  for (client::NodeView& node : nodes) {
+    SetProof(LogOf(&node), 0);
+    LogOf(&node)->mutable_proof()->mutable_captures(0)->set_copied(400);
+    LogOf(&node)->mutable_proof()->mutable_captures(0)->set_to_copy(1'000);
+  }
+  EXPECT_THAT(Text(nodes), StartsWith("Warning: not protected yet: the first copy of postgres/epns "
+                                      "is not finished (40 %).\n\n"));
+  const Json json = StatusJson(MakeLogView(nodes, "lpse"));
+  EXPECT_EQ(json["safe"], false);
+  EXPECT_TRUE(json["safe_until"].is_null());
+  EXPECT_TRUE(json["alarms"].empty());
+}
+
+TEST_F(StatusTextTest, AMirrorThatHasLostTheLogHasNoMoment) {
+  std::vector<client::NodeView> nodes = Well();
+  nodes[0].status.clear_logs();
+  const LogVerdict verdict = MakeLogView(nodes, "lpse").verdict;
+  EXPECT_FALSE(verdict.safe);
+  EXPECT_EQ(verdict.safe_until_us, 0);
+}
+
+TEST_F(StatusTextTest, OldNodesProveAMomentFiveMinutesEarlier) {
+  std::vector<client::NodeView> nodes = Well();
+  for (client::NodeView& node : nodes) LogOf(&node)->clear_proof();
+  EXPECT_THAT(Text(nodes), StartsWith("Safe: all tender data up to 15 Nov 2023 05:08:06 WIB"));
 }
 
 TEST_F(StatusTextTest, TwoPrimarySites) {
@@ -115,6 +146,7 @@ TEST_F(StatusTextTest, TwoSitesContradictEachOther) {
           nodes[1].status.add_alarms());
   const std::string text = Text(nodes);
   EXPECT_THAT(text, StartsWith("Critical: Tebo: this site takes no more data: record 7 differs.\n"
+                               "Data up to 15 Nov 2023 05:13:17 WIB is safe in Jambi.\n"
                                "Critical: Jambi: new data is at one site only"));
   EXPECT_THAT(text, HasSubstr("\nNext: delete nothing; see the runbook"));
 }

@@ -186,7 +186,8 @@ TEST(Check, NodesWithTheSameAlarmShareALine) {
   const Verdict verdict = Judge(nodes);
   EXPECT_EQ(verdict.severity, Severity::kCritical);
   const std::string line = verdict.line;
-  EXPECT_THAT(line, HasSubstr("; jambi and tebo: the mirror site is fetching what it missed | "));
+  EXPECT_THAT(
+      line, HasSubstr("; jambi and tebo: the mirror site is fetching what it missed; data up to "));
   EXPECT_EQ(line.find('\n'), std::string::npos);
   EXPECT_EQ(std::count(line.begin(), line.end(), '|'), 1);
 }

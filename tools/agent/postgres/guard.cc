@@ -17,6 +17,7 @@
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/publish.h"
+#include "tools/agent/reporter.h"
 
 namespace kembar::agent {
 namespace {
@@ -295,6 +296,8 @@ Status GuardOnce(const AgentConfig& config) {
   if (const Status told = facts.agent_runs ? Status::Ok() : ReportHarm(config, alarms);
       !told.ok()) {
     spdlog::warn("cannot write the alarms to the log: {}", told.ToString());
+    const Status raised = RaiseAtNodes(config, source.Source(), alarms);
+    if (!raised.ok()) spdlog::warn("cannot tell any node of them: {}", raised.ToString());
   }
   RETURN_IF_ERROR(failure);
   for (const KembarSlot& slot : facts.slots) {

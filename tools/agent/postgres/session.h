@@ -15,6 +15,7 @@
 #include <stop_token>
 
 #include "tools/agent/postgres/guard.h"
+#include "tools/agent/postgres/moment.h"
 #include "tools/agent/postgres/reconcile.h"
 #include "tools/agent/postgres/stats.h"
 #include "tools/postgres/replication.h"
@@ -131,6 +132,7 @@ class Session : private CaptureHost {
   Status PollServer();
   LogWriter::Progress CountAcknowledged();
   void ListNotCaptured();
+  Status AdvanceMoment(CaptureMoment::Look look);
   void SetCanary(const Status& status);
   Status Canary();
   Status Sequences();
@@ -196,6 +198,7 @@ class Session : private CaptureHost {
   Period audit_{postgres_.audit_every_s, Clock::now()};
   TableFiles files_;  // what NoticeTruncate has last read, and when
   Clock::time_point files_at_;
+  CaptureMoment moment_;
   Lsn target_wal_ = 0;  // what the server had written at `target_us_`
   int64_t target_us_ = 0;
 };

@@ -49,10 +49,10 @@ LogWriter::Progress Session::CountAcknowledged() {
 
 // Measures how far the log is behind the server, and publishes all statistics.
 Status Session::PollServer() {
+  const int64_t now_us = WallUs();
   ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
   const std::string lost = slot ? slot->why_lost : "it is gone";
   if (!lost.empty()) return {Code::kUnavailable, "slot " + postgres_.slot + " is lost: " + lost};
-  const int64_t now_us = WallUs();
   stats_.slot = *slot;
   stats_.server_seen_us = now_us;
   const LogWriter::Progress log = CountAcknowledged();
@@ -72,9 +72,22 @@ Status Session::PollServer() {
   }
   RETURN_IF_ERROR(NoticeTruncate(std::nullopt));
   ListNotCaptured();
+  RETURN_IF_ERROR(AdvanceMoment({.time_us = now_us, .written = slot->written, .covered = safe}));
   context_->Publish();
   // The server reports how far it has decoded only when we ask.
   return in_sync ? Status::Ok() : Feedback(true);
+}
+
+Status Session::AdvanceMoment(CaptureMoment::Look look) {
+  ASSIGN_OR_RETURN(look.outline, ReadTableOutline(database_.connection()));
+  if (postgres_.large_objects_every_s == 0) look.outline.has_large_objects = false;
+  stats_.has_large_objects = look.outline.has_large_objects;
+  look.tables_whole = complete_ && stats_.not_captured.empty() && stats_.schema_trouble.empty();
+  const LogWriter::Progress log = writer_->progress();
+  look.batches_acknowledged = log.batches;
+  look.batches_sent = log.batches + log.waiting;
+  stats_.captured_us = moment_.Advance(look).value_or(stats_.captured_us);
+  return {};
 }
 
 // Lists in the statistics what is not in the log, with the reasons.
@@ -149,6 +162,9 @@ Status Session::Sequences() {
 
 // Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
 Status Session::CheckSchema() {
+  ASSIGN_OR_RETURN(const TableOutline outline, ReadTableOutline(database_.connection()));
+  moment_.NoteSchemaCheck(outline);
+  stats_.rows_estimate = outline.rows;
   ASSIGN_OR_RETURN(inventory_, database_.PrepareTables());
   if (!complete_) return {};  // the full copy will include all of them
   for (const TableShape& table : Changed()) {
@@ -261,6 +277,7 @@ std::vector<v1::Draft> Session::NewSchema(const Result<postgres::SchemaTexts>& d
 
 // Large objects are not in the stream. So read them all, and write those that changed.
 Status Session::LargeObjects() {
+  const int64_t began_us = WallUs();
   std::map<std::string, Digest> known;
   const auto note = [&](const restore::Version& version) {
     known[version.item] = version.sha256;
@@ -274,6 +291,7 @@ Status Session::LargeObjects() {
   refused_objects_.clear();
   for (const auto& row : objects) RETURN_IF_ERROR(OneLargeObject(Text(row[0]), &known));
   for (const auto& [item, digest] : known) RETURN_IF_ERROR(batches_.AddChange(DeleteDraft(item)));
+  moment_.NoteLargeObjects(began_us);
   return batches_.Flush();
 }
 

@@ -59,10 +59,18 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
                 .alarms = PostgresAlarms(s, config, now_us),
                 .source = config.Source(),
                 .progress_us = s.progress_us,
-                .every_s = config.canary_every_s};
+                .every_s = config.canary_every_s,
+                .captured_us = s.captured_us,
+                .slack_s = std::max(config.schema_check_every_s,
+                                    s.has_large_objects ? config.large_objects_every_s : 0),
+                .work = s.counts.transactions + s.reconciliations,
+                .copied = s.copy_steps,
+                .to_copy = s.rows_estimate};
   // Progress is reported only as long as the canary reaches the log, too.
   if (s.canary_on && s.canary_us != 0) {
-    report.progress_us = std::min(s.progress_us, s.canary_us + config.canary_every_s * 1'000'000);
+    const int64_t next_canary_us = s.canary_us + config.canary_every_s * 1'000'000;
+    report.progress_us = std::min(s.progress_us, next_canary_us);
+    report.captured_us = std::min(s.captured_us, next_canary_us);
   }
   const SourceMetrics out{"kembar_agent_", report.source, now_us, page};
   out.Health(report, {"starting", "copying", "streaming", "waiting"});

@@ -34,6 +34,9 @@ struct SourceStats {
   int64_t progress_us = 0;       // when the lag last shrank, or the log was last in sync
   int64_t failing_since_us = 0;  // when it first failed after progress_us
   int64_t caught_up_us = 0;      // the log has all that the server had written at this time
+  int64_t captured_us = 0;       // the same, with what is not streamed (moment.h)
+  bool has_large_objects = false;
+  uint64_t rows_estimate = 0;
   bool canary_on = false;
   std::string canary_why_off;
   // When a canary last reached the log, or else when the first was written. 0: none is expected.

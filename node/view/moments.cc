@@ -1,0 +1,372 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/view/moments.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "replicator/log/items.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+constexpr int64_t kMomentSecondUs = 1'000'000;
+// A capture reports every 30 s. Its moment is too old after this time, or after a twentieth of
+// node.source_silence_s.
+constexpr int64_t kMomentStaleMs = 90'000;
+constexpr int64_t kSiteStaleUs = 120 * kMomentSecondUs;  // for this long, a site may lack a record
+constexpr int64_t kMomentClockErrorMs = 2'000;
+constexpr uint64_t kMomentRecordsReadMax = 4'096;  // by any one search
+constexpr uint64_t kUncheckedRecordsMax = 64;
+constexpr size_t kReadingsKept = 32;
+
+int64_t ClockOfRecord(const Record& record) {
+  return record.clock_us != 0 ? record.clock_us : record.time_us;
+}
+
+// Returns nothing for a record that is damaged, or was just cut off. Such a record proves nothing,
+// and the alarm about it is not raised here.
+Result<std::optional<Record>> ReadIfWhole(const Store& store, const std::string& log,
+                                          uint64_t index) {
+  Result<Record> record = ReadRecord(store, log, index);
+  if (record.ok()) return std::optional<Record>(*std::move(record));
+  const Code code = record.status().code();
+  if (code == Code::kCorrupt || code == Code::kNotFound) return std::optional<Record>();
+  return record.status();
+}
+
+// The index of the item's newest version up to `as_of`; 0: it has none.
+Result<uint64_t> NewestVersionOf(const Store& store, const std::string& log,
+                                 const std::string& item, uint64_t as_of) {
+  if (as_of == 0) return uint64_t{0};
+  const Result<ItemVersion> version = FindItem(store, log, as_of, kNoPackage, item);
+  if (version.status().code() == Code::kNotFound) return uint64_t{0};
+  RETURN_IF_ERROR(version.status());
+  return version->index;
+}
+
+// ---- An agent of version 0.1.0 -----------------------------------------------------------------
+//
+// It says only that it makes progress. But it raises an alarm when it has been behind for five
+// minutes, and five seconds after it has begun the first copy of a database. So a report proves
+// something if the agent has lived that long after it, and has raised no such alarm.
+
+constexpr int64_t kOldAgentBehindUs = 310 * kMomentSecondUs;
+constexpr int64_t kOldFirstCopyUs = 7 * kMomentSecondUs;
+constexpr int64_t kOldReportGapUs = 330 * kMomentSecondUs;  // after a longer one, it was not alive
+constexpr size_t kOldReportsMax = 1'024;
+
+// Since when the capture has had an alarm that says that it lacks something; INT64_MAX: it has
+// none.
+Result<int64_t> LackingSince(const Store& store, const std::string& log, const std::string& source,
+                             uint64_t as_of) {
+  int64_t since_us = INT64_MAX;
+  ASSIGN_OR_RETURN(const uint64_t index,
+                   NewestVersionOf(store, log, kTroublePrefix + source, as_of));
+  if (index == 0) return since_us;
+  ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, index));
+  if (record.kind != RecordKind::kPut) return since_us;
+  for (const Alarm& alarm : DecodeTrouble(record.payload, source)) {
+    if (MeansDataIsLacking(alarm.condition)) since_us = std::min(since_us, alarm.since_us);
+  }
+  return since_us;
+}
+
+// Whether the source recorded no file between two reports. It records its canary in one batch with
+// the files that wait, so then none was waiting.
+Result<bool> HadNoBacklog(const Store& store, const std::string& log, const std::string& source,
+                          uint64_t from, uint64_t to, uint64_t* reads_left) {
+  const std::string canary = DocumentItem(kCanaryFile);
+  for (uint64_t index = from + 1; index < to; ++index) {
+    if (*reads_left == 0) return false;
+    --*reads_left;
+    ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, index));
+    if (record.source == source && IsDocument(record.item) && record.item != canary) return false;
+  }
+  return true;
+}
+
+Result<int64_t> InferMoment(const Store& store, const std::string& log, const std::string& source,
+                            uint64_t as_of) {
+  const std::string item = kProgressPrefix + source;
+  std::vector<ItemVersion> reports;  // the newest first
+  const ItemRange range{.package = kNoPackage, .item_prefix = item, .as_of = as_of, .brief = true};
+  RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
+    if (version.item != item || reports.size() == kOldReportsMax) return Visit::kStop;
+    reports.push_back(version);
+    return Visit::kNext;
+  }));
+  ASSIGN_OR_RETURN(const int64_t lacking_us, LackingSince(store, log, source, as_of));
+  std::erase_if(reports, [&](const ItemVersion& one) { return one.time_us >= lacking_us; });
+  const bool files = source.starts_with(kDocumentsSources);
+  uint64_t reads_left = kMomentRecordsReadMax;
+  for (size_t i = 1, alive = 0; i < reports.size(); ++i) {
+    const ItemVersion& report = reports[i];
+    const ItemVersion& next = reports[i - 1];
+    if (next.time_us - report.time_us > kOldReportGapUs) alive = i;
+    const int64_t lived_us = reports[alive].time_us - report.time_us;
+    bool proves = lived_us >= (files ? kOldAgentBehindUs : kOldFirstCopyUs);
+    if (!proves && files && next.time_us > report.time_us) {
+      ASSIGN_OR_RETURN(proves,
+                       HadNoBacklog(store, log, source, report.index, next.index, &reads_left));
+    }
+    if (!proves) continue;
+    ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, report.index));
+    return ClockOfRecord(record) - kOldAgentBehindUs;
+  }
+  return int64_t{0};
+}
+
+// ---- Reading the log ---------------------------------------------------------------------------
+
+// `index` is a record of the source. If the agent's clock is ahead of the primary's, the primary's
+// counts.
+Result<Moments::Reading> ReadCaptureReport(const Store& store, const std::string& log,
+                                           const std::string& source, uint64_t index) {
+  if (index == 0) return Moments::Reading{};
+  ASSIGN_OR_RETURN(const std::optional<Record> read, ReadIfWhole(store, log, index));
+  if (!read || read->item != kProgressPrefix + source) return Moments::Reading{};
+  const Record& record = *read;
+  if (std::optional<CaptureReport> report = DecodeCaptureReport(record.payload)) {
+    const int64_t by_primary_us = ClockOfRecord(record) - report->behind_ms * 1'000;
+    report->until_us = std::max<int64_t>(std::min(report->until_us, by_primary_us), 0);
+    return Moments::Reading{.report = *report};
+  }
+  ASSIGN_OR_RETURN(const int64_t until_us, InferMoment(store, log, source, index));
+  const int64_t behind_ms = std::max<int64_t>(ClockOfRecord(record) - until_us, 0) / 1'000;
+  return Moments::Reading{.report = {.until_us = until_us, .behind_ms = behind_ms},
+                          .inferred = true};
+}
+
+// What Kembar's own programs say about the log is no data.
+bool IsDataRecord(const Record& record) {
+  if (record.kind != RecordKind::kPut && record.kind != RecordKind::kDelete) return false;
+  if (record.package != kNoPackage) return true;
+  const ItemKind kind = ParseItem(record.item).kind;
+  if (kind == ItemKind::kRow || kind == ItemKind::kDocument || kind == ItemKind::kManual)
+    return true;
+  const auto is_by = [&record](const char* prefix) { return record.source.starts_with(prefix); };
+  return kind == ItemKind::kOther && !record.item.starts_with(kWriterPrefix) && !is_by("agent/") &&
+         !is_by("incidents/") && !is_by(kPersonSource);
+}
+
+// The newest record with data after the record `after`, up to `as_of`. Behind very many reports, it
+// gives the oldest report that it has read: the data before that one is all there is.
+Result<Moments::DataRecord> FindLastData(const Store& store, const std::string& log, uint64_t after,
+                                         uint64_t as_of) {
+  Moments::DataRecord found;
+  for (uint64_t index = as_of; index > after; --index) {
+    ASSIGN_OR_RETURN(const std::optional<Record> read, ReadIfWhole(store, log, index));
+    if (!read) continue;
+    const Record& record = *read;
+    if (IsDataRecord(record))
+      return Moments::DataRecord{index, ClockOfRecord(record), record.source};
+    if (as_of - index < kMomentRecordsReadMax) continue;
+    const ItemRange all{.as_of = index, .brief = true};
+    RETURN_IF_ERROR(store.VisitItems(log, all, [&](const ItemVersion& version) {
+      if (version.package == kNoPackage) return Visit::kNextPackage;
+      found = {index, ClockOfRecord(record)};
+      return Visit::kStop;
+    }));
+    break;
+  }
+  return found;
+}
+
+bool IsCaptureSource(std::string_view source) {
+  return source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
+}
+
+}  // namespace
+
+Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64_t as_of) {
+  std::set<std::string> sources;
+  for (const std::string prefix : {kProgressPrefix, kTroublePrefix, kIdentityPrefix}) {
+    const ItemRange range{
+        .package = kNoPackage, .item_prefix = prefix, .as_of = as_of, .brief = true};
+    RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
+      sources.insert(version.item.substr(prefix.size()));
+      return Visit::kNextItem;
+    }));
+  }
+  int64_t until_us = INT64_MAX;
+  for (const std::string& source : sources) {
+    ASSIGN_OR_RETURN(const uint64_t index,
+                     NewestVersionOf(store, log, kProgressPrefix + source, as_of));
+    ASSIGN_OR_RETURN(const uint64_t retired,
+                     NewestVersionOf(store, log, kRetiredPrefix + source, as_of));
+    if (retired > index) continue;
+    ASSIGN_OR_RETURN(const Moments::Reading reading, ReadCaptureReport(store, log, source, index));
+    until_us = std::min(until_us, reading.report.until_us);
+  }
+  if (until_us != INT64_MAX) return until_us;
+  ASSIGN_OR_RETURN(const Moments::DataRecord last, FindLastData(store, log, 0, as_of));
+  return IsCaptureSource(last.source) && !sources.contains(last.source) ? 0 : last.time_us;
+}
+
+// One call of Prove.
+class Moments::Prover {
+ public:
+  Prover(const Store& store, const std::string& log, const MomentFacts& node, Log* known,
+         LogFacts* facts)
+      : store_(store), log_(log), node_(node), known_(known), facts_(facts) {}
+
+  Status Run() {
+    for (const SourceSeen& source : facts_->sources) {
+      if (!source.retired) RETURN_IF_ERROR(AddCapture(source));
+    }
+    if (proof_.captures.empty()) RETURN_IF_ERROR(AddLastData());
+    for (const PartProof& capture : proof_.captures)
+      until_us_ = std::min(until_us_, capture.time_us);
+
+    const DocumentsHere& here = node_.here;
+    Holding own{.known_to = here.checked_to};
+    if (here.missing != nullptr && !here.missing->empty()) own.missing = {*here.missing->begin()};
+    const bool primary = facts_->role == Role::kPrimary;
+    RETURN_IF_ERROR(AddSite(node_.node, facts_->commit_index, own, facts_->in_sync_ms_ago));
+    proof_.sites.back().missing_documents = here.missing == nullptr ? 0 : here.missing->size();
+    if (!primary && !facts_->primary.empty() && facts_->primary != node_.node) {
+      RETURN_IF_ERROR(AddSite(facts_->primary, facts_->commit_index, ToldBy(facts_->primary),
+                              facts_->in_sync_ms_ago));
+    }
+    for (const PeerStatus& peer : facts_->peers) {
+      RETURN_IF_ERROR(
+          AddSite(peer.name, peer.durable_index, ToldBy(peer.name), peer.in_sync_ms_ago));
+    }
+    return {};
+  }
+
+ private:
+  const Holding& ToldBy(const std::string& site) const {
+    const auto told = node_.told.find(site);
+    return told == node_.told.end() ? nothing_told_ : *told->second;
+  }
+
+  Result<Reading> Read(const std::string& source, uint64_t index) {
+    if (const auto known = known_->readings.find(index); known != known_->readings.end()) {
+      return known->second;
+    }
+    ASSIGN_OR_RETURN(const Reading reading, ReadCaptureReport(store_, log_, source, index));
+    if (reading.report.until_us == 0 && !reading.inferred) return reading;  // it may be repaired
+    if (known_->readings.size() >= kReadingsKept) known_->readings.clear();
+    return known_->readings[index] = reading;
+  }
+
+  // The moment is never later than it can be by this node's own clock.
+  Status AddCapture(const SourceSeen& source) {
+    ASSIGN_OR_RETURN(const Reading reading, Read(source.source, source.index));
+    const CaptureReport& report = reading.report;
+    const int64_t age_ms = source.silent_ms + report.behind_ms;
+    const int64_t limit_ms = std::max(node_.source_silence_ms / 20, kMomentStaleMs);
+    const bool stale = reading.inferred ? source.silent_ms >= node_.source_silence_ms / 3
+                                        : source.silent_ms > limit_ms ||
+                                              age_ms > limit_ms + report.slack_s * 1'000;
+    const int64_t until_us = std::min(report.until_us, node_.now_us - age_ms * 1'000);
+    proof_.captures.push_back({.name = source.source,
+                               .time_us = std::max<int64_t>(until_us, 0),
+                               .fresh = until_us > 0 && (!stale || node_.source_silence_ms == 0),
+                               .copied = report.copied,
+                               .to_copy = report.to_copy});
+    needed_ = std::max(needed_, source.index);
+    clock_ahead_ = clock_ahead_ || source.time_us > node_.now_us + kMomentClockErrorMs * 1'000;
+    return {};
+  }
+
+  Status AddLastData() {
+    ASSIGN_OR_RETURN(DataRecord found,
+                     FindLastData(store_, log_, known_->searched_to, facts_->commit_index));
+    if (found.index != 0) known_->last_data = std::move(found);
+    known_->searched_to = std::max(known_->searched_to, facts_->commit_index);
+    const DataRecord& last = known_->last_data;
+    needed_ = last.index;
+    until_us_ = proof_.last_record_us = std::min(last.time_us, node_.now_us);
+    // A capture that has begun, and has not reported yet.
+    if (IsCaptureSource(last.source) &&
+        std::ranges::count(facts_->sources, last.source, &SourceSeen::source) == 0) {
+      proof_.captures.push_back({.name = last.source});
+    }
+    return {};
+  }
+
+  // The index up to which a site holds all records and all their documents. It checks its documents
+  // a moment after it has got their records. Other records need no such check.
+  Result<uint64_t> WholeUpTo(uint64_t records, const Holding& documents) const {
+    records = std::min(records, needed_);
+    if (!documents.missing.empty()) return std::min(records, documents.missing.front() - 1);
+    uint64_t whole = std::min(records, documents.known_to);
+    if (records - whole > kUncheckedRecordsMax) return whole;
+    for (; whole < records; ++whole) {
+      ASSIGN_OR_RETURN(const std::optional<Record> record, ReadIfWhole(store_, log_, whole + 1));
+      if (!record || IsDocument(record->item)) break;
+    }
+    return whole;
+  }
+
+  // The moment that the records up to `index` prove, which is less than needed_.
+  Result<int64_t> UntilAt(uint64_t index) {
+    if (index == 0) return int64_t{0};
+    if (proof_.captures.empty()) {
+      ASSIGN_OR_RETURN(const std::optional<Record> record, ReadIfWhole(store_, log_, index));
+      return record ? std::min(until_us_, ClockOfRecord(*record)) : int64_t{0};
+    }
+    int64_t until_us = until_us_;
+    for (const PartProof& capture : proof_.captures) {
+      ASSIGN_OR_RETURN(const uint64_t report,
+                       NewestVersionOf(store_, log_, kProgressPrefix + capture.name, index));
+      ASSIGN_OR_RETURN(const Reading reading, Read(capture.name, report));
+      until_us = std::min(until_us, reading.report.until_us);
+    }
+    return until_us;
+  }
+
+  Status AddSite(const std::string& name, uint64_t records, const Holding& documents,
+                 int64_t in_sync_ms_ago) {
+    SiteProof site{.name = name,
+                   .until_us = until_us_,
+                   .missing_documents = documents.missing.size(),
+                   .fresh = true};
+    ASSIGN_OR_RETURN(const uint64_t whole, WholeUpTo(records, documents));
+    if (whole < needed_) {
+      ASSIGN_OR_RETURN(site.until_us, UntilAt(whole));
+      ASSIGN_OR_RETURN(const std::optional<Record> lacked, ReadIfWhole(store_, log_, whole + 1));
+      site.fresh = lacked && node_.now_us - ClockOfRecord(*lacked) < kSiteStaleUs;
+    }
+    if (clock_ahead_ && in_sync_ms_ago > 0) {
+      site.until_us = std::min(site.until_us, node_.now_us - in_sync_ms_ago * 1'000);
+    }
+    // Nobody knows which of two clocks is wrong. So the primary assumes that its own is ahead.
+    const auto apart = node_.clocks_apart_ms.find(name);
+    if (facts_->role == Role::kPrimary && site.until_us != 0 &&
+        apart != node_.clocks_apart_ms.end() && apart->second > kMomentClockErrorMs) {
+      site.until_us = std::max<int64_t>(site.until_us - apart->second * 1'000, 0);
+    }
+    proof_.sites.push_back(std::move(site));
+    return {};
+  }
+
+  const Store& store_;
+  const std::string& log_;
+  const MomentFacts& node_;
+  Log* const known_;
+  LogFacts* const facts_;
+  LogProof& proof_ = facts_->proof;
+  const Holding nothing_told_{};
+  int64_t until_us_ = INT64_MAX;  // the moment of a site that holds the records up to needed_
+  uint64_t needed_ = 0;
+  bool clock_ahead_ = false;  // a report has a time that has not come yet
+};
+
+Status Moments::Prove(const std::string& log, const MomentFacts& node, LogFacts* facts) {
+  const MutexLock lock(&mutex_);
+  Log& known = logs_[log];
+  // Committed records are cut off only for another primary's, and then they go to quarantine.
+  const std::string history = facts->control.log_uuid + "/" + std::to_string(facts->epoch) + "/" +
+                              std::to_string(facts->quarantines);
+  if (known.history != history) known = Log{.history = history};
+  return Prover(*store_, log, node, &known, facts).Run();
+}
+
+}  // namespace kembar

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// moments.h — finds in a log the moment up to which each source is captured, and the moment up to
+// which each site could restore everything (docs/verdict.md).
+//
+// A report of an agent speaks of the records before it. So a site has the moment of the newest
+// report up to which it holds all records and all documents.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "node/service/mutex.h"
+#include "replicator/content/ledger.h"
+#include "replicator/health/alarms.h"
+#include "replicator/health/reports.h"
+#include "replicator/log/store.h"
+
+namespace kembar {
+
+// The records up to `as_of` hold all that the sources accepted before the time that this returns.
+// For a log without captures it is the time of the last record with data. 0: there is no such time.
+Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64_t as_of);
+
+// What a node knows beside the log itself.
+struct MomentFacts {
+  std::string node;
+  int64_t now_us = 0;
+  int64_t source_silence_ms = 0;  // 0: no moment is too old
+  DocumentsHere here = {};
+  Told told = {};
+  std::map<std::string, int64_t> clocks_apart_ms = {};
+};
+
+// Remembers what it has read, so that the status of a log at rest needs no read from the store.
+class Moments {
+ public:
+  // The store must outlive this object.
+  explicit Moments(const Store* store) : store_(store) {}
+
+  // Adds the captures, the sites and the last record to `facts->proof`. `facts` has the log's
+  // status and its sources.
+  Status Prove(const std::string& log, const MomentFacts& node, LogFacts* facts);
+
+  // What one report proves, by the clock of the primary that took it.
+  struct Reading {
+    CaptureReport report;
+    bool inferred = false;  // the agent has version 0.1.0, and names no moment itself
+  };
+  struct DataRecord {
+    uint64_t index = 0;  // 0: there is none
+    int64_t time_us = 0;
+    std::string source = {};
+  };
+
+ private:
+  struct Log {
+    std::string history;                   // the rest is valid while this stays the same
+    std::map<uint64_t, Reading> readings;  // by the index of the report
+    uint64_t searched_to = 0;              // `last_data` is the newest up to this index
+    DataRecord last_data;
+  };
+  class Prover;
+
+  const Store* const store_;
+  Mutex mutex_;
+  std::map<std::string, Log> logs_ GUARDED_BY(mutex_);
+};
+
+}  // namespace kembar

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+// notified.h — whether kembar-notify runs on this server. It writes its note for the node at every
+// run, so the note's age is its sign of life. That needs no log, and so works while the line is
+// cut.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "replicator/health/alarms.h"
+
+namespace kembar {
+
+// Sets `notified_us` and `notify_silent_ms`, by `wall_us`. `config_file` is the node's own, and
+// `data` its data directory.
+void DescribeNotify(const std::string& config_file, const std::string& data, int64_t uptime_ms,
+                    NodeFacts* facts);
+
+}  // namespace kembar

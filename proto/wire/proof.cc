@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "proto/wire/proof.h"
+
+#include "replicator/base/utf8.h"
+
+namespace kembar {
+namespace {
+
+using PartsField = google::protobuf::RepeatedPtrField<v1::LogProof::Part>;
+
+void PartsToProto(const std::vector<PartProof>& in, PartsField* out) {
+  for (const PartProof& part : in) {
+    v1::LogProof::Part* const to = out->Add();
+    to->set_name(ReadableText(part.name));
+    to->set_time_us(part.time_us);
+    to->set_fresh(part.fresh);
+    to->set_copied(part.copied);
+    to->set_to_copy(part.to_copy);
+  }
+}
+
+std::vector<PartProof> PartsFromProto(const PartsField& in) {
+  std::vector<PartProof> parts;
+  for (const v1::LogProof::Part& part : in) {
+    parts.push_back({part.name(), part.time_us(), part.fresh(), part.copied(), part.to_copy()});
+  }
+  return parts;
+}
+
+}  // namespace
+
+void ToProto(const LogProof& in, v1::LogProof* out) {
+  PartsToProto(in.captures, out->mutable_captures());
+  PartsToProto(in.standbys, out->mutable_standbys());
+  for (const SiteProof& site : in.sites) {
+    v1::LogProof::Site* const to = out->add_sites();
+    to->set_name(site.name);
+    to->set_until_us(site.until_us);
+    to->set_missing_documents(site.missing_documents);
+    to->set_fresh(site.fresh);
+  }
+  out->set_last_record_us(in.last_record_us);
+}
+
+LogProof FromProto(const v1::LogProof& in) {
+  LogProof proof{.captures = PartsFromProto(in.captures()),
+                 .standbys = PartsFromProto(in.standbys()),
+                 .last_record_us = in.last_record_us()};
+  for (const v1::LogProof::Site& site : in.sites()) {
+    proof.sites.push_back({site.name(), site.until_us(), site.missing_documents(), site.fresh()});
+  }
+  return proof;
+}
+
+}  // namespace kembar

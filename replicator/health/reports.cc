@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/reports.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "replicator/base/time.h"
+
+namespace kembar {
+namespace {
+
+// No report can make a node wait longer than this for the next one.
+constexpr int64_t kReportedSlackMaxS = 86'400;
+constexpr int64_t kHeartbeatMaxS = 3'600;
+constexpr int64_t kReportedBehindMaxMs = int64_t{36'500} * 86'400'000;
+
+}  // namespace
+
+std::string EncodeCaptureReport(const CaptureReport& report) {
+  if (report.until_us == 0) {
+    return nlohmann::ordered_json{{"copied", report.copied}, {"to_copy", report.to_copy}}.dump();
+  }
+  return nlohmann::ordered_json{{"until", JsonTime(report.until_us)},
+                                {"behind_ms", report.behind_ms},
+                                {"slack_s", report.slack_s}}
+      .dump();
+}
+
+std::optional<CaptureReport> DecodeCaptureReport(std::string_view payload) try {
+  if (payload.empty()) return std::nullopt;
+  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
+  const Result<int64_t> until = ParseTime(json.value("until", ""));
+  return CaptureReport{
+      .until_us = until.ok() ? std::max<int64_t>(*until, 0) : 0,
+      .behind_ms =
+          std::clamp(json.value("behind_ms", int64_t{0}), int64_t{0}, kReportedBehindMaxMs),
+      .slack_s = std::clamp(json.value("slack_s", int64_t{0}), int64_t{0}, kReportedSlackMaxS),
+      .copied = json.value("copied", uint64_t{0}),
+      .to_copy = json.value("to_copy", uint64_t{0})};
+} catch (const nlohmann::json::exception&) {
+  return CaptureReport{};
+}
+
+bool MeansDataIsLacking(Condition condition) {
+  using enum Condition;
+  return std::ranges::count(
+             std::initializer_list<Condition>{kFirstCopy, kNotCopied, kCaptureBehind,
+                                              kCaptureFarBehind, kCaptureBlocked, kCaptureFails,
+                                              kFilesNotRecorded, kTablesNotCaptured, kCopyWaits},
+             condition) > 0;
+}
+
+std::string EncodeStandbyHeartbeat(const StandbyHeartbeat& heartbeat) {
+  return "{\"every_s\":" + std::to_string(heartbeat.every_s) +
+         ",\"alarms\":" + EncodeTrouble(heartbeat.alarms) + "}";
+}
+
+StandbyHeartbeat DecodeStandbyHeartbeat(std::string_view payload, const std::string& standby) try {
+  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
+  // The values of an alarm are texts. Anything deeper is not written out again.
+  nlohmann::json alarms = nlohmann::json::array();
+  for (const nlohmann::json& alarm : json.at("alarms")) {
+    alarms.push_back({{"id", alarm.at("id").get<std::string>()},
+                      {"values", alarm.at("values").get<std::vector<std::string>>()},
+                      {"since", alarm.value("since", "")}});
+  }
+  return {.every_s = std::clamp(json.at("every_s").get<int64_t>(), int64_t{1}, kHeartbeatMaxS),
+          .alarms = DecodeTrouble(alarms.dump(), standby)};
+} catch (const nlohmann::json::exception&) {
+  const Alarm unreadable{.condition = Condition::kSinkFails,
+                         .values = {"its report cannot be read"},
+                         .source = standby};
+  return {.every_s = kHeartbeatMaxS, .alarms = {unreadable}};
+}
+
+}  // namespace kembar

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// reports.h — what an agent writes into the log to prove that it works: the payloads of the items
+// "progress/SOURCE" and "standby/…" (docs/verdict.md).
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/health/conditions.h"
+
+namespace kembar {
+
+struct CaptureReport {
+  // The records before this report hold all that the source accepted before this time, by the
+  // agent's clock. 0: the first copy is not finished.
+  int64_t until_us = 0;
+  // How long before this report that was. It is measured without the wall clock, so that a node can
+  // correct `until_us` by a clock of its own.
+  int64_t behind_ms = 0;
+  int64_t slack_s = 0;   // how far the capture may be behind when all is well
+  uint64_t copied = 0;   // rows or files of the first copy that are done
+  uint64_t to_copy = 0;  // how many there are; 0: not known
+};
+std::string EncodeCaptureReport(const CaptureReport& report);
+// Nothing: the payload is empty, as an agent of version 0.1.0 writes it. A payload that cannot be
+// read proves no moment.
+std::optional<CaptureReport> DecodeCaptureReport(std::string_view payload);
+
+// Whether a capture with this alarm may lack data, although it makes progress.
+bool MeansDataIsLacking(Condition condition);
+
+struct StandbyHeartbeat {
+  int64_t every_s = 0;  // the next report follows after this time
+  std::vector<Alarm> alarms = {};
+};
+std::string EncodeStandbyHeartbeat(const StandbyHeartbeat& heartbeat);
+// Never fails: a payload that cannot be read gives an alarm.
+StandbyHeartbeat DecodeStandbyHeartbeat(std::string_view payload, const std::string& standby);
+
+}  // namespace kembar

@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+""""Safe" is proven. The moment never passes data that is not recorded, and a standby or a notifier that has stopped is
+missed. The office sees the alarms about WAL while its line is down."""
+import datetime
+import os
+import time
+
+from cluster import Agent, main, wait_for
+from documents_case import DocumentsCase, read
+from pg_case import DATABASE, CaptureTest
+
+
+def moment(cluster):
+    """`safe_until` in seconds; 0 if there is none."""
+    until = cluster.status()["safe_until"]
+    return datetime.datetime.fromisoformat(until).timestamp() if until else 0
+
+
+def wait_verdict(cluster, safe):
+    status = wait_for(f"safe to be {safe}", lambda: (lambda seen: seen["safe"] == safe and seen)(cluster.status()), 40)
+    return {one["name"]: one["ok"] for one in status["evidence"]}
+
+
+def wait_reports(cluster, source, count):
+    """Waits until the agent has reported so many times more."""
+    for _ in range(count):
+        def newest():
+            return next(one["last_index"] for one in cluster.status()["sources"] if one["source"] == source)
+        before = newest()
+        wait_for("a report", lambda before=before: newest() > before)
+
+
+class DocumentsVerdict(DocumentsCase):
+    def test_the_moment_waits_for_an_upload(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        self.assertFalse(wait_verdict(cluster, False)["source"])
+        self.write("paket/1/a.pdf", b"isi")
+        agent = self.start_agent(cluster, "canary_every_s = 1")
+        self.assertTrue(wait_verdict(cluster, True)["capture/documents/uji"])
+        for node in cluster:
+            wait_for("the metric", lambda node=node: node.metric("kembar_log_safe") == 1)
+
+        with open(os.path.join(self.uploads, "paket/1/b.pdf"), "wb", buffering=0) as upload:
+            upload.write(b"half")
+            begun = time.time()
+            wait_reports(cluster, "documents/uji", 2)
+            self.assertLess(moment(cluster), begun)
+            upload.write(b" and the rest")
+        wait_for("the moment to pass the upload", lambda: moment(cluster) > begun + 1)
+
+        agent.kill9()
+        self.write("paket/1/c.pdf", b"never recorded")
+        lost = time.time()
+        cluster["tebo"].kill9()
+        answer = cluster.ctl_json("--yes", "failover", "--to", "jambi", "--without", "tebo")
+        self.assertLess(begun, datetime.datetime.fromisoformat(answer["safe_until"]).timestamp())
+        self.assertLess(datetime.datetime.fromisoformat(answer["safe_until"]).timestamp(), lost)
+        restored, _ = self.restore_documents(cluster, "--at", "jambi")
+        self.assertEqual(read(os.path.join(restored, "paket/1/b.pdf")), b"half and the rest")
+
+    def test_a_dead_standby_and_a_dead_notifier_are_missed(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        self.write("paket/1/a.pdf", b"isi")
+        self.start_agent(cluster)
+        os.mkdir(self.path("warm"))
+        sink = Agent("siaga", self.path("sink")).write_sections(
+            cluster, f'[documents_sink]\ndir = "{self.path("warm")}"\nat = "jambi"\nlag_warn_s = 4')
+        self.agents.append(sink.start())
+        name = wait_for("the standby to report", lambda: next(
+            (one for one in wait_verdict(cluster, True) if one.startswith("standby/")), None))
+        sink.kill9()
+
+        note = os.path.join(cluster["jambi"].folder, "undelivered")
+        with open(note, "w", encoding="ascii"):
+            os.utime(note, (time.time() - 600,) * 2)
+        self.assertFalse(wait_verdict(cluster, False)["notify/jambi"])
+        self.assertIn("kembar-notify does not run", cluster.try_ctl("check").out)
+        os.utime(note)
+
+        wait_for("the alarm", lambda: "has stopped reporting" in cluster.try_ctl("check").out, 40)
+        self.assertFalse(wait_verdict(cluster, False)[name])
+        cluster.ctl("source", "retire", name)
+        self.assertNotIn(name, wait_verdict(cluster, True))
+
+
+class DatabaseVerdict(CaptureTest):
+    def test_a_new_table_holds_the_moment_and_a_cut_line_hides_no_alarm(self):
+        server = self.start_server()
+        server.create_database(DATABASE)
+        server.sql(DATABASE, "CREATE TABLE paket (id int PRIMARY KEY); INSERT INTO paket VALUES (1)")
+        cluster = self.start_cluster("tebo", "jambi")
+        agent = self.start_agent(cluster, server, mapping="", canary_every_s=1, schema_check_every_s=3600,
+                                 retained_wal_warn='"8MiB"')
+        wait_for("a moment", lambda: moment(cluster), 60)
+        server.sql(DATABASE, "CREATE TABLE baru (id int PRIMARY KEY); INSERT INTO baru VALUES (1)")
+        created = time.time()
+        wait_reports(cluster, "postgres/epns", 3)
+        self.assertLess(moment(cluster), created)
+        agent.terminate()
+        agent.start()
+        wait_for("the moment to pass the new table", lambda: moment(cluster) > created, 60)
+        self.restore(cluster, "jambi", server, "pulih")
+        self.assertEqual(server.sql("pulih", "SELECT id FROM baru"), "1")
+
+        cluster["jambi"].kill9()
+        server.sql(DATABASE, "INSERT INTO paket VALUES (2);"
+                             "SELECT pg_logical_emit_message(false, 'uji', repeat('x', 10 * 1048576))")
+        wait_for("the alarm about WAL", lambda: "wal-kept" in [alarm["id"] for alarm in cluster.status()["alarms"]], 60)
+
+
+if __name__ == "__main__":
+    main()

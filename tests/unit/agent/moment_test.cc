@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+// moment_test.cc — what holds back the moment of a database, and that of a directory.
+#include "tools/agent/postgres/moment.h"
+
+#include <gtest/gtest.h>
+
+#include "tools/documents/horizon.h"
+
+namespace kembar::agent {
+namespace {
+
+// The moment of a look at this second is one second earlier.
+CaptureMoment::Look LookAtSecond(int64_t second, uint64_t written, uint64_t covered) {
+  return {.time_us = second * 1'000'000,
+          .outline = {.fingerprint = "a"},
+          .tables_whole = true,
+          .written = written,
+          .covered = covered};
+}
+
+TEST(CaptureMoment, WaitsForTheStreamAndForTheLog) {
+  CaptureMoment moment;
+  moment.NoteSchemaCheck({.fingerprint = "a"});
+  EXPECT_EQ(moment.Advance(LookAtSecond(10, 100, 100)), 9'000'000);
+  EXPECT_EQ(moment.Advance(LookAtSecond(12, 200, 150)), std::nullopt);
+  EXPECT_EQ(moment.Advance(LookAtSecond(14, 300, 250)), 11'000'000) << "the server is always ahead";
+  CaptureMoment::Look copying = LookAtSecond(16, 300, 300);
+  copying.batches_sent = 7;
+  EXPECT_EQ(moment.Advance(copying), 13'000'000) << "the copy of a table is on its way";
+  EXPECT_EQ(moment.Advance(copying), std::nullopt);
+}
+
+TEST(CaptureMoment, WaitsForWhatIsNotStreamed) {
+  CaptureMoment moment;
+  moment.NoteSchemaCheck({.fingerprint = "before a new table"});
+  CaptureMoment::Look look = LookAtSecond(10, 100, 100);
+  EXPECT_EQ(moment.Advance(look), std::nullopt);
+  moment.NoteSchemaCheck(look.outline);
+  look.tables_whole = false;
+  EXPECT_EQ(moment.Advance(look), std::nullopt);
+  look = LookAtSecond(50, 100, 100);
+  look.outline.has_large_objects = true;
+  EXPECT_EQ(moment.Advance(look), 9'000'000) << "there was none at the last look";
+  moment.NoteLargeObjects(40'000'000);
+  EXPECT_EQ(moment.Advance(look), 39'000'000);
+}
+
+TEST(Horizon, WaitsForEarlierFilesOnly) {
+  documents::Horizon horizon;
+  documents::Candidates files(1);
+  EXPECT_EQ(horizon.Advance(10, 10, files, {}), 10);
+  files.Add("open.pdf");
+  EXPECT_EQ(horizon.Advance(20, 20, files, {}), 10);
+  files.Add("later.pdf");
+  files.Touch("open.pdf");
+  EXPECT_EQ(horizon.Advance(30, 30, files, {}), 10);
+  files.Erase("open.pdf");
+  EXPECT_EQ(horizon.Advance(40, 40, files, {}), 20);
+  files.Erase("later.pdf");
+  EXPECT_EQ(horizon.Advance(0, 50, files, {}), 20) << "it may only be hidden";
+  EXPECT_EQ(horizon.Advance(60, 60, files, {{"gone.pdf", 55}}), 20);
+  EXPECT_EQ(horizon.Advance(70, 70, files, {}), 70);
+}
+
+}  // namespace
+}  // namespace kembar::agent

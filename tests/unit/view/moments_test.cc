@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+// moments_test.cc — the moments that a node finds in a log, and the verdict that follows.
+#include "node/view/moments.h"
+
+#include <gtest/gtest.h>
+
+#include "replicator/health/verdict.h"
+#include "tests/unit/node/memory_log.h"
+
+namespace kembar {
+namespace {
+
+// Record N is appended at second N.
+class MomentsTest : public ::testing::Test, protected MemoryLog {
+ protected:
+  void Add(const std::string& source, const std::string& item, const std::string& payload = {},
+           const std::string& package = "-") {
+    Record record;
+    record.payload = payload;
+    record.source = source;
+    record.position = last_ + 1;
+    record.package = package;
+    record.item = item;
+    AppendRecord(std::move(record));
+  }
+  void AddFile() { Add(kFiles, "document/" + std::to_string(last_), {}, "paket/1"); }
+  void AddFilesUpTo(uint64_t index) {
+    while (last_ < index) AddFile();
+  }
+  void AddReport(const std::string& source, const std::string& payload) {
+    Add("agent/spse", "progress/" + source, payload);
+    reports_[source] = last_;
+  }
+  // A report whose moment is so many seconds earlier.
+  void AddMoment(const std::string& source, int64_t behind_s, int64_t clock_ahead_s = 0) {
+    const int64_t second = static_cast<int64_t>(last_) + 1 - behind_s + clock_ahead_s;
+    AddReport(source, EncodeCaptureReport({second * kSecond, behind_s * 1'000}));
+  }
+  int64_t Captured() { return *CapturedUntil(store_, kLog, last_) / kSecond; }
+
+  // The verdict of the primary at this second. Its mirror holds the records up to `held`.
+  LogVerdict AtPrimary(int64_t second, uint64_t held, std::vector<uint64_t> missing = {}) {
+    NodeFacts node{.node = "tebo", .wall_us = second * kSecond, .source_silence_ms = 1'800'000};
+    LogFacts& log = node.logs[kLog];
+    log.role = Role::kPrimary;
+    log.state = LogState::kProtected;
+    log.commit_index = last_;
+    log.control.config.members = {{"tebo", "tebo:1"}, {"jambi", "jambi:1"}};
+    log.peers = {{.name = "jambi", .member = true, .durable_index = held}};
+    for (const auto& [source, index] : reports_) {
+      const auto at = static_cast<int64_t>(index);
+      log.sources.push_back({source, index, at * kSecond, (second - at) * 1'000});
+    }
+    const auto told = std::make_shared<const Holding>(Holding{held, 0, std::move(missing)});
+    const MomentFacts known{
+        "tebo", node.wall_us, node.source_silence_ms, {last_}, {{"jambi", told}}};
+    EXPECT_TRUE(moments_.Prove(kLog, known, &log).ok());
+    return VerdictOf(node, kLog, NodeAlarms(node));
+  }
+
+  static constexpr char kFiles[] = "documents/f", kRows[] = "postgres/epns";
+  Moments moments_{&store_};
+  std::map<std::string, uint64_t> reports_;
+};
+
+TEST_F(MomentsTest, ReportsAloneAreNoData) {
+  Add("agent/siaga", "standby/siaga/database");
+  const LogVerdict verdict = AtPrimary(5, last_);
+  EXPECT_FALSE(verdict.safe);
+  EXPECT_EQ(verdict.safe_until_us, 0);
+  EXPECT_EQ(verdict.reasons.at(0).condition, Condition::kNoSource);
+}
+
+TEST_F(MomentsTest, AnImportIsSafeAsOfItsLastRecord) {
+  Add("import/csv", "row/a", {}, "paket/1");
+  const int64_t last_us = static_cast<int64_t>(last_) * kSecond;
+  Add("agent/siaga", "standby/siaga/database");
+  const LogVerdict verdict = AtPrimary(9'000, last_);
+  EXPECT_TRUE(verdict.safe && verdict.captures_nothing);
+  EXPECT_EQ(verdict.safe_until_us, last_us);
+}
+
+TEST_F(MomentsTest, ACaptureThatHasNotReportedIsNoImport) {
+  AddFile();
+  EXPECT_EQ(AtPrimary(5, last_).safe_until_us, 0);
+  EXPECT_EQ(Captured(), 0);
+}
+
+TEST_F(MomentsTest, TheOldestSourceCountsAndMustBeFresh) {
+  AddFilesUpTo(19);
+  AddMoment(kFiles, 2);
+  AddReport(kRows, EncodeCaptureReport({.copied = 1, .to_copy = 4}));
+  EXPECT_EQ(AtPrimary(25, last_).safe_until_us, 0);
+  EXPECT_EQ(AtPrimary(25, last_).reasons.at(0).values.at(1), "25 %");
+  AddMoment(kRows, 1);
+  EXPECT_TRUE(AtPrimary(25, last_).safe);
+  const LogVerdict later = AtPrimary(200, last_);
+  EXPECT_FALSE(later.safe);
+  EXPECT_EQ(later.safe_until_us, 18 * kSecond);
+  EXPECT_EQ(later.reasons.at(0).condition, Condition::kSourceStale);
+}
+
+TEST_F(MomentsTest, AMirrorHasTheMomentOfWhatItHolds) {
+  AddFilesUpTo(9);
+  AddMoment(kFiles, 1);
+  AddFilesUpTo(19);
+  AddMoment(kFiles, 1);
+  EXPECT_EQ(AtPrimary(21, 20).safe_until_us, 19 * kSecond);
+  EXPECT_EQ(AtPrimary(21, 19).safe_until_us, 9 * kSecond);
+  EXPECT_EQ(AtPrimary(21, 20, {15}).safe_until_us, 9 * kSecond) << "a document is missing";
+  EXPECT_EQ(AtPrimary(21, 20, {5}).safe_until_us, 0);
+  AddFilesUpTo(199);
+  AddMoment(kFiles, 1);
+  EXPECT_TRUE(AtPrimary(201, 200, {190}).safe) << "it is on its way";
+  EXPECT_EQ(AtPrimary(201, 200, {15}).reasons.at(0).condition, Condition::kNotHeld);
+}
+
+TEST_F(MomentsTest, AnAgentsClockCannotMakeTheMomentLater) {
+  AddFilesUpTo(19);
+  AddMoment(kFiles, 5, 3'600);
+  EXPECT_EQ(Captured(), 15);
+  AddMoment(kFiles, 5, -10);
+  EXPECT_EQ(Captured(), 6);
+}
+
+TEST_F(MomentsTest, AnOldAgentProvesNothingWhileItHasABacklog) {
+  AddFilesUpTo(399);
+  AddReport(kFiles, "");
+  AddFile();
+  AddReport(kFiles, "");
+  EXPECT_EQ(Captured(), 0);
+  AddReport(kFiles, "");
+  EXPECT_EQ(Captured(), 402 - 310) << "no file was waiting";
+}
+
+TEST_F(MomentsTest, AnOldAgentProvesNothingDuringItsFirstCopy) {
+  AddFilesUpTo(399);
+  AddReport(kRows, "");
+  const Alarm first{.condition = Condition::kFirstCopy, .since_us = 399 * kSecond};
+  Add("agent/spse", "trouble/postgres/epns", EncodeTrouble({first}));
+  AddFilesUpTo(419);
+  AddReport(kRows, "");
+  EXPECT_EQ(Captured(), 0);
+  Add("agent/spse", "trouble/postgres/epns", "[]");
+  AddReport(kRows, "");
+  EXPECT_EQ(Captured(), 400 - 310);
+}
+
+}  // namespace
+}  // namespace kembar
