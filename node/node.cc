@@ -20,6 +20,7 @@
 #include "node/view/moments.h"
 #include "node/view/notified.h"
 #include "node/view/package_counts.h"
+#include "node/view/refused_writers.h"
 #include "node/view/sources.h"
 #include "node/view/watch.h"
 #include "proto/wire/connection.h"
@@ -107,6 +108,7 @@ struct Parts {
   std::unique_ptr<SpotChecks> spot_checks;
   std::unique_ptr<Sources> sources;
   std::unique_ptr<Moments> moments;
+  std::unique_ptr<RefusedWriters> refused_writers;
   std::unique_ptr<PackageCounter> package_counter;
   std::unique_ptr<Follower> follower;
   std::unique_ptr<Links> links;
@@ -232,8 +234,10 @@ Status Parts::StartEngine() {
   sources =
       std::make_unique<Sources>(store.get(), config.name, access ? OwnIdentity()->institution : "");
   moments = std::make_unique<Moments>(store.get());
+  refused_writers = std::make_unique<RefusedWriters>(store.get());
   follower = std::make_unique<Follower>(
-      engine.get(), std::vector<Fold*>{sources.get(), package_counter.get(), ledgers.get()});
+      engine.get(), std::vector<Fold*>{sources.get(), refused_writers.get(), package_counter.get(),
+                                       ledgers.get()});
   blobs->OnStored([this](const std::string& log, std::span<const Digest> digests) {
     ledgers->OnStored(log, digests);
     runner->Stored(log, digests);
@@ -404,6 +408,7 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   }
   facts.lost_end = store->lost_ends()->Of(log);
   if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;
+  facts.refused_writers = refused_writers->Of(log, WallUs());
   Status followed = sources->Describe(log, &facts);
   if (followed.ok()) followed = follower->status(log);
   facts.followed = followed.ok();

@@ -150,6 +150,7 @@ class AlarmJudge {
     if (log.packages) JudgeCoverage(log, *log.packages);
     const bool holds_packages = log.packages && log.packages->all() > 0;
     RaiseAll(DrillAlarms(log.drills, holds_packages, facts_.wall_us));
+    RaiseAll(log.refused_writers);
     for (const SourceSeen& source : log.sources) {
       if (!source.retired) JudgeSource(source);
     }

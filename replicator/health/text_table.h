@@ -16,10 +16,12 @@ using Part = std::span<const Words>();
 
 // Texts that are translated before their values are filled in.
 Part LossTexts;
+Part SitesTexts;
 Part StatusTexts;
 Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
     LossTexts,
+    SitesTexts,
     StatusTexts,
     VerdictTexts,
 };

@@ -15,6 +15,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
+#include "tools/agent/writer_watch.h"
 #include "tools/client/cluster.h"
 
 namespace kembar::agent {
@@ -319,7 +320,7 @@ Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& co
   return StandbyReport("documents sink", s, AgeSeconds(s.in_sync_us, now_us), config, alarms, out);
 }
 
-Component MakeDocuments(const AgentConfig& config) {
+Component MakeDocuments(const AgentConfig& config, FirstStart first) {
   const documents::SourceOptions& options = config.documents->options;
   const auto source = std::make_shared<documents::DocumentsSource>(
       options, config.nodes, config.log, config.documents->mapping);
@@ -328,9 +329,14 @@ Component MakeDocuments(const AgentConfig& config) {
     source->Run(stop);
     return Status::Ok();
   };
-  return {run,
-          [=](MetricsPage* page) { return ReportOf(source->status(), options, WallUs(), page); },
-          [source] { source->AskAudit(); }};
+  const auto report = [=](MetricsPage* page) {
+    return ReportOf(source->status(), options, WallUs(), page);
+  };
+  const auto writer =
+      std::make_shared<WriterWatch>(config, options.Source(), first.accept_new_database);
+  source->gate = writer;
+  return WriterWatch::Around(writer, {run, report, [source] { source->AskAudit(); }},
+                             [source] { source->Wake(); });
 }
 
 Component MakeSink(const AgentConfig& agent) {

@@ -52,7 +52,7 @@ struct Component {
 // These options apply only from the program's start until the database is first streamed.
 struct FirstStart {
   bool may_refuse = false;           // a wrong setup ends the agent
-  bool accept_new_database = false;  // the log may hold another database under this name
+  bool accept_new_database = false;  // the agent takes its sources, whatever the log holds
 };
 
 // Each function creates a component from its section of the configuration, which must exist.
@@ -61,7 +61,7 @@ struct FirstStart {
 // A wrong setup raises a critical alarm, unless `first` lets it end the component.
 Component MakePostgres(const AgentConfig& config, FirstStart first);
 // [documents] captures a directory.
-Component MakeDocuments(const AgentConfig& config);
+Component MakeDocuments(const AgentConfig& config, FirstStart first);
 // [sink] keeps a warm standby database, [documents_sink] a directory.
 Component MakeSink(const AgentConfig& config);
 Component MakeDocumentsSink(const AgentConfig& config);

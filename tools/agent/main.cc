@@ -101,7 +101,8 @@ class AgentDaemon final : public Daemon {
     };
     apply(Section::kPostgres, before.postgres, config_.postgres,
           [&](const AgentConfig& config) { return MakePostgres(config, first); });
-    apply(Section::kDocuments, before.documents, config_.documents, MakeDocuments);
+    apply(Section::kDocuments, before.documents, config_.documents,
+          [&](const AgentConfig& config) { return MakeDocuments(config, first); });
     apply(Section::kSink, before.sink, config_.sink, MakeSink);
     apply(Section::kDocumentsSink, before.documents_sink, config_.documents_sink,
           MakeDocumentsSink);
@@ -186,7 +187,8 @@ int main(int argc, char** argv) {
                 "audit now",
        .reads_all_files = true,
        .options = {{kembar::agent::kAcceptNewDatabase,
-                    "Capture although the log holds another database under this name"}},
+                    "Take over the sources of this agent, although the log holds another database "
+                    "or directory under their names"}},
        .jobs =
            {{kembar::agent::kGuardOption,
              "Give up the replication slot if its WAL is about to fill the server's disk, and exit",

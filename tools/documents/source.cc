@@ -16,6 +16,8 @@
 #include "replicator/schema/percent.h"
 #include "tools/documents/audit.h"
 #include "tools/documents/horizon.h"
+#include "tools/documents/canary.h"
+#include "tools/documents/directory_writer.h"
 #include "tools/documents/recorder.h"
 #include "tools/documents/rereader.h"
 
@@ -23,8 +25,6 @@ namespace kembar::documents {
 namespace {
 
 constexpr int64_t kRetryMs = 1'000;
-// Some file systems store times this coarsely, so a restored file may differ from its record.
-constexpr int64_t kCoarseNs = 2 * kSecondNs;
 // After this time, deletions no longer wait for files that do not settle.
 constexpr int64_t kLateNs = 30 * kSecondNs;
 // An idle source still takes a turn this often. That is its sign of life when it has no canary.
@@ -36,19 +36,6 @@ constexpr uint64_t kLargeBytes = uint64_t{8} << 20;
 constexpr size_t kOfferedFiles = 1'024;  // more than fit into one batch
 constexpr char kCanaryTemporary[] = ".kembar-canary.tmp";
 
-// How the canary file in the directory compares with the one in the log.
-enum class Canary : uint8_t { kNotInLog, kGone, kOlder, kSame, kOther };
-
-Canary LookAtCanary(const Tree& tree, const KnownFiles& known) {
-  const auto in_log = known.find(kCanaryFile);
-  if (in_log == known.end()) return Canary::kNotInLog;
-  const Result<FileFacts> file = tree.Stat(kCanaryFile);
-  if (!file.ok()) return Canary::kGone;
-  if (file->mtime_ns + kCoarseNs < in_log->second.mtime_ns) return Canary::kOlder;
-  const bool same = file->size == in_log->second.size && file->mtime_ns == in_log->second.mtime_ns;
-  return same ? Canary::kSame : Canary::kOther;
-}
-
 }  // namespace
 
 class DocumentsSource::Capture {
@@ -56,7 +43,8 @@ class DocumentsSource::Capture {
   Capture(DocumentsSource* source, const std::stop_token& stop)
       : source_(source),
         recorder_(source->nodes_, source->log_, options_.Source(),
-                  {.bytes_per_s = options_.upload_limit}, &source->mapping_, stop) {
+                  {.bytes_per_s = options_.upload_limit}, &source->mapping_, stop),
+        writer_(source->gate.get(), &recorder_, options_.Source(), options_.dir, stop) {
     for (const std::string& text : options_.exclude) {
       exclude_.push_back(*capture::PathPattern::Parse(text));
     }
@@ -86,7 +74,7 @@ class DocumentsSource::Capture {
     ASSIGN_OR_RETURN(const Tree tree, Tree::Open(options_.dir));
     Recognize(tree);
     TakeHints(tree, std::exchange(hints_, {}));
-    RETURN_IF_ERROR(RefuseOldCopy(tree));
+    RETURN_IF_ERROR(CheckWriter(tree));
     if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
     if (options_.canary_every_s > 0 && MonoNs() >= canary_at_ns_) {
       // Report the error but continue: the files can be recorded without a canary.
@@ -108,6 +96,8 @@ class DocumentsSource::Capture {
     const bool blind = other_root_ || !facts_.held.empty() || !unreadable_.empty();
     const int64_t seen_us = facts_.remote || watcher_.unwatched() > 0 ? scan_began_us_ : began_us;
     facts_.captured_us = horizon_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
+    const uint64_t left = 1 + candidates_.size() + vanished_.size();
+    if (writer_.Flushed(facts_.captured_us, left) > seen_us) reconcile_at_ns_ = 0;
     return {};
   }
 
@@ -153,22 +143,14 @@ class DocumentsSource::Capture {
     // A mount raises no inotify event, so look at everything again.
     if (std::exchange(last_root_, tree.id()) != tree.id()) {
       reconcile_at_ns_ = 0;
-      may_be_old_ = true;
+      writer_.LookAgain();
     }
   }
 
-  // Only this source writes canaries, and it writes them to the directory before the log. So if the
-  // log's canary is newer, another agent uses the same name, or this directory is an old copy. Old
-  // files must not become the newest versions in the log.
-  Status RefuseOldCopy(const Tree& tree) {
-    may_be_old_ = may_be_old_ && !confirmed_ && LookAtCanary(tree, known_) == Canary::kOlder;
-    facts_.needs_operator = may_be_old_;
-    if (!may_be_old_) return {};
-    return {Code::kPrecondition,
-            "nothing is recorded: the log has a newer canary file than " + options_.dir +
-                ", so another agent captures as " + options_.Source() +
-                ", or this is an old copy of the directory",
-            "stop the other agent; if this is the right directory: " + HowToConfirm()};
+  Status CheckWriter(const Tree& tree) {
+    Status may_record = writer_.Check(tree, confirmed_);
+    facts_.needs_operator = may_record.code() == Code::kPrecondition;
+    return may_record;
   }
 
   std::string HowToConfirm() const { return "touch " + options_.dir + "/" + kConfirmFile; }
@@ -187,7 +169,7 @@ class DocumentsSource::Capture {
     if (other_root_) {
       return {Code::kPrecondition, "not written, because this is not the known directory"};
     }
-    if (LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
+    if (!writer_.SpendNewCanary() && LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
       return {Code::kPrecondition, "not written, because the last one was deleted"};
     }
     unlinkat(tree.root(), kCanaryTemporary, 0);
@@ -547,6 +529,7 @@ class DocumentsSource::Capture {
   SourceStatus facts_ = source_->status();
   std::vector<capture::PathPattern> exclude_;
   Recorder recorder_;
+  DirectoryWriter writer_;
   const KnownFiles& known_ = recorder_.known();
   Candidates candidates_{options_.settle_ms * kMsNs};
   Auditor auditor_{options_, source_->on_note, &recorder_, &candidates_, &facts_};
@@ -558,7 +541,6 @@ class DocumentsSource::Capture {
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
   std::optional<Tree::Id> last_root_;  // the last turn's directory; unset: scan again
   bool other_root_ = false;            // the path leads to a directory other than root_
-  bool may_be_old_ = false;            // this tree may be an old copy
   std::set<std::string> unmounted_;    // directories where a file system was mounted before
   uint64_t lost_lately_ = 0;           // files deleted since a reconciliation, without moved ones
   std::string too_many_;               // why deletions need an operator; empty: they do not

@@ -9,7 +9,7 @@
 // vanish at once. Other deletions are held back and reported, until an operator confirms them
 // (kConfirmFile).
 //
-// Thread-safety: one thread calls Run. status() and AskAudit() may be called from any thread.
+// Thread-safety: one thread calls Run. Any thread may call status, AskAudit and Wake.
 #pragma once
 
 #include <atomic>
@@ -27,6 +27,10 @@
 #include "tools/documents/plan.h"
 #include "tools/documents/upload.h"
 #include "tools/documents/watcher.h"
+
+namespace kembar::client {
+class WriterGate;
+}
 
 namespace kembar::documents {
 
@@ -99,7 +103,11 @@ class DocumentsSource {
   SourceStatus status() const;
   // Asks for an audit. It begins when the log can be reached and no other audit is running.
   void AskAudit();
+  // Makes Run look at `gate` soon.
+  void Wake() { watcher_.Wake(); }
 
+  // Says whether this agent is the source's writer. Null: it is. Set it before Run.
+  std::shared_ptr<client::WriterGate> gate;
   // Called by Run when something fails (`good` is false) or works again. Set it before Run.
   NoteFn on_note = [](bool, const std::string&) {};
   // Is told of deletions that are held back, and may allow them. Null: none. Set it before Run.

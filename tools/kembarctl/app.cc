@@ -7,6 +7,7 @@
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/losses.h"
+#include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/status_view.h"
 
 namespace kembar::ctl {
@@ -250,9 +251,10 @@ int Main(int argc, char** argv) {
   CommandLine line(&app, &context.selected);
   AddGlobals(&context.globals, &line);
   for (AddCommands* add :
-       {AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommands, AddExportCommands,
-        AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
-        AddDrillCommands, AddFailoverCommands, AddQuarantineCommands}) {
+       {AddInitCommands, AddLogCommands, AddStatusCommands, AddSourceMoveCommands,
+        AddImportCommands, AddExportCommands, AddPackageCommands, AddRestoreCommands,
+        AddCompareCommands, AddAuditCommands, AddDrillCommands, AddFailoverCommands,
+        AddQuarantineCommands}) {
     add(&line);
   }
   line.Add("completion", "Completion for a shell");

@@ -13,6 +13,7 @@
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/status_verdict.h"
+#include "tools/kembarctl/handover.h"
 
 namespace kembar::ctl {
 namespace {
@@ -137,14 +138,19 @@ class FailoverRun {
         fmt::format("{} is primary of log {} since record {}, epoch {}, {:.3f} s, lost: {}\n",
                     request_.to, log_, result.from_index, EpochText(result.epoch), seconds,
                     result.assurance.empty() ? lost : assured);
-    return Answer{{{"epoch", EpochNumber(result.epoch)},
-                   {"primary", request_.to},
-                   {"from_index", result.from_index},
-                   {"lost", lost},
-                   {"assurance", result.assurance},
-                   {"safe_until", TimeOrNull(safe_until_us_)},
-                   {"seconds", seconds}},
-                  Fixed(text)};
+    return Answer{
+        {{"epoch", EpochNumber(result.epoch)},
+         {"primary", request_.to},
+         {"from_index", result.from_index},
+         {"lost", lost},
+         {"assurance", result.assurance},
+{"safe_until", TimeOrNull(safe_until_us_)},
+         {"seconds", seconds},
+         {"not_waited_for", not_waited_for_}},
+        Stack(
+            {Each("not_waited_for",
+                  Line("Warning: the newest data of {source} may not be in the log: {why:word}.")),
+             Fixed(text)})};
   }
 
  private:
@@ -254,8 +260,19 @@ class FailoverRun {
     if (safe_until_us_ != 0) answer.account.push_back("safe_until=" + JsonTime(safe_until_us_));
     constexpr char kQuestion[] = "type the name of the site that becomes primary to continue:";
     answer.yes = context_->Confirm(kQuestion, request_.to).ok();
+    if (answer.yes && request_.switchover) AwaitAgents();
     confirmed_ns_ = MonoNs();
     return answer;
+  }
+
+  // The agents follow the new primary, so the switchover goes on even if one has not caught up.
+  void AwaitAgents() {
+    const Result<std::vector<AwaitedSource>> awaited = AwaitSources(context_);
+    const std::vector<AwaitedSource> unknown = {{"SPSE", "", awaited.status().message()}};
+    for (const AwaitedSource& one : awaited.ok() ? *awaited : unknown) {
+      if (one.why_not.empty()) continue;
+      not_waited_for_.push_back({{"source", one.source}, {"why", one.why_not}});
+    }
   }
 
   failover::Answer CarryOut(const failover::Pause& action) {
@@ -312,6 +329,7 @@ class FailoverRun {
   std::vector<NodeFact> facts_;  // the answers to the last AskStatus
   int64_t confirmed_ns_ = 0;
   int64_t safe_until_us_ = 0;  // of the site that becomes primary, when the operator was asked
+  Json not_waited_for_ = Json::array();
 };
 
 Result<Answer> RunApprove(Context* context, const FailoverOptions& options) {

@@ -371,7 +371,7 @@ void AddStatusCommands(CommandLine* line) {
             RunAcknowledge, word)
       .Option("node", word.get(), "The node of your site", kRequired)
       .Shared({"--reason"});
-  line->Add("source", "List the captures that feed the log, or retire one");
+  line->Add("source", "List the captures that feed the log; move or retire one");
   line->Add("source list", "List all captures, and when each was last heard", RunSourceList);
   line->Add("source retire",
             "Tell Kembar that a capture has ended for good, so that it raises no more alarms",

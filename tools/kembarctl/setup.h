@@ -13,6 +13,7 @@
 namespace kembar::ctl {
 
 AddCommands AddProtectCommand, AddDoctorCommand, AddSupportCommand;
+AddCommands AddSourceMoveCommands, AddInviteCommand;
 
 // The daemons of a server, each with the name of its configuration file.
 inline constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "kembard.toml"},

@@ -30,8 +30,9 @@ Status CheckSameDatabase(const std::string& source, const postgres::SystemIdenti
     return {Code::kInvalid,
             "the log holds another database under the name " + source + ": " + text(known) +
                 "; this is " + text(server),
-            "give this one another postgres.name, or start once with --accept-new-database: the "
-            "log then becomes equal to this one, and its history stays"};
+            "give this one another postgres.name; or type kembarctl source move " + source +
+                ", or start once with --accept-new-database: the log then becomes equal to this "
+                "one, and its history stays"};
   }
   if (server.timeline >= known.timeline) return {};
   return {Code::kPrecondition,

@@ -65,11 +65,15 @@ Result<LogStanding> LogClient::Standing() {
   return standing;
 }
 
-Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool discontinued) {
+Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool discontinued,
+                                     uint64_t seen) {
   const Deadline deadline = Deadline::After(timeout_);
   client::Backoff backoff;
   while (true) {
     ASSIGN_OR_RETURN(LogStanding standing, Standing());
+    if (standing.position >= seen + kSessionPositions) {
+      return Status(Code::kUnavailable, "another session of source " + source_ + " has just begun");
+    }
     if (discontinued) {
       standing.marker.xid = 0;
       standing.marker.last = false;

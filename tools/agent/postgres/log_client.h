@@ -46,7 +46,8 @@ class LogClient {
   // Appends a batch with `drafts`, and returns the source's new position. After this batch, the log
   // ignores batches of earlier sessions that are still in flight. With `discontinued`, the batch's
   // marker says that the log is not complete at any LSN; later sessions see that, too.
-  Result<LogStanding> Fence(const std::vector<v1::Draft>& drafts, bool discontinued);
+  // kUnavailable: another session has begun since the source was at position `seen`.
+  Result<LogStanding> Fence(const std::vector<v1::Draft>& drafts, bool discontinued, uint64_t seen);
   // Returns the source's position without appending anything.
   Result<LogStanding> Standing();
 

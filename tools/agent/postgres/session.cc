@@ -20,6 +20,7 @@ constexpr seconds kShutdownWait{10};
 
 Status Session::Loop() {
   while (!stop_.stop_requested()) {
+    RETURN_IF_ERROR(CheckStillWriter());
     RETURN_IF_ERROR(writer_->progress().status);
     RETURN_IF_ERROR(Feedback(false));
     if (!batches_.in_transaction) RETURN_IF_ERROR(Boundary());
@@ -130,6 +131,7 @@ Status Session::Handle(const postgres::PgMessage& message) {
 }
 
 Status Session::Tick() {
+  RETURN_IF_ERROR(CheckStillWriter());
   RETURN_IF_ERROR(writer_->progress().status);
   if (stop_.stop_requested()) return Status(Code::kCancelled, "stopping");
   return Feedback(false);

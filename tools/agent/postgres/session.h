@@ -7,7 +7,7 @@
 //
 // All work is done on one thread, which never blocks for long: while it waits for the log it
 // answers the server. Files: session_start.cc, session.cc (the loop), session_snapshot.cc
-// (reconciliation and audit), session_periodic.cc.
+// (reconciliation and audit), session_periodic.cc, session_writer.cc.
 #pragma once
 
 #include <atomic>
@@ -18,6 +18,7 @@
 #include "tools/agent/postgres/moment.h"
 #include "tools/agent/postgres/reconcile.h"
 #include "tools/agent/postgres/stats.h"
+#include "tools/agent/writer_watch.h"
 #include "tools/postgres/replication.h"
 
 namespace kembar::agent {
@@ -27,6 +28,7 @@ namespace kembar::agent {
 struct SessionContext {
   const AgentConfig config;
   FirstStart first;
+  const std::shared_ptr<WriterWatch> writer;
   bool discontinued = false;     // the server does not match the end of the log
   bool may_be_reloaded = false;  // the publication or the slot was missing
   SourceStats stats;
@@ -91,6 +93,15 @@ class Session : private CaptureHost {
   Status PrepareSlot(const Marker& logged);
   Status CreateSlot();
   Status StartStream(const LogStanding& standing);
+
+  // session_writer.cc
+  Result<Trace> TraceOf(const postgres::SystemIdentity& server,
+                        const postgres::SystemIdentity& known, const Marker& marker);
+  Result<std::vector<v1::Draft>> BecomeWriter(const postgres::SystemIdentity& server,
+                                              const std::optional<std::string>& recorded,
+                                              const Marker& marker);
+  Status CheckStillWriter() const;
+  Status Flush();
 
   // session.cc
   Status Loop();
@@ -196,7 +207,8 @@ class Session : private CaptureHost {
   Period large_objects_{postgres_.large_objects_every_s};
   Period schema_{postgres_.schema_check_every_s, Clock::now()};
   Period audit_{postgres_.audit_every_s, Clock::now()};
-  TableFiles files_;  // what NoticeTruncate has last read, and when
+  int64_t flush_us_ = 0;  // the flush for which the periodic tasks were made due
+  TableFiles files_;      // what NoticeTruncate has last read, and when
   Clock::time_point files_at_;
   CaptureMoment moment_;
   Lsn target_wal_ = 0;  // what the server had written at `target_us_`

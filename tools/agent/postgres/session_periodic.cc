@@ -27,6 +27,7 @@ Status Session::Periodic() {
   if (!writer_->progress().HasRoom()) return {};
   RETURN_IF_ERROR(when_due(&sequences_, &Session::Sequences));
   if (IsDone(schema_dump_)) RETURN_IF_ERROR(TakeSchema());
+  RETURN_IF_ERROR(Flush());
   RETURN_IF_ERROR(PublishBusyTables());
   if (context_->schema_wanted.exchange(false)) RETURN_IF_ERROR(CheckSchema());
   if (schema_.Due() && !schema_dump_.valid()) {

@@ -39,8 +39,9 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     if (stats.wrong_setup && context->first.may_refuse) return status;
     context->discontinued = status.code() == Code::kDiverged;
     if (stats.state != "starting") pause = kRetryFirst;
-    // Another version lasts until somebody upgrades. One line is enough for that.
-    if (!VersionsIn(status.message()) || stats.trouble != status.ToString()) {
+    // Another version or another writer lasts until somebody acts. One line is enough for that.
+    const bool lasts = VersionsIn(status.message()) || context->writer->refusal();
+    if (!lasts || stats.trouble != status.ToString()) {
       spdlog::error("source={} {}; trying again in {} ms", context->config.postgres->Source(),
                     status.ToString(), pause.count());
     }
@@ -57,7 +58,11 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
 
 Component MakePostgres(const AgentConfig& config, FirstStart first) {
   const std::shared_ptr<SessionContext> context(
-      new SessionContext{.config = config, .first = first, .stats = {.started_us = WallUs()}});
+      new SessionContext{.config = config,
+                         .first = first,
+                         .writer = std::make_shared<WriterWatch>(config, config.postgres->Source(),
+                                                                 first.accept_new_database),
+                         .stats = {.started_us = WallUs()}});
   context->Publish();
   const auto report = [context](MetricsPage* page) {
     ServerWatch::Seen seen = context->watch.seen();
@@ -70,8 +75,11 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
     context->audit_wanted = true;
     context->wakeup.Wake();
   };
-  return {[context](const std::stop_token& stop) { return RunSessions(context.get(), stop); },
-          report, ask_audit};
+  const auto run = [context](const std::stop_token& stop) {
+    return RunSessions(context.get(), stop);
+  };
+  return WriterWatch::Around(context->writer, {run, report, ask_audit},
+                             [context] { context->wakeup.Wake(); });
 }
 
 Status Session::Run() {
@@ -86,17 +94,19 @@ Status Session::Run() {
   // These checks can refuse the start, before anything is written to the server or the log.
   RETURN_IF_ERROR(NoteWrongSetup(log_.CheckOnlyDatabase()));
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
-  if (recorded) RETURN_IF_ERROR(NoteWrongSetup(CheckIdentity(identity, *recorded)));
   ASSIGN_OR_RETURN(const LogStanding before, log_.Standing());
+  ASSIGN_OR_RETURN(std::vector<v1::Draft> drafts, BecomeWriter(identity, recorded, before.marker));
+  if (recorded) RETURN_IF_ERROR(NoteWrongSetup(CheckIdentity(identity, *recorded)));
   if (before.marker.lsn != 0) RETURN_IF_ERROR(AwaitReload());
   RETURN_IF_ERROR(CheckHistory(before.marker, identity.flushed));
   RETURN_IF_ERROR(NoteWrongSetup(CheckKeys()));
 
-  std::vector<v1::Draft> drafts;
   if (recorded != EncodeIdentity(identity)) {
     drafts.push_back(PutDraft(kIdentityPrefix + source_, EncodeIdentity(identity)));
   }
-  ASSIGN_OR_RETURN(const LogStanding standing, log_.Fence(drafts, context_->discontinued));
+  ASSIGN_OR_RETURN(const LogStanding standing,
+                   log_.Fence(drafts, context_->discontinued, before.position));
+  context_->writer->Claimed();
   RETURN_IF_ERROR(PrepareServer(standing.marker));
   RETURN_IF_ERROR(LoadLog());
   RETURN_IF_ERROR(StartStream(standing));

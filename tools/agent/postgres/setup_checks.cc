@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <string>
 
+#include "node/service/clock.h"
 #include "replicator/base/escape.h"
+#include "replicator/schema/writer.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/log_client.h"
@@ -17,6 +19,18 @@ namespace {
 constexpr int kVersionWalLimit = 130'000;
 constexpr int kVersionSynchronousTruncate = 140'000;
 
+// Whether a person has said that the next agent may take the source.
+Result<bool> IsMoving(LogClient* log, const std::string& source) {
+  WriterItems items;
+  const restore::ListQuery query{
+      .package = kNoPackage, .item_prefix = WriterItemPrefix(source), .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&items](const restore::Version& version) {
+    items.Add(version.item, version.payload, version.index, version.time_us);
+    return Status::Ok();
+  }));
+  return items.IsMoving(WallUs());
+}
+
 // Makes the tests with which a session begins.
 Status CheckStart(const AgentConfig& config, Database* database, bool log_answers) {
   const PostgresConfig& source = *config.postgres;
@@ -27,13 +41,14 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
     LogClient log(config, source.Source());
     RETURN_IF_ERROR(log.Connect());
     ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, kIdentityPrefix + source.Source()));
-    if (recorded) {
+    ASSIGN_OR_RETURN(const bool moving, IsMoving(&log, source.Source()));
+    if (recorded && !moving) {
       RETURN_IF_ERROR(CheckSameDatabase(source.Source(), DecodeIdentity(*recorded), server));
     }
     ASSIGN_OR_RETURN(const LogStanding standing, log.Standing());
     const bool captured_before = standing.marker.lsn != 0;
     RETURN_IF_ERROR(database->ReadPublication(/*ours=*/captured_before).status());
-    if (captured_before) RETURN_IF_ERROR(database->CheckNotEmptied());
+    if (captured_before && !moving) RETURN_IF_ERROR(database->CheckNotEmptied());
   }
   RETURN_IF_ERROR(database->CheckKeys());
   return database->ReadSlot().status();

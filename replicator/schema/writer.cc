@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/schema/writer.h"
+
+#include <nlohmann/json.hpp>
+
+#include "replicator/base/time.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+using WriterJson = nlohmann::ordered_json;
+
+constexpr int64_t kMoveLastsUs = 7 * kDayUs;
+constexpr std::string_view kWriterItemWords[] = {"claim", "reply", "question",
+                                                 "flush", "stop",  "move"};
+
+std::string DumpWriterJson(const WriterJson& json) {
+  return json.dump(-1, ' ', false, WriterJson::error_handler_t::replace);
+}
+
+std::string WriterText(const WriterJson& json, const char* key) {
+  const auto found = json.find(key);
+  return found != json.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+uint64_t WriterNumber(const WriterJson& json, const char* key) {
+  const auto found = json.find(key);
+  return found != json.end() && found->is_number_unsigned() ? found->get<uint64_t>() : 0;
+}
+
+WriterJson SeatJson(const Seat& seat) {
+  return {{"host", seat.host},   {"machine", seat.machine}, {"system", seat.system},
+          {"place", seat.place}, {"object", seat.object},   {"run", seat.run},
+          {"pid", seat.pid}};
+}
+
+Seat SeatIn(const WriterJson& claim, const char* key) {
+  const auto found = claim.find(key);
+  if (found == claim.end()) return {};
+  return {.host = WriterText(*found, "host"),
+          .machine = WriterText(*found, "machine"),
+          .system = WriterText(*found, "system"),
+          .place = WriterText(*found, "place"),
+          .object = WriterText(*found, "object"),
+          .run = WriterText(*found, "run"),
+          .pid = static_cast<int64_t>(WriterNumber(*found, "pid"))};
+}
+
+// A clone of the machine has the same place. So has the bare mount point of a directory.
+bool IsSamePlace(const Seat& a, const Seat& b) {
+  return (a.machine == b.machine && a.place == b.place) || ReadSameObject(a, b);
+}
+
+}  // namespace
+
+std::string WriterItemPrefix(std::string_view source) {
+  return kWriterPrefix + std::string(source) + "/";
+}
+
+std::string WriterItemName(std::string_view source, WriterItem what) {
+  return WriterItemPrefix(source).append(kWriterItemWords[static_cast<size_t>(what)]);
+}
+
+std::string EncodeClaim(const Claim& claim) {
+  WriterJson json = {{"id", claim.id}, {"seat", SeatJson(claim.seat)}};
+  if (!claim.former.machine.empty()) json["former"] = SeatJson(claim.former);
+  if (claim.astray) json["astray"] = true;
+  return DumpWriterJson(json);
+}
+
+std::string EncodeWriterOrder(const WriterOrder& order) {
+  return DumpWriterJson({{"of", order.of}, {"host", order.host}});
+}
+
+std::string EncodeWriterReply(const WriterReply& reply) {
+  return DumpWriterJson({{"question", reply.question},
+                         {"flush", reply.flush},
+                         {"left", reply.left},
+                         {"stop", reply.stop}});
+}
+
+void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t index,
+                      int64_t time_us) {
+  const std::string_view word = item.substr(item.rfind('/') + 1);
+  const auto is = [word](WriterItem what) {
+    return word == kWriterItemWords[static_cast<size_t>(what)];
+  };
+  const WriterJson json = WriterJson::parse(payload.begin(), payload.end(), nullptr, false);
+  const WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us};
+  if (is(WriterItem::kClaim)) {
+    claim = Claim{WriterText(json, "id"), SeatIn(json, "seat"), SeatIn(json, "former"),
+                  json.contains("astray")};
+  } else if (is(WriterItem::kReply)) {
+    reply = {WriterNumber(json, "question"), WriterNumber(json, "flush"),
+             WriterNumber(json, "left"), WriterNumber(json, "stop")};
+    reply_index = index;
+  } else if (is(WriterItem::kQuestion)) {
+    question_index = index;
+  } else if (is(WriterItem::kFlush)) {
+    flush_index = index;
+  } else if (is(WriterItem::kStop)) {
+    stop = order;
+    stop_index = index;
+  } else if (is(WriterItem::kMove)) {
+    move = order;
+  }
+}
+
+bool WriterItems::IsMoving(int64_t now_us) const {
+  return move && move->of == id() && now_us - move->time_us < kMoveLastsUs;
+}
+
+bool ReadSameObject(const Seat& a, const Seat& b) {
+  return !a.system.empty() && a.system == b.system && a.object == b.object;
+}
+
+Ruling JudgeApplicant(const WriterItems& items, const Applicant& applicant, int64_t now_us) {
+  const Seat& seat = applicant.seat;
+  // A process that has given way never comes back. Otherwise an old agent that nobody has stopped
+  // would take the source at the next move, before the new one can.
+  if (items.claim && applicant.held && *applicant.held != items.id()) return Ruling::kReplaced;
+  const bool allowed =
+      applicant.confirmed ||
+      (items.IsMoving(now_us) && (items.move->host.empty() || items.move->host == seat.host));
+  const bool same_place = !items.claim || IsSamePlace(items.claim->seat, seat);
+  if (items.IsStopped()) {
+    if (applicant.held) return Ruling::kStopped;
+    if (allowed) return Ruling::kTake;
+    return same_place ? Ruling::kStopped : Ruling::kRefuse;
+  }
+  // The writer does not use up a move, unless it needs one.
+  const Ruling as_writer =
+      allowed && applicant.trace != Trace::kContinues ? Ruling::kTake : Ruling::kGoOn;
+  if (!items.claim) return allowed ? Ruling::kTake : Ruling::kGoOn;
+  const Claim& claim = *items.claim;
+  if (claim.seat.run == seat.run || ReadSameObject(claim.seat, seat)) return as_writer;
+  const Ruling as_other = allowed ? Ruling::kTake : Ruling::kRefuse;
+  if (!same_place) {
+    if (allowed) return Ruling::kTake;
+    if (IsSamePlace(claim.former, seat)) return Ruling::kReplaced;
+    if (applicant.trace != Trace::kContinues) return Ruling::kRefuse;
+  }
+  if (applicant.trace == Trace::kOlder && !claim.astray) return as_other;
+  if (as_writer == Ruling::kTake || applicant.claimant == Liveness::kGone) return as_writer;
+  return applicant.claimant == Liveness::kAlive ? as_other : Ruling::kAsk;
+}
+
+}  // namespace kembar

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+// session_writer.cc — see session.h: a source has one writer (tools/agent/writer_watch.h).
+#include <array>
+
+#include "node/service/clock.h"
+#include "tools/agent/postgres/identity.h"
+#include "tools/agent/postgres/session.h"
+
+namespace kembar::agent {
+
+// Whether the stream of this server goes on where the log ends. An old copy is not told apart from
+// another database: if it is the writer's own server, CheckHistory deals with it.
+Result<Trace> Session::TraceOf(const postgres::SystemIdentity& server,
+                               const postgres::SystemIdentity& known, const Marker& marker) {
+  if (!CheckSameDatabase(source_, known, server).ok()) return Trace::kNone;
+  if (marker.last && server.flushed < marker.lsn) return Trace::kNone;
+  const std::array<std::string_view, 1> key = {postgres_.name};
+  ASSIGN_OR_RETURN(const auto canary, log_.Get(kNoPackage, RowItem(kCanaryTable, key)));
+  if (canary) {
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(*canary));
+    ASSIGN_OR_RETURN(const bool older, database_.CanaryIsOlder(row.Text("at").value_or("epoch")));
+    if (older) return Trace::kNone;
+  }
+  // A standby of the server that was promoted has no slot.
+  const Result<std::optional<SlotState>> slot = database_.ReadSlot();
+  if (slot.status().code() == Code::kUnavailable) return slot.status();
+  const bool continues = (slot.ok() && *slot) || server.timeline > known.timeline;
+  return continues ? Trace::kContinues : Trace::kNone;
+}
+
+// Returns the drafts that must be in the session's first batch.
+Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdentity& server,
+                                                     const std::optional<std::string>& recorded,
+                                                     const Marker& marker) {
+  const postgres::SystemIdentity known = recorded ? DecodeIdentity(*recorded) : server;
+  ASSIGN_OR_RETURN(const Trace trace, TraceOf(server, known, marker));
+  ASSIGN_OR_RETURN(const postgres::Value started,
+                   database_.connection()->QueryValue(
+                       "SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())"));
+  Result<client::WriterGate::Admission> admission =
+      context_->writer->Admit({.place = database_.connection()->where(),
+                               .object = postgres::Text(started) + " " + server.database,
+                               .trace = trace},
+                              stop_);
+  // Another database under this name is a wrong setup, which ends the agent at its start.
+  if (!admission.ok() && context_->writer->refusal() == Condition::kWriterRefused) {
+    const Status same = CheckSameDatabase(source_, known, server);
+    if (same.code() == Code::kInvalid) return NoteWrongSetup(same);
+  }
+  RETURN_IF_ERROR(admission.status());
+  if (admission->taken) context_->first.accept_new_database = true;
+  return std::move(admission->claim);
+}
+
+Status Session::CheckStillWriter() const {
+  if (context_->writer->holds()) return {};
+  return {Code::kUnavailable, "this agent was told to stop, or another one has taken the source"};
+}
+
+// A person waits for the last row. The stream lacks sequences, large objects and the schema, so
+// these are read now, whatever their periods are.
+Status Session::Flush() {
+  // A commit that does not wait for the disk is written within this time.
+  constexpr int64_t kWrittenUs = 700'000;
+  const int64_t asked_us = context_->writer->flush_us();
+  if (asked_us == 0) return {};
+  if (std::exchange(flush_us_, asked_us) != asked_us) {
+    sequences_.done = large_objects_.done = schema_.done = std::nullopt;
+  }
+  const auto waits = [](const Period& period) { return period.every_s > 0 && !period.done; };
+  const bool done = !waits(sequences_) && !waits(large_objects_) && !waits(schema_) &&
+                    !schema_dump_.valid() && state_.pending.empty() &&
+                    stats_.caught_up_us >= asked_us + kWrittenUs;
+  if (done) RETURN_IF_ERROR(WaitIdle());
+  context_->writer->Flushed(asked_us, done ? 0 : 1 + stats_.lag_bytes + state_.pending.size());
+  return {};
+}
+
+}  // namespace kembar::agent

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// canary.h — compares the canary file of a directory with the one in the log.
+//
+// Thread-safety: may be called from many threads.
+#pragma once
+
+#include <cstdint>
+
+#include "node/service/clock.h"
+#include "replicator/schema/items.h"
+#include "tools/documents/plan.h"
+
+namespace kembar::documents {
+
+// Some file systems store times this coarsely, so a restored file may differ from its record.
+inline constexpr int64_t kCoarseNs = 2 * kSecondNs;
+
+enum class Canary : uint8_t { kNotInLog, kGone, kOlder, kSame, kOther };
+
+inline Canary LookAtCanary(const Tree& tree, const KnownFiles& known) {
+  const auto in_log = known.find(kCanaryFile);
+  if (in_log == known.end()) return Canary::kNotInLog;
+  const Result<FileFacts> file = tree.Stat(kCanaryFile);
+  if (!file.ok()) return Canary::kGone;
+  if (file->mtime_ns + kCoarseNs < in_log->second.mtime_ns) return Canary::kOlder;
+  const bool same = file->size == in_log->second.size && file->mtime_ns == in_log->second.mtime_ns;
+  return same ? Canary::kSame : Canary::kOther;
+}
+
+}  // namespace kembar::documents
