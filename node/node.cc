@@ -16,6 +16,7 @@
 #include "node/service/http_server.h"
 #include "node/service/listener.h"
 #include "node/store/rocks_store.h"
+#include "node/view/data_directory.h"
 #include "node/view/follower.h"
 #include "node/view/moments.h"
 #include "node/view/notified.h"
@@ -96,6 +97,7 @@ struct Parts {
   std::shared_ptr<Access> access;  // null without TLS
   Quotas quotas;
   std::optional<Quotas::Bytes> taken_before;  // at the last watch; all of it is written by now
+  DataDirectory directory{config.data, config.name};
   std::unique_ptr<RocksStore> store;
   RpcServer server;
   std::unique_ptr<Engine> engine;
@@ -155,12 +157,14 @@ Status Parts::OpenStore() {
   ASSIGN_OR_RETURN(store, RocksStore::Open({.dir = config.data,
                                             .node_name = config.name,
                                             .now_us = WallUs(),
+                                            .new_uuid = directory.new_uuid(),
                                             .block_cache_bytes = config.cache_bytes,
                                             .write_buffer_bytes = config.write_buffer_bytes,
                                             .salvage = salvage}));
   std::error_code error;
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);
   if (error) return {Code::kIo, "protect " + config.data + ": " + error.message()};
+  directory.Opened(store->node_uuid());
   spdlog::info("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
 
   // The chunks are inside the data directory, so that a copy of that directory is complete.
@@ -335,6 +339,7 @@ void Parts::SettleEnds() {
 
 // Runs once a second, until the store is closed.
 void Parts::Watch() {
+  directory.ExitIfCovered();
   CheckDisk();
   SettleEnds();
   if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), *sources, delays.get());
@@ -372,6 +377,7 @@ Status Parts::Stop() {
     const MutexLock lock(&mutex);
     if (std::exchange(stopping, true)) return {};
   }
+  directory.ExitIfCovered();
   watch.Stop();
   if (hooks) hooks->Stop();
   if (http) http->Stop();
@@ -408,6 +414,7 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   }
   facts.lost_end = store->lost_ends()->Of(log);
   if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;
+  if (directory.ReplacesAnother(*store, log, facts.history)) facts.began_empty = config.data;
   facts.refused_writers = refused_writers->Of(log, WallUs());
   Status followed = sources->Describe(log, &facts);
   if (followed.ok()) followed = follower->status(log);
@@ -463,6 +470,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   if (access) facts.access_unreadable = access->trouble().message();
   if (access) facts.access_mistake = access->mistake().message();
   facts.config_mistake = at->mistake.message();
+  facts.not_mounted = directory.not_mounted();
   facts.disk_free_bytes = space.free_bytes;
   facts.disk_reserve_bytes = at->disk_reserve_bytes;
   facts.documents_refused = blobs->Stats().disk_full;

@@ -8,6 +8,7 @@
 
 #include "node/rpc/link_stream.h"
 #include "node/service/clock.h"
+#include "node/service/data_mount.h"
 #include "node/service/refusals.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
@@ -250,6 +251,7 @@ Status Links::CheckDirectory(const v1::LinkHello& hello) const {
                                      FormatTime(hello.created_us()) + " (set the clock of " + name +
                                      " and start it once with --rebuild)"};
   }
+  if (IsStandIn(known.uuid)) return {};  // the real disk is mounted again
   if (known.uuid.empty() || known.created_us > latest_us || hello.created_us() > known.created_us) {
     return {};
   }

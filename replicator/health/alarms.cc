@@ -76,6 +76,7 @@ class AlarmJudge {
     if (facts_.disk_full_us != 0 && !facts_.disk_full && days < kOrderDiskDays) {
       Raise(Condition::kDiskFillsSoon, {std::to_string(std::max<int64_t>(days, 0))});
     }
+    if (!facts_.not_mounted.empty()) Raise(Condition::kDiskNotMounted, {facts_.not_mounted});
     if (facts_.stopping) Raise(Condition::kStopping);
     if (facts_.no_connections) Raise(Condition::kNoConnections);
     if (facts_.no_threads) Raise(Condition::kNoThreads);
@@ -144,6 +145,9 @@ class AlarmJudge {
     }
     if (log.packages && log.packages->incomplete > 0) {
       Raise(Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)});
+    }
+    if (!log.began_empty.empty() && facts_.not_mounted.empty()) {
+      RaiseUntilAcknowledged(log, Condition::kBeganEmpty, log.began_empty, facts_.node_uuid);
     }
     JudgeQuota(log.space);
     if (!log.followed) return;

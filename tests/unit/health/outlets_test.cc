@@ -86,6 +86,12 @@ void AcceptLoss(NodeFacts* /*node*/, ReplicaStatus* log) {
 
 using NodeCause = std::function<void(NodeFacts* node, ReplicaStatus* log)>;
 
+NodeCause RefuseWriter(Condition why) {
+  return [why](NodeFacts* node, ReplicaStatus* /*log*/) {
+    node->logs[kLogId].refused_writers = {{why, {"latihan", "/home/file/file_prod"}}};
+  };
+}
+
 const std::map<Condition, NodeCause>& NodeCauses() {
   static const auto* const causes = new std::map<Condition, NodeCause>{
       {Condition::kStoreClosed, [](auto* node, auto*) { node->store_error = "fsync failed"; }},
@@ -99,6 +105,11 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kNoThreads, [](auto* node, auto*) { node->no_threads = true; }},
       {Condition::kLinkRefused,
        [](auto* node, auto*) { node->refused_links["jambi"] = "an old directory came back"; }},
+      {Condition::kDiskNotMounted, [](auto* node, auto*) { node->not_mounted = "/srv"; }},
+      {Condition::kBeganEmpty, [](auto* node, auto*) { node->logs[kLogId].began_empty = "/srv"; }},
+      {Condition::kWriterRefused, RefuseWriter(Condition::kWriterRefused)},
+      {Condition::kWriterReplaced, RefuseWriter(Condition::kWriterReplaced)},
+      {Condition::kWriterStopped, RefuseWriter(Condition::kWriterStopped)},
       {Condition::kVersionsDiffer, RefuseVersion},
       {Condition::kClocksFarApart,
        [](auto* node, auto*) { node->clocks_apart_ms["jambi"] = 61'000; }},

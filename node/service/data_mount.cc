@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/service/data_mount.h"
+
+#include <mntent.h>
+#include <sys/stat.h>
+
+#include <array>
+#include <filesystem>
+#include <memory>
+#include <set>
+
+#include "node/service/random.h"
+
+namespace kembar {
+namespace {
+
+constexpr size_t kUuidBytes = 36;
+constexpr size_t kUuidVersionAt = 14;
+
+// An absolute path without links, and with a slash at its end.
+std::string FolderPath(const std::string& dir) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(dir, error);
+  const std::filesystem::path resolved = std::filesystem::weakly_canonical(absolute, error);
+  return ((error ? absolute : resolved) / "").string();
+}
+
+// Returns nothing if the file cannot be read.
+std::optional<std::set<std::string>> MountPointsIn(const char* file) {
+  const std::unique_ptr<FILE, int (*)(FILE*)> table(::setmntent(file, "re"), ::endmntent);
+  if (!table) return std::nullopt;
+  std::set<std::string> points;
+  mntent entry{};
+  std::array<char, 8'192> line{};
+  while (::getmntent_r(table.get(), &entry, line.data(), static_cast<int>(line.size()))) {
+    const std::filesystem::path point = entry.mnt_dir;
+    if (point.is_absolute()) points.insert((point.lexically_normal() / "").string());
+  }
+  return points;
+}
+
+}  // namespace
+
+bool IsOnEmptyMountPoint(const std::string& dir) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::path(FolderPath(dir)).parent_path();
+  while (path.has_relative_path() && !std::filesystem::exists(path, error)) {
+    path = path.parent_path();
+  }
+  return std::filesystem::is_empty(path, error) && !error;
+}
+
+std::string MissingMount(const std::string& dir, const char* fstab, const char* mounts) {
+  const auto wanted = MountPointsIn(fstab);
+  const auto mounted = MountPointsIn(mounts);
+  if (!wanted || !mounted) return {};
+  const std::string path = FolderPath(dir);
+  for (const std::string& point : *wanted) {
+    if (point == "/" || !path.starts_with(point) || mounted->contains(point)) continue;
+    return point.substr(0, point.size() - 1);
+  }
+  return {};
+}
+
+std::string NewStandInUuid() {
+  std::string uuid = RandomUuid();
+  uuid.at(kUuidVersionAt) = '8';
+  return uuid;
+}
+
+bool IsStandIn(std::string_view uuid) {
+  return uuid.size() == kUuidBytes && uuid[kUuidVersionAt - 1] == '-' &&
+         uuid[kUuidVersionAt] == '8';
+}
+
+DirectoryId IdOfDirectory(const std::string& dir) {
+  struct stat facts {};
+  if (::stat(dir.c_str(), &facts) != 0) return std::nullopt;
+  return std::pair<uint64_t, uint64_t>(facts.st_dev, facts.st_ino);
+}
+
+}  // namespace kembar

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// data_mount.h — notices that the disk of a node's data directory is not mounted.
+//
+// A node that starts on an empty mount point makes a new directory there, and fetches its logs
+// again. That directory is only a stand-in. Its identity says so, and therefore the peers accept
+// the older directory when the real disk is back.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace kembar {
+
+// Whether `dir`, or else the nearest directory above it that exists, is empty.
+bool IsOnEmptyMountPoint(const std::string& dir);
+// The mount point above `dir` that `fstab` names and `mounts` does not. Empty: there is none.
+std::string MissingMount(const std::string& dir, const char* fstab = "/etc/fstab",
+                         const char* mounts = "/proc/self/mounts");
+
+// A random UUID of version 8. That of any other directory has version 4.
+std::string NewStandInUuid();
+bool IsStandIn(std::string_view uuid);
+
+// The device and inode of a directory; nothing: it does not exist.
+using DirectoryId = std::optional<std::pair<uint64_t, uint64_t>>;
+DirectoryId IdOfDirectory(const std::string& dir);
+
+}  // namespace kembar

@@ -1,0 +1,47 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A node that starts on an empty mount point says so, and takes its real disk back."""
+import os
+
+from cluster import ClusterTest, main, wait_for
+
+
+class EmptyMountTest(ClusterTest):
+    def alarms(self, cluster):
+        return {alarm["id"] for alarm in (cluster.status() or {"alarms": []})["alarms"]}
+
+    def test_the_mirror_boots_without_its_disk(self):
+        cluster = self.make_cluster("tebo", "jambi")
+        jambi = cluster["jambi"]
+        os.mkdir(jambi.data)
+        cluster.start()
+        cluster.create_log("tebo")
+        self.assertEqual(cluster.append("a", "with the disk").code, 0)
+        self.assertNotIn("began-empty", self.alarms(cluster), "its first start is on an empty disk, too")
+
+        jambi.terminate()
+        os.rename(jambi.data, self.path("disk"))
+        os.mkdir(jambi.data)
+        jambi.start()
+        wait_for("the alarm", lambda: "began-empty" in self.alarms(cluster))
+        self.assertEqual(cluster.append("b", "without the disk").code, 0)
+
+        # The disk is mounted while the node runs. The node must not touch it before it has started again.
+        jambi.pause()
+        os.rename(jambi.data, self.path("hidden"))
+        os.rename(self.path("disk"), jambi.data)
+        before = set(os.listdir(jambi.data))
+        jambi.resume()
+        wait_for("the node to end", lambda: not jambi.running())
+        self.assertIn("data_directory_replaced", jambi.log_tail())
+        self.assertLessEqual(before, set(os.listdir(jambi.data)))
+
+        jambi.start()
+        self.assertEqual(cluster.append("c", "with the disk again").code, 0)
+        cluster.wait_level()
+        wait_for("the alarms to end", lambda: not self.alarms(cluster) & {"began-empty", "link-refused"})
+        self.assertEqual([r["item"] for r in cluster.records(at="jambi") if r["package"] == "test/1"], ["a", "b", "c"])
+
+
+if __name__ == "__main__":
+    main()
