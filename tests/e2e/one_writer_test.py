@@ -97,7 +97,7 @@ class OneWriterTest(DocumentsCase):
 
         old.terminate()
         old.start("--accept-new-database")
-        wait_for("the other agent to be replaced", lambda: self.uploads in (alarm_text(cluster, "writer-replaced") or ""))
+        wait_for("the other one to be replaced", lambda: self.uploads in (alarm_text(cluster, "writer-replaced") or ""))
 
 
 if __name__ == "__main__":
