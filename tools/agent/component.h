@@ -37,6 +37,7 @@ struct Report {
   uint64_t copied = 0, to_copy = 0;
   // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
   std::string standby = {};
+  bool undecided = false;  // a capture that does not know yet whether it is its source's writer
 };
 
 struct Component {

@@ -96,6 +96,7 @@ class LogReporter {
     // A moment of one capture would pass for that of the whole log, while another is not named yet.
     bool all_known = true;
     for (const Report& report : *reports) {
+      all_known = all_known && !report.undecided;
       if (report.source.empty()) continue;
       RETURN_IF_ERROR(Load(report.source, now));
       all_known = all_known && diaries_[report.source].known();

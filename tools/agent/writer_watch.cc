@@ -231,6 +231,7 @@ std::optional<Condition> WriterWatch::refusal() const {
 void WriterWatch::Amend(Report* report) const {
   const MutexLock lock(&mutex_);
   if (!shared_.speaks) report->source.clear();
+  report->undecided = !shared_.speaks && !shared_.looked;
   if (shared_.refusal) report->alarms.insert(report->alarms.begin(), *shared_.refusal);
 }
 
@@ -265,6 +266,7 @@ Status WriterWatch::Look(const std::function<void()>& wake) {
   const bool flush_open = items_.flush_index > items_.reply.flush ||
                           (items_.flush_index == items_.reply.flush && items_.reply.left > 0);
   MutexLock lock(&mutex_);
+  shared_.looked = true;
   bool changed = shared_.holds && (!ours || items_.IsStopped());
   if (changed) shared_.holds = shared_.speaks = false;
   // An agent that cannot reach its source is never admitted. Its trouble must be told all the same,

@@ -43,6 +43,7 @@ class WriterWatch final : public client::WriterGate {
   // What the capture and the watch tell each other.
   struct Shared {
     bool holds = false;
+    bool looked = false;  // the watch has read the log at least once
     bool speaks = false;  // its reports about the source belong into the log
     std::optional<Alarm> refusal;
     std::string refused_item;

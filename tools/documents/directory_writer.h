@@ -41,7 +41,8 @@ class DirectoryWriter {
   // true only once.
   bool SpendNewCanary() { return std::exchange(new_canary_, false); }
   // Tells a person who waits for the last file that the log has all up to `captured_us`, and how
-  // much is `left`. Returns the time up to which that person still needs the files; 0: nobody waits.
+  // much is `left`. Returns the time up to which that person still needs the files; 0: nobody
+  // waits.
   int64_t Flushed(int64_t captured_us, uint64_t left);
 
  private:

@@ -15,9 +15,9 @@
 #include "node/service/clock.h"
 #include "replicator/schema/percent.h"
 #include "tools/documents/audit.h"
-#include "tools/documents/horizon.h"
 #include "tools/documents/canary.h"
 #include "tools/documents/directory_writer.h"
+#include "tools/documents/horizon.h"
 #include "tools/documents/recorder.h"
 #include "tools/documents/rereader.h"
 

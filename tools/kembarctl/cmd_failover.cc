@@ -12,8 +12,8 @@
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/status_verdict.h"
 #include "tools/kembarctl/handover.h"
+#include "tools/kembarctl/status_verdict.h"
 
 namespace kembar::ctl {
 namespace {
@@ -144,7 +144,7 @@ class FailoverRun {
          {"from_index", result.from_index},
          {"lost", lost},
          {"assurance", result.assurance},
-{"safe_until", TimeOrNull(safe_until_us_)},
+         {"safe_until", TimeOrNull(safe_until_us_)},
          {"seconds", seconds},
          {"not_waited_for", not_waited_for_}},
         Stack(
