@@ -121,7 +121,7 @@ class Compare(CaptureTest):
         steps = [("ekontrak.pembayaran", kontrak), ("ekontrak.adendum", kontrak), ("kontrak", lls), ("sppbj", lls),
                  ("berita_acara", lls), ("sanggah", psr), ("nilai_evaluasi", psr), ("dok_penawaran", psr),
                  ("evaluasi", lls), ("peserta", lls), ("jadwal_riwayat", lls), ("jadwal", lls),
-                 ("lelang_seleksi", f"pkt_id = {pkt}"), ("content", f"pkt_id = {pkt}"),
+                 ("lelang_seleksi", f"pkt_id = {pkt}"),
                  ("log_aktivitas", f"pkt_id = {pkt}"), ("paket_satker", f"pkt_id = {pkt}"),
                  ("paket", f"pkt_id = {pkt}")]
         return [f"DELETE FROM {table} WHERE {where}" for table, where in steps]
@@ -138,7 +138,6 @@ class Compare(CaptureTest):
             f"UPDATE nilai_evaluasi SET nev_uraian = 'diubah' WHERE psr_id IN (SELECT psr_id FROM peserta WHERE {lls})",
             f"UPDATE dok_penawaran SET dok_isi = '\\x00' WHERE psr_id IN (SELECT psr_id FROM peserta WHERE {lls})",
             f"UPDATE berita_acara SET brc_isi = NULL WHERE {lls}",
-            f"UPDATE content SET blb_hash = NULL WHERE pkt_id = {pkt}",
             f"UPDATE ekontrak.pembayaran SET nilai = 0 WHERE kontrak_id IN (SELECT kontrak_id FROM kontrak WHERE {lls})",
             f"UPDATE paket SET pkt_nama = '' WHERE pkt_id = {pkt}"])
 

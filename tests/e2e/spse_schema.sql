@@ -74,9 +74,9 @@ CREATE TABLE public.jadwal (
 CREATE TABLE public.jadwal_riwayat (
   rwy_id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, lls_id numeric NOT NULL, dtj_id bigint NOT NULL,
   lama tsrange, baru tsrange, alasan text);
+-- The table of files knows no package. Other rows hold its number, such as dok_id_attachment.
 CREATE TABLE public.content (
-  ctn_id_content numeric, ctn_versi integer, pkt_id numeric NOT NULL
-    REFERENCES public.paket ON UPDATE CASCADE ON DELETE CASCADE,
+  ctn_id_content numeric, ctn_versi integer,
   blb_date_time timestamp DEFAULT now(), blb_path jsonb NOT NULL, blb_ukuran bigint, blb_hash bytea,
   PRIMARY KEY (ctn_id_content, ctn_versi));
 
@@ -177,7 +177,7 @@ CREATE INDEX peserta_lelang ON public.peserta (lls_id);
 CREATE INDEX dok_peserta ON public.dok_penawaran (psr_id) INCLUDE (dok_jenis);
 CREATE INDEX nilai_evaluasi_eva ON public.nilai_evaluasi (eva_id);
 CREATE INDEX nilai_evaluasi_psr ON public.nilai_evaluasi (psr_id);
-CREATE INDEX content_paket ON public.content (pkt_id);
+CREATE INDEX content_waktu ON public.content (blb_date_time);
 CREATE INDEX log_paket ON public.log_aktivitas (pkt_id);
 CREATE INDEX audit_objek ON public.jejak_audit (objek);
 

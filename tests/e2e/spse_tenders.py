@@ -87,7 +87,7 @@ class _Tender:
     def content(self, what):
         path = f'{{"name": "{what}.pdf", "ext": "pdf", "filepath": "/home/file/file_prod/{self.pkt}/{what}"}}'
         ident = self.new_id()
-        return ident, (f"INSERT INTO content VALUES ({ident}, 1, {self.pkt}, now(), {quoted(path)}, "
+        return ident, (f"INSERT INTO content VALUES ({ident}, 1, now(), {quoted(path)}, "
                        f"{self.rng.randrange(800_000_000)}, '\\x{self.rng.randbytes(32).hex()}')")
 
     def plan(self):
