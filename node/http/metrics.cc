@@ -163,6 +163,7 @@ void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
     m.With("state", "complete").Gauge("packages", help, counts->complete);
     m.With("state", "incomplete").Gauge("packages", help, counts->incomplete);
     m.With("state", "at-risk").Gauge("packages", help, counts->at_risk);
+    m.With("state", "unproven").Gauge("packages", help, counts->unproven);
     m.Gauge("packages_counted_index", "Packages are counted up to this record.", counts->as_of);
   }
   for (const SourceSeen& source : log.sources) {

@@ -53,6 +53,7 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
   totals->set_complete(in.packages->complete);
   totals->set_incomplete(in.packages->incomplete);
   totals->set_at_risk(in.packages->at_risk);
+  totals->set_unproven(in.packages->unproven);
 }
 
 Status CheckText(const char* field, const std::string& text) {

@@ -18,7 +18,9 @@ namespace {
 
 constexpr size_t kAnswerBytes = size_t{512} << 10;  // approximate; one entry may be larger
 
-static_assert(ToProtoEnum<v1::PackageState>(PackageState::kAtRisk) == v1::PACKAGE_STATE_AT_RISK);
+static_assert(ToProtoEnum<v1::PackageState>(PackageState::kUnproven) == v1::PACKAGE_STATE_UNPROVEN);
+static_assert(ToProtoEnum<v1::Assignment>(Assignment::kByRows) == v1::ASSIGNMENT_BY_ROWS);
+static_assert(ToProtoEnum<v1::Flaw>(Flaw::kHashDiffers) == v1::FLAW_HASH_DIFFERS);
 
 void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_package(ReadableText(in.package));
@@ -31,6 +33,22 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_last_index(in.last_index);
   out->set_last_time_us(in.last_time_us);
   out->set_state(ToProtoEnum<v1::PackageState>(in.state));
+  out->set_assignment(ToProtoEnum<v1::Assignment>(in.assignment));
+  out->set_unchecked_documents(in.unchecked_documents);
+}
+
+void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
+  out->set_flaw(ToProtoEnum<v1::Flaw>(in.flaw));
+  out->set_item(ReadableText(in.item));
+  out->set_row(ReadableText(in.row));
+  out->set_table(ReadableText(in.table));
+  out->set_number(ReadableText(in.number));
+  out->set_index(in.index);
+  out->set_received_us(in.received_us);
+  out->set_size(in.size);
+  if (in.sha256 != Digest()) out->set_sha256(std::string(AsBytes(in.sha256)));
+  out->set_stated_size(in.stated_size);
+  out->set_algorithm(in.algorithm);
 }
 
 void ToProto(const ItemVersion& in, v1::ItemVersion* out) {
@@ -115,6 +133,13 @@ class TenderService final : public v1::Tender::Service {
     return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
       ASSIGN_OR_RETURN(const PackageInfo package, FindPackage(store_, scope, request->package()));
       ToProto(package, answers.current()->mutable_package());
+      ASSIGN_OR_RETURN(const std::vector<NeededDocument> documents,
+                       DocumentsOfPackage(store_, scope, package.package));
+      for (const NeededDocument& document : documents) {
+        v1::NeededDocument* out = answers.current()->add_documents();
+        ToProto(document, out);
+        if (!answers.Added(out->ByteSizeLong())) return Status();
+      }
       return ForEachItem(store_, scope, package.package, [&](const ItemInfo& item) {
         v1::ItemVersion* out = answers.current()->add_items();
         ToProto(item.latest, out);

@@ -3,10 +3,12 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/content/file_finder.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -16,6 +18,7 @@ constexpr int64_t kLoosePauseFactor = 200;
 // Alarms report rows and documents that belong to no package. Counting them stops at this multiple
 // of the others, because the exact number no longer matters.
 constexpr uint64_t kLooseTimes = 20;
+constexpr size_t kChangedNamesMax = 100'000;  // after more changes, all packages are read again
 constexpr std::string_view kOwnRows = "row/kembar.";  // the canary of the agent
 
 }  // namespace
@@ -46,7 +49,9 @@ Status PackageCounter::Apply(const std::string& log, std::span<const RecordView>
     if (record.index == 0) changes.all = true;  // damaged, so its package is not known
     if (changes.all) break;
     if (!IsItem(record.kind)) continue;
-    changes.documents = changes.documents || IsDocument(record.item);
+    if (IsDocument(record.item)) changes.names.insert(IdOfName(record.item));
+    if (const auto name = ParseAttachmentItem(record.item)) changes.names.insert(name->holder);
+    if (changes.names.size() > kChangedNamesMax) changes = {};
     if (!changes.packages.contains(record.package)) changes.packages.emplace(record.package);
   }
   changes.applied = end;
@@ -115,6 +120,9 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   scope.others = OtherSitesOf(status, options_.told ? options_.told(name) : Told());
   if (options_.documents) scope.documents = options_.documents(name);
   if (!changes.all && scope == log->judged) return false;
+  ASSIGN_OR_RETURN(const Assignment assignment,
+                   AssignmentOfLog(*engine_->store(), name, scope.as_of));
+  if (std::exchange(log->assignment, assignment) != assignment) changes.all = true;
   RETURN_IF_ERROR(ReadAgain(changes, scope, log));
   PackageCounts counts{.as_of = scope.as_of};
   for (const auto& [package, known] : log->packages) {
@@ -134,26 +142,49 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   return true;
 }
 
-Status PackageCounter::AddLoose(const std::string& name, Log* log, PackageCounts* counts) const {
-  const std::string canary = DocumentItem(kCanaryFile);
-  const auto count_loose = [&](const char* prefix, uint64_t in_packages, uint64_t* count) {
-    *count = 0;
+// Rows and documents that a package needs are not loose, although they are in "-".
+Status PackageCounter::CountLoose(const std::string& name, const PackageCounts& counts,
+                                  Log* log) const {
+  using Counted = std::function<bool(const ItemVersion&)>;
+  const auto count = [&](const char* prefix, uint64_t most, const Counted& is, uint64_t* sum) {
+    *sum = 0;
     const ItemRange range{
-        .package = kNoPackage, .item_prefix = prefix, .as_of = counts->as_of, .brief = true};
+        .package = kNoPackage, .item_prefix = prefix, .as_of = counts.as_of, .brief = true};
     return engine_->store()->VisitItems(name, range, [&](const ItemVersion& item) {
-      const bool own = item.item.starts_with(kOwnRows) || item.item == canary;
-      if (item.kind == RecordKind::kPut && !own) ++*count;
-      return stopping_ || *count > kLooseTimes * in_packages ? Visit::kStop : Visit::kNextItem;
+      if (item.kind == RecordKind::kPut && is(item)) ++*sum;
+      return stopping_ || *sum > most ? Visit::kStop : Visit::kNextItem;
     });
   };
+  const auto numbered = [](const ItemVersion& item) {
+    return ParseAttachmentItem(item.item).value_or(AttachmentName()).ByNumber();
+  };
+  RETURN_IF_ERROR(count(kAttachmentPrefix, UINT64_MAX, numbered, &log->numbered_rows));
+  const auto foreign = [](const ItemVersion& item) { return !item.item.starts_with(kOwnRows); };
+  const uint64_t rows_most = kLooseTimes * (counts.rows + log->numbered_rows) + log->numbered_rows;
+  RETURN_IF_ERROR(count(kRowPrefix, rows_most, foreign, &log->loose_rows));
+  log->numbered_rows = std::min(log->numbered_rows, log->loose_rows);
+  log->loose_rows -= log->numbered_rows;
+
+  std::vector<uint64_t> needed;
+  for (const auto& [package, known] : log->packages) {
+    needed.insert(needed.end(), known.needed.records.begin(), known.needed.records.end());
+  }
+  std::ranges::sort(needed);
+  const std::string canary = DocumentItem(kCanaryFile);
+  const auto unneeded = [&](const ItemVersion& item) {
+    return item.item != canary && !std::ranges::binary_search(needed, item.index);
+  };
+  return count(kDocumentPrefix, kLooseTimes * counts.documents, unneeded, &log->loose_documents);
+}
+
+Status PackageCounter::AddLoose(const std::string& name, Log* log, PackageCounts* counts) const {
   if (const int64_t begin_us = MonoUs(); begin_us >= log->loose_next_us) {
-    RETURN_IF_ERROR(count_loose(kRowPrefix, counts->rows, &log->loose_rows));
-    RETURN_IF_ERROR(count_loose(kDocumentPrefix, counts->documents, &log->loose_documents));
+    RETURN_IF_ERROR(CountLoose(name, *counts, log));
     log->loose_next_us = MonoUs() + kLoosePauseFactor * (MonoUs() - begin_us);
   }
   counts->loose_rows = log->loose_rows;
   counts->loose_documents = log->loose_documents;
-  counts->rows += log->loose_rows;
+  counts->rows += log->loose_rows + log->numbered_rows;
   counts->documents += log->loose_documents;
   return {};
 }
@@ -172,7 +203,10 @@ Status PackageCounter::ReadAgain(const Changes& changes, const InventoryScope& s
   } else {
     PackageNames names = changes.packages;
     for (const auto& [name, package] : log->packages) {
-      if (changes.documents && package.needed.elsewhere) names.insert(name);
+      const auto changed = [&changes](NameId id) { return changes.names.contains(id); };
+      if (!changes.names.empty() && std::ranges::any_of(package.needed.names, changed)) {
+        names.insert(name);
+      }
     }
     RETURN_IF_ERROR(ForPackages(*engine_->store(), scope, names, take));
   }

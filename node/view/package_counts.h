@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// package_counts.h — how many packages of each log are complete, incomplete and at risk here, for
-// metrics.
+// package_counts.h — how many packages of each log are in each state here, for metrics.
 //
 // The counter remembers which documents each package needs. When records come, only their packages
 // are read again. When other sites or documents change, the packages are judged again from memory.
 // The first count after a start or a truncation reads the index of the whole log. A pause after
 // each count keeps the load small.
 //
-// Memory: about 150 bytes for each package and 8 for each document that it needs.
+// Memory: about 150 bytes for each package and 24 for each document that it needs.
 //
 // Thread-safety: Counts may be called from any thread, Start and Stop from one. The follower calls
 // the methods of Fold.
@@ -18,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <unordered_set>
 #include <utility>
 
 #include "node/engine/engine.h"
@@ -63,9 +63,9 @@ class PackageCounter final : public Fold {
   // What has changed in a log since it was counted.
   struct Changes {
     Applied applied;
-    bool all = true;         // nothing has been counted yet, or the log was truncated
-    bool documents = false;  // a document has changed, and any package may refer to it
+    bool all = true;  // nothing has been counted yet, or the log was truncated
     PackageNames packages;
+    std::unordered_set<NameId> names;  // documents and holders; any package may lead to them
   };
   struct Package {
     uint64_t last_index = 0;
@@ -76,6 +76,8 @@ class PackageCounter final : public Fold {
   struct Log {
     std::map<std::string, Package> packages;
     InventoryScope judged;
+    Assignment assignment = Assignment::kNotNeeded;
+    uint64_t numbered_rows = 0;  // rows of tables of files, which belong to packages by numbers
     uint64_t loose_rows = 0, loose_documents = 0;  // rows and documents without a package
     int64_t loose_next_us = 0;                     // when to count the loose ones again; monotonic
     std::string told;                              // the error that was logged last
@@ -89,6 +91,7 @@ class PackageCounter final : public Fold {
   // Adds the rows and documents that belong to no package. There may be many, so they are counted
   // less often.
   Status AddLoose(const std::string& name, Log* log, PackageCounts* counts) const;
+  Status CountLoose(const std::string& name, const PackageCounts& counts, Log* log) const;
 
   Engine* const engine_;
   const PackageCounterOptions options_;

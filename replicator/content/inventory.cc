@@ -2,11 +2,14 @@
 #include "replicator/content/inventory.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
-#include <set>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 
+#include "replicator/content/file_finder.h"
+#include "replicator/log/items.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -18,26 +21,35 @@ bool MissingHere(const InventoryScope& scope, uint64_t record) {
 }
 
 bool HoldsWhole(const SiteHolds& site, uint64_t last_index, const NeededDocuments& needed) {
-  return site.records_to >= last_index &&
+  return site.records_to >= std::max(last_index, needed.attachments_to) &&
          std::all_of(needed.records.begin(), needed.records.end(), [&site](uint64_t record) {
            return site.records_to >= record && site.documents != nullptr &&
                   site.documents->Holds(record);
          });
 }
 
+// A document that a package needs.
+struct PackageNeed {
+  FileEnd end;
+  // Both are empty if a number leads to it. Then the attachments of `end` have them.
+  std::string item = {}, row = {};
+};
+
 // Reads packages, and finds the documents that they need.
 class InventoryReader {
  public:
-  InventoryReader(const ItemIndex& index, const InventoryScope& scope)
-      : index_(index), scope_(scope) {}
+  InventoryReader(const Store& store, const InventoryScope& scope)
+      : store_(store), scope_(scope), finder_(store, scope.log, scope.as_of) {}
 
   // Visits the package `only`, or all packages if that is empty, also those that are gone. Returns
   // false if `each` wants no more.
   Result<bool> Packages(const std::string& only, const PackageVisitor& each) {
     PackageInfo package;
+    Status failed;
     const auto finish = [&] {
-      package.state = Judge(scope_, package.last_index, package.needed);
-      return package.last_index == 0 || each(package);
+      if (package.last_index == 0) return true;
+      failed = Finish(&package);
+      return failed.ok() && each(package);
     };
     bool going = true;
     const auto visit = [&](const ItemVersion& version) {
@@ -45,37 +57,33 @@ class InventoryReader {
       if (version.package != package.package) {
         going = finish();
         package = {.package = version.package};
-        seen_.clear();
+        needs_.clear();
+        places_.clear();
+        captured_ = false;
       }
-      const Visit next = going ? Add(version, &package) : Visit::kStop;
-      return lookup_.ok() ? next : Visit::kStop;  // otherwise the package's state is not known
+      return going ? Add(version, &package) : Visit::kStop;
     };
     const ItemRange range{
         .package = only, .as_of = scope_.as_of, .brief = true, .statements = true};
-    RETURN_IF_ERROR(index_.VisitItems(scope_.log, range, visit));
-    RETURN_IF_ERROR(lookup_);
-    return going && finish();
+    RETURN_IF_ERROR(store_.VisitItems(scope_.log, range, visit));
+    going = going && finish();
+    RETURN_IF_ERROR(failed);
+    return going;
   }
 
-  Status Items(const std::string& package, const std::function<bool(const ItemInfo&)>& each) {
-    ItemInfo item;
-    bool going = true;
-    const auto visit = [&](const ItemVersion& version) {
-      if (item.versions > 0 && item.latest.item == version.item) {
-        ++item.versions;
-        return Visit::kNext;
-      }
-      going = item.versions == 0 || each(item);
-      item = {version, 1, {}};
-      for (const auto& [document, record] : NeededBy(version)) {
-        if (MissingHere(scope_, record)) item.missing.push_back(document);
-      }
-      return going && lookup_.ok() ? Visit::kNext : Visit::kStop;
-    };
-    RETURN_IF_ERROR(
-        index_.VisitItems(scope_.log, {.package = package, .as_of = scope_.as_of}, visit));
-    if (going && lookup_.ok() && item.versions > 0) each(item);
-    return lookup_;
+  // `only_lacking`: leaves out those that do not make the package incomplete.
+  Result<std::vector<NeededDocument>> Documents(const std::string& package, bool only_lacking) {
+    std::vector<NeededDocument> documents;
+    if (package.empty()) return documents;
+    RETURN_IF_ERROR(Packages(package, [](const PackageInfo&) { return true; }).status());
+    for (const PackageNeed& need : needs_) {
+      if (only_lacking && !IsLack(need.end.flaw)) continue;
+      ASSIGN_OR_RETURN(documents.emplace_back(), Describe(need));
+    }
+    std::ranges::sort(documents, {}, [](const NeededDocument& one) {
+      return std::tie(one.item, one.table, one.number);
+    });
+    return documents;
   }
 
  private:
@@ -93,13 +101,15 @@ class InventoryReader {
       package->unit = version.unit;
     } else if (version.kind != RecordKind::kDelete) {
       package->gone = false;
-      if (!IsDocument(version.item)) ++package->items;
-    }
-    for (const auto& [document, record] : NeededBy(version)) {
-      package->needed.records.push_back(record);
-      if (document != version.item) package->needed.elsewhere = true;
-      if (record != 0) ++package->documents;
-      if (MissingHere(scope_, record)) ++package->missing_documents;
+      captured_ = captured_ || version.item.starts_with(kRowPrefix);
+      if (IsDocument(version.item)) {
+        Need({{.document = IdOfName(version.item), .index = version.index}, version.item});
+      } else {
+        ++package->items;
+      }
+      for (const std::string& document : version.documents) {
+        Need({{.document = IdOfName(document)}, document, version.item});
+      }
     }
     if (version.index > package->last_index) {
       package->last_index = version.index;
@@ -108,39 +118,105 @@ class InventoryReader {
     return Visit::kNextItem;
   }
 
-  // The documents that an item is or refers to, each with its record; 0: the log does not have it.
-  // Each is given once for a package. Its own documents come before the rows that refer to them.
-  std::vector<std::pair<std::string, uint64_t>> NeededBy(const ItemVersion& item) {
-    std::vector<std::pair<std::string, uint64_t>> needed;
-    if (item.kind == RecordKind::kDelete || item.item.starts_with(kStatement)) return needed;
-    if (IsDocument(item.item) && seen_.insert(item.item).second) {
-      needed.emplace_back(item.item, item.index);
+  // A document counts once, with its worst flaw. The package's own come before the rows.
+  void Need(PackageNeed need) {
+    if (need.end.document != 0) {
+      const auto [known, is_new] = places_.try_emplace(need.end.document, needs_.size());
+      if (!is_new) {
+        FileEnd& end = needs_[known->second].end;
+        if (need.end.flaw > end.flaw || (end.last == 0 && need.end.last != 0)) end = need.end;
+        return;
+      }
     }
-    for (const std::string& document : item.documents) {
-      if (seen_.insert(document).second) needed.emplace_back(document, FindAnywhere(document));
-    }
-    return needed;
+    needs_.push_back(std::move(need));
   }
 
-  // The record of the newest document with this item in any package. The first call reads them all.
-  uint64_t FindAnywhere(const std::string& item) {
-    if (!std::exchange(read_all_, true)) {
-      const ItemRange range{.item_prefix = kDocumentPrefix, .as_of = scope_.as_of, .brief = true};
-      lookup_ = index_.VisitItems(scope_.log, range, [this](const ItemVersion& newest) {
-        uint64_t& record = all_[newest.item];
-        if (newest.kind != RecordKind::kDelete) record = std::max(record, newest.index);
-        return Visit::kNextItem;
-      });
+  // Finds the documents outside of the package, and judges it.
+  Status Finish(PackageInfo* package) {
+    NeededDocuments& needed = package->needed;
+    for (PackageNeed& need : needs_) {
+      if (need.end.index != 0) continue;
+      ASSIGN_OR_RETURN(need.end.index, finder_.FindDocument(need.item));
+      if (need.end.index == 0) need.end.flaw = Flaw::kNoFile;
+      needed.names.push_back(need.end.document);
     }
-    return all_[item];
+    if (captured_) {
+      ASSIGN_OR_RETURN(const FilesOfPackage files, finder_.Follow(package->package));
+      needed.names.insert(needed.names.end(), files.holders.begin(), files.holders.end());
+      needed.attachments_to = files.last_index;
+      for (const FileEnd& end : files.ends) {
+        if (end.document != 0) needed.names.push_back(end.document);
+        Need({end});
+      }
+      if (!assignment_) {
+        ASSIGN_OR_RETURN(assignment_, AssignmentOfLog(store_, scope_.log, scope_.as_of));
+      }
+      // A new mapping is recorded only after its rows.
+      const bool refers =
+          !files.ends.empty() ||
+          std::ranges::any_of(needs_, [](const PackageNeed& need) { return !need.row.empty(); });
+      package->assignment = refers ? Assignment::kByRows : *assignment_;
+    }
+    for (PackageNeed& need : needs_) {
+      FileEnd& end = need.end;
+      needed.records.push_back(end.index);
+      // Chunks come and go without a record, so Judge asks the ledger about them each time.
+      needed.flawed = needed.flawed || IsLack(end.flaw);
+      needed.unproven = needed.unproven || end.flaw == Flaw::kUnchecked;
+      if (end.index != 0 && MissingHere(scope_, end.index)) end.flaw = Flaw::kNotWhole;
+      if (end.index != 0) ++package->documents;
+      if (IsLack(end.flaw)) ++package->missing_documents;
+      if (end.flaw == Flaw::kUnchecked) ++package->unchecked_documents;
+    }
+    if (package->assignment == Assignment::kNone) needed.unproven = true;
+    package->state = Judge(scope_, package->last_index, needed);
+    return {};
   }
 
-  const ItemIndex& index_;
+  // A record that is damaged gives an empty one. The package's flaws already tell of it.
+  Result<Record> RecordOrEmpty(uint64_t index) const {
+    Result<Record> record = index == 0 ? Record() : ReadRecord(store_, scope_.log, index);
+    return record.status().code() == Code::kCorrupt ? Record() : std::move(record);
+  }
+  Result<Attachment> AttachmentAt(uint64_t index) const {
+    ASSIGN_OR_RETURN(const Record record, RecordOrEmpty(index));
+    Result<Attachment> attachment = DecodeAttachment(record.payload);
+    return attachment.ok() ? std::move(attachment) : Attachment();
+  }
+
+  Result<NeededDocument> Describe(const PackageNeed& need) const {
+    const FileEnd& end = need.end;
+    ASSIGN_OR_RETURN(const Attachment first, AttachmentAt(end.first));
+    ASSIGN_OR_RETURN(const Attachment holding, AttachmentAt(end.number.record));
+    ASSIGN_OR_RETURN(const Attachment last, AttachmentAt(end.last));
+    NeededDocument out{.flaw = end.flaw,
+                       .item = last.document.value_or(need.item),
+                       .row = need.item.empty() ? first.row : need.row,
+                       .index = end.index,
+                       .algorithm = std::string(HashName(last.stated.algorithm))};
+    if (end.number.nth < holding.numbers.size()) {
+      out.table = holding.numbers[end.number.nth].table;
+      out.number = holding.numbers[end.number.nth].number;
+    }
+    if (end.flaw == Flaw::kSizeDiffers) out.stated_size = last.stated.size.value_or(0);
+    ASSIGN_OR_RETURN(const Record record, RecordOrEmpty(end.index));
+    out.received_us = record.time_us;
+    if (const Result<Document> document = DecodeDocument(record.payload); document.ok()) {
+      out.received_us = document->ReceivedUs(record.time_us);
+      out.size = document->size;
+      out.sha256 = document->sha256;
+    }
+    return out;
+  }
+
+  const Store& store_;
   const InventoryScope& scope_;
-  std::set<std::string> seen_;  // documents that the current package is known to need
-  std::unordered_map<std::string, uint64_t> all_;  // records of documents, by item
-  bool read_all_ = false;
-  Status lookup_;  // the result of reading all_
+  FileFinder finder_;
+  std::optional<Assignment> assignment_;  // that of the log; read when a package first needs it
+  // About the current package:
+  std::vector<PackageNeed> needs_;
+  std::unordered_map<NameId, size_t> places_;  // where each document is in needs_
+  bool captured_ = false;                      // it has rows of a database
 };
 
 }  // namespace
@@ -166,6 +242,7 @@ OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told) {
 
 PackageState Judge(const InventoryScope& scope, uint64_t last_index,
                    const NeededDocuments& needed) {
+  if (needed.flawed) return PackageState::kIncomplete;
   bool checked = true;
   for (const uint64_t record : needed.records) {
     if (MissingHere(scope, record)) return PackageState::kIncomplete;
@@ -174,20 +251,20 @@ PackageState Judge(const InventoryScope& scope, uint64_t last_index,
   const auto holds = [&](const SiteHolds& site) { return HoldsWhole(site, last_index, needed); };
   const auto holding = std::ranges::count_if(scope.others.sites, holds);
   const bool enough = std::cmp_greater_equal(holding, scope.others.needed);
-  return checked && enough ? PackageState::kComplete : PackageState::kAtRisk;
+  if (!checked || !enough) return PackageState::kAtRisk;
+  return needed.unproven ? PackageState::kUnproven : PackageState::kComplete;
 }
 
-Status ForEachPackage(const ItemIndex& index, const InventoryScope& scope,
-                      const PackageVisitor& each) {
+Status ForEachPackage(const Store& store, const InventoryScope& scope, const PackageVisitor& each) {
   const auto living = [&](const PackageInfo& package) {
     return (package.gone && !scope.with_gone) || each(package);
   };
-  return InventoryReader(index, scope).Packages({}, living).status();
+  return InventoryReader(store, scope).Packages({}, living).status();
 }
 
-Status ForPackages(const ItemIndex& index, const InventoryScope& scope, const PackageNames& names,
+Status ForPackages(const Store& store, const InventoryScope& scope, const PackageNames& names,
                    const PackageVisitor& each) {
-  InventoryReader reader(index, scope);
+  InventoryReader reader(store, scope);
   for (const std::string& name : names) {
     if (name.empty() || name == kNoPackage) continue;
     ASSIGN_OR_RETURN(const bool going, reader.Packages(name, each));
@@ -196,10 +273,10 @@ Status ForPackages(const ItemIndex& index, const InventoryScope& scope, const Pa
   return {};
 }
 
-Result<PackageInfo> FindPackage(const ItemIndex& index, const InventoryScope& scope,
+Result<PackageInfo> FindPackage(const Store& store, const InventoryScope& scope,
                                 const std::string& package) {
   std::optional<PackageInfo> found;
-  RETURN_IF_ERROR(ForPackages(index, scope, {package}, [&found](const PackageInfo& info) {
+  RETURN_IF_ERROR(ForPackages(store, scope, {package}, [&found](const PackageInfo& info) {
     found = info;
     return true;
   }));
@@ -208,9 +285,36 @@ Result<PackageInfo> FindPackage(const ItemIndex& index, const InventoryScope& sc
                                      " as of index " + std::to_string(scope.as_of));
 }
 
-Status ForEachItem(const ItemIndex& index, const InventoryScope& scope, const std::string& package,
+Status ForEachItem(const Store& store, const InventoryScope& scope, const std::string& package,
                    const std::function<bool(const ItemInfo&)>& each) {
-  return InventoryReader(index, scope).Items(package, each);
+  ASSIGN_OR_RETURN(const std::vector<NeededDocument> lacking,
+                   InventoryReader(store, scope).Documents(package, /*only_lacking=*/true));
+  std::map<std::string, std::vector<std::string>> missing;  // by the item that leads to them
+  for (const NeededDocument& one : lacking) {
+    missing[one.row.empty() ? one.item : one.row].push_back(
+        one.item.empty() ? kAttachmentPrefix + one.table + "/" + one.number : one.item);
+  }
+  ItemInfo item;
+  bool going = true;
+  const auto visit = [&](const ItemVersion& version) {
+    if (item.versions > 0 && item.latest.item == version.item) {
+      ++item.versions;
+      return Visit::kNext;
+    }
+    going = item.versions == 0 || each(item);
+    item = {version, 1, {}};
+    if (auto found = missing.extract(version.item)) item.missing = std::move(found.mapped());
+    return going ? Visit::kNext : Visit::kStop;
+  };
+  RETURN_IF_ERROR(store.VisitItems(scope.log, {.package = package, .as_of = scope.as_of}, visit));
+  if (going && item.versions > 0) each(item);
+  return {};
+}
+
+Result<std::vector<NeededDocument>> DocumentsOfPackage(const Store& store,
+                                                       const InventoryScope& scope,
+                                                       const std::string& package) {
+  return InventoryReader(store, scope).Documents(package, /*only_lacking=*/false);
 }
 
 }  // namespace kembar

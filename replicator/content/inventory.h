@@ -7,16 +7,16 @@
 // deleted, ForEachPackage omits the package. FindPackage still shows it, with 0 items, because its
 // history remains. Records of "-" belong to no package.
 //
-// Documents are counted separately (docs/documents.md). A package needs its own documents and those
-// that its rows refer to. If the package does not have such a document, the newest one of that name
-// in any package counts. A package is at risk while this node has not checked one of these
-// documents, or while too few other sites are known to hold it whole.
+// Documents are counted separately (docs/documents.md). A package needs its own documents, those
+// that its rows name, and those that the numbers in its rows lead to (docs/mapping.md). If the
+// package does not have such a document, the newest one of that name in any package counts. A
+// package is at risk while this node has not checked one of these documents, or while too few other
+// sites are known to hold it whole.
 //
-// Memory: one package, whatever the size of the log. If a row refers to a document outside its
-// package, the call reads the names of all documents once. Visitors are called while the store's
-// iterator is open, so they should not take long.
+// Memory: one package, and what file_finder.h says if rows lead to documents outside their package.
+// Visitors are called while the store's iterator is open, so they should not take long.
 //
-// Thread-safety: pure functions over an ItemIndex, which may be read from any thread.
+// Thread-safety: pure functions over a Store, which may be read from any thread.
 #pragma once
 
 #include <cstdint>
@@ -29,21 +29,27 @@
 #include "replicator/content/ledger.h"
 #include "replicator/core/replica.h"
 #include "replicator/log/store.h"
+#include "replicator/schema/attachment.h"
 #include "replicator/schema/needed.h"
 
 namespace kembar {
 
 enum class PackageState : uint8_t {
   kComplete,    // all that it needs is whole here and at enough other sites
-  kIncomplete,  // a document that it needs is missing or not whole here
+  kIncomplete,  // a document that it needs is missing, is not whole here, or differs from its row
   kAtRisk,      // not known to be whole at other sites, or not yet checked here
   kUnproven,    // it would be complete, but nothing shows that its files are all there
 };
 
 // The documents that a package needs, its own and those of other packages that its rows refer to.
 struct NeededDocuments {
-  std::vector<uint64_t> records;  // 0: a row refers to a document that the log does not have
-  bool elsewhere = false;         // one of them belongs to another package
+  std::vector<uint64_t> records;  // 0: the log does not have it, or no row names it
+  // The holders and documents that were looked up. Only a record with one of these names, or one of
+  // the package itself, changes what the package needs.
+  std::vector<NameId> names = {};
+  uint64_t attachments_to = 0;  // the newest attachment that leads to them
+  bool flawed = false;          // one of them has a flaw that makes the package incomplete
+  bool unproven = false;        // see PackageState::kUnproven
 };
 
 struct PackageInfo {
@@ -67,8 +73,8 @@ struct PackageInfo {
 struct ItemInfo {
   ItemVersion latest;
   uint64_t versions = 0;
-  // The documents that it is or refers to, and that do not exist or are not whole here. Each is
-  // named only once.
+  // The documents that it is or leads to, and that make its package incomplete. Each is named only
+  // once. A number that leads to no document is named `attachment/TABLE/NUMBER`.
   std::vector<std::string> missing;
 };
 
@@ -106,20 +112,19 @@ PackageState Judge(const InventoryScope& scope, uint64_t last_index, const Neede
 
 // Visits the packages in the order of their names. `each` returns false to stop.
 using PackageVisitor = std::function<bool(const PackageInfo&)>;
-Status ForEachPackage(const ItemIndex& index, const InventoryScope& scope,
-                      const PackageVisitor& each);
+Status ForEachPackage(const Store& store, const InventoryScope& scope, const PackageVisitor& each);
 using PackageNames = std::set<std::string, std::less<>>;
 // Visits the named packages, even if all their items are deleted. Skips "-" and unknown names.
-Status ForPackages(const ItemIndex& index, const InventoryScope& scope, const PackageNames& names,
+Status ForPackages(const Store& store, const InventoryScope& scope, const PackageNames& names,
                    const PackageVisitor& each);
 
 // kNotFound: the package has no record up to `scope.as_of`, or it is "-".
-Result<PackageInfo> FindPackage(const ItemIndex& index, const InventoryScope& scope,
+Result<PackageInfo> FindPackage(const Store& store, const InventoryScope& scope,
                                 const std::string& package);
 
 // Visits the latest version of every item of `package`, in order, also of deleted ones. `each`
 // returns false to stop.
-Status ForEachItem(const ItemIndex& index, const InventoryScope& scope, const std::string& package,
+Status ForEachItem(const Store& store, const InventoryScope& scope, const std::string& package,
                    const std::function<bool(const ItemInfo&)>& each);
 
 // Returns the documents that `package` needs, each once, with what is wrong with them.

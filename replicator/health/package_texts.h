@@ -20,8 +20,8 @@ std::string_view AssignmentName(Assignment assignment);
 // One sentence that names the document and says what is wrong. Empty for Flaw::kNone.
 std::string FlawText(const NeededDocument& document, Language language);
 
-// What the state of a package cannot promise, as whole sentences; empty: nothing. For an unproven
-// package this is the reason, such as "Rows complete, files not assigned."
+// What the state of a package cannot promise; empty: nothing. For an unproven package this is the
+// reason, which follows "Unproven: ", such as "rows complete, files not assigned. …"
 std::string CaveatText(Assignment assignment, uint64_t unchecked_documents, Language language);
 
 }  // namespace kembar

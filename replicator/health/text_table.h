@@ -16,11 +16,13 @@ using Part = std::span<const Words>();
 
 // Texts that are translated before their values are filled in.
 Part LossTexts;
+Part PackageFlawTexts;
 Part SitesTexts;
 Part StatusTexts;
 Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
     LossTexts,
+    PackageFlawTexts,
     SitesTexts,
     StatusTexts,
     VerdictTexts,

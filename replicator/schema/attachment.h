@@ -8,6 +8,7 @@
 // Thread-safety: pure functions and values.
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -62,16 +63,48 @@ NameId IdOfName(std::string_view name);
 NameId HolderOfPackage(std::string_view package);
 NameId HolderOfNumber(std::string_view table, std::string_view number);
 
+// A row may be in a package and have a number, too. Then it has two items. The last bit of its id
+// says which of them this is.
+NameId IdOfRow(std::string_view item, bool by_number);
+
 struct AttachmentName {
   NameId holder = 0;
   NameId row = 0;
+
+  bool ByNumber() const { return (row & 1U) != 0; }
 };
 std::string AttachmentItem(const AttachmentName& name);
 // The items of all rows of one holder begin with this.
 std::string AttachmentsOf(NameId holder);
 std::optional<AttachmentName> ParseAttachmentItem(std::string_view item);
 
-// Returns kNone, kUnchecked, kSizeDiffers or kHashDiffers.
+// What a comparison needs of a file and of the statement about it, in a few bytes. The marks of
+// hashes mean something only in this process.
+struct FileMarks {
+  uint64_t size = 0;
+  std::array<uint64_t, 3> hashes{};  // in the order of HashKind; 0: not computed
+};
+struct StatedMarks {
+  uint64_t size = 0;
+  uint64_t hash = 0;
+  bool has_size = false;
+  HashKind algorithm = HashKind::kNone;
+
+  bool SayAnything() const { return has_size || algorithm != HashKind::kNone; }
+};
+FileMarks MarksOf(const Document& document);
+StatedMarks MarksOf(const StatedFile& stated);
+
+// Both return kNone, kUnchecked, kSizeDiffers or kHashDiffers.
+Flaw CompareWithStated(const FileMarks& file, const StatedMarks& stated);
 Flaw CompareWithStated(const Document& document, const StatedFile& stated);
+
+// In the item `mapping/SOURCE`, the lines of rules that the first releases refuse begin with this.
+// To them, these lines are comments.
+inline constexpr std::string_view kHiddenRule = "#+ ";
+// That item ends with this if it has rules for files, but none of them begins at a package.
+inline constexpr std::string_view kNoRowLeadsToFiles = "\n# No row of a package leads to a file.\n";
+// Takes the payload of that item, of any release. Never returns kNotNeeded.
+Assignment AssignmentOfMapping(std::string_view stored);
 
 }  // namespace kembar

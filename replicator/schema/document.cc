@@ -20,7 +20,8 @@ namespace {
 
 constexpr uint32_t kModeMax = 07777;
 
-// These fields are required. The only other one is "source".
+// These fields are required. "source" is checked like them. The further ones are skipped if they
+// have a wrong form, because the first releases accept such a record.
 constexpr std::string_view kRequired[] = {"path", "size", "mode", "mtime_ns", "sha256", "chunks"};
 
 // Receives the parser's events. The parser itself needs only one bit for each open bracket.
@@ -32,7 +33,7 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
 
   bool null() override { return Other(); }
   bool boolean(bool value) override {
-    if (depth_ == 1 && about_open_) document.open = value;
+    if (depth_ == 1 && key_ == "open") document.open = value;
     return Other();
   }
   bool number_float(double /*value*/, const std::string& /*text*/) override { return Other(); }
@@ -49,12 +50,13 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
       if (chunk) document.chunks.push_back(*chunk);
       return chunk || Fail("chunks: not a SHA-256 in hexadecimal");
     }
+    if (depth_ == 1 && field_.empty()) Further(value);
     return depth_ == 1 && !field_.empty() ? Text(value) : Other();
   }
   bool start_object(size_t /*size*/) override { return (depth_ == 0 || Other()) && Enter(); }
   bool key(std::string& name) override {
     if (depth_ != 1) return true;
-    about_open_ = name == "open";
+    key_ = name;
     field_ = name == "source" || std::ranges::count(kRequired, name) != 0 ? name : "";
     return field_.empty() || seen.insert(name).second || Fail(name + ": given twice");
   }
@@ -69,6 +71,14 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   }
 
  private:
+  void Further(const std::string& value) {
+    const bool hex = value.find_first_not_of("0123456789abcdef") == std::string::npos;
+    if (key_ == "md5" && hex && value.size() == 32) document.md5 = value;
+    if (key_ == "sha1" && hex && value.size() == 40) document.sha1 = value;
+    if (int64_t time_us = 0; key_ == "received_us" && ReadNumber(value, &time_us)) {
+      document.received_us = time_us;
+    }
+  }
   bool Text(const std::string& value) {
     if (field_ == "path") {
       std::optional<std::string> path = DecodePath(value);
@@ -112,8 +122,8 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   }
 
   size_t depth_ = 0;
-  std::string field_;        // the last key at depth 1; empty: an unknown one
-  bool about_open_ = false;  // that key is "open", of which every value but true means false
+  std::string key_;    // the last key at depth 1
+  std::string field_;  // the same, but empty unless it is required or "source"
 };
 
 }  // namespace
@@ -141,6 +151,11 @@ std::string EncodeDocument(const Document& document) {
   if (!document.source.empty()) {
     out += ",\"source\":";
     AppendJsonText(document.source, &out);
+  }
+  if (!document.md5.empty()) out += ",\"md5\":\"" + document.md5 + '"';
+  if (!document.sha1.empty()) out += ",\"sha1\":\"" + document.sha1 + '"';
+  if (document.received_us != 0) {
+    out += ",\"received_us\":\"" + std::to_string(document.received_us) + '"';
   }
   return out + (document.open ? ",\"open\":true}" : "}");
 }

@@ -274,6 +274,7 @@ Result<AgentConfig> LoadConfig(const std::string& file) {
   if (auto& c = config.documents) {
     if (config.postgres) c->mapping = config.postgres->mapping;
     RETURN_IF_ERROR(LoadMapping(c->mapping_file, &c->mapping));
+    if (config.postgres) c->mapping.TakeAttachmentsOf(config.postgres->mapping);
   }
   return config;
 }

@@ -2,6 +2,7 @@
 #include "tools/capture/mapping.h"
 
 #include <algorithm>
+#include <sstream>
 #include <utility>
 
 #include "replicator/base/config_text.h"
@@ -15,6 +16,12 @@ namespace {
 
 constexpr size_t kPrefixBytesMax = 256;
 constexpr size_t kTextTomlBytesMax = size_t{1} << 20;
+// The kinds of rules. The first releases know only the first kFirstRuleKinds of them.
+constexpr const char* kRuleKinds[] = {"package",         "member", "unit",   "document",
+                                      "document_column", "files",  "linked", "attachment"};
+constexpr size_t kFirstRuleKinds = 5;
+constexpr std::string_view kStoredHeading =
+    "# The lines that begin with #+ are rules, too. Kembar 0.1 does not know them.\n";
 
 Status CheckNameText(const std::string& text) {
   if (IsUtf8(text) && !HasControlCharacter(text)) return {};
@@ -73,10 +80,10 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
   if (text.size() > kTextTomlBytesMax) {
     return Status(Code::kInvalid, name + ": larger than 1MiB");
   }
+  std::vector<std::string> sections;
+  for (const char* kind : kRuleKinds) sections.push_back("[[" + std::string(kind) + "]]");
   ASSIGN_OR_RETURN(const ConfigFile file,
-                   ConfigFile::Parse(text, name,
-                                     {"[[package]]", "[[member]]", "[[unit]]", "[[document]]",
-                                      "[[document_column]]"}));
+                   ConfigFile::Parse(FromStored(text), name, {sections.begin(), sections.end()}));
   Mapping mapping;
   mapping.text_ = text;
   for (const ConfigSection& s : file.All("package")) RETURN_IF_ERROR(mapping.ReadPackage(s));
@@ -88,17 +95,69 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
   for (const ConfigSection& s : file.All("unit")) RETURN_IF_ERROR(mapping.ReadUnit(s));
   for (const ConfigSection& s : file.All("document")) RETURN_IF_ERROR(mapping.ReadDocument(s));
   for (const ConfigSection& s : file.All("document_column")) RETURN_IF_ERROR(mapping.ReadColumn(s));
-  for (const char* kind : {"package", "member", "unit", "document_column"}) {
-    for (const ConfigSection& section : file.All(kind)) {
+  std::vector<TableName> in_packages;
+  in_packages.reserve(mapping.packages_.size() + members.size());
+  for (const PackageTable& package : mapping.packages_) in_packages.push_back(package.table);
+  for (const MemberTable& member : mapping.members_) in_packages.push_back(member.table);
+  ASSIGN_OR_RETURN(mapping.attachments_, AttachmentRules::Read(file, in_packages));
+  mapping.NameColumns(file);
+  mapping.Store(file);
+  return mapping;
+}
+
+std::string Mapping::FromStored(std::string_view stored) {
+  std::string text(stored);
+  if (text.ends_with(kNoRowLeadsToFiles)) text.resize(text.size() - kNoRowLeadsToFiles.size());
+  if (!text.starts_with(kStoredHeading)) return text;
+  std::istringstream lines(text.substr(kStoredHeading.size()));
+  text = "\n";  // errors name the same lines as in `stored`
+  for (std::string line; std::getline(lines, line);) {
+    text += line.substr(line.starts_with(kHiddenRule) ? kHiddenRule.size() : 0) + "\n";
+  }
+  return text;
+}
+
+void Mapping::NameColumns(const ConfigFile& file) {
+  for (size_t kind = 0; kind < std::size(kRuleKinds); ++kind) {
+    for (const ConfigSection& section : file.All(kRuleKinds[kind])) {
       const std::map<std::string, std::string> texts = section.Texts();
-      for (const char* key : {"title", "value", "category", "column", "unit", "name"}) {
+      if (!texts.contains("table")) continue;
+      for (const char* key : {"title", "value", "category", "column", "unit", "name", "number",
+                              "path", "size", "hash"}) {
         if (!texts.contains(key) || texts.at(key).empty()) continue;
-        mapping.named_.push_back(
-            {*ParseTableName(texts.at("table")), texts.at(key), section.Error(key, "").message()});
+        std::vector<std::string> columns = {texts.at(key)};
+        if (kind >= kFirstRuleKinds) columns = RowTemplate::Parse(texts.at(key))->Columns();
+        for (std::string& column : columns) {
+          named_.push_back({*ParseTableName(texts.at("table")), std::move(column),
+                            section.Error(key, "").message()});
+        }
       }
     }
   }
-  return mapping;
+}
+
+// The rules are written anew, because a line of the text alone does not show to which it belongs.
+void Mapping::Store(const ConfigFile& file) {
+  stored_ = FromStored(text_);
+  if (!attachments_.tables().empty()) {
+    stored_ = kStoredHeading;
+    for (size_t kind = 0; kind < std::size(kRuleKinds); ++kind) {
+      const std::string mark(kind < kFirstRuleKinds ? "" : kHiddenRule);
+      for (const ConfigSection& section : file.All(kRuleKinds[kind])) {
+        stored_ += "\n" + mark + "[[" + kRuleKinds[kind] + "]]\n";
+        for (const auto& [key, text] : section.Texts()) {
+          stored_.append(mark).append(key).append(" = ").append(section.Json(key)).append("\n");
+        }
+      }
+    }
+  }
+  const auto in_package = [this](const DocumentColumn& column) {
+    return FindPackage(column.table) != nullptr || FindMember(column.table) != nullptr;
+  };
+  const bool has_rules = !document_columns_.empty() || file.Has("files");
+  const bool leads =
+      attachments_.LeadToFiles() || std::ranges::any_of(document_columns_, in_package);
+  if (has_rules && !leads) stored_ += kNoRowLeadsToFiles;
 }
 
 Status Mapping::CheckAgainst(const std::vector<const TableShape*>& tables) const {
@@ -258,7 +317,9 @@ size_t Mapping::Rank(const TableName& root) const {
     table = &member->parent;  // Parse has made sure that this ends, at a package
   }
   if (FindPackage(*table) != nullptr) return rank;
-  return FindTable(document_columns_, root) != nullptr ? kUnmapped - 1 : kUnmapped;
+  const bool refers =
+      FindTable(document_columns_, root) != nullptr || attachments_.Find(root) != nullptr;
+  return refers ? kUnmapped - 1 : kUnmapped;
 }
 
 bool Mapping::IsParent(const TableShape& table) const {
@@ -269,8 +330,26 @@ bool Mapping::IsParent(const TableShape& table) const {
 
 bool Mapping::States(const TableName& root) const {
   const MemberTable* member = FindMember(root);
-  return FindPackage(root) != nullptr || (member != nullptr && !member->unit.empty()) ||
-         FindTable(document_columns_, root) != nullptr;
+  return FindPackage(root) != nullptr || (member != nullptr && !member->unit.empty());
+}
+
+void Mapping::TakeAttachmentsOf(const Mapping& database) {
+  if (database.attachments_.tables().empty() || database == *this) return;
+  attachments_ = database.attachments_;
+  text_ += database.text_;  // so that a reload notices a change of either
+}
+
+bool Mapping::LeadsAlike(const Mapping& other, const TableName& root) const {
+  const TableName* table = &root;
+  while (const MemberTable* member = FindMember(*table)) {
+    const MemberTable* same = other.FindMember(*table);
+    if (same == nullptr || same->column != member->column || same->parent != member->parent) {
+      return false;
+    }
+    table = &member->parent;
+  }
+  const PackageTable* same = other.FindPackage(*table);
+  return table != &root && same != nullptr && same->prefix == FindPackage(*table)->prefix;
 }
 
 void PackageIndex::Learn(const TableShape& table) {
@@ -307,7 +386,8 @@ std::string PackageIndex::UnitOf(ValueView value) const {
 Placement PackageIndex::Place(const TableShape& table, const std::string& item, const Row& row) {
   Learn(table);
   if (mapping_->IsUnitTable(table.root)) NoteUnit(item, row);
-  Placement placement{.documents = mapping_->DocumentsOf(table.root, row)};
+  Placement placement{.documents = mapping_->DocumentsOf(table.root, row),
+                      .attachments = mapping_->attachments().Of(table.root, row)};
   if (const PackageTable* package = mapping_->FindPackage(table.root)) {
     // Without a key, rows cannot be distinguished, and neither can their packages.
     if (table.key.empty()) return placement;
@@ -319,6 +399,7 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
   } else if (const MemberTable* member = mapping_->FindMember(table.root)) {
     if (const ValueView value = row.Text(member->column)) {
       placement.package = OfParent(*member, *value);
+      if (placement.package == kNoPackage) placement.awaits = ItemOf(member->parent, *value);
     }
     if (placement.package != kNoPackage) placement.unit = UnitOf(row.Text(member->unit));
   }

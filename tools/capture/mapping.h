@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// mapping.h — which package a captured row belongs to (docs/capture.md, "Packages").
+// mapping.h — which package a captured row belongs to (docs/mapping.md).
 //
 // Mapping is the configuration; it is constant. PackageIndex remembers the package of every row
 // that has one: a delete brings only the key, a child has only its parent's key, and a row that
@@ -19,6 +19,7 @@
 
 #include "node/service/config_file.h"
 #include "replicator/log/record.h"
+#include "tools/capture/attachment_rules.h"
 #include "tools/capture/facts.h"
 #include "tools/capture/path_pattern.h"
 #include "tools/capture/row.h"
@@ -47,7 +48,7 @@ struct UnitTable {
   std::string name;  // the column that holds a unit's name
 };
 
-// Assigns documents to packages by their path (docs/documents.md, "Mapping").
+// Assigns documents to packages by their path (docs/mapping.md, "Documents by path").
 struct DocumentRule {
   PathPattern path;
   std::string package;  // "{key}" is replaced by the part of the path that it matched
@@ -62,16 +63,27 @@ struct DocumentColumn {
 class Mapping {
  public:
   // kInvalid: a key is unknown, a table appears twice, a parent is neither a package nor a member,
-  // or parents form a cycle. The error has `name`, the line and the key.
+  // or parents form a cycle. The error has `name`, the line and the key. It reads stored(),
+  // too.
   static Result<Mapping> Parse(std::string_view toml, const std::string& name);
+  // Turns stored() into the text of a mapping file.
+  static std::string FromStored(std::string_view stored);
 
   const PackageTable* FindPackage(const TableName& table) const;
   const MemberTable* FindMember(const TableName& table) const;
   const std::vector<PackageTable>& packages() const { return packages_; }
+  const std::vector<MemberTable>& members() const { return members_; }
+  const std::vector<DocumentRule>& documents() const { return documents_; }
+  const std::vector<DocumentColumn>& document_columns() const { return document_columns_; }
   const std::optional<UnitTable>& unit_table() const { return unit_; }
-  // Whether rows of this table give details of their package or refer to documents. For a
-  // partition, pass its root.
+  const AttachmentRules& attachments() const { return attachments_; }
+  // For the source of documents, if it has a mapping of its own: it must compute the hashes by
+  // which the mapping of the database compares files.
+  void TakeAttachmentsOf(const Mapping& database);
+  // Whether rows of this table give details of their package. For a partition, pass its root.
   bool States(const TableName& root) const;
+  // Whether this table is a member, and both mappings lead from it to a package in the same way.
+  bool LeadsAlike(const Mapping& other, const TableName& root) const;
   // The order in which tables are processed, so that a row comes after the rows that it refers to.
   // Work units have rank 0, packages 1, and members 2, 3, … by their distance from the package.
   // kUnmapped: the table is not in the mapping. For a partition, pass TableShape::root.
@@ -90,6 +102,8 @@ class Mapping {
   Status CheckAgainst(const std::vector<const TableShape*>& tables) const;
   // The text that was parsed.
   const std::string& text() const { return text_; }
+  // The payload of the item `mapping/SOURCE`: text(), if the first releases can read that.
+  const std::string& stored() const { return stored_; }
   bool operator==(const Mapping& other) const { return text_ == other.text_; }
 
  private:
@@ -100,6 +114,8 @@ class Mapping {
   Status ReadUnit(const ConfigSection& section);
   Status ReadDocument(const ConfigSection& section);
   Status ReadColumn(const ConfigSection& section);
+  void NameColumns(const ConfigFile& file);
+  void Store(const ConfigFile& file);
 
   // A column that the file names, and where: "mapping.toml:7: package.title: ".
   struct NamedColumn {
@@ -108,13 +124,14 @@ class Mapping {
     std::string place;
   };
 
-  std::string text_;
+  std::string text_, stored_;
   std::vector<NamedColumn> named_;
   std::vector<PackageTable> packages_;
   std::vector<MemberTable> members_;
   std::optional<UnitTable> unit_;
   std::vector<DocumentRule> documents_;
   std::vector<DocumentColumn> document_columns_;
+  AttachmentRules attachments_;
 };
 
 // The package of one row, and its details. All texts are UTF-8, whatever the row contains.
@@ -124,6 +141,9 @@ struct Placement {
   std::string unit = {};   // the work unit's name, with the same limit
   std::string value = {};  // an exact decimal; empty if the column does not hold one
   std::vector<std::string> documents = {};  // the items that the row refers to
+  RowAttachments attachments = {};
+  // The item of the row's parent, if the row has no package because that parent has none yet.
+  std::string awaits = {};
 };
 
 class PackageIndex {

@@ -8,6 +8,8 @@
 
 #include <map>
 #include <string>
+#include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "kembar/v1/tender.pb.h"
@@ -20,7 +22,8 @@ namespace kembar::client {
 
 struct DocumentNeed {
   std::string package;  // the first package that needs it
-  StatedFile stated;    // the application's own size and hash, if the mapping names them
+  // The application's own size and hash, if the mapping names them. Several rows may name one file.
+  std::vector<StatedFile> stated = {};
 };
 struct LostNumber {
   std::string package;
@@ -34,9 +37,15 @@ struct Needs {
   // The documents that rows name, by item. The log may lack them, or hold them in any package.
   std::map<std::string, DocumentNeed> documents;
   std::vector<LostNumber> lost;
+  // The packages that need each of these rows and documents, by the id of its item.
+  std::unordered_map<NameId, std::vector<std::string>> packages;
+
+  // Empty if no package needs the item by a reference.
+  const std::vector<std::string>& PackagesOf(std::string_view item) const;
 };
 
-// If `packages` is empty, all packages count, and `rows` stays empty.
+// If `packages` is empty, all packages count, and `rows` stays empty. kCorrupt: an attachment
+// cannot be read.
 Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                         const std::vector<std::string>& packages);
 

@@ -7,6 +7,7 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
+#include "tools/client/needs.h"
 #include "tools/client/reader.h"
 
 namespace kembar::documents {
@@ -55,11 +56,10 @@ struct Wanted {
   }
 };
 
-// Looks through all versions of all documents. Skips versions that cannot be read, because old
-// versions stay in the log for ever.
-Status FindNearest(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+// Looks through all versions of the documents that `request` lists. Skips versions that cannot be
+// read, because old versions stay in the log for ever.
+Status FindNearest(client::NodeStubs* node, v1::ListItemsRequest request, const v1::AsOf& as_of,
                    std::map<std::string, Wanted>* by_item) {
-  v1::ListItemsRequest request = client::ItemsRequest(log, {}, "", kDocumentPrefix);
   request.set_versions_max(UINT32_MAX);
   request.set_with_payload(true);
   std::pair<std::string, std::string> known;  // the last item whose state at `as_of` was seen
@@ -80,6 +80,30 @@ Status FindNearest(client::NodeStubs* node, const std::string& log, const v1::As
     return true;
   };
   return client::ListItems(node, request, take).Prepend("list all versions of documents");
+}
+
+// A few documents are asked for by their names, because the log may have half a million.
+Status FindVersions(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                    std::map<std::string, Wanted>* by_item) {
+  constexpr size_t kAskedByNameMax = 200;
+  if (by_item->size() > kAskedByNameMax) {
+    return FindNearest(node, client::ItemsRequest(log, {}, "", kDocumentPrefix), as_of, by_item);
+  }
+  for (const auto& [item, wanted] : *by_item) {
+    RETURN_IF_ERROR(FindNearest(node, client::ItemsRequest(log, {}, "", item), as_of, by_item));
+  }
+  return {};
+}
+
+void NoteIfDiffers(const client::DocumentNeed& need, const Document& document, Referenced* found) {
+  for (const StatedFile& stated : need.stated) {
+    const Flaw flaw = CompareWithStated(document, stated);
+    if (!IsLack(flaw)) continue;
+    const std::string what = flaw == Flaw::kSizeDiffers ? "size" : "hash";
+    found->differing.push_back(
+        {need.package, document.path, "its " + what + " is not the one that its row states"});
+    return;
+  }
 }
 
 }  // namespace
@@ -124,29 +148,29 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
 Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& log,
                                   const v1::AsOf& as_of, const std::vector<std::string>& packages,
                                   std::vector<PlacedDocument>* living) {
-  std::map<std::string, Wanted> by_item;
-  const auto take = [&by_item](const v1::ItemVersion& row) {
-    if (row.kind() != v1::RECORD_KIND_PUT) return true;
-    for (const std::string& item : row.documents()) by_item[item].package = row.package();
-    return true;
-  };
-  for (const std::string& package : packages.empty() ? std::vector<std::string>{""} : packages) {
-    v1::ListItemsRequest request = client::ItemsRequest(log, as_of, package);
-    request.set_referring(true);
-    RETURN_IF_ERROR(client::ListItems(node, request, take).Prepend("read what rows refer to"));
-  }
+  ASSIGN_OR_RETURN(client::Needs needs, client::FindNeeds(node, log, as_of, packages));
+  Referenced found{.packages = std::move(needs.packages)};
   for (const PlacedDocument& placed : *living) {
-    by_item.erase(DocumentItem(EncodePath(placed.document.path)));
+    const auto need = needs.documents.extract(DocumentItem(EncodePath(placed.document.path)));
+    if (need) NoteIfDiffers(need.mapped(), placed.document, &found);
   }
-  if (!by_item.empty()) RETURN_IF_ERROR(FindNearest(node, log, as_of, &by_item));
-  Referenced found;
+  std::map<std::string, Wanted> by_item;
+  for (const auto& [item, need] : needs.documents) by_item[item].package = need.package;
+  RETURN_IF_ERROR(FindVersions(node, log, as_of, &by_item));
   for (auto& [item, wanted] : by_item) {
     if (wanted.rank == Wanted::kNone) {
       found.dangling.push_back({wanted.package, PathOf(item), "the log never had it"});
     } else {
+      NoteIfDiffers(needs.documents.at(item), wanted.best.document, &found);
       auto& list = wanted.rank == Wanted::kLiving ? *living : found.documents;
       list.push_back(std::move(wanted.best));
     }
+  }
+  for (const client::LostNumber& lost : needs.lost) {
+    const bool no_row = lost.what.flaw == Flaw::kNoRow;
+    found.dangling.push_back({lost.package,
+                              kAttachmentPrefix + lost.what.table + "/" + lost.what.number,
+                              no_row ? "no row has this number" : "its row names no file"});
   }
   return found;
 }

@@ -15,9 +15,11 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "kembar/v1/tender.pb.h"
+#include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "tools/client/channel.h"
@@ -61,11 +63,16 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
 struct Referenced {
   // The version nearest to `as_of`: the newest one before it, or else the oldest one after it.
   std::vector<PlacedDocument> documents;
-  // Documents without any version in the log.
+  // Documents without any version in the log, and numbers that lead to no document. The path of
+  // such a number is "attachment/TABLE/NUMBER".
   std::vector<Trouble> dangling;
+  // Documents whose size or hash is not what the application states. They are restored as they are.
+  std::vector<Trouble> differing = {};
+  // The packages whose rows lead to a document, by the id of its item.
+  std::unordered_map<NameId, std::vector<std::string>> packages = {};
 };
 
-// Finds the documents that the rows of `packages` (empty: all rows) refer to at `as_of`, and that
+// Finds the documents that the rows of `packages` (empty: all rows) lead to at `as_of`, and that
 // are not in `living`, the documents of these packages. Adds them to `living` if they were there at
 // that moment, in another package. If a restore writes all documents that this returns, the only
 // missing files are those in `dangling`.

@@ -10,8 +10,16 @@
 namespace kembar::documents {
 
 Known KnownFrom(const std::string& package, const Document& document, int64_t until_ns) {
-  return {package,         document.size, document.mode, document.mtime_ns,
-          document.sha256, document.open, until_ns};
+  return {package,
+          document.size,
+          document.mode,
+          document.mtime_ns,
+          document.sha256,
+          document.open,
+          until_ns,
+          document.received_us,
+          !document.md5.empty(),
+          !document.sha1.empty()};
 }
 
 bool IsAsKnown(const Known& known, const FileFacts& facts) {

@@ -23,8 +23,10 @@ struct Known {
   uint32_t mode = 0;
   int64_t mtime_ns = 0;
   Digest sha256{};
-  bool open = false;     // as in Document
-  int64_t until_ns = 0;  // it has all changes with a ctime up to this one; 0: that is not known
+  bool open = false;        // as in Document
+  int64_t until_ns = 0;     // it has all changes with a ctime up to this one; 0: that is not known
+  int64_t received_us = 0;  // as in Document, but 0: not known
+  bool md5 = false, sha1 = false;  // its record has these hashes
 
   bool IsSameVersion(const Known& other) const {
     return package == other.package && size == other.size && mode == other.mode &&

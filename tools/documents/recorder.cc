@@ -11,6 +11,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/client/reader.h"
 #include "tools/documents/fetch.h"
+#include "tools/documents/weak_hashes.h"
 
 namespace kembar::documents {
 namespace {
@@ -81,8 +82,9 @@ Status Recorder::Load() {
 
   known_.clear();
   for (const PlacedDocument& placed : listed) {
-    known_.emplace(placed.document.path,
-                   KnownFrom(placed.package, placed.document, placed.time_us * 1'000));
+    Known file = KnownFrom(placed.package, placed.document, placed.time_us * 1'000);
+    file.received_us = placed.document.ReceivedUs(placed.time_us);
+    known_.emplace(placed.document.path, std::move(file));
   }
   mounts_.clear();
   std::istringstream lines(mounts);
@@ -98,6 +100,33 @@ Status Recorder::Load() {
 std::string Recorder::PackageOf(const std::string& path) const {
   if (IsOwnFile(path)) return kNoPackage;
   return mapping_->PackageOfDocument(path).value_or(kNoPackage);
+}
+
+bool Recorder::IsOutdated(const std::string& path, const Known& known) const {
+  const capture::AttachmentRules& rules = mapping_->attachments();
+  return known.package != PackageOf(path) || (!known.md5 && rules.Uses(HashKind::kMd5)) ||
+         (!known.sha1 && rules.Uses(HashKind::kSha1));
+}
+
+// When the log got this content under this path; 0: its newest version has another content.
+Result<int64_t> Recorder::ReceivedBefore(const Document& document) {
+  const auto known = known_.find(document.path);
+  if (known == known_.end() || known->second.sha256 != document.sha256) return int64_t{0};
+  int64_t received_us = known->second.received_us;
+  if (received_us != 0) return received_us;
+  // This recorder has appended it. The answer to an append does not tell the time.
+  const std::string item = DocumentItem(EncodePath(document.path));
+  const auto take = [&](const v1::ItemVersion& version) {
+    if (version.item() == item) received_us = version.time_us();
+    return Status();
+  };
+  const auto ask = [&](client::NodeStubs* node) {
+    return client::ForEachLiving(node, follower_.log(), {}, known->second.package, item, take);
+  };
+  const Status asked = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), ask);
+  if (!asked.ok()) follower_.Failed();
+  RETURN_IF_ERROR(asked.Prepend("read what the log holds"));
+  return received_us;
 }
 
 void Recorder::Put(const Document& document, int64_t ctime_ns, Batch* batch) const {
@@ -121,7 +150,10 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<
   const int64_t until = MonoNs() + kBatchNs;
   uploader_.Clear();  // a failure may have left chunks there
   Status uploaded;    // an error of the upload must not be taken for an error of the file
+  const capture::AttachmentRules& rules = mapping_->attachments();
+  std::optional<WeakHashes> hashes;
   const auto upload = [&](const Digest& digest, std::string chunk) {
+    hashes->Update(chunk);
     uploaded = uploader_.Add(digest, std::move(chunk));
     return uploaded;
   };
@@ -131,10 +163,13 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<
       break;
     }
     Document document;
+    hashes.emplace(rules.Uses(HashKind::kMd5), rules.Uses(HashKind::kSha1));
     const Result<int64_t> ctime_ns = ReadDocument(tree, path, upload, &document);
     outcomes.emplace_back(path, ctime_ns.status());
     RETURN_IF_ERROR(uploaded.Prepend("upload"));
     if (!outcomes.back().second.ok()) continue;
+    RETURN_IF_ERROR(hashes->Finish(&document));
+    ASSIGN_OR_RETURN(document.received_us, ReceivedBefore(document));
     document.source = source_;
     document.open = is_open && is_open(path);
     Put(document, *ctime_ns, &batch);

@@ -39,6 +39,10 @@ class Recorder {
   // The package that a path belongs to now.
   std::string PackageOf(const std::string& path) const;
 
+  // Whether a file must be recorded again although it has not changed: the mapping puts it into
+  // another package, or compares it by a hash that its record lacks.
+  bool IsOutdated(const std::string& path, const Known& known) const;
+
   // The result for each file. kOk: it is recorded. kNotFound: it does not exist any more.
   // kUnavailable: it changed while it was read; try again. kIo, kInvalid: it cannot be read, for
   // example because of permissions or a bad disk, or because it is too large.
@@ -67,6 +71,7 @@ class Recorder {
     std::vector<std::pair<std::string, std::optional<Known>>> changes;  // nullopt: deleted
   };
 
+  Result<int64_t> ReceivedBefore(const Document& document);
   void Put(const Document& document, int64_t ctime_ns, Batch* batch) const;
   Status Append(Batch batch);
 

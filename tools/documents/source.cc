@@ -196,8 +196,8 @@ class DocumentsSource::Capture {
   bool Differs(const std::string& path, const FileFacts& facts) const {
     const auto known = known_.find(path);
     return known == known_.end() || !IsAsKnown(known->second, facts) ||
-           known->second.package != recorder_.PackageOf(path) ||
-           auditor_.differing.contains(path) || rewritten_.contains(path);
+           recorder_.IsOutdated(path, known->second) || auditor_.differing.contains(path) ||
+           rewritten_.contains(path);
   }
 
   bool WasRecordedOpen(const std::string& path) const {

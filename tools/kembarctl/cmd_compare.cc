@@ -5,6 +5,8 @@
 
 #include "node/service/config_file.h"
 #include "replicator/base/decimal.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
@@ -141,7 +143,18 @@ FileState StateOf(const std::set<FileState>& files) {
   return files.contains(FileState::kExtra) ? FileState::kExtra : FileState::kIdentical;
 }
 
-Json FindingsJson(const std::vector<FileFinding>& findings) {
+// The packages under which a file is reported: its own, and those whose rows lead to it.
+std::set<std::string> PackagesOfFile(const FileFinding& file, const documents::Referenced& led) {
+  std::set<std::string> packages;
+  if (IsPlainPath(file.path)) {
+    const auto found = led.packages.find(IdOfName(DocumentItem(EncodePath(file.path))));
+    if (found != led.packages.end()) packages.insert(found->second.begin(), found->second.end());
+  }
+  if (packages.empty() || file.package != kNoPackage) packages.insert(file.package);
+  return packages;
+}
+
+Json FindingsJson(const std::vector<FileFinding>& findings, const documents::Referenced& led) {
   std::map<std::string, std::set<FileState>> states;  // package -> its files' states
   std::map<std::string, Json> files;                  // those that are not identical
   Json json = {{"identical", 0},
@@ -153,11 +166,13 @@ Json FindingsJson(const std::vector<FileFinding>& findings) {
   for (const FileFinding& file : findings) {
     const std::string state = GroupOf(file.state);
     count(&json["documents"][state]);
-    states[file.package].insert(file.state);
-    if (file.state == FileState::kIdentical) continue;
-    files[file.package].push_back({{"path", JsonPath(file.path)},
-                                   {"state", state == "differing" ? "differs" : state},
-                                   {"what", file.what}});
+    for (const std::string& package : PackagesOfFile(file, led)) {
+      states[package].insert(file.state);
+      if (file.state == FileState::kIdentical) continue;
+      files[package].push_back({{"path", JsonPath(file.path)},
+                                {"state", state == "differing" ? "differs" : state},
+                                {"what", file.what}});
+    }
   }
   for (const auto& [name, of_files] : states) {
     const FileState state = StateOf(of_files);
@@ -194,7 +209,7 @@ Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& optio
                                   ShowProgress("compare documents"))
           .Prepend("compare documents"));
   Judge(found, &findings);
-  Json json = FindingsJson(findings);
+  Json json = FindingsJson(findings, found.referenced);
   const bool same = json["documents"]["identical"] == findings.size();
   const Layout package = Stack(
       {Line("{package}"), Rows("documents", "  DOCUMENT {path} | STATE {state} | WHAT {what}")});

@@ -10,12 +10,15 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
+#include "replicator/health/package_texts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/capture/row.h"
+#include "tools/client/needs.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
+#include "tools/kembarctl/package_needs.h"
 
 namespace kembar::ctl {
 namespace {
@@ -25,6 +28,7 @@ std::string PackageStateText(v1::PackageState state) {
     case v1::PACKAGE_STATE_COMPLETE: return "complete";
     case v1::PACKAGE_STATE_INCOMPLETE: return "incomplete";
     case v1::PACKAGE_STATE_AT_RISK: return "at-risk";
+    case v1::PACKAGE_STATE_UNPROVEN: return "unproven";
     default: return "unknown";
   }
 }
@@ -39,7 +43,10 @@ Json PackageJson(const v1::Package& package) {
               {"missing_documents", package.missing_documents()},
               {"last_index", package.last_index()},
               {"last_time", JsonTime(package.last_time_us())},
-              {"state", PackageStateText(package.state())}};
+              {"state", PackageStateText(package.state())},
+              {"assignment", package.assignment() == v1::ASSIGNMENT_UNSPECIFIED
+                                 ? Json()
+                                 : Json(AssignmentName(client::AssignmentOf(package)))}};
 }
 
 Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
@@ -157,14 +164,10 @@ Json AskSite(client::Cluster* cluster, const client::NodeView& view,
   const auto read =
       view.reachable ? ReadPackage(*cluster->Stubs(view.address), request) : view.error;
   const auto& shown = read.ok() ? *read : v1::ShowPackageResponse::default_instance();
-  std::vector<std::string> missing;
-  for (const v1::ItemVersion& item : shown.items()) {
-    missing.insert(missing.end(), item.missing().begin(), item.missing().end());
-  }
   return {{"name", view.label()},
           {"state", PackageStateText(shown.package().state())},
           {"missing_documents", shown.package().missing_documents()},
-          {"missing", std::move(missing)},
+          {"missing", NotStored(shown)},
           {"error", read.ok() ? "" : read.status().ToString()}};
 }
 
@@ -191,9 +194,9 @@ Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* j
   ASSIGN_OR_RETURN(const auto placed,
                    documents::ListDocuments(node.get(), request.log(), request.as_of(),
                                             {{request.package()}}, &unreadable));
-  std::map<std::string, const Document*> files;
+  std::map<std::string, const documents::PlacedDocument*> files;
   for (const documents::PlacedDocument& file : placed) {
-    files[DocumentItem(EncodePath(file.document.path))] = &file.document;
+    files[DocumentItem(EncodePath(file.document.path))] = &file;
   }
   std::set<std::string> absent;
   for (const Json& site : (*json)["sites"]) {
@@ -202,12 +205,18 @@ Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* j
   Json& items = (*json)["items"];
   for (Json& item : items) {
     const std::string name = item["item"];
-    absent.erase(name);
-    if (!files.contains(name)) continue;
-    item.update({{"stored_in", StoredIn((*json)["sites"], name)},
-                 {"record_bytes", item["bytes"]},
-                 {"record_sha256", item["sha256"]}});
-    item.update({{"bytes", files[name]->size}, {"sha256", ToHex(files[name]->sha256)}});
+    if (item.contains("needed_by")) item["stored_in"] = StoredIn((*json)["sites"], name);
+    if (files.contains(name)) {
+      const Document& file = files[name]->document;
+      item.update({{"stored_in", StoredIn((*json)["sites"], name)},
+                   {"record_bytes", item["bytes"]},
+                   {"record_sha256", item["sha256"]},
+                   {"record_time", item["time"]}});
+      item.update({{"bytes", file.size},
+                   {"sha256", ToHex(file.sha256)},
+                   {"time", JsonTime(file.ReceivedUs(files[name]->time_us))}});
+    }
+    if (item.contains("stored_in")) absent.erase(name);
   }
   // Documents that a row refers to and that never arrived become items of their own.
   for (const std::string& document : absent) {
@@ -221,7 +230,8 @@ std::string ListSites(std::vector<std::string> nodes) {
   return absl::StrJoin(nodes, ", ");
 }
 
-std::string ShowText(const Json& json) {
+// `caveat` and `flaws` are in the reader's language.
+std::string ShowText(const Json& json, const std::string& caveat, const std::string& flaws) {
   std::vector<std::string> asked;  // without those that do not answer, or refuse
   for (const Json& site : json["sites"]) {
     if (site["error"] == Json("")) asked.push_back(site["name"]);
@@ -238,8 +248,8 @@ std::string ShowText(const Json& json) {
     file["digest"] = file["sha256"].get<std::string>().substr(0, 12);
     const auto sites = item["stored_in"].get<std::vector<std::string>>();
     file["sites"] = sites.empty() ? Say("nowhere") : ListSites(sites);
-    if (sites.size() == asked.size()) ++whole;
-    if (sites.empty()) nowhere = Printable(file["name"].get<std::string>());
+    if (sites.size() == asked.size() && !file.value("flaw", "").ends_with("differs")) ++whole;
+    if (sites.empty() && IsDocument(name)) nowhere = Printable(file["name"].get<std::string>());
   }
   const std::vector<std::string> counts = {FormatCount(whole), FormatCount(files.size()),
                                            ListSites(asked)};
@@ -247,7 +257,12 @@ std::string ShowText(const Json& json) {
                      : json["state"] == "complete"
                          ? Say("Whole: {} of {} documents are stored in {}.", counts)
                          : Say("Incomplete: {} of {} documents are stored in {}.", counts);
-  text += "\n" + Line("{rows} rows of the database are stored.")(json) +
+  if (json["state"] == "unproven" || (files.empty() && json["assignment"] == "none")) {
+    text = Say("Unproven: {}", {caveat});
+  } else if (!caveat.empty()) {
+    text += "\n" + caveat;
+  }
+  text += "\n" + flaws + Line("{rows} rows of the database are stored.")(json) +
           If("title", Line("\n{title}\n{unit}, {value:rupiah}\n"))(json) +
           Rows(
               "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest} | "
@@ -270,9 +285,12 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   for (const client::NodeView& view : client::OfLog(context->cluster()->nodes(), request.log())) {
     json["sites"].push_back(AskSite(context->cluster(), view, request));
   }
+  AddNeededDocuments(shown, &json);
   RETURN_IF_ERROR(AddFiles(context, request, &json));
+  const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown)](
+                        const Json& all) { return ShowText(all, caveat, flaws); };
   return Answer{std::move(json),
-                Stack({ShowText, Each("sites", If("error", Line("{name}: {error}"))),
+                Stack({text, Each("sites", If("error", Line("{name}: {error}"))),
                        Each("items", If("payload", Line("\n{item}:\n{payload}")))})};
 }
 
@@ -313,7 +331,7 @@ void AddPackageCommands(CommandLine* line) {
   line->Add("package", "Show tender packages, now or at an earlier time");
   line->Add("package list", "All packages with title, value and state", RunPackageList, filter)
       .Option("--state", &filter->states, "Only packages in this state; may be repeated",
-              {.choices = {"complete", "incomplete", "at-risk"}})
+              {.choices = {"complete", "incomplete", "at-risk", "unproven"}})
       .Option("--min-value", &filter->min_value,
               "Only packages worth at least this many rupiah, such as 50,000,000,000",
               {.amount = true})

@@ -270,6 +270,7 @@ Layout ShowDocuments() {
   };
   return Stack({troubles("missing", "MISSING"), troubles("refused", "NOT OVERWRITTEN"),
                 troubles("dangling", "ROWS REFER TO IT"),
+                troubles("differing", "DIFFERS FROM ITS ROW"),
                 Line("{files} files restored, {bytes:bytes}; {skipped} were there already, "
                      "{missing:size} missing, {refused:size} not overwritten"),
                 If("referenced", Line("{referenced} of these only because rows refer to them: "
@@ -359,6 +360,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"refused", TroublesJson(report->refused)},
                  {"referenced", found.referenced.documents.size()},
                  {"dangling", TroublesJson(found.referenced.dangling)},
+                 {"differing", TroublesJson(found.referenced.differing)},
                  {"newer", newer},
                  {"inexact", inexact},
                  {"owner", owner ? Json(owner->Text()) : Json()},

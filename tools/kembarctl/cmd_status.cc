@@ -81,17 +81,18 @@ Json HubJson(const std::vector<HubLog>& logs) {
     const v1::LogStatus& status = *log.status;
     const v1::Alarm& alarm = log.alarm ? *log.alarm : v1::Alarm::default_instance();
     const v1::PackageTotals& count = status.packages();
-    return {{"log", status.log()},
-            {"node", log.node->name},
-            {"primary", status.primary()},
-            {"state", LogStateText(status.state())},
-            {"severity", SeverityName(log.severity())},
-            {"safe", log.verdict.safe},
-            {"safe_until", TimeOrNull(log.verdict.safe_until_us)},
-            {"alarm", alarm.text()},
-            {"since", TimeOrNull(alarm.since_us())},
-            {"packages", count.complete() + count.incomplete() + count.at_risk()},
-            {"incomplete", count.incomplete()}};
+    return {
+        {"log", status.log()},
+        {"node", log.node->name},
+        {"primary", status.primary()},
+        {"state", LogStateText(status.state())},
+        {"severity", SeverityName(log.severity())},
+        {"safe", log.verdict.safe},
+        {"safe_until", TimeOrNull(log.verdict.safe_until_us)},
+        {"alarm", alarm.text()},
+        {"since", TimeOrNull(alarm.since_us())},
+        {"packages", count.complete() + count.incomplete() + count.at_risk() + count.unproven()},
+        {"incomplete", count.incomplete()}};
   });
 }
 

@@ -10,6 +10,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
+#include "tools/kembarctl/package_needs.h"
 
 namespace kembar::ctl {
 namespace {
@@ -218,6 +219,7 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context) {
                                                                packages, &found.documents));
   found.documents.insert(found.documents.end(), found.referenced.documents.begin(),
                          found.referenced.documents.end());
+  RETURN_IF_ERROR(WarnOfUnassigned(found.node.get(), log, as_of, packages));
   return found;
 }
 

@@ -215,7 +215,8 @@ std::vector<Cells> Facts(const LogView& view) {
     };
     table.push_back({Say("Packages"), Say("{} whole", {FormatCount(counter->packages->complete())}),
                      count(counter->packages->incomplete(), "{} incomplete"),
-                     count(counter->packages->at_risk(), "{} perhaps at one site only")});
+                     count(counter->packages->at_risk(), "{} perhaps at one site only"),
+                     count(counter->packages->unproven(), "{} unproven")});
   }
   if (const Drill& last = view.drills.last; last.time_us != 0) {
     const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());

@@ -49,8 +49,9 @@ LogProof ProofOfOldNode(const client::NodeView& node, const v1::LogStatus& log) 
     until_us = std::min(until_us, time_us);
   }
   const v1::PackageTotals& count = log.packages();
-  const bool has_data = log.commit_index() > log.control_index() ||
-                        count.complete() + count.incomplete() + count.at_risk() > 0;
+  const bool has_data =
+      log.commit_index() > log.control_index() ||
+      count.complete() + count.incomplete() + count.at_risk() + count.unproven() > 0;
   if (has_data) proof.last_record_us = now_us;
   if (!has_data && proof.captures.empty()) until_us = 0;
   const auto add = [&](const std::string& name, int64_t ms_ago, uint64_t missing) {

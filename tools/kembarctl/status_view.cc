@@ -316,7 +316,8 @@ Json PackagesJson(const std::optional<v1::PackageTotals>& packages) {
   if (!packages) return nullptr;
   return {{"complete", packages->complete()},
           {"incomplete", packages->incomplete()},
-          {"at_risk", packages->at_risk()}};
+          {"at_risk", packages->at_risk()},
+          {"unproven", packages->unproven()}};
 }
 
 Json ProtocolsJson(const std::optional<Release>& release) {

@@ -230,11 +230,14 @@ class Comparer {
   }
 
   Status AddMissing(const Version& version, const ItemName& name) {
-    if (!Wanted(version.package)) return {};
+    ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
+    if (owners.empty()) return {};
     ++tables_[name.table].finding.missing;
+    for (const std::string& owner : owners) {
+      Add({RowState::kMissing, name.table, name.key, {}}, &packages_[owner].differing);
+    }
     PackageTally& package = packages_[version.package];
     ++package.missing;
-    Add({RowState::kMissing, name.table, name.key, {}}, &package.differing);
     // A package's category is in its own row.
     for (const capture::PackageTable& table : mapping_.packages()) {
       if (table.category.empty() || version.package != table.prefix + name.key) continue;
@@ -248,14 +251,33 @@ class Comparer {
     ComparedTable& table = tables_[name.table];
     ASSIGN_OR_RETURN(const capture::Row logged, capture::DecodeRow(version.payload));
     ASSIGN_OR_RETURN(const capture::Row found, capture::DecodeRow(payload));
-    std::vector<std::string> columns = DifferingColumns(logged, found, table.shape->columns);
+    const std::vector<std::string> columns = DifferingColumns(logged, found, table.shape->columns);
     if (columns.empty()) return {};
     --table.finding.identical;
-    if (!Wanted(version.package)) return {};
-    ++table.finding.differing;
-    Add({RowState::kDiffers, name.table, name.key, std::move(columns)},
-        &packages_[version.package].differing);
+    ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
+    if (!owners.empty()) ++table.finding.differing;
+    for (const std::string& owner : owners) {
+      Add({RowState::kDiffers, name.table, name.key, columns}, &packages_[owner].differing);
+    }
     return {};
+  }
+
+  // The packages under which a row is reported: its own, and those whose numbers lead to it.
+  Result<std::vector<std::string>> OwnersOf(const Version& version, const ItemName& name) {
+    std::vector<std::string> owners;
+    const capture::TableShape* shape = tables_[name.table].shape;
+    if (shape != nullptr && mapping_.attachments().Find(shape->root) != nullptr) {
+      if (!needs_) {
+        ASSIGN_OR_RETURN(
+            needs_, log_->NeedsOf(AtIndex(captured_.boundary.index), {only_.begin(), only_.end()}));
+      }
+      owners = needs_->PackagesOf(version.item);
+    }
+    if (owners.empty() || (version.package != kNoPackage && !Contains(owners, version.package))) {
+      owners.push_back(version.package);
+    }
+    std::erase_if(owners, [this](const std::string& owner) { return !Wanted(owner); });
+    return owners;
   }
 
   Status AddExtra(const std::string& item, const std::string& payload) {
@@ -341,6 +363,7 @@ class Comparer {
   const OnProgress& progress_;
   std::map<TableName, ComparedTable> tables_;
   std::map<std::string, PackageTally> packages_;
+  std::optional<client::Needs> needs_;  // read when a row of a table of files differs
   RowSums database_, logged_;
   size_t listed_ = 0;
   CompareReport report_;

@@ -25,6 +25,7 @@ Version VersionOf(const Message& in) {
 
 Result<Version> FromProto(const v1::ItemVersion& in) {
   Version out = VersionOf(in);
+  out.documents.assign(in.documents().begin(), in.documents().end());
   if (in.payload_sha256().size() == Digest{}.size()) {
     out.sha256 = DigestFromBytes(in.payload_sha256());
   } else if (!out.deleted) {

@@ -17,6 +17,7 @@
 #include "replicator/base/status.h"
 #include "tools/client/channel.h"
 #include "tools/client/deadline.h"
+#include "tools/client/needs.h"
 
 namespace kembar::restore {
 
@@ -31,6 +32,7 @@ struct Version {
   std::string payload;      // empty, unless it was asked for
   std::string source = {};  // who appended it; set only by Watch, or with in_log_order
   uint64_t epoch = 0;       // set only by Watch
+  std::vector<std::string> documents = {};  // those that it names; unset as `sha256` is
 
   // Names this version in messages.
   std::string Which() const { return "record " + std::to_string(index) + ", " + item; }
@@ -69,6 +71,11 @@ class LogReader {
   // Whether a reading so far has left this item out, or has taken an older version, for damage.
   bool IsLost(const std::string& package, const std::string& item) const;
   Result<std::vector<v1::Package>> Packages(const v1::AsOf& as_of);
+  // Asks client::FindNeeds. Tests replace this method.
+  virtual Result<client::Needs> NeedsOf(const v1::AsOf& as_of,
+                                        const std::vector<std::string>& packages) {
+    return client::FindNeeds(node_.get(), log_, as_of, packages);
+  }
   // Passes the records from index `from` on to `each` as they are committed, until `deadline`, or
   // until `each` returns false or an error. Control records are passed, too.
   Status Watch(uint64_t from, const client::Deadline& deadline,

@@ -38,6 +38,22 @@ Result<bool> AddHistories(LogReader* log, uint64_t index, ListQuery query,
   return found;
 }
 
+// Adds the rows that the numbers of these packages lead to, such as those of the table of files.
+Status AddNeededRows(LogReader* log, uint64_t index, const std::vector<std::string>& packages,
+                     RowHistories* rows) {
+  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf(AtIndex(index), packages));
+  for (const auto& [item, package] : needs.rows) {
+    RowHistories found;  // also those whose names only begin with `item`
+    RETURN_IF_ERROR(AddHistories(log, index, {package, item}, nullptr, &found).status());
+    auto row = found.extract(item);
+    if (!row) continue;
+    RowHistory& known = (*rows)[item];  // an earlier mapping may have put it into the package
+    row.mapped().digests.merge(known.digests);
+    known = std::move(row.mapped());
+  }
+  return {};
+}
+
 // A row as the log has it, and what has to be done with it.
 struct PlannedRow {
   const capture::TableShape* table = nullptr;
@@ -470,6 +486,9 @@ Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairO
     if (found) continue;
     return Status(Code::kNotFound, "package " + package + " has no rows in the log at that moment",
                   "see kembarctl package list");
+  }
+  if (!options.packages.empty()) {
+    RETURN_IF_ERROR(AddNeededRows(log, index, options.packages, &rows));
   }
   for (const TableName& table : options.tables) {
     ASSIGN_OR_RETURN(const bool found,

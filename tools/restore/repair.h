@@ -59,8 +59,8 @@ struct RowHistory {
 };
 using RowHistories = std::map<std::string, RowHistory>;  // by item
 
-// Reads all rows that were ever in the packages or tables of `options`, up to `index`. kNotFound:
-// one of them has no rows.
+// Reads all rows that were ever in the packages or tables of `options`, up to `index`, and the
+// rows that these packages need at `index`. kNotFound: a package or a table has no rows.
 Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options);
 // Finds these items in all packages, without payloads. It must read the names of all rows.
 Result<RowHistories> FindHistories(LogReader* log, uint64_t index,

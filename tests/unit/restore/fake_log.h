@@ -49,6 +49,11 @@ class FakeLog : public LogReader {
     return {};
   }
 
+  Result<client::Needs> NeedsOf(const v1::AsOf&, const std::vector<std::string>&) override {
+    return needs;
+  }
+
+  client::Needs needs;
   int lists = 0;
   std::string source = "postgres/a";  // of the next records
 

@@ -418,9 +418,9 @@ TEST_F(InventoryTest, TheNewestDocumentOfAPathCountsWhereverItIs) {
   EXPECT_EQ(FindPackage(store_, scope, "paket/C")->state, PackageState::kComplete);
 }
 
-// Visits packages as the store does, but fails after the first of all documents.
-struct IndexThatFails final : ItemIndex {
-  explicit IndexThatFails(const ItemIndex* whole) : index(whole) {}
+// Visits packages as `whole` does, but fails after the first of all documents.
+struct IndexThatFails final : MemoryStore {
+  explicit IndexThatFails(const ItemIndex* whole) : MemoryStore("other"), index(whole) {}
   Status VisitItems(const std::string& log, const ItemRange& range,
                     const ItemVisitor& each) const override {
     if (range.item_prefix.empty()) return index->VisitItems(log, range, each);
@@ -430,15 +430,6 @@ struct IndexThatFails final : ItemIndex {
     }));
     return {Code::kIo, "the disk has failed"};
   }
-  Result<uint64_t> FindPosition(const std::string&, const std::string&, uint64_t) const override {
-    return uint64_t{0};
-  }
-  Result<SourcePosition> LastPosition(const std::string&, const std::string&,
-                                      uint64_t) const override {
-    return SourcePosition();
-  }
-  Status VisitPositions(const std::string&, const PositionVisitor&) const override { return {}; }
-  Status MarkStale() override { return {}; }
   const ItemIndex* index;
 };
 

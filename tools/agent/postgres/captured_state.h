@@ -14,6 +14,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
+#include "tools/agent/postgres/attachment_items.h"
 #include "tools/capture/mapping.h"
 
 namespace kembar::agent {
@@ -64,10 +65,38 @@ class WideRows {
   std::unordered_map<std::string, std::string> newer_, older_;  // by item
 };
 
+// The rows that have no package because their parent has none yet. They move when the parent gets
+// one. Rows beyond the limits wait for the next reconciliation instead.
+class Orphans {
+ public:
+  bool full() const { return count_ >= kRowsMax; }
+  // An empty `parent` is ignored.
+  void Add(const std::string& parent, const std::string& item) {
+    if (parent.empty() || full()) return;
+    std::set<std::string>& children = by_parent_[parent];
+    if (children.size() < kChildrenMax && children.insert(item).second) ++count_;
+  }
+  // Some of the rows may have been changed or deleted since they were added.
+  std::set<std::string> Take(const std::string& parent) {
+    auto found = by_parent_.extract(parent);
+    if (!found) return {};
+    count_ -= found.mapped().size();
+    return std::move(found.mapped());
+  }
+
+ private:
+  static constexpr size_t kRowsMax = 100'000;
+  static constexpr size_t kChildrenMax = 1'000;
+  std::unordered_map<std::string, std::set<std::string>> by_parent_;
+  size_t count_ = 0;
+};
+
 struct CapturedState {
   explicit CapturedState(const capture::Mapping* mapping) : packages(mapping) {}
 
   capture::PackageIndex packages;
+  AttachmentItems attachments;
+  Orphans orphans;
   std::map<TableName, RowCounts> keyless;
   WideRows wide;
   std::map<TableName, TableShape> tables;  // as recorded by table/ items

@@ -103,6 +103,15 @@ Status BatchWriter::AddChange(v1::Draft draft) {
   return {};
 }
 
+Status BatchWriter::AddMove(const std::string& from, v1::Draft put) {
+  RETURN_IF_ERROR(MakeRoom());
+  RETURN_IF_ERROR(AddParts(put.payload()));
+  Add(DeleteDraft(put.item(), from));
+  Add(std::move(put));
+  open.marker.changes += 2;
+  return {};
+}
+
 Status BatchWriter::MakeRoom() {
   // One place stays free for the marker.
   const bool full = open.drafts.size() + 1 >= config_.transaction_records_max ||
@@ -257,6 +266,7 @@ Status Capturer::WriteChange(const Relation& relation, const postgres::ChangeMes
   if (change.kind == Kind::kDelete) {
     ASSIGN_OR_RETURN(const std::string item, TakeOldItem(relation, change.old_row, change.before));
     DeleteRow(item, state_->packages.Of(item));
+    DropAttachments(item);
     return {};
   }
   if (change.row.size() != relation.columns.size()) return Unusable();
@@ -337,7 +347,8 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   RETURN_IF_ERROR(batches_->AddParts(payload));
   const capture::Placement place =
       state_->packages.Place(relation.shape, item, relation.columns, row);
-  if (place.package == kNoPackage && !config_.mapping.packages().empty()) {
+  if (place.package == kNoPackage && !place.attachments.holder &&
+      !config_.mapping.packages().empty()) {
     ++counts_->unmapped[table];
   }
   const std::string& old_item = was.empty() ? item : was;
@@ -347,10 +358,34 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   const bool moved = old_package != place.package;
   if (existed && (moved || old_item != item)) DeleteRow(old_item, old_package);
   WriteRow(item, std::move(payload), place);
+  if (old_item != item) DropAttachments(old_item);
   if (table == kCanaryTable) batches_->open.canary = true;
+  if (place.package != kNoPackage) RETURN_IF_ERROR(AdoptChildren(relation.shape, item));
   const bool left_package = !was.empty() && moved && old_package != kNoPackage;
   if (!left_package || !config_.mapping.IsParent(relation.shape)) return {};
   return MoveDescendants(old_package);
+}
+
+// Moves the rows that came before this parent into its package, and then their own children.
+Status Capturer::AdoptChildren(const TableShape& table, const std::string& item) {
+  if (!config_.mapping.IsParent(table)) return {};
+  // Children name the root of a partition.
+  for (const std::string& child :
+       state_->orphans.Take(RowPrefix(table.root) + ParseItem(item).key)) {
+    const auto shape = state_->tables.find(ParseItem(child).table);
+    if (shape == state_->tables.end() || state_->packages.Of(child) != kNoPackage) continue;
+    const Result<capture::Row> row = RowBefore(child);
+    if (row.status().code() == Code::kCorrupt) continue;  // it has been deleted
+    RETURN_IF_ERROR(row.status());
+    const capture::Placement place = state_->packages.Place(shape->second, child, *row);
+    std::string payload =
+        capture::EncodeRow(row->columns, Values(row->values.begin(), row->values.end()));
+    if (place.package == kNoPackage) continue;
+    DeleteRow(child, kNoPackage);
+    WriteRow(child, std::move(payload), place);
+    RETURN_IF_ERROR(AdoptChildren(shape->second, child));
+  }
+  return {};
 }
 
 // Moves the descendants of a row that has left the package `from`. The moves stay in one batch,
@@ -394,6 +429,7 @@ Status Capturer::Truncate(const TableName& table) {
   return host_->List({.item_prefix = prefix}, [this](const restore::Version& version) {
     RETURN_IF_ERROR(batches_->MakeRoom());
     DeleteRow(version.item, version.package);
+    DropAttachments(version.item);
     return Status::Ok();
   });
 }
@@ -404,7 +440,13 @@ void Capturer::WriteRow(const std::string& item, std::string payload,
   state_->wide.Put(item, payload);
   if (touches_ != nullptr) touches_->Row(item, current_.lsn);
   batches_->Add(PutDraft(item, std::move(payload), place));
+  for (v1::Draft& draft : state_->attachments.Change(item, place)) batches_->Add(std::move(draft));
+  state_->orphans.Add(place.awaits, item);
   ++counts_->rows;
+}
+
+void Capturer::DropAttachments(const std::string& item) {
+  for (v1::Draft& draft : state_->attachments.Change(item, {})) batches_->Add(std::move(draft));
 }
 
 void Capturer::DeleteRow(const std::string& item, const std::string& package) {

@@ -76,6 +76,9 @@ class BatchWriter {
   Status AddParts(std::string_view payload);
   // Makes room, adds a draft of any size, and counts it in the marker.
   Status AddChange(v1::Draft draft);
+  // The same for a row that leaves the package `from`. Its delete is directly before it, in the
+  // same batch, so that no reader takes the move for a loss.
+  Status AddMove(const std::string& from, v1::Draft put);
   // Emits the batch if it is full.
   Status MakeRoom();
   // Emits the batch if it has records. A transaction stays open.
@@ -150,9 +153,12 @@ class Capturer {
   Result<capture::Row> RowBefore(const std::string& item);
   Status PutRow(const Relation& relation, const std::string& was, const Values& row);
   Status MoveDescendants(const std::string& from);
+  Status AdoptChildren(const TableShape& table, const std::string& item);
   Status Truncate(const TableName& table);
   void WriteRow(const std::string& item, std::string payload, const capture::Placement& place);
   void DeleteRow(const std::string& item, const std::string& package);
+  // Call it for a row that is gone, and not for one that only moves.
+  void DropAttachments(const std::string& item);
 
   const PostgresConfig& config_;
   CapturedState* const state_;

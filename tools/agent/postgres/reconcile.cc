@@ -34,7 +34,14 @@ class TableReconciler {
   struct Known {
     std::string package;
     Digest payload{};
+    size_t documents = 0;  // a hash of the documents that it names
   };
+
+  static size_t HashOfDocuments(const std::vector<std::string>& documents) {
+    size_t hash = 0;
+    for (const std::string& item : documents) hash = hash * 31 + std::hash<std::string>()(item);
+    return hash;
+  }
 
   bool InSlice(const std::string& item) const {
     return std::hash<std::string>()(item) % slices_ == slice_;
@@ -48,6 +55,18 @@ class TableReconciler {
     return job_.batches->AddChange(DeleteDraft(item, package));
   }
 
+  Status Attach(const std::string& item, const capture::Placement& place) {
+    for (v1::Draft& draft : job_.state->attachments.Change(item, place)) {
+      RETURN_IF_ERROR(job_.batches->AddChange(std::move(draft)));
+    }
+    return {};
+  }
+  // Whether the rows of this table were put into their packages by the rules that hold now.
+  bool KeepsRules(const TableName& root) const {
+    const capture::Mapping* before = job_.rewrite_packages ? job_.before : job_.mapping;
+    return before != nullptr && job_.mapping->LeadsAlike(*before, root);
+  }
+
   // Fills known_ with the current slice. The first call also finds out how many slices are needed.
   Status ReadLog() {
     known_.clear();
@@ -55,7 +74,8 @@ class TableReconciler {
     const auto take = [&](const restore::Version& row) -> Status {
       RETURN_IF_ERROR(job_.tick());
       if ((++rows > kKnownMax && slices_ == 1) || !InSlice(row.item)) return {};
-      if (known_.try_emplace(row.item, Known{row.package, row.sha256}).second) return {};
+      const Known known{row.package, row.sha256, HashOfDocuments(row.documents)};
+      if (known_.try_emplace(row.item, known).second) return {};
       // The row exists in two packages.
       if (repairs_) return Delete(row.item, row.package);
       Count(&difference_.extra, row.package);
@@ -105,25 +125,37 @@ class TableReconciler {
     RETURN_IF_ERROR(job_.tick());
     if (slice_ == 0) ++difference_.rows;
     std::string& item = row.item;
-    if (IsNewerInLog(item)) return {};
+    if (IsNewerInLog(item)) {
+      // The stream has placed it beside its parent, which the new mapping may have moved since.
+      const bool member = job_.mapping->FindMember(table.root) != nullptr;
+      if (job_.rewrite_packages && member) job_.state->pending.insert(table.name);
+      return {};
+    }
     if (table.key.empty()) item = KeylessRowItem(table.name, row.sha256, ++equal_rows_[row.sha256]);
     if (!InSlice(item)) return {};
     capture::Placement place = job_.state->packages.Place(table, item, columns, row.values);
     const auto known = known_.extract(item);
     const bool same = known && known.mapped().payload == row.sha256;
     // A row whose parent was deleted stays in its package.
-    if (same && place.package == kNoPackage) place.package = known.mapped().package;
+    if (same && !place.awaits.empty() && KeepsRules(table.root)) {
+      place.package = known.mapped().package;
+    }
     const bool moved = known && known.mapped().package != place.package;
-    if (repairs_) job_.state->packages.Set(item, place.package);
-    if (!same || moved) {
+    // A row that a new mapping moves was not wrong in the log.
+    if (!same || (moved && !job_.rewrite_packages)) {
       Count(known ? &difference_.differing : &difference_.missing, place.package);
-    } else if (!job_.rewrite_packages || !job_.mapping->States(table.root)) {
-      return {};
     }
     if (!repairs_) return {};
-    job_.state->wide.Forget(item);
-    if (moved) RETURN_IF_ERROR(Delete(item, known.mapped().package));
-    return job_.batches->AddChange(PutDraft(item, std::move(row.payload), place));
+    job_.state->packages.Set(item, place.package);
+    if (place.package == kNoPackage) job_.state->orphans.Add(place.awaits, item);
+    if (!same || moved || known.mapped().documents != HashOfDocuments(place.documents) ||
+        (job_.rewrite_packages && job_.mapping->States(table.root))) {
+      job_.state->wide.Forget(item);
+      v1::Draft put = PutDraft(item, std::move(row.payload), place);
+      RETURN_IF_ERROR(moved ? job_.batches->AddMove(known.mapped().package, std::move(put))
+                            : job_.batches->AddChange(std::move(put)));
+    }
+    return Attach(item, place);
   }
 
   // Deletes the rows that the log has but the database does not.
@@ -134,6 +166,7 @@ class TableReconciler {
       RETURN_IF_ERROR(job_.tick());
       if (!repairs_) continue;
       RETURN_IF_ERROR(Delete(item, known.package));
+      RETURN_IF_ERROR(Attach(item, {}));
       job_.state->packages.Set(item, kNoPackage);
       job_.state->wide.Forget(item);
     }
@@ -174,6 +207,9 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
     job.state->pending.erase(name);
     if (captured) by_rank.emplace(job.mapping->Rank(table->second.shape.root), &table->second);
     if (!job.inventory->Has(name) && job.state->tables.contains(name)) ended.push_back(name);
+  }
+  for (v1::Draft& draft : job.state->attachments.DropThoseWithoutRow()) {
+    RETURN_IF_ERROR(job.batches->AddChange(std::move(draft)));
   }
   std::vector<TableDifference> differences;
   for (const auto& [rank, table] : by_rank) {

@@ -43,6 +43,7 @@ struct Reconciliation {
   BatchWriter* batches;
   CapturedState* state;
   const capture::Mapping* mapping;
+  const capture::Mapping* before;  // the one that placed the rows of the log; null: not known
   // Rows with details of their package are written again even if they are equal, because a new
   // mapping may give other details.
   bool rewrite_packages;

@@ -89,6 +89,7 @@ class Session : private CaptureHost {
   Status AwaitReload();
   Status CheckKeys();
   Status LoadLog();
+  Status LoadOrphans();
   Status PrepareServer(const Marker& logged);
   Status PrepareSlot(const Marker& logged);
   Status CreateSlot();
@@ -132,6 +133,7 @@ class Session : private CaptureHost {
   std::set<TableName> DueTables() const;
   Status UseSnapshot();
   Status CopyTick();
+  Result<std::optional<capture::Mapping>> BeginNewMapping();
   Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
                        const std::set<TableName>& unrepaired);
   void LeaveOut(const TableName& table, const Status& why);

@@ -20,6 +20,7 @@ constexpr milliseconds kAskEvery{100};
 constexpr seconds kAfterFailure{5};
 constexpr seconds kPauseLongest{600};
 constexpr seconds kSayEvery{10};
+constexpr char kBeingReplaced[] = "\n# This mapping is being replaced.\n";
 constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
 
 // docs/agent.md has the format. An uncaptured table is unequal, unless the cause is temporary.
@@ -195,6 +196,20 @@ Status Session::CopyTick() {
   return copy_steps_ % 256 == 0 ? Tick() : Status::Ok();
 }
 
+// Returns the mapping by which the log's rows were placed, if it is being replaced and is known.
+// The log gets a note first. If this change is interrupted and the old mapping comes back, the note
+// makes it differ from that of the log, so the rows are assigned anew all the same.
+Result<std::optional<capture::Mapping>> Session::BeginNewMapping() {
+  std::optional<capture::Mapping> before;
+  const std::string& logged = recorded_.mapping;
+  if (!rewrite_packages_ || state_.tables.empty() || logged.ends_with(kBeingReplaced))
+    return before;
+  RETURN_IF_ERROR(batches_.AddChange(PutDraft(kMappingPrefix + source_, logged + kBeingReplaced)));
+  // A later release may have written rules that this one does not know.
+  if (auto parsed = capture::Mapping::Parse(logged, "mapping"); parsed.ok()) before = *parsed;
+  return before;
+}
+
 // Writes one transaction that makes the schema and these tables equal to the snapshot. Those that
 // are also in `unrepaired` are only compared.
 Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
@@ -209,6 +224,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
     RETURN_IF_ERROR(batches_.AddChange(std::move(text)));
   }
   schema_outdated_ = true;
+  ASSIGN_OR_RETURN(const std::optional<capture::Mapping> before, BeginNewMapping());
   const Reconciliation job{.snapshot = connection,
                            .lsn = snapshot_lsn,
                            .inventory = &inventory_,
@@ -217,6 +233,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                            .batches = &batches_,
                            .state = &state_,
                            .mapping = &postgres_.mapping,
+                           .before = before ? &*before : nullptr,
                            .rewrite_packages = rewrite_packages_,
                            .unrepaired = &unrepaired,
                            .tick = [this] { return CopyTick(); }};
@@ -238,7 +255,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
   for (v1::Draft& table : MarkRefused()) RETURN_IF_ERROR(batches_.AddChange(std::move(table)));
   if (std::exchange(rewrite_packages_, false)) {
     RETURN_IF_ERROR(
-        batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.text())));
+        batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.stored())));
   }
   if (snapshot_->audit) RETURN_IF_ERROR(PutAudit(differences, changed, repaired));
   RETURN_IF_ERROR(batches_.End(true));

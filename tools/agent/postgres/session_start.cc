@@ -184,8 +184,14 @@ Status Session::AwaitReload() {
 Status Session::LoadLog() {
   ASSIGN_OR_RETURN(recorded_, log_.ReadCaptured());
   state_.tables = std::move(recorded_.tables);
-  rewrite_packages_ = recorded_.mapping != postgres_.mapping.text();
+  rewrite_packages_ = recorded_.mapping != postgres_.mapping.stored();
   for (const auto& [name, shape] : state_.tables) state_.packages.Learn(shape);
+  const auto note_attachment = [this](const restore::Version& version) {
+    state_.attachments.NoteItem(version.item, version.sha256);
+    return stop_.stop_requested() ? Status(Code::kCancelled, "stopping") : Status::Ok();
+  };
+  RETURN_IF_ERROR(
+      log_.List({.package = kNoPackage, .item_prefix = kAttachmentPrefix}, note_attachment));
   const auto each = [&](const restore::Version& version) {
     const ItemName name = ParseItem(version.item);
     if (name.kind != ItemKind::kRow) return Status::Ok();
@@ -194,6 +200,7 @@ Status Session::LoadLog() {
       state_.Record({.name = name.table, .root = name.table});
     }
     state_.packages.Set(version.item, version.package);
+    state_.attachments.NoteRow(version.item);
     if (const auto key = ParseKeylessKey(name.key)) {
       uint64_t& count = state_.keyless[name.table][key->digest];
       count = std::max(count, key->n);
@@ -201,6 +208,8 @@ Status Session::LoadLog() {
     return stop_.stop_requested() ? Status(Code::kCancelled, "stopping") : Status::Ok();
   };
   RETURN_IF_ERROR(log_.List({.item_prefix = kRowPrefix}, each));
+  if (!rewrite_packages_)
+    RETURN_IF_ERROR(LoadOrphans());  // otherwise the reconciliation finds them
   const std::optional<capture::UnitTable>& units = postgres_.mapping.unit_table();
   if (!units) return {};
   const auto note_unit = [this](const restore::Version& version) -> Status {
@@ -209,6 +218,24 @@ Status Session::LoadLog() {
     return {};
   };
   return log_.List({.item_prefix = RowPrefix(units->table), .with_payload = true}, note_unit);
+}
+
+// Finds the rows that still wait for their parent.
+Status Session::LoadOrphans() {
+  for (const auto& entry : state_.tables) {
+    const TableShape& table = entry.second;
+    const capture::MemberTable* member = postgres_.mapping.FindMember(table.root);
+    if (member == nullptr || postgres_.mapping.FindMember(member->parent) == nullptr) continue;
+    const auto note = [&](const restore::Version& version) -> Status {
+      if (state_.orphans.full()) return {};
+      ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
+      state_.orphans.Add(state_.packages.Place(table, version.item, row).awaits, version.item);
+      return {};
+    };
+    RETURN_IF_ERROR(log_.List(
+        {.package = kNoPackage, .item_prefix = RowPrefix(table.name), .with_payload = true}, note));
+  }
+  return {};
 }
 
 // `logged` is the log's last marker.

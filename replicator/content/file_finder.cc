@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/content/file_finder.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "replicator/log/items.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+constexpr size_t kPayloadsAtOnce = 1'024;
+
+// Every readable document has a SHA-256, so no marks stand for a record that cannot be read.
+FileMarks MarksOfPayload(const std::string_view* payload) {
+  if (payload == nullptr) return {};
+  const Result<Document> document = DecodeDocument(*payload);
+  return document.ok() ? MarksOf(*document) : FileMarks();
+}
+
+// Empty if the record is damaged.
+Result<std::string> PayloadOrNothing(const Store& store, const std::string& log, uint64_t index) {
+  Result<Record> record = ReadRecord(store, log, index);
+  if (record.status().code() == Code::kCorrupt) return std::string();
+  RETURN_IF_ERROR(record.status());
+  return std::move(record->payload);
+}
+
+// Whether an item of "-" begins with `prefix` and is not deleted.
+Result<bool> HasLooseItem(const Store& store, const std::string& log, uint64_t as_of,
+                          const std::string& prefix) {
+  bool found = false;
+  const ItemRange range{
+      .package = kNoPackage, .item_prefix = prefix, .as_of = as_of, .brief = true};
+  RETURN_IF_ERROR(store.VisitItems(log, range, [&found](const ItemVersion& version) {
+    found = version.kind == RecordKind::kPut;
+    return found ? Visit::kStop : Visit::kNextItem;
+  }));
+  return found;
+}
+
+// Whether a pattern has put a captured document into a package. Imports put their own there.
+Result<bool> HasPlacedDocument(const Store& store, const std::string& log, uint64_t as_of) {
+  bool found = false;
+  Status failed;
+  const ItemRange range{.item_prefix = kDocumentPrefix, .as_of = as_of, .brief = true};
+  RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
+    if (version.package == kNoPackage) return Visit::kNextPackage;
+    if (version.kind != RecordKind::kPut) return Visit::kNextItem;
+    const Result<Record> record = ReadRecord(store, log, version.index);
+    if (record.status().code() != Code::kCorrupt) failed = record.status();
+    found = record.ok() && record->source.starts_with(kDocumentsSources);
+    return found || !failed.ok() ? Visit::kStop : Visit::kNextPackage;
+  }));
+  RETURN_IF_ERROR(failed);
+  return found;
+}
+
+}  // namespace
+
+// Sorts `listed` by record.
+Status FileFinder::ReadPayloads(std::vector<Listed>* listed, const EachPayload& each) const {
+  std::ranges::sort(*listed, {}, &Listed::record);
+  std::vector<uint64_t> indices;
+  for (size_t next = 0; next < listed->size();) {
+    const size_t end = std::min(next + kPayloadsAtOnce, listed->size());
+    indices.clear();
+    for (size_t i = next; i < end; ++i) indices.push_back((*listed)[i].record);
+    const Status read = store_.Pick(log_, indices, [&](uint64_t /*index*/, std::string_view frame) {
+      const Result<RecordView> record = ViewRecord(frame);
+      each(next++, record.ok() ? &record->payload : nullptr);
+      return true;
+    });
+    if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
+    // One of the others is damaged.
+    for (; next < end; ++next) {
+      ASSIGN_OR_RETURN(const std::string text,
+                       PayloadOrNothing(store_, log_, (*listed)[next].record));
+      const std::string_view payload = text;
+      each(next, payload.empty() ? nullptr : &payload);
+    }
+  }
+  return {};
+}
+
+void FileFinder::AddSteps(const Listed& listed, const std::string_view* payload,
+                          std::deque<Step>* steps) {
+  const auto add = [&](Step::Kind kind, NameId target) -> Step& {
+    return steps->emplace_back(
+        Step{.holder = listed.id, .record = listed.record, .target = target, .kind = kind});
+  };
+  const Result<Attachment> read = DecodeAttachment(payload != nullptr ? *payload : "");
+  if (!read.ok()) {
+    add(Step::kUnreadable, 0);
+    return;
+  }
+  uint32_t nth = 0;
+  for (const AttachmentNumber& one : read->numbers) {
+    const Step::Kind kind = one.optional ? Step::kOptionalNumber : Step::kNumber;
+    add(kind, HolderOfNumber(one.table, one.number)).nth = nth++;
+  }
+  if (!read->document) {
+    if (nth == 0) add(Step::kNothing, 0);
+  } else if (read->document->empty()) {
+    add(Step::kNoPath, 0);
+  } else {
+    const NameId id = IdOfName(*read->document);
+    add(Step::kFile, id).stated = MarksOf(read->stated);
+    if (!read_all_) items_.try_emplace(id, *read->document);
+  }
+}
+
+Status FileFinder::ReadSteps(const std::string& prefix, std::deque<Step>* steps) {
+  std::vector<Listed> listed;
+  const ItemRange range{
+      .package = kNoPackage, .item_prefix = prefix, .as_of = as_of_, .brief = true};
+  RETURN_IF_ERROR(store_.VisitItems(log_, range, [&listed](const ItemVersion& version) {
+    const std::optional<AttachmentName> name = ParseAttachmentItem(version.item);
+    if (name && version.kind == RecordKind::kPut) listed.push_back({version.index, name->holder});
+    return Visit::kNextItem;
+  }));
+  return ReadPayloads(&listed, [&](size_t place, const std::string_view* payload) {
+    AddSteps(listed[place], payload, steps);
+  });
+}
+
+// `loose`: also those of "-".
+Status FileFinder::ListDocuments(bool loose, std::vector<Listed>* listed) const {
+  const ItemRange range{.item_prefix = kDocumentPrefix, .as_of = as_of_, .brief = true};
+  return store_.VisitItems(log_, range, [&](const ItemVersion& version) {
+    if (!loose && version.package == kNoPackage) return Visit::kNextPackage;
+    const bool living = version.kind == RecordKind::kPut;
+    if (living) listed->push_back({version.index, IdOfName(version.item)});
+    return Visit::kNextItem;
+  });
+}
+
+Status FileFinder::ReadAll() {
+  read_all_ = true;
+  items_ = {};
+  placed_.reset();
+  RETURN_IF_ERROR(ReadSteps(kAttachmentPrefix, &all_steps_));
+  std::sort(all_steps_.begin(), all_steps_.end(), [](const Step& a, const Step& b) {
+    return std::tie(a.holder, a.record, a.nth, a.kind) <
+           std::tie(b.holder, b.record, b.nth, b.kind);
+  });
+  std::vector<Listed> listed;
+  RETURN_IF_ERROR(ListDocuments(true, &listed));
+  all_documents_.reserve(listed.size());
+  const auto add = [&](size_t place, const std::string_view* payload) {
+    all_documents_.push_back({listed[place].id, listed[place].record, MarksOfPayload(payload)});
+  };
+  if (std::ranges::any_of(all_steps_, [](const Step& step) { return step.stated.SayAnything(); })) {
+    RETURN_IF_ERROR(ReadPayloads(&listed, add));
+  } else {
+    for (size_t place = 0; place < listed.size(); ++place) add(place, nullptr);
+  }
+  std::ranges::sort(all_documents_, [](const Found& a, const Found& b) {
+    return std::tie(a.id, b.index) < std::tie(b.id, a.index);
+  });
+  return {};
+}
+
+Status FileFinder::CountLookUp() { return read_all_ || look_ups_-- > 0 ? Status() : ReadAll(); }
+
+Result<std::vector<FileFinder::Step>> FileFinder::StepsOf(NameId holder) {
+  RETURN_IF_ERROR(CountLookUp());
+  if (read_all_) {
+    return std::vector<Step>(std::ranges::lower_bound(all_steps_, holder, {}, &Step::holder),
+                             std::ranges::upper_bound(all_steps_, holder, {}, &Step::holder));
+  }
+  std::deque<Step> steps;
+  RETURN_IF_ERROR(ReadSteps(AttachmentsOf(holder), &steps));
+  return std::vector<Step>(steps.begin(), steps.end());
+}
+
+Result<FileFinder::Found> FileFinder::Find(NameId id, bool with_marks) {
+  RETURN_IF_ERROR(CountLookUp());
+  if (read_all_) {
+    const auto at = std::ranges::lower_bound(all_documents_, id, {}, &Found::id);
+    return at != all_documents_.end() && at->id == id ? *at : Found();
+  }
+  if (!placed_) {
+    RETURN_IF_ERROR(ListDocuments(false, &placed_.emplace()));
+    std::ranges::sort(*placed_, {}, &Listed::id);
+  }
+  Found found{.id = id};
+  for (auto at = std::ranges::lower_bound(*placed_, id, {}, &Listed::id);
+       at != placed_->end() && at->id == id; ++at) {
+    found.index = std::max(found.index, at->record);
+  }
+  const Result<ItemVersion> loose = FindItem(store_, log_, as_of_, kNoPackage, items_.at(id));
+  if (loose.status().code() != Code::kNotFound) RETURN_IF_ERROR(loose.status());
+  if (loose.ok() && loose->kind == RecordKind::kPut) {
+    found.index = std::max(found.index, loose->index);
+  }
+  if (found.index == 0 || !with_marks) return found;
+  ASSIGN_OR_RETURN(const std::string text, PayloadOrNothing(store_, log_, found.index));
+  const std::string_view payload = text;
+  found.marks = MarksOfPayload(&payload);
+  return found;
+}
+
+Result<uint64_t> FileFinder::FindDocument(const std::string& item) {
+  if (!IsDocument(item)) return uint64_t{0};
+  const NameId id = IdOfName(item);
+  if (!read_all_) items_.try_emplace(id, item);
+  ASSIGN_OR_RETURN(const Found found, Find(id, false));
+  return found.index;
+}
+
+// `step` is no number and no kNothing.
+Result<FileEnd> FileFinder::EndAt(const Step& step, FileEnd way) {
+  way.last = step.record;
+  way.flaw = step.kind == Step::kUnreadable ? Flaw::kNotWhole : Flaw::kNoFile;
+  if (step.kind != Step::kFile) return way;
+  way.document = step.target;
+  ASSIGN_OR_RETURN(const Found found, Find(step.target, step.stated.SayAnything()));
+  way.index = found.index;
+  if (found.index == 0) return way;
+  const bool unreadable = step.stated.SayAnything() && found.marks.hashes.back() == 0;
+  way.flaw = unreadable ? Flaw::kNotWhole : CompareWithStated(found.marks, step.stated);
+  return way;
+}
+
+Result<FilesOfPackage> FileFinder::Follow(const std::string& package) {
+  FilesOfPackage files{.holders = {HolderOfPackage(package)}};
+  if (!has_attachments_) {
+    ASSIGN_OR_RETURN(has_attachments_, HasLooseItem(store_, log_, as_of_, kAttachmentPrefix));
+  }
+  if (!*has_attachments_) return files;
+  struct Open {
+    NameId holder = 0;
+    bool optional = true;
+    FileEnd way = {};
+  };
+  std::deque<Open> open = {{.holder = files.holders.front()}};
+  std::unordered_map<NameId, bool> optional_by_holder;
+  for (; !open.empty(); open.pop_front()) {
+    Open at = open.front();
+    ASSIGN_OR_RETURN(const std::vector<Step> steps, StepsOf(at.holder));
+    if (steps.empty() && !at.optional) {
+      files.ends.push_back(at.way);
+      files.ends.back().flaw = Flaw::kNoRow;
+    }
+    for (const Step& step : steps) {
+      files.last_index = std::max(files.last_index, step.record);
+      if (at.holder == files.holders.front()) at.way.first = step.record;
+      if (step.kind == Step::kNothing) continue;
+      if (step.kind != Step::kNumber && step.kind != Step::kOptionalNumber) {
+        ASSIGN_OR_RETURN(files.ends.emplace_back(), EndAt(step, at.way));
+        continue;
+      }
+      // A number is followed once, and again if the first row that held it could do without it.
+      const bool optional = step.kind == Step::kOptionalNumber;
+      const auto [known, is_new] = optional_by_holder.try_emplace(step.target, optional);
+      if (!is_new && (optional || !known->second)) continue;
+      known->second = optional;
+      if (is_new) files.holders.push_back(step.target);
+      open.push_back(
+          {step.target, optional, {.first = at.way.first, .number = {step.record, step.nth}}});
+    }
+  }
+  return files;
+}
+
+Result<Assignment> AssignmentOfLog(const Store& store, const std::string& log, uint64_t as_of) {
+  uint64_t newest = 0;
+  const ItemRange range{
+      .package = kNoPackage, .item_prefix = kMappingPrefix, .as_of = as_of, .brief = true};
+  RETURN_IF_ERROR(store.VisitItems(log, range, [&newest](const ItemVersion& version) {
+    if (version.kind == RecordKind::kPut) newest = std::max(newest, version.index);
+    return Visit::kNextItem;
+  }));
+  Assignment assignment = Assignment::kNone;
+  if (newest != 0) {
+    ASSIGN_OR_RETURN(const std::string mapping, PayloadOrNothing(store, log, newest));
+    assignment = AssignmentOfMapping(mapping);
+  }
+  if (assignment == Assignment::kByRows) return assignment;
+  // The source of documents may have a mapping of its own, which the log does not hold.
+  ASSIGN_OR_RETURN(const bool placed, HasPlacedDocument(store, log, as_of));
+  if (placed) return Assignment::kByPath;
+  for (const std::string& prefix :
+       {kProgressPrefix + std::string(kDocumentsSources), std::string(kDocumentPrefix)}) {
+    ASSIGN_OR_RETURN(const bool captured, HasLooseItem(store, log, as_of, prefix));
+    if (captured) return assignment;
+  }
+  return Assignment::kNotNeeded;
+}
+
+}  // namespace kembar

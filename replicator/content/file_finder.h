@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+// file_finder.h — follows the items `attachment/…` from a package to its files, and finds a
+// document in whichever package it is (replicator/schema/attachment.h).
+//
+// The first questions are answered by look-ups in the index. After many of them the finder reads
+// all attachments and documents once, in the order of the log. Then it needs 48 bytes for each
+// document, for each row of a table of files, and for each number that a row holds.
+//
+// A record that this node cannot read makes a flaw of its package, and no error.
+//
+// Thread-safety: none; a finder serves one call.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "replicator/log/store.h"
+#include "replicator/schema/attachment.h"
+
+namespace kembar {
+
+// A number or a file that the record of an attachment names.
+struct AttachmentPlace {
+  uint64_t record = 0;  // 0: there is none
+  uint32_t nth = 0;     // which of its numbers
+};
+
+// Where one way from a package ends.
+struct FileEnd {
+  Flaw flaw = Flaw::kNone;  // never about a document's chunks; the ledger knows those
+  NameId document = 0;      // the id of the document's item; 0: no row names one
+  uint64_t index = 0;       // the document's record; 0: the log does not have it
+  uint64_t first = 0;       // the attachment of the package's own row, where the way begins
+  AttachmentPlace number;   // the last number on the way
+  uint64_t last = 0;        // the attachment of the row that has this number; 0: there is none
+};
+
+struct FilesOfPackage {
+  std::vector<FileEnd> ends;
+  std::vector<NameId> holders;  // all that were looked for, also in vain
+  uint64_t last_index = 0;      // the newest attachment on the ways
+};
+
+class FileFinder {
+ public:
+  static constexpr size_t kLookUpsMax = 5'000;
+
+  // Sees the records up to `as_of`. `store` must outlive the finder.
+  FileFinder(const Store& store, std::string log, uint64_t as_of, size_t look_ups = kLookUpsMax)
+      : store_(store), log_(std::move(log)), as_of_(as_of), look_ups_(look_ups) {}
+
+  Result<FilesOfPackage> Follow(const std::string& package);
+  // The newest record of this document in any package where it is not deleted; 0: there is none.
+  Result<uint64_t> FindDocument(const std::string& item);
+
+ private:
+  // One thing that the attachment of a row says.
+  struct Step {
+    enum Kind : uint8_t { kNumber, kOptionalNumber, kFile, kNoPath, kNothing, kUnreadable };
+    NameId holder = 0;
+    uint64_t record = 0;
+    NameId target = 0;  // the holder of the number, or the id of the document's item
+    StatedMarks stated = {};
+    uint32_t nth = 0;
+    Kind kind = kNothing;
+  };
+  struct Found {
+    NameId id = 0;
+    uint64_t index = 0;
+    FileMarks marks = {};  // set in all_documents_, if a step needs them
+  };
+  struct Listed {
+    uint64_t record = 0;
+    NameId id = 0;
+  };
+  // `payload` is null if the record cannot be read.
+  using EachPayload = std::function<void(size_t place, const std::string_view* payload)>;
+
+  Status CountLookUp();
+  Status ReadAll();
+  Status ReadPayloads(std::vector<Listed>* listed, const EachPayload& each) const;
+  Status ReadSteps(const std::string& prefix, std::deque<Step>* steps);
+  void AddSteps(const Listed& listed, const std::string_view* payload, std::deque<Step>* steps);
+  Status ListDocuments(bool loose, std::vector<Listed>* listed) const;
+  Result<std::vector<Step>> StepsOf(NameId holder);
+  Result<Found> Find(NameId id, bool with_marks);
+  Result<FileEnd> EndAt(const Step& step, FileEnd way);
+
+  const Store& store_;
+  const std::string log_;
+  const uint64_t as_of_;
+  size_t look_ups_;  // how many more are made before all is read
+  std::optional<bool> has_attachments_;
+
+  // For look-ups: the names of documents, and the documents in packages other than "-", by id.
+  std::unordered_map<NameId, std::string> items_;
+  std::optional<std::vector<Listed>> placed_;
+
+  bool read_all_ = false;
+  std::deque<Step> all_steps_;        // by holder
+  std::vector<Found> all_documents_;  // by id, the newest first
+};
+
+// How the log's mapping assigns documents to its captured packages. It needs no item that the
+// agents of the first releases did not write.
+Result<Assignment> AssignmentOfLog(const Store& store, const std::string& log, uint64_t as_of);
+
+}  // namespace kembar

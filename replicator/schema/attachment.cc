@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/schema/attachment.h"
+
+#include <algorithm>
+#include <cinttypes>
+#include <cstdio>
+#include <nlohmann/json.hpp>
+
+#include "replicator/base/bytes.h"
+#include "replicator/base/decimal.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/json_text.h"
+
+namespace kembar {
+namespace {
+
+constexpr std::string_view kHashNames[] = {"", "md5", "sha1", "sha256"};
+constexpr size_t kIdDigits = 16;
+constexpr int kAttachmentDepthMax = 8;
+
+std::string IdText(NameId id) {
+  char text[kIdDigits + 1];
+  std::snprintf(text, sizeof text, "%016" PRIx64, id);
+  return text;
+}
+
+// Never 0, which stands for no hash.
+uint64_t MarkOfHash(std::string_view hex) {
+  return hex.empty() ? 0 : std::hash<std::string_view>()(hex) | 1U;
+}
+
+Attachment AttachmentFrom(const nlohmann::json& json) {
+  Attachment out{.row = json.at("row"), .package = json.at("package")};
+  if (const auto numbers = json.find("numbers"); numbers != json.end()) {
+    for (const nlohmann::json& one : *numbers) {
+      out.numbers.push_back({one.at("table"), one.at("number"), one.value("optional", false)});
+    }
+  }
+  if (json.contains("document")) out.document = json["document"].get<std::string>();
+  if (json.contains("size")) out.stated.size = json["size"].get<uint64_t>();
+  for (const HashKind kind : {HashKind::kMd5, HashKind::kSha1, HashKind::kSha256}) {
+    const auto hash = json.find(std::string(HashName(kind)));
+    if (hash == json.end()) continue;
+    out.stated.algorithm = kind;
+    out.stated.hash = hash->get<std::string>();
+  }
+  return out;
+}
+
+// Whether a line begins a section of this name, or an array of them.
+bool BeginsRule(std::string_view line, const std::string& name) {
+  return line.starts_with("[[" + name + "]]") || line.starts_with(name + "=[{") ||
+         line == name + "=[";
+}
+
+}  // namespace
+
+std::string_view HashName(HashKind kind) { return kHashNames[static_cast<size_t>(kind)]; }
+
+HashKind HashKindOf(std::string_view name) {
+  const auto* const found = std::ranges::find(kHashNames, name);
+  return found == std::end(kHashNames) ? HashKind::kNone
+                                       : static_cast<HashKind>(found - std::begin(kHashNames));
+}
+
+std::string EncodeAttachment(const Attachment& attachment) {
+  std::string out;
+  const auto text = [&out](std::string_view before, std::string_view value) {
+    out += before;
+    AppendJsonText(value, &out);
+  };
+  text("{\"row\":", attachment.row);
+  text(",\"package\":", attachment.package);
+  for (const AttachmentNumber& one : attachment.numbers) {
+    out += &one == &attachment.numbers.front() ? ",\"numbers\":[" : ",";
+    text("{\"table\":", one.table);
+    text(",\"number\":", one.number);
+    out += one.optional ? ",\"optional\":true}" : "}";
+  }
+  if (!attachment.numbers.empty()) out += ']';
+  if (attachment.document) text(",\"document\":", *attachment.document);
+  const StatedFile& stated = attachment.stated;
+  if (stated.size) out += ",\"size\":" + std::to_string(*stated.size);
+  if (stated.algorithm != HashKind::kNone) {
+    text(",\"" + std::string(HashName(stated.algorithm)) + "\":", stated.hash);
+  }
+  return out + "}";
+}
+
+Result<Attachment> DecodeAttachment(std::string_view payload) try {
+  // Deep values are dropped while they are read, so that no input can fill the memory.
+  const auto shallow = [](int depth, nlohmann::json::parse_event_t, const nlohmann::json&) {
+    return depth <= kAttachmentDepthMax;
+  };
+  return AttachmentFrom(nlohmann::json::parse(payload, shallow));
+} catch (const nlohmann::json::exception& error) {
+  return Status(Code::kCorrupt,
+                "attachment: not the expected JSON (" + std::to_string(error.id) + ")");
+}
+
+NameId IdOfName(std::string_view name) { return ReadBigEndian64(AsBytes(Sha256({name}))); }
+
+NameId HolderOfPackage(std::string_view package) {
+  return IdOfName("package\n" + std::string(package));
+}
+
+NameId HolderOfNumber(std::string_view table, std::string_view number) {
+  return IdOfName("number\n" + std::string(table) + "\n" + std::string(number));
+}
+
+NameId IdOfRow(std::string_view item, bool by_number) {
+  return (IdOfName(item) & ~NameId{1}) | (by_number ? 1U : 0U);
+}
+
+std::string AttachmentsOf(NameId holder) { return kAttachmentPrefix + IdText(holder) + "/"; }
+
+std::string AttachmentItem(const AttachmentName& name) {
+  return AttachmentsOf(name.holder) + IdText(name.row);
+}
+
+std::optional<AttachmentName> ParseAttachmentItem(std::string_view item) {
+  if (!item.starts_with(kAttachmentPrefix)) return std::nullopt;
+  item.remove_prefix(std::size(kAttachmentPrefix) - 1);
+  AttachmentName name;
+  const bool fits = item.size() == 2 * kIdDigits + 1 && item[kIdDigits] == '/' &&
+                    item.find_first_not_of("0123456789abcdef/") == std::string_view::npos &&
+                    ReadNumber(item.substr(0, kIdDigits), &name.holder, 16) &&
+                    ReadNumber(item.substr(kIdDigits + 1), &name.row, 16);
+  return fits ? std::optional(name) : std::nullopt;
+}
+
+FileMarks MarksOf(const Document& document) {
+  return {
+      document.size,
+      {MarkOfHash(document.md5), MarkOfHash(document.sha1), MarkOfHash(ToHex(document.sha256))}};
+}
+
+StatedMarks MarksOf(const StatedFile& stated) {
+  return {stated.size.value_or(0), MarkOfHash(stated.hash), stated.size.has_value(),
+          stated.algorithm};
+}
+
+Flaw CompareWithStated(const FileMarks& file, const StatedMarks& stated) {
+  if (stated.has_size && stated.size != file.size) return Flaw::kSizeDiffers;
+  if (stated.algorithm == HashKind::kNone) return Flaw::kNone;
+  const uint64_t hash = file.hashes.at(static_cast<size_t>(stated.algorithm) - 1);
+  if (hash == 0) return Flaw::kUnchecked;
+  return hash == stated.hash ? Flaw::kNone : Flaw::kHashDiffers;
+}
+
+Flaw CompareWithStated(const Document& document, const StatedFile& stated) {
+  return CompareWithStated(MarksOf(document), MarksOf(stated));
+}
+
+Assignment AssignmentOfMapping(std::string_view stored) {
+  const bool leads_nowhere = stored.find(kNoRowLeadsToFiles) != std::string_view::npos;
+  bool by_rows = false, by_path = false;
+  while (!stored.empty()) {
+    const size_t end = std::min(stored.find('\n'), stored.size());
+    std::string_view rest = stored.substr(0, end);
+    stored.remove_prefix(std::min(end + 1, stored.size()));
+    if (rest.starts_with(kHiddenRule)) rest.remove_prefix(kHiddenRule.size());
+    std::string line(rest.substr(0, rest.find('#')));
+    std::erase_if(line, [](char c) { return c <= ' ' || c == '"' || c == '\''; });
+    by_rows = by_rows || BeginsRule(line, "document_column") || BeginsRule(line, "files");
+    by_path = by_path || BeginsRule(line, "document");
+  }
+  if (by_rows && !leads_nowhere) return Assignment::kByRows;
+  return by_path ? Assignment::kByPath : Assignment::kNone;
+}
+
+}  // namespace kembar

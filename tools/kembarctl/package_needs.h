@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// package_needs.h — shows the documents that the rows of a package lead to, and what is wrong with
+// them, for `package show` and `restore documents --package` (docs/mapping.md).
+//
+// Thread-safety: none; kembarctl runs one command on one thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "kembar/v1/tender.pb.h"
+#include "tools/client/channel.h"
+#include "tools/kembarctl/layout.h"
+
+namespace kembar::ctl {
+
+// The documents that the node which answered does not store whole. One that only differs from its
+// row is stored.
+std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown);
+
+// Adds "flaws" and "caveat" to the JSON of `package show`, and the documents of other packages to
+// its "items". Each document among the items gets its "flaw".
+void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json);
+
+// What the package's state cannot promise, in the reader's language; empty: nothing.
+std::string CaveatOf(const v1::Package& package);
+// One line for each flaw, in the reader's language.
+std::string FlawLines(const v1::ShowPackageResponse& shown);
+
+// Warns if the mapping assigns no files to one of these packages.
+Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages);
+
+}  // namespace kembar::ctl
