@@ -432,7 +432,8 @@ void Parts::AddProofs(NodeFacts* facts) const {
   MomentFacts known{.node = facts->node,
                     .now_us = facts->wall_us,
                     .source_silence_ms = facts->source_silence_ms,
-                    .clocks_apart_ms = facts->clocks_apart_ms};
+                    .clocks_apart_ms = facts->clocks_apart_ms,
+                    .uptime_ms = MonoMs() - started_ms};
   for (auto& [log, one] : facts->logs) {
     known.here = ledgers->Documents(log);
     known.told = ledgers->Others(log);

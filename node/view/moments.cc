@@ -245,6 +245,13 @@ class Moments::Prover {
     return told == node_.told.end() ? nothing_told_ : *told->second;
   }
 
+  // By how much the clock of a site differed from this one when the two were last linked.
+  int64_t ClocksApartUs(const std::string& site) {
+    int64_t& apart_ms = known_->clocks_apart_ms[site];
+    if (node_.clocks_apart_ms.contains(site)) apart_ms = node_.clocks_apart_ms.at(site);
+    return apart_ms > kMomentClockErrorMs ? apart_ms * 1'000 : 0;
+  }
+
   Result<Reading> Read(const std::string& source, uint64_t index) {
     if (const auto known = known_->readings.find(index); known != known_->readings.end()) {
       return known->second;
@@ -264,14 +271,19 @@ class Moments::Prover {
     const bool stale = reading.inferred ? source.silent_ms >= node_.source_silence_ms / 3
                                         : source.silent_ms > limit_ms ||
                                               age_ms > limit_ms + report.slack_s * 1'000;
-    const int64_t until_us = std::min(report.until_us, node_.now_us - age_ms * 1'000);
+    int64_t until_us = std::min(report.until_us, node_.now_us - age_ms * 1'000);
+    if (source.time_us > node_.now_us - (source.silent_ms - kMomentClockErrorMs) * 1'000) {
+      // The report came from the future. If it was there at the start, nobody knows its age.
+      clock_ahead_ = true;
+      until_us = std::min(until_us, report.until_us - ClocksApartUs(facts_->primary));
+      if (source.silent_ms + kMomentClockErrorMs >= node_.uptime_ms) until_us = 0;
+    }
     proof_.captures.push_back({.name = source.source,
                                .time_us = std::max<int64_t>(until_us, 0),
                                .fresh = until_us > 0 && (!stale || node_.source_silence_ms == 0),
                                .copied = report.copied,
                                .to_copy = report.to_copy});
     needed_ = std::max(needed_, source.index);
-    clock_ahead_ = clock_ahead_ || source.time_us > node_.now_us + kMomentClockErrorMs * 1'000;
     return {};
   }
 
@@ -338,10 +350,8 @@ class Moments::Prover {
       site.until_us = std::min(site.until_us, node_.now_us - in_sync_ms_ago * 1'000);
     }
     // Nobody knows which of two clocks is wrong. So the primary assumes that its own is ahead.
-    const auto apart = node_.clocks_apart_ms.find(name);
-    if (facts_->role == Role::kPrimary && site.until_us != 0 &&
-        apart != node_.clocks_apart_ms.end() && apart->second > kMomentClockErrorMs) {
-      site.until_us = std::max<int64_t>(site.until_us - apart->second * 1'000, 0);
+    if (facts_->role == Role::kPrimary) {
+      site.until_us = std::max<int64_t>(site.until_us - ClocksApartUs(name), 0);
     }
     proof_.sites.push_back(std::move(site));
     return {};
@@ -356,7 +366,7 @@ class Moments::Prover {
   const Holding nothing_told_{};
   int64_t until_us_ = INT64_MAX;  // the moment of a site that holds the records up to needed_
   uint64_t needed_ = 0;
-  bool clock_ahead_ = false;  // a report has a time that has not come yet
+  bool clock_ahead_ = false;  // a report had a time that had not come yet
 };
 
 Status Moments::Prove(const std::string& log, const MomentFacts& node, LogFacts* facts) {

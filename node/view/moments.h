@@ -32,6 +32,7 @@ struct MomentFacts {
   DocumentsHere here = {};
   Told told = {};
   std::map<std::string, int64_t> clocks_apart_ms = {};
+  int64_t uptime_ms = INT64_MAX;
 };
 
 // Remembers what it has read, so that the status of a log at rest needs no read from the store.
@@ -61,6 +62,7 @@ class Moments {
     std::map<uint64_t, Reading> readings;  // by the index of the report
     uint64_t searched_to = 0;              // `last_data` is the newest up to this index
     DataRecord last_data;
+    std::map<std::string, int64_t> clocks_apart_ms;
   };
   class Prover;
 

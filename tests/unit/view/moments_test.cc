@@ -123,6 +123,22 @@ TEST_F(MomentsTest, AnAgentsClockCannotMakeTheMomentLater) {
   EXPECT_EQ(Captured(), 6);
 }
 
+TEST_F(MomentsTest, AReportFromTheFutureCountsFromWhenItWasRead) {
+  AddFilesUpTo(499);
+  AddMoment(kFiles, 5);
+  const auto moment = [this](int64_t uptime_ms) {
+    LogFacts log;
+    log.commit_index = last_;
+    log.sources = {{kFiles, last_, 500 * kSecond, 60'000}};
+    const MomentFacts node{
+        .node = "jambi", .now_us = 260 * kSecond, .here = {last_}, .uptime_ms = uptime_ms};
+    EXPECT_TRUE(moments_.Prove(kLog, node, &log).ok());
+    return log.proof.sites.at(0).until_us / kSecond;
+  };
+  EXPECT_EQ(moment(900'000), 195);
+  EXPECT_EQ(moment(60'100), 0) << "it was read at the start, and may be much older";
+}
+
 TEST_F(MomentsTest, AnOldAgentProvesNothingWhileItHasABacklog) {
   AddFilesUpTo(399);
   AddReport(kFiles, "");
