@@ -49,16 +49,22 @@ class InstallTest(OfficeTest):
         application.as_postgres("ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()")
         self.assertIn("waits for a standby", application.faults.pop())
 
+    def wait_safe(self, server):
+        """A warning passes by itself, such as one about a table that the application has just made."""
+        wait_for(f"doctor to say Safe in {server.name}",
+                 lambda: server.try_shell("kembarctl doctor").out.startswith("Safe: "), 150, poll_s=2)
+
     def check_doctor_misses_the_agent(self):
+        self.assign_documents()
         for server in self.servers.values():
-            self.assertIn("Safe: ", server.shell("kembarctl doctor"))
+            self.wait_safe(server)
         self.tebo.shell("systemctl stop kembar-agent")
         told = self.tebo.try_shell("kembarctl doctor")
         self.assertEqual(told.code, 1, str(told))
         self.assertNotIn("Safe", told.out)
         self.assertRegex(told.out, r"The agent does not run.*\n +sudo kembarctl protect\n")
         self.assertFalse(json.loads(self.tebo.shell("kembarctl --yes --output json protect"))["restarted"])
-        self.assertIn("Safe: ", self.tebo.shell("kembarctl doctor"))
+        self.wait_safe(self.tebo)
 
     def check_support_keeps_secrets(self):
         """The title gets into the journal as a table without a key, and into an alarm as a superuser's table."""
@@ -68,8 +74,8 @@ class InstallTest(OfficeTest):
                         f"echo '# {PASSWORD}' >>kembard.toml; echo 'password = \"{PASSWORD}\"' >>notify.toml;"
                         "systemctl restart kembar-agent")
         wait_for("an alarm with it", lambda: TITLE in self.tebo.try_shell("kembarctl --output json status").out, 60)
-        self.assertIn(TITLE.lower(), self.tebo.shell("journalctl -u kembar-agent"))
-        self.assertIn(TITLE, self.tebo.try_shell("kembarctl doctor").out)
+        wait_for("the journal to have it", lambda: TITLE.lower() in self.tebo.shell("journalctl -u kembar-agent"), 60)
+        wait_for("doctor to name it", lambda: TITLE in self.tebo.try_shell("kembarctl doctor").out, 60, poll_s=2)
         written = json.loads(self.tebo.shell("kembarctl --output json support --to bantuan.txt"))
         self.assertEqual(written["unread"], [])
         text = self.tebo.shell("cat bantuan.txt")

@@ -63,6 +63,8 @@ class Mailbox:
 
 class OfficeTest(unittest.TestCase):
     maxDiff = None
+    application_class = Application
+    shared = {}  # folders of this machine that both servers may read
 
     def setUp(self):
         require_servers()
@@ -96,14 +98,14 @@ class OfficeTest(unittest.TestCase):
         self.systems, self.network = systems, self.ended_later(Network())
         self.servers, self.mailboxes = {}, {}
         for name, address in ADDRESSES.items():
-            shared = {"/mnt": packages, **(postgres.shared if name == "tebo" else {})}
+            shared = {"/mnt": packages, **self.shared, **(postgres.shared if name == "tebo" else {})}
             server = self.servers[name] = self.ended_later(Server(name, address, root, self.network, shared))
             server.power_on()
             server.shell("cp /mnt/*.deb /root")
             self.mailboxes[name] = self.ended_later(Mailbox(server))
         self.tebo, self.jambi = self.servers["tebo"], self.servers["jambi"]
         postgres.install(self.tebo)
-        self.application = Application(self.tebo, postgres.programs)
+        self.application = self.application_class(self.tebo, postgres.programs)
         self.application.install()
         self.addCleanup(self.assert_unharmed)
         self.addCleanup(self.application.stop)
@@ -138,6 +140,11 @@ class OfficeTest(unittest.TestCase):
         self.assertEqual(len(self.tebo.shell("ls /var/run/postgresql/.s.PGSQL.????").split()), 1, "a second PostgreSQL")
         self.assert_unharmed()
         return reader
+
+    def assign_documents(self):
+        """Adds a rule for the uploads to the mapping, as the guide says. Without it, the log is never safe."""
+        self.tebo.shell("""printf '\\n[[document]]\\npath = "{key}/**"\\npackage = "paket/{key}"\\n'"""
+                        " >>/etc/kembar/spse-mapping.toml; systemctl try-restart kembar-agent")
 
     def let_it_work(self):
         """Waits until the application has done each kind of its work once more."""
