@@ -29,6 +29,14 @@ groups:
           summary: "{{ $labels.id }}{{ with $labels.log }}, log {{ . }}{{ end }}, says {{ $labels.instance }}"
           description: "kembarctl status says what to do"
 
+      - alert: KembarNotProtected
+        expr: kembar_log_safe_until_timestamp_seconds == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No other site has a complete copy of log {{ $labels.log }}, says {{ $labels.instance }}"
+          description: "kembarctl status says what to do"
+
       - alert: KembarAgentCritical
         expr: >-
           sum by (instance, source) ({__name__=~"kembar_agent_(documents_)?(sink_)?alarms", severity="critical"}) > 0

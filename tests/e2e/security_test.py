@@ -167,7 +167,7 @@ class SecurityTest(ClusterTest):
         self.grant("tebo", (f"{TEBO}/person/pembaca", '["read"]', ""), (f"{TEBO}/person/agus", "[]", ""))
         wait_for("the new rights", lambda: "may not call" in self.refusal(tebo, "/kembar.v1.Admin/Status", b"", nobody))
         for certificate, allowed in ((self.path("jambi.certificate"), "/Status|/Link"),
-                                     (self.make(TEBO, "agent", TEBO, "spse"), f"/Status|/Log/|/Blob/|{reads}"),
+                                     (self.make(TEBO, "agent", TEBO, "spse"), f"/Status|/Raise|/Log/|/Blob/|{reads}"),
                                      (self.siti, "/(Admin|Log|Blob|Tender)/"), (self.budi, "/Status"),
                                      (self.make(JAMBI, "agent", JAMBI, "spse"), "/Status"),
                                      (reader, reads), (nobody, "^$")):

@@ -1,0 +1,44 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The verdict among two versions. An old agent names no moment, so today's nodes name an earlier one that is true. Old
+nodes take the reports of today's agent."""
+import datetime
+import time
+
+from cluster import main, wait_for
+from documents_case import DocumentsCase
+from releases import programs_of, using
+
+
+class OldAgentTest(DocumentsCase):
+    def wait_safe(self, cluster):
+        status = wait_for("the log to be safe", lambda: (lambda seen: seen["safe"] and seen)(cluster.status()), 40)
+        return datetime.datetime.fromisoformat(status["safe_until"]).timestamp()
+
+    def test_an_old_agent_and_then_a_new_one(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        self.write("paket/1/a.pdf", b"isi")
+        with using(programs_of("b027521b")):
+            agent = self.start_agent(cluster, "canary_every_s = 1")
+        self.assertLess(self.wait_safe(cluster), time.time() - 300)
+        agent.terminate()
+        upgraded = time.time()
+        agent.start()
+        wait_for("an exact moment", lambda: self.wait_safe(cluster) > upgraded)
+
+    def test_old_nodes_and_a_new_agent(self):
+        old = programs_of("b027521b")
+        with using(old):
+            cluster = self.start_cluster("tebo", "jambi")
+        wait_for("check to miss a source", lambda: "not protected yet" in cluster.try_ctl("check").out)
+        self.write("paket/1/a.pdf", b"isi")
+        self.start_agent(cluster, "canary_every_s = 1")
+        self.identical(cluster)
+        wait_for("the source", lambda: cluster.status()["sources"])
+        self.assertLess(self.wait_safe(cluster), time.time() - 300)
+        with using(old):
+            wait_for("the old check to be content", lambda: cluster.try_ctl("check").code == 0)
+
+
+if __name__ == "__main__":
+    main()
