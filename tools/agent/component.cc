@@ -15,6 +15,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
+#include "tools/agent/carried.h"
 #include "tools/agent/writer_watch.h"
 #include "tools/client/cluster.h"
 
@@ -324,6 +325,7 @@ Component MakeDocuments(const AgentConfig& config, FirstStart first) {
   const documents::SourceOptions& options = config.documents->options;
   const auto source = std::make_shared<documents::DocumentsSource>(
       options, config.nodes, config.log, config.documents->mapping);
+  source->description = DescribeDocuments(config);
   source->on_note = LogNotesOf("source " + options.Source());
   const auto run = [source](const std::stop_token& stop) {
     source->Run(stop);

@@ -24,6 +24,7 @@
 #include "replicator/schema/items.h"
 #include "tools/client/channel.h"
 #include "tools/client/deadline.h"
+#include "tools/documents/places.h"
 #include "tools/documents/tree.h"
 
 namespace kembar::documents {
@@ -135,6 +136,9 @@ struct RestoreRules {
   // The documents are all that the log has at one moment. So when all of them are there, the
   // directory also gets that moment's canary file, unless it has a newer one.
   bool whole = false;
+  // Owners and modes by the log. It decides instead of `owner`. Null: none. With `whole`, empty
+  // directories are made, too, and a directory that holds nothing else is taken as a whole.
+  const Arrangement* arrangement = nullptr;
 };
 
 // Writes documents below `dir`, which is created if it does not exist. A file gets its name only

@@ -93,6 +93,7 @@ Status Recorder::Load() {
   }
   unreadable_ = unreadable.size();
   position_ = last.position();
+  loaded_as_of_ = as_of;
   loaded_ = true;
   return {};
 }
@@ -198,6 +199,28 @@ Status Recorder::RecordFact(const std::string& item, const std::string& payload)
   Batch batch;
   *batch.request.add_drafts() = client::MakeDraft(v1::RECORD_KIND_PUT, kNoPackage, item, payload);
   return Append(std::move(batch));
+}
+
+Status Recorder::RecordFacts(std::vector<v1::Draft> drafts) {
+  Batch batch;
+  for (v1::Draft& draft : drafts) *batch.request.add_drafts() = std::move(draft);
+  return Append(std::move(batch));
+}
+
+Result<std::map<std::string, std::string>> Recorder::ReadFacts(const std::string& prefix) {
+  std::map<std::string, std::string> facts;
+  const auto take = [&facts](const v1::ItemVersion& version) {
+    facts[version.item()] = version.payload();
+    return Status();
+  };
+  const Status status = client::ReadCommitted(
+      &follower_, client::Deadline::After(kPatience), [&](client::NodeStubs* node) {
+        return client::ForEachLiving(node, follower_.log(), loaded_as_of_, kNoPackage, prefix,
+                                     take);
+      });
+  if (!status.ok()) follower_.Failed();
+  RETURN_IF_ERROR(status.Prepend("read what the log holds"));
+  return facts;
 }
 
 Status Recorder::RecordMounts(std::set<std::string> mounts) {

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <stop_token>
@@ -57,6 +58,9 @@ class Recorder {
 
   // Records an item that belongs to no package, such as the result of an audit.
   Status RecordFact(const std::string& item, const std::string& payload);
+  Status RecordFacts(std::vector<v1::Draft> drafts);
+  // Reads the payloads of such items as they were at Load, by the beginning of their names.
+  Result<std::map<std::string, std::string>> ReadFacts(const std::string& prefix);
   // Records mounts(), as item mounts/SOURCE.
   Status RecordMounts(std::set<std::string> mounts);
 
@@ -83,6 +87,7 @@ class Recorder {
   Uploader uploader_;
   bool loaded_ = false;
   uint64_t position_ = 0;
+  v1::AsOf loaded_as_of_;
   KnownFiles known_;
   std::set<std::string> mounts_;
   uint64_t unreadable_ = 0;

@@ -91,6 +91,7 @@ class Restorer {
         tree_(tree),
         overwrite_(rules.overwrite),
         owner_(rules.owner),
+        arrangement_(rules.arrangement),
         takes_all_(rules.owner_takes_all) {}
 
   // Restores the document on a thread of its own. The result is as in OnRestored.
@@ -99,7 +100,8 @@ class Restorer {
     return std::async(std::launch::async, [this, &document, &cleaned]() -> Result<bool> {
       ASSIGN_OR_RETURN(const bool there, IsThere(document));
       if (!there) RETURN_IF_ERROR(Write(document, &cleaned));
-      if (owner_ && takes_all_) RETURN_IF_ERROR(GiveAway(document.path, *owner_));
+      const std::optional<Owner> owner = OwnerOfFile(document.path);
+      if (owner && takes_all_) RETURN_IF_ERROR(GiveAway(document.path, *owner));
       return !there;
     });
   }
@@ -125,6 +127,10 @@ class Restorer {
   }
 
  private:
+  std::optional<Owner> OwnerOfFile(const std::string& path) const {
+    return arrangement_ != nullptr ? arrangement_->OwnerFor(path, false) : owner_;
+  }
+
   // Whether the document is there already. kExists: something else is there and must stay.
   Result<bool> IsThere(const Document& document) const {
     const Status other(Code::kExists, "a different file already exists there");
@@ -146,6 +152,7 @@ class Restorer {
   Status GiveAway(const std::string& path, const Owner& owner) const {
     ASSIGN_OR_RETURN(const Fd file, tree_.OpenFile(path));
     RETURN_IF_ERROR(owner.Take(file.get()));
+    if (arrangement_ != nullptr) return {};  // ArrangeDirectories has done the rest
     for (std::string above = ParentOf(path); !above.empty(); above = ParentOf(above)) {
       ASSIGN_OR_RETURN(const Fd directory, tree_.OpenDirectory(above));
       RETURN_IF_ERROR(owner.Take(directory.get()));
@@ -195,7 +202,7 @@ class Restorer {
     if (size != document.size || whole.Finish() != document.sha256) {
       return Status(Code::kNotFound, "its chunks do not match the document that was recorded");
     }
-    if (owner_) RETURN_IF_ERROR(owner_->Take(fd));
+    if (const auto owner = OwnerOfFile(document.path)) RETURN_IF_ERROR(owner->Take(fd));
     RETURN_IF_ERROR(SetFacts(fd, document));
     if (fsync(fd) != 0) return SystemError("sync");
     return Status::Ok();
@@ -205,6 +212,7 @@ class Restorer {
   const Tree& tree_;
   const bool overwrite_;
   const std::optional<Owner> owner_;
+  const Arrangement* const arrangement_;
   const bool takes_all_;
   std::atomic<uint64_t> count_ = 0;
   // The directories of the documents. Each is cleaned of unfinished files before its first write.
@@ -237,14 +245,53 @@ uint64_t BytesOf(const std::vector<PlacedDocument>& documents) {
 
 // Whether the root has nothing but what leads to these documents. Then it is no directory such as
 // /tmp, which others need, too.
-bool HoldsOnly(const Tree& tree, const std::vector<PlacedDocument>& documents) {
+bool HoldsOnly(const Tree& tree, const std::vector<PlacedDocument>& documents,
+               const Arrangement* arrangement) {
   std::set<std::string> ours = {"lost+found"};
+  if (arrangement != nullptr) {
+    for (const auto& [path, place] : arrangement->places)
+      ours.insert(path.substr(0, path.find('/')));
+  }
   for (const PlacedDocument& placed : documents) {
     ours.insert(placed.document.path.substr(0, placed.document.path.find('/')));
   }
   std::vector<std::string> names;
   const auto is_ours = [&ours](const auto& name) { return IsOwnFile(name) || ours.contains(name); };
   return ListNames(tree.root(), &names) && std::ranges::all_of(names, is_ours);
+}
+
+Status ArrangeDirectory(int fd, const std::string& path, const Arrangement& arrangement) {
+  if (const auto owner = arrangement.OwnerFor(path, true)) RETURN_IF_ERROR(owner->Take(fd));
+  const std::optional<uint32_t> mode = arrangement.ModeFor(path);
+  struct stat facts {};
+  if (fstat(fd, &facts) != 0) return SystemError("look at a directory");
+  // Any other user than root must be able to fill it, and cannot change those of others.
+  const bool root = geteuid() == 0;
+  if (!mode || (!root && facts.st_uid != geteuid())) return {};
+  return fchmod(fd, *mode | (root ? 0U : S_IRWXU)) == 0 ? Status() : SystemError("set the mode");
+}
+
+// Makes the directories before their files, so that nobody else can read a file meanwhile. Those
+// that exist are changed only with `owner_takes_all`.
+Status ArrangeDirectories(const Tree& tree, const std::vector<PlacedDocument>& documents,
+                          const RestoreRules& rules) {
+  std::set<std::string> directories;
+  const auto add = [&directories](std::string path) {
+    while (!path.empty() && directories.insert(path).second) path = ParentOf(path);
+  };
+  for (const PlacedDocument& placed : documents) add(ParentOf(placed.document.path));
+  for (const auto& [path, place] : rules.arrangement->places) {
+    if (rules.whole && place.directory) add(path);
+  }
+  for (const std::string& path : directories) {
+    const bool existed = tree.OpenDirectory(path).ok();
+    const Result<Fd> fd = tree.OpenParent(path + "/", /*create=*/true);
+    // Something else has this name. The files below it are reported.
+    if (fd.status().code() == Code::kNotFound || (existed && !rules.owner_takes_all)) continue;
+    RETURN_IF_ERROR(fd.status());
+    RETURN_IF_ERROR(ArrangeDirectory(fd->get(), path, *rules.arrangement).Prepend(path));
+  }
+  return {};
 }
 
 // An agent would take a directory with an older canary for an old copy, and record nothing.
@@ -301,12 +348,20 @@ Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& document
 
 Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
                                        const std::vector<PlacedDocument>& documents,
-                                       const std::string& dir, const RestoreRules& rules,
+                                       const std::string& dir, const RestoreRules& given,
                                        const OnBytes& progress) {
   std::error_code error;
   std::filesystem::create_directories(dir, error);
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
-  if (rules.owner && rules.owner_takes_all && HoldsOnly(tree, documents)) {
+  RestoreRules rules = given;
+  const bool is_ours = HoldsOnly(tree, documents, rules.arrangement);
+  if (rules.arrangement != nullptr) {
+    if (rules.whole && is_ours) rules.owner_takes_all = true;
+    if (is_ours && rules.owner_takes_all) {
+      RETURN_IF_ERROR(ArrangeDirectory(tree.root(), "", *rules.arrangement).Prepend(dir));
+    }
+    RETURN_IF_ERROR(ArrangeDirectories(tree, documents, rules));
+  } else if (rules.owner && rules.owner_takes_all && is_ours) {
     RETURN_IF_ERROR(rules.owner->Take(tree.root()).Prepend(dir));
   }
   RestoreReport report;

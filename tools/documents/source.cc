@@ -18,6 +18,7 @@
 #include "tools/documents/canary.h"
 #include "tools/documents/directory_writer.h"
 #include "tools/documents/horizon.h"
+#include "tools/documents/place_keeper.h"
 #include "tools/documents/recorder.h"
 #include "tools/documents/rereader.h"
 
@@ -68,7 +69,9 @@ class DocumentsSource::Capture {
     if (!recorder_.loaded()) {
       RETURN_IF_ERROR(recorder_.Load());
       last_root_.reset();
+      places_.Forget();
     }
+    RETURN_IF_ERROR(places_.Load(source_->description));
     const int64_t began_us = WallUs();
     watcher_.Wait(0, &hints_);  // so that this turn knows of every change before `began_us`
     ASSIGN_OR_RETURN(const Tree tree, Tree::Open(options_.dir));
@@ -81,6 +84,7 @@ class DocumentsSource::Capture {
       canary_trouble_ = WriteCanary(tree).Prepend("canary").message();
       canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
     }
+    if (!other_root_ && vanished_.empty()) RETURN_IF_ERROR(places_.Record(tree));
     RETURN_IF_ERROR(RecordReady(tree));
     RETURN_IF_ERROR(DeleteVanished(tree));
     if (!other_root_) RETURN_IF_ERROR(Audit(tree));
@@ -90,14 +94,15 @@ class DocumentsSource::Capture {
     }
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
-    if (candidates_.empty() && vanished_.empty()) {
+    if (candidates_.empty() && vanished_.empty() && !places_.pending()) {
       facts_.caught_up_us = facts_.remote ? scan_began_us_ : WallUs();
     }
     const bool blind = other_root_ || !facts_.held.empty() || !unreadable_.empty();
     const int64_t seen_us = facts_.remote || watcher_.unwatched() > 0 ? scan_began_us_ : began_us;
     facts_.captured_us = horizon_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
     const uint64_t left = 1 + candidates_.size() + vanished_.size();
-    if (writer_.Flushed(facts_.captured_us, left) > seen_us) reconcile_at_ns_ = 0;
+    if (writer_.Flushed(places_.pending() ? 0 : facts_.captured_us, left) > seen_us)
+      reconcile_at_ns_ = 0;
     return {};
   }
 
@@ -120,7 +125,7 @@ class DocumentsSource::Capture {
     const int64_t again_ns = MonoNs() + 2 * kSecondNs;  // for a moment after the newest files
     if (facts_.captured_us < facts_.recorded_us) until_ns = std::min(until_ns, again_ns);
     const int64_t wait_ms = std::max<int64_t>((until_ns - MonoNs()) / kMsNs, 0) + 1;
-    if (candidates_.empty() && vanished_.empty()) return wait_ms;
+    if (candidates_.empty() && vanished_.empty() && !places_.pending()) return wait_ms;
     return std::min(wait_ms, std::clamp<int64_t>(options_.settle_ms / 4, 20, 500));
   }
 
@@ -217,6 +222,7 @@ class DocumentsSource::Capture {
     }
     for (const std::string& path : hints.files) {
       if (Skips(path)) continue;
+      places_.Consider(path);
       if (IsPlainPath(path)) {
         candidates_.Touch(path);
       } else {
@@ -250,6 +256,7 @@ class DocumentsSource::Capture {
       if (!Skips(path)) vanished_.try_emplace(path, MonoNs());
     }
     unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
+    places_.Consider(directory, scan);
     return scan;
   }
 
@@ -531,6 +538,8 @@ class DocumentsSource::Capture {
   Recorder recorder_;
   DirectoryWriter writer_;
   const KnownFiles& known_ = recorder_.known();
+  PlaceKeeper places_{&recorder_, options_.Source(), options_.settle_ms* kMsNs,
+                      [this](const std::string& path) { return Skips(path); }};
   Candidates candidates_{options_.settle_ms * kMsNs};
   Auditor auditor_{options_, source_->on_note, &recorder_, &candidates_, &facts_};
   Rereader rereader_{&known_, options_.audit_limit};

@@ -108,6 +108,8 @@ class DocumentsSource {
 
   // Says whether this agent is the source's writer. Null: it is. Set it before Run.
   std::shared_ptr<client::WriterGate> gate;
+  // The payload of the item "office/SOURCE"; empty: none. Set it before Run.
+  std::string description;
   // Called by Run when something fails (`good` is false) or works again. Set it before Run.
   NoteFn on_note = [](bool, const std::string&) {};
   // Is told of deletions that are held back, and may allow them. Null: none. Set it before Run.

@@ -106,6 +106,8 @@ void Watcher::Handle(const inotify_event& event, Hints* hints) {
     hints->files.insert(path);
     NoteWriter(event, path);
   }
+  // Its owner or its mode may have changed, but nothing in it.
+  if (is(IN_ISDIR) && is(IN_ATTRIB)) hints->files.insert(path);
   if (is(IN_ISDIR) && is(kArrives | kLeaves)) hints->directories.insert(path);
   if (is(IN_ISDIR) && is(kLeaves)) {
     // A directory that was moved keeps its watches under the old name. Remove them.

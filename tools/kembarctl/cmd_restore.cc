@@ -123,6 +123,31 @@ Json NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
   return OrNull(*index != 0, *index);
 }
 
+// Returns the command that makes a database like that of the office; null: this one is like it, or
+// that is not known. The restore itself reports why the log or the database cannot be read.
+Json WarnOfLocale(restore::LogReader* log, const restore::RestoreOptions& rules) {
+  const auto boundary = restore::FindBoundary(log, rules.as_of, rules.source);
+  if (!boundary.ok()) return nullptr;
+  const auto payload =
+      restore::ReadOfficeItem(log, capture::OfficeItem(boundary->source), boundary->index);
+  const auto connection = postgres::Connection::Open({.dsn = rules.dsn});
+  if (!payload.ok() || !connection.ok()) return nullptr;
+  const capture::DatabaseOffice office = capture::DecodeDatabaseOffice(*payload);
+  const Result<restore::OtherLocale> other = restore::CompareLocale(connection->get(), office);
+  if (!other.ok() || (other->encoding.empty() && other->locale.empty())) return nullptr;
+  Note(other->encoding.empty()
+           ? Say("Warning: this database has the locale {}, and the office has {}. So text is "
+                 "sorted in another order.",
+                 {other->locale, office.collate})
+           : Say("Warning: this database has the encoding {}, and the office has {}. So lengths "
+                 "and searches of text can be wrong.",
+                 {other->encoding, office.encoding}));
+  const std::string command = "createdb " + restore::CreatedbOptions(office) + " -- " +
+                              ShellWord(office.name.empty() ? "spse" : office.name);
+  Note(Say("This makes a database like that of the office:") + "\n  " + command);
+  return command;
+}
+
 Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                                const v1::AsOf& as_of) {
   const int64_t start_ns = MonoNs();
@@ -134,6 +159,7 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                                       .roles = options.roles,
                                       .trust_schema = options.trust_schema,
                                       .on_refused = std::ref(left_out)};
+  const Json createdb = WarnOfLocale(log.get(), rules);
   ASSIGN_OR_RETURN(
       const restore::Restored restored,
       restore::RestoreDatabase(log.get(), rules, ShowProgress("restore")).Prepend("restore"));
@@ -143,6 +169,7 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                        {"left_out_columns", ListOf(restored.rows.left_out_columns, ColumnJson)},
                        {"left_out_tables", TablesJson(restored.rows.left_out_tables)},
                        {"incomplete_tables", ListOf(restored.incomplete, &TableName::Display)},
+                       {"createdb", createdb},
                        {"seconds", SecondsSince(start_ns)}};
   const Layout layout = Stack({Rows("tables", "TABLE {name} | ROWS {rows}"), ShowLeftOut(),
                                Line(std::string("restored as of ") + kBoundary +
@@ -315,6 +342,45 @@ Result<std::optional<documents::Owner>> ChooseOwner(Context* context,
   return std::optional(*owner);
 }
 
+// Root gives each file to the user whom the log names, unless --owner names one. nullopt: an older
+// agent has written the log, which knows no owners.
+Result<std::optional<documents::Arrangement>> ChooseArrangement(
+    Context* context, const TargetOptions& options, const DocumentsOfMoment& found,
+    const std::optional<documents::Owner>& owner) {
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  documents::Arrangement arrangement{.others = owner};
+  ASSIGN_OR_RETURN(arrangement.places,
+                   documents::ListPlaces(found.node.get(), context->log(), as_of));
+  if (arrangement.places.empty()) return std::optional<documents::Arrangement>();
+  if (geteuid() != 0 || !options.owner.empty()) return std::optional(std::move(arrangement));
+  arrangement.accounts = documents::LocalAccounts(arrangement.places);
+  std::set<std::string> unknown;
+  for (const auto& [path, place] : arrangement.places) {
+    const std::string user = place.owner.substr(0, place.owner.find(':'));
+    if (user != "root" && !arrangement.accounts.contains(place.owner)) unknown.insert(user);
+  }
+  if (!unknown.empty()) {
+    Note("Warning: this server lacks these owners of files: {}. Add them, or use --owner.",
+         {restore::NamesText({unknown.begin(), unknown.end()})});
+  }
+  return std::optional(std::move(arrangement));
+}
+
+// Returns who has got the most files; nullopt: the user who restores.
+std::optional<documents::Owner> UsualOwner(const documents::Arrangement& arrangement,
+                                           const DocumentsOfMoment& found) {
+  std::optional<documents::Owner> usual = arrangement.others;
+  std::map<std::pair<uid_t, gid_t>, uint64_t> counts;
+  uint64_t most = 0;
+  for (const documents::PlacedDocument& placed : found.documents) {
+    const auto owner = arrangement.OwnerFor(placed.document.path, false);
+    if (!owner || ++counts[{owner->user, owner->group}] <= most) continue;
+    ++most;
+    usual = owner;
+  }
+  return usual;
+}
+
 // Warns of the documents that cannot be exactly as they were. Returns them.
 Json WarnOfInexact(const std::vector<documents::PlacedDocument>& all) {
   constexpr size_t kWarnings = 10;
@@ -333,12 +399,17 @@ Json WarnOfInexact(const std::vector<documents::PlacedDocument>& all) {
 
 Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& options) {
   const int64_t start_ns = MonoNs();
-  ASSIGN_OR_RETURN(const std::optional<documents::Owner> owner, ChooseOwner(context, options));
-  const documents::RestoreRules rules{.overwrite = options.overwrite,
-                                      .owner = owner,
-                                      .owner_takes_all = !options.owner.empty(),
-                                      .whole = context->selected.packages.empty()};
+  ASSIGN_OR_RETURN(std::optional<documents::Owner> owner, ChooseOwner(context, options));
+  documents::RestoreRules rules{.overwrite = options.overwrite,
+                                .owner = owner,
+                                .owner_takes_all = !options.owner.empty(),
+                                .whole = context->selected.packages.empty()};
   ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context));
+  ASSIGN_OR_RETURN(const auto arrangement, ChooseArrangement(context, options, found, owner));
+  if (arrangement) {
+    rules.arrangement = &*arrangement;
+    owner = UsualOwner(*arrangement, found);
+  }
   documents::Fetcher fetcher(context->log(), NodesOf(context, found));
   Result<documents::RestoreReport> report = documents::RestoreDocuments(
       &fetcher, found.documents, options.dir, rules, ShowProgress("restore documents"));
@@ -472,7 +543,7 @@ void AddRestoreCommands(CommandLine* line) {
       .Option("--to", &o->dir, "The directory to write to", kRequired)
       .Option("--overwrite", &o->overwrite, "Replace files that differ")
       .Option("--owner", &o->owner,
-              "USER[:GROUP] who gets the files (default for root: the owner of the directory)")
+              "USER[:GROUP] who gets the files (default for root: as at the source)")
       .Shared({"--package", "--as-of", "--source", "--at"});
   line->Add("sink", "The warm standby that kembar-agent keeps");
   line->Add("sink promote",

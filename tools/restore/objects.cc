@@ -101,6 +101,17 @@ SchemaObject FromHeader(std::string_view line) {
   return object;
 }
 
+// An office returns to its older server with the schema of a newer one. Both words mean the same.
+constexpr int kVersionExecuteFunction = 110'000;
+void WriteTriggerAsBefore(std::string* sql) {
+  constexpr std::string_view kNewer = " EXECUTE FUNCTION ";
+  const bool is_trigger = sql->starts_with("CREATE TRIGGER ") ||
+                          sql->starts_with("CREATE CONSTRAINT TRIGGER ") ||
+                          sql->starts_with("CREATE EVENT TRIGGER ");
+  const size_t at = sql->find(kNewer);
+  if (is_trigger && at != std::string::npos) sql->replace(at, kNewer.size(), " EXECUTE PROCEDURE ");
+}
+
 // Runs the SQL with Try. Forbidden SQL is reported like a refusal by the server.
 Result<std::optional<RefusedPart>> TrySchemaSql(postgres::Connection* connection,
                                                 const std::string& sql) {
@@ -114,6 +125,7 @@ Result<std::optional<RefusedPart>> TrySchemaSql(postgres::Connection* connection
         ASSIGN_OR_RETURN(const auto name, connection->QueryValue("SELECT current_database()"));
         text.replace(0, kAlterDatabase.size(), "ALTER DATABASE " + QuoteIdent(Text(name)) + " ");
       }
+      if (connection->server_version() < kVersionExecuteFunction) WriteTriggerAsBefore(&text);
       RETURN_IF_ERROR(connection->ExecuteOne(text));
     }
     return {};

@@ -70,7 +70,7 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
   };
   const SchemaText before = SplitSchema(captured.pre_data);
   const SchemaText after = SplitSchema(captured.post_data);
-  if (options.roles) RETURN_IF_ERROR(make(before.roles));
+  if (options.roles && !options.made_roles) RETURN_IF_ERROR(make(before.roles));
   std::vector<SchemaObject> again;
   RETURN_IF_ERROR(MakeObjects(connection, before.objects, [&again](const RefusedPart& refused) {
     again.push_back(refused.object);
@@ -98,8 +98,7 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
   if (!options.standby) RETURN_IF_ERROR(make(before.forced));
   RETURN_IF_ERROR(make(event_triggers));
   if (options.roles && !options.standby) {
-    RETURN_IF_ERROR(make(before.privileges));
-    RETURN_IF_ERROR(make(after.privileges));
+    RETURN_IF_ERROR(GivePrivileges(connection, captured, options.made_roles, options.on_refused));
   }
   return out;
 }
@@ -115,6 +114,11 @@ Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
   if (!filled.ok()) return RolledBack(filled.status());
   RETURN_IF_ERROR(connection->Execute("COMMIT").Prepend("commit").WithHint(
       "check whether the database holds the tables: all or none of them are there"));
+  if (options.roles) {
+    RETURN_IF_ERROR(GiveLargeObjects(connection.get(), log, captured.boundary, options.made_roles,
+                                     options.on_refused)
+                        .Prepend("all is restored but the owners of the large objects"));
+  }
   return filled;
 }
 

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "tools/restore/owners.h"
 #include "tools/restore/row_writer.h"
 
 namespace kembar::restore {
@@ -25,6 +26,7 @@ struct RestoreOptions {
   // A sink will continue to write. So owners, privileges, FORCE ROW LEVEL SECURITY and the margin
   // of the sequences are applied only when the standby is promoted.
   bool standby = false;
+  MadeRoles made_roles = {};  // with `roles`
 };
 
 struct Restored {

@@ -209,8 +209,9 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
                    SetSequences(connection.get(), captured.sequences, kFreeMargin));
   RETURN_IF_ERROR(RaiseSequences(connection.get(), {}).status());
   const SchemaText before = SplitSchema(captured.pre_data);
-  const SchemaText after = SplitSchema(captured.post_data);
-  RETURN_IF_ERROR(MakeObjects(connection.get(), before.roles, options.on_refused));
+  if (!options.made_roles) {
+    RETURN_IF_ERROR(MakeObjects(connection.get(), before.roles, options.on_refused));
+  }
   for (const RefusedPart& part : left_out) {
     // Rows are not tried again: the log has them.
     const bool rows = part.object.type == kRowsType;
@@ -218,10 +219,13 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
                          : MakeObjects(connection.get(), {part.object}, options.on_refused));
   }
   RETURN_IF_ERROR(FillViews(connection.get(), options.on_refused));
-  for (const auto* objects : {&before.forced, &before.privileges, &after.privileges}) {
-    RETURN_IF_ERROR(MakeObjects(connection.get(), *objects, options.on_refused));
-  }
+  RETURN_IF_ERROR(MakeObjects(connection.get(), before.forced, options.on_refused));
+  RETURN_IF_ERROR(
+      GivePrivileges(connection.get(), captured, options.made_roles, options.on_refused));
   RETURN_IF_ERROR(connection->Execute("COMMIT").Prepend("commit"));
+  RETURN_IF_ERROR(GiveLargeObjects(connection.get(), log, captured.boundary, options.made_roles,
+                                   options.on_refused)
+                      .Prepend("all is promoted but the owners of the large objects"));
   return promoted;
 }
 

@@ -12,6 +12,7 @@
 
 #include "tools/restore/captured.h"
 #include "tools/restore/objects.h"
+#include "tools/restore/owners.h"
 
 namespace kembar::restore {
 
@@ -61,6 +62,7 @@ struct PromoteOptions {
   bool accept_behind = false;      // promote it even if it is still behind after that time
   bool trust_schema = false;       // allows a role that CheckRole refuses
   OnRefused on_refused;
+  MadeRoles made_roles = {};
 };
 struct Promoted {
   Boundary boundary;       // the last transaction that the database contains

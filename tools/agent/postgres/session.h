@@ -140,6 +140,11 @@ class Session : private CaptureHost {
   Status PutAudit(const std::vector<TableDifference>& differences, uint64_t found,
                   uint64_t repaired);
 
+  // session_office.cc
+  Status AddOffice(std::vector<v1::Draft>* drafts);
+  Status RecordOffice();
+  Status AddObjectOwners();
+
   // session_periodic.cc
   Status Periodic();
   Status PollServer();
@@ -175,6 +180,7 @@ class Session : private CaptureHost {
   Capturer capturer_{postgres_, &state_, &batches_, this, &stats_.counts};
   restore::Captured recorded_;  // what the log holds besides rows; its tables are moved to state_
   Inventory inventory_;
+  std::string office_;  // the description of the database that the log has
 
   // False until the log is complete at some LSN. Earlier changes are copied, not streamed.
   bool complete_ = false;

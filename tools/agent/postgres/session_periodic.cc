@@ -32,6 +32,7 @@ Status Session::Periodic() {
   if (context_->schema_wanted.exchange(false)) RETURN_IF_ERROR(CheckSchema());
   if (schema_.Due() && !schema_dump_.valid()) {
     schema_.done = Clock::now();
+    RETURN_IF_ERROR(RecordOffice());
     RETURN_IF_ERROR(CheckSchema());
     if (!snapshot_) schema_dump_ = BeginSchemaDump(postgres_.dsn, "");
     schema_outdated_ = false;
@@ -289,6 +290,7 @@ Status Session::LargeObjects() {
   ASSIGN_OR_RETURN(const postgres::Rows objects,
                    database_.connection()->Query(
                        "SELECT oid FROM pg_catalog.pg_largeobject_metadata ORDER BY oid"));
+  RETURN_IF_ERROR(AddObjectOwners());
   refused_objects_.clear();
   for (const auto& row : objects) RETURN_IF_ERROR(OneLargeObject(Text(row[0]), &known));
   for (const auto& [item, digest] : known) RETURN_IF_ERROR(batches_.AddChange(DeleteDraft(item)));

@@ -104,6 +104,7 @@ Status Session::Run() {
   if (recorded != EncodeIdentity(identity)) {
     drafts.push_back(PutDraft(kIdentityPrefix + source_, EncodeIdentity(identity)));
   }
+  RETURN_IF_ERROR(AddOffice(&drafts));
   ASSIGN_OR_RETURN(const LogStanding standing,
                    log_.Fence(drafts, context_->discontinued, before.position));
   context_->writer->Claimed();

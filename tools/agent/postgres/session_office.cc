@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+// session_office.cc — see session.h: records what another site needs to create this database.
+#include <algorithm>
+#include <bit>
+
+#include "tools/agent/carried.h"
+#include "tools/agent/postgres/session.h"
+
+namespace kembar::agent {
+namespace {
+
+// Keeps three binary digits, so that a growing database seldom needs a new record.
+uint64_t RoughSize(uint64_t bytes) {
+  if (bytes < uint64_t{64} << 20) return 0;
+  const uint64_t unit = std::bit_floor(bytes) / 4;
+  return (bytes / unit + 1) * unit;
+}
+
+Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connection) {
+  using postgres::Text;
+  // The columns about ICU exist only in newer versions, and under two names.
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      connection->Query(
+          "SELECT datname, pg_get_userbyid(datdba), pg_encoding_to_char(encoding),"
+          " datcollate, datctype, CASE WHEN j->>'datlocprovider' = 'i' THEN"
+          " coalesce(j->>'daticulocale', j->>'datlocale') END, (SELECT sum(relpages::bigint)"
+          " * current_setting('block_size')::int FROM pg_class)"
+          " FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()"));
+  if (rows.empty()) return Status(Code::kUnavailable, connection->where() + " was dropped");
+  const std::vector<postgres::Value>& row = rows[0];
+  capture::DatabaseOffice office{.version = connection->server_version(),
+                                 .name = Text(row[0]),
+                                 .owner = Text(row[1]),
+                                 .encoding = Text(row[2]),
+                                 .collate = Text(row[3]),
+                                 .ctype = Text(row[4]),
+                                 .icu = Text(row[5]),
+                                 .bytes = RoughSize(postgres::Number(row[6]))};
+  // This connection has changed some of them for itself.
+  ASSIGN_OR_RETURN(const postgres::Rows settings,
+                   connection->Query("SELECT lower(name), reset_val FROM pg_settings"));
+  for (const std::vector<postgres::Value>& setting : settings) {
+    if (std::ranges::count(capture::kOfficeSettings, Text(setting[0])) == 0) continue;
+    office.settings[Text(setting[0])] = Text(setting[1]);
+  }
+  return office;
+}
+
+Result<capture::ObjectOwners> ReadObjectOwners(postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      connection->Query("WITH usual AS (SELECT lomowner FROM pg_largeobject_metadata GROUP BY 1"
+                        " ORDER BY count(*) DESC, 1 LIMIT 1)"
+                        " SELECT NULL::oid, pg_get_userbyid(lomowner) FROM usual UNION ALL"
+                        " SELECT oid, pg_get_userbyid(lomowner) FROM pg_largeobject_metadata"
+                        " WHERE lomowner <> (SELECT lomowner FROM usual)"));
+  capture::ObjectOwners owners;
+  for (const std::vector<postgres::Value>& row : rows) {
+    (row[0] ? owners.others[postgres::Number<uint32_t>(row[0])] : owners.usual) =
+        postgres::Text(row[1]);
+  }
+  return owners;
+}
+
+}  // namespace
+
+// Adds a record if the log does not have this description yet.
+Status Session::AddOffice(std::vector<v1::Draft>* drafts) {
+  const std::string item = capture::OfficeItem(source_);
+  if (office_.empty()) {
+    ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, item));
+    office_ = recorded.value_or("");
+  }
+  ASSIGN_OR_RETURN(capture::DatabaseOffice office, ReadDatabaseOffice(database_.connection()));
+  office.keys = CarriedOfDatabase(context_->config);
+  const std::string now = capture::EncodeOffice(office);
+  if (std::exchange(office_, now) != now) drafts->push_back(PutDraft(item, now));
+  return {};
+}
+
+Status Session::RecordOffice() {
+  std::vector<v1::Draft> drafts;
+  RETURN_IF_ERROR(AddOffice(&drafts));
+  for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
+  return batches_.Flush();
+}
+
+// The caller flushes the batch.
+Status Session::AddObjectOwners() {
+  ASSIGN_OR_RETURN(const capture::ObjectOwners owners, ReadObjectOwners(database_.connection()));
+  if (owners.usual.empty()) return {};
+  const std::string item = capture::ObjectOwnersItem(source_);
+  std::string now = capture::EncodeObjectOwners(owners);
+  ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, item));
+  return recorded == now ? Status() : batches_.AddChange(PutDraft(item, std::move(now)));
+}
+
+}  // namespace kembar::agent
