@@ -60,7 +60,7 @@ add_executable(kembar-agent agent/main.cc)
 target_link_libraries(kembar-agent PRIVATE kembar_allocator kembar_agent_core kembar_daemon)
 target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 
-file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc)
+file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc kembarctl/takeover/*.cc)
 list(REMOVE_ITEM CTL_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kembarctl/main.cc)
 add_library(kembar_ctl STATIC ${CTL_SOURCES})
 target_link_libraries(kembar_ctl PUBLIC kembar_client kembar_import kembar_documents kembar_restore CLI11::CLI11 nlohmann_json::nlohmann_json

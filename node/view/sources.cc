@@ -29,7 +29,7 @@ static_assert(std::string_view(kCanaryItem).ends_with(kCanaryFile));
 // The items that this fold reads.
 constexpr const char* kPrefixes[] = {kProgressPrefix,     kStandbyPrefix,  kTroublePrefix,
                                      kRetiredPrefix,      kIdentityPrefix, kDrillPrefix,
-                                     kAcknowledgedPrefix, kCanaryItem};
+                                     kAcknowledgedPrefix, kCanaryItem,     kReadinessPrefix};
 
 // The institution of the person who has appended as `source`. Empty: that is not a person.
 std::string InstitutionOfPerson(std::string_view source) {
@@ -45,6 +45,14 @@ void KeepNewest(std::map<Key, uint64_t>* records, Key key, uint64_t index) {
   (*records)[std::move(key)] = index;
   if (records->size() <= kAcknowledgementsMax) return;
   records->erase(std::ranges::min_element(*records, {}, [](auto& entry) { return entry.second; }));
+}
+
+void TakeReadiness(const Record& record, DrillsSeen* drills) {
+  const std::string site = record.item.substr(sizeof kReadinessPrefix - 1);
+  drills->unready.erase(site);
+  if (record.kind != RecordKind::kPut || drills->unready.size() >= kCapturesMax) return;
+  const auto lacks = DecodeReadiness(std::string_view(record.payload).substr(0, kTroubleBytesMax));
+  if (!lacks.empty()) drills->unready[site] = lacks.front();
 }
 
 std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
@@ -114,6 +122,7 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
 
 void Sources::Take(const Record& record, Log* state) const {
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
+  if (record.item.starts_with(kReadinessPrefix)) return TakeReadiness(record, &state->drills);
   if (record.item.starts_with(kStandbyPrefix) ||
       record.item.starts_with(std::string(kRetiredPrefix) + kStandbyPrefix)) {
     return TakeStandby(record, state);
@@ -183,6 +192,9 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
     const MutexLock lock(&mutex_);
     if (const auto known = logs_.find(log); known != logs_.end()) {
       facts->drills = known->second.drills;
+      std::erase_if(facts->drills.unready, [facts](const auto& site) {
+        return facts->control.config.Find(site.first) == nullptr;  // it was removed
+      });
       facts->proof.standbys = StandbysOf(known->second);
       return AddAcknowledged(log, known->second, facts);
     }

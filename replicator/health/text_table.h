@@ -19,12 +19,14 @@ Part LossTexts;
 Part PackageFlawTexts;
 Part SitesTexts;
 Part StatusTexts;
+Part TakeoverTexts;
 Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
     LossTexts,
     PackageFlawTexts,
     SitesTexts,
     StatusTexts,
+    TakeoverTexts,
     VerdictTexts,
 };
 

@@ -93,7 +93,7 @@ class OfficeTest(unittest.TestCase):
             downloading = meanwhile.submit(debian_root, ["postgresql"])
             packages = self.make_packages(systems)
             downloading.result()
-        root = debian_root(glob.glob(os.path.join(packages, "*.deb")))
+        root = self.root = debian_root(glob.glob(os.path.join(packages, "*.deb")))
         self.step("the packages and the root are made")
         self.systems, self.network = systems, self.ended_later(Network())
         self.servers, self.mailboxes = {}, {}

@@ -16,9 +16,10 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/status_view.h"
+#include "tools/kembarctl/takeover/database_builder.h"
+#include "tools/kembarctl/takeover/directory_builder.h"
+#include "tools/kembarctl/takeover/takeover.h"
 #include "tools/postgres/scratch.h"
-#include "tools/restore/compare.h"
-#include "tools/restore/restore.h"
 
 namespace kembar::ctl {
 namespace {
@@ -27,8 +28,6 @@ namespace fs = std::filesystem;
 
 constexpr char kDrillConfig[] = "/etc/kembar/drill.toml";
 constexpr size_t kTroublesMax = 20;
-// The drill restores as this plain role, so it leaves out what a real restore would leave out.
-constexpr char kOwner[] = "kembar_drill";
 constexpr uint64_t kServerBytes = uint64_t{256} << 20;
 
 struct DrillOptions {
@@ -55,7 +54,7 @@ std::string TextOf(const postgres::Rows& rows) {
 }
 
 // Restores the copy of the site that --at names into a temporary database and directory, compares
-// them with the log, and deletes them.
+// them with the log, and deletes them. It restores with the code of a takeover.
 class Driller {
  public:
   Driller(Context* context, const DrillOptions& options) : context_(context), options_(options) {}
@@ -65,7 +64,7 @@ class Driller {
     const int64_t start_ns = MonoNs();
     Status status = Prepare();
     const bool prepared = status.ok();
-    if (prepared && database_) status = RestoreRows(*database_).Prepend(database_->source);
+    if (prepared && copy_.database) status = RestoreRows().Prepend(copy_.database->source());
     if (status.ok()) status = RestoreFiles().Prepend("documents");
     drill_.seconds = SecondsSince(start_ns);
     if (prepared) CheckLimits();
@@ -92,14 +91,12 @@ class Driller {
     const LogView view = MakeLogView(context_->cluster()->nodes(), name);
     ASSIGN_OR_RETURN(log_, OpenLog(context_));
     // Restore rows and documents as of the same index, even if new records arrive meanwhile.
-    drill_.as_of = status->commit_index();
-    context_->selected.as_of = std::to_string(drill_.as_of);
-    RETURN_IF_ERROR(FindDatabase(view));
+    RETURN_IF_ERROR(ReadCopy(status->commit_index()));
     for (const NodeRow& row : view.nodes) {
       if (row.name == drill_.site) moment_us_ = row.data_to_us.value_or(drill_.time_us);
     }
-    std::string programs = database_ ? options_.programs : "";
-    if (database_ && programs.empty()) {
+    std::string programs = copy_.database ? options_.programs : "";
+    if (copy_.database && programs.empty()) {
       ASSIGN_OR_RETURN(programs, postgres::FindServerPrograms());
     }
     ASSIGN_OR_RETURN(scratch_, postgres::Scratch::Make(options_.directory, programs));
@@ -119,15 +116,19 @@ class Driller {
     drill_.troubles.push_back(fmt::format("and {} more", troubles_ - kTroublesMax));
   }
 
-  Status FindDatabase(const LogView& view) {
-    Result<restore::Boundary> newest =
-        restore::FindBoundary(log_.get(), restore::AtIndex(drill_.as_of), "");
-    if (newest.status().code() == Code::kNotFound) return {};
-    RETURN_IF_ERROR(newest.status());
-    for (const v1::SourceStatus& source : view.sources) {
-      if (source.retired() && source.source() == newest->source) return {};
+  // Steps back if the agent is still reading the tables of a migration.
+  Status ReadCopy(uint64_t newest) {
+    ASSIGN_OR_RETURN(copy_, ReadOfficeCopy(context_, newest));
+    if (copy_.database) {
+      ASSIGN_OR_RETURN(const auto earlier,
+                       MomentBeforeMigration(log_.get(), copy_.database->captured));
+      if (earlier) {
+        Note("SPSE has just changed a table, so the drill takes the moment before, {}.",
+             {FormatMoment(earlier->time_us)});
+        ASSIGN_OR_RETURN(copy_, ReadOfficeCopy(context_, earlier->index));
+      }
     }
-    database_ = *std::move(newest);
+    drill_.as_of = copy_.index;
     return {};
   }
 
@@ -151,51 +152,38 @@ class Driller {
 
   // ---- Rows ----
 
-  // Creates a database for kOwner, and the source's roles, because policies refer to them.
-  Status MakeDatabase(const std::string& source, const restore::Captured& captured) {
-    ASSIGN_OR_RETURN(const auto server,
-                     postgres::Connection::Open(
-                         {.dsn = scratch_->Dsn(postgres::Scratch::kSuperuser, "postgres")}));
-    std::set<std::string> roles = {kOwner};
-    for (const restore::SchemaObject& role : restore::SplitSchema(captured.pre_data).roles) {
-      if (role.sql.starts_with("CREATE ROLE ")) roles.insert(role.name);
-    }
-    ASSIGN_OR_RETURN(const postgres::Rows known, server->Query("SELECT rolname FROM pg_roles"));
-    for (const auto& row : known) roles.erase(postgres::Text(row[0]));
-    for (const std::string& role : roles) {
-      RETURN_IF_ERROR(server->Execute("CREATE ROLE " + postgres::QuoteIdent(role) +
-                                      (role == kOwner ? " LOGIN" : "")));
-    }
-    return server->Execute("CREATE DATABASE " + postgres::QuoteIdent(source) + " OWNER " + kOwner);
-  }
-
-  Status RestoreRows(const restore::Boundary& boundary) {
-    const std::string& source = boundary.source;
-    ASSIGN_OR_RETURN(const restore::Captured captured, restore::ReadCaptured(log_.get(), boundary));
-    RETURN_IF_ERROR(MakeDatabase(source, captured));
-    moment_us_ = std::min(moment_us_, boundary.time_us);
-    const std::string dsn = scratch_->Dsn(kOwner, source);
+  Status RestoreRows() {
+    const DatabaseCopy& copy = *copy_.database;
+    moment_us_ = std::min(moment_us_, copy.captured.boundary.time_us);
+    ASSIGN_OR_RETURN(
+        const TargetServer server,
+        TargetServer::Open(scratch_->Dsn(postgres::Scratch::kSuperuser, "postgres"), ""));
+    // Privileges may name this role, which every installed server has.
+    RETURN_IF_ERROR(server.admin()->Execute("CREATE ROLE postgres SUPERUSER"));
     const auto on_refused = [this](const restore::RefusedPart& refused) {
       AddTrouble((refused.not_valid ? "rows violate " : refused.object.type + " ") +
                  refused.object.name + ": " + refused.reason);
       return Status();
     };
-    const v1::AsOf as_of = restore::AtIndex(boundary.index);
-    const restore::RestoreOptions rules{
-        .dsn = dsn, .as_of = as_of, .source = source, .on_refused = on_refused};
-    ASSIGN_OR_RETURN(
-        const auto restored,
-        restore::RestoreDatabase(log_.get(), rules, ShowProgress("restore " + source)));
+    const std::string name = WorkName(context_->log());
+    DatabaseBuilder builder(&server, log_.get(), &copy, name, /*trust_schema=*/false, on_refused);
+    RETURN_IF_ERROR(builder.Begin());
+    ASSIGN_OR_RETURN(const auto restored,
+                     builder.Create(ShowProgress(Say("Database, in records"))));
     for (const TableName& table : restored.incomplete) {
       AddTrouble("table " + table.Display() + " was not captured completely at that moment");
     }
-    RETURN_IF_ERROR(CompareRows({.dsn = dsn, .as_of = as_of, .source = source}));
-    return RunChecks(dsn);
+    ASSIGN_OR_RETURN(const auto report,
+                     builder.Compare(name, ShowProgress(Say("Comparison, in rows"))));
+    CountRows(report);
+    RETURN_IF_ERROR(
+        builder.TryAsApplication(name).Prepend("as role " + builder.roles().application));
+    ASSIGN_OR_RETURN(const std::string dsn, builder.WorkerDsn(name));
+    RETURN_IF_ERROR(RunChecks(dsn));
+    return builder.Finish(name);
   }
 
-  Status CompareRows(const restore::CompareOptions& what) {
-    ASSIGN_OR_RETURN(const auto report,
-                     restore::Compare(log_.get(), what, ShowProgress("compare " + what.source)));
+  void CountRows(const restore::CompareReport& report) {
     for (const restore::TableFinding& table : report.tables) {
       drill_.rows += table.rows;
       if (table.Equal()) continue;
@@ -206,7 +194,6 @@ class Driller {
     for (const restore::LowSequence& sequence : report.sequences_behind) {
       AddTrouble("sequence " + sequence.name.Display() + " would give out numbers again");
     }
-    return {};
   }
 
   Status RunChecks(const std::string& dsn) {
@@ -226,18 +213,22 @@ class Driller {
 
   // Restores only from this site, because the other one may be lost.
   Status RestoreFiles() {
-    ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context_));
+    const DocumentsOfMoment& found = copy_.files.found;
     documents::Fetcher fetcher(context_->log(), {found.node});
     const std::string directory = scratch_->directory() + "/documents";
-    ASSIGN_OR_RETURN(const auto report, documents::RestoreDocuments(
-                                            &fetcher, found.documents, directory, {.sync = false},
-                                            ShowProgress("restore documents")));
+    // The readiness says whether this server has the application's user. Any user will do here.
+    const documents::Arrangement arrangement =
+        ArrangementOf(copy_.files, std::nullopt, documents::LocalOwner("nobody"));
+    ASSIGN_OR_RETURN(const auto troubles,
+                     FillDirectory(&fetcher, copy_.files, arrangement, directory, /*sync=*/false));
     std::set<std::string> reported;
-    for (const auto* troubles : {&report.missing, &report.refused, &found.unreadable}) {
-      for (const documents::Trouble& trouble : *troubles) {
-        AddTrouble("document " + JsonPath(trouble.path) + ": " + trouble.why);
-        reported.insert(trouble.path);
-      }
+    for (const documents::Trouble& trouble : troubles) {
+      AddTrouble("document " + JsonPath(trouble.path) + ": " + trouble.why);
+      reported.insert(trouble.path);
+    }
+    if (const Status tried = TryFilesAsApplication(copy_.files, arrangement, directory);
+        !tried.ok()) {
+      AddTrouble("the application's user cannot use the documents: " + tried.message());
     }
     ASSIGN_OR_RETURN(const auto findings,
                      documents::CompareDocuments(found.documents, directory, true,
@@ -257,7 +248,7 @@ class Driller {
   Drill drill_{.site = context_->selected.at, .time_us = WallUs()};
   DrillConfig config_;
   std::unique_ptr<restore::LogReader> log_;
-  std::optional<restore::Boundary> database_;
+  OfficeCopy copy_;
   std::unique_ptr<postgres::Scratch> scratch_;
   int64_t moment_us_ = 0;  // everything was restored up to this time
   uint64_t troubles_ = 0;  // counts all troubles, also those beyond kTroublesMax
@@ -333,6 +324,7 @@ Result<Answer> RunDueDrills(Context* context, const DrillOptions& options) {
 Result<Answer> RunDrillRun(Context* context, const DrillOptions& options) {
   if (options.due) return RunDueDrills(context, options);
   ASSIGN_OR_RETURN(const Json drill, DrillAndRecord(context, options));
+  CheckReadinessIfSetUp(*context);
   const Layout restored = Line(
       "From {site}, {rows} rows and {files} files were restored and compared in {seconds} s.\n"
       "The restored moment was {age_seconds} s old.");

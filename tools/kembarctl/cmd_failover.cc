@@ -12,8 +12,10 @@
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/failover.h"
 #include "tools/kembarctl/handover.h"
 #include "tools/kembarctl/status_verdict.h"
+#include "tools/kembarctl/takeover/takeover.h"
 
 namespace kembar::ctl {
 namespace {
@@ -113,6 +115,9 @@ class FailoverRun {
         log_(context->log()),
         request_(std::move(request)),
         proposer_(request_, context->timeout().count()) {}
+
+  // If it is set, it gets the account and gives the answer, and the operator is not asked.
+  std::function<bool(const std::vector<std::string>& account)> decide;
 
   Result<Answer> Run() {
     // Check the approval first. A later refusal would leave the log without a primary.
@@ -253,6 +258,11 @@ class FailoverRun {
     failover::Confirmed answer{.account = action.account};
     AddPackagesInDoubt(&answer.account);
     AddSources(&answer.account);
+    if (decide) {
+      answer.yes = decide(answer.account);
+      if (safe_until_us_ != 0) answer.account.push_back("safe_until=" + JsonTime(safe_until_us_));
+      return answer;
+    }
     Note(std::string(request_.switchover ? "switchover" : "failover") + " of log " + log_ + " to " +
          request_.to + ": what is known");
     for (const std::string& line : answer.account) Note("  " + line);
@@ -446,7 +456,26 @@ Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
 
 }  // namespace
 
+Result<std::vector<std::string>> PreviewFailover(Context* context, failover::Request request) {
+  std::optional<std::vector<std::string>> known;
+  FailoverRun run(context, std::move(request));
+  run.decide = [&known](const std::vector<std::string>& account) {
+    known = account;
+    return false;
+  };
+  const Status refused = run.Run().status();
+  if (known) return *std::move(known);
+  return refused;
+}
+
+Status FailOverAsAgreed(Context* context, failover::Request request) {
+  FailoverRun run(context, std::move(request));
+  run.decide = [](const std::vector<std::string>&) { return true; };
+  return run.Run().status();
+}
+
 void AddFailoverCommands(CommandLine* line) {
+  AddTakeoverCommand(line);
   const auto o = std::make_shared<FailoverOptions>();
   const auto planned = std::make_shared<FailoverOptions>(FailoverOptions{.switchover = true});
   line->Add("failover", "Make another node primary when the primary's site is lost", RunFailover, o)

@@ -46,25 +46,6 @@ Status AsPostgresUser(const std::function<Status()>& work) {
   return done;
 }
 
-Result<AdminConnection> ConnectAsPostgres(const FoundDatabase& database) {
-  std::string dsn = std::string("user=postgres host=") + kSocketDir;
-  postgres::AppendOption("port", database.port, &dsn);
-  postgres::AppendOption("dbname", database.name, &dsn);
-  AdminConnection connection;
-  const Status opened = AsPostgresUser([&]() -> Status {
-    ASSIGN_OR_RETURN(connection, postgres::Connection::Open({dsn, "kembarctl"}));
-    return {};
-  });
-  if (opened.message().find("password") != std::string::npos) {
-    return opened.WithHint(
-        "give the password of the role postgres: read -s PGPASSWORD; export PGPASSWORD; "
-        "kembarctl protect");
-  }
-  RETURN_IF_ERROR(opened);
-  RETURN_IF_ERROR(connection->Execute("SET lock_timeout = '1s'; SET synchronous_commit = local"));
-  return connection;
-}
-
 Result<std::vector<std::string>> FirstColumn(postgres::Connection* connection,
                                              const std::string& sql) {
   ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(sql));
@@ -121,7 +102,71 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
   return error ? Status(Code::kIo, data_dir + "/pg_wal: " + error.message()) : Status();
 }
 
-Status ReadRoleFacts(postgres::Connection* connection, PostgresFacts* facts) {
+Status ReadTableFacts(postgres::Connection* connection, PostgresFacts* facts) {
+  const std::string tables =
+      std::string(kOfficeRelations) + " AND c.relkind = 'r' AND c.relpersistence = 'p'";
+  ASSIGN_OR_RETURN(
+      facts->superuser_tables,
+      FirstColumn(connection, "SELECT c.oid::regclass::text" + tables +
+                                  " AND o.rolsuper AND pg_has_role((SELECT oid FROM pg_roles WHERE "
+                                  "rolname = 'kembar'), o.oid, 'USAGE') IS NOT TRUE ORDER BY 1"));
+  // The sizes are those of the statistics, because the exact ones need a lock on each table.
+  ASSIGN_OR_RETURN(
+      const postgres::Rows sums,
+      connection->Query(
+          "SELECT count(*) FILTER (WHERE c.relreplident IN ('d', 'n') AND NOT EXISTS (SELECT 1 "
+          "FROM pg_index WHERE indrelid = c.oid AND indisprimary)), "
+          "sum(greatest(c.reltuples::bigint, pg_stat_get_live_tuples(c.oid))), "
+          "sum(c.relpages::bigint) * current_setting('block_size')::int" +
+          tables));
+  facts->keyless_tables = postgres::Number(sums.at(0)[0]);
+  facts->rows = postgres::Number(sums.at(0)[1]);
+  facts->bytes = postgres::Number(sums.at(0)[2]);
+  return {};
+}
+
+Status RestartPostgres(const FoundDatabase& database, const std::string& service) {
+  if (service.empty()) {
+    return {Code::kPrecondition, "the new settings of PostgreSQL count only after a restart",
+            "restart it as you usually do, then type kembarctl protect"};
+  }
+  Note("Restarting PostgreSQL.");
+  const std::string look = "SPSE may be down; see systemctl status " + service;
+  RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", service}).WithHint(look));
+  const auto deadline = client::Deadline::After(std::chrono::minutes(5));
+  client::Backoff backoff;
+  Result<PostgresFacts> facts = ReadPostgresFacts(database);
+  while (!facts.ok() && backoff.Wait(deadline)) facts = ReadPostgresFacts(database);
+  RETURN_IF_ERROR(facts.status().WithHint(look));
+  Note("PostgreSQL runs again.");
+  ASSIGN_OR_RETURN(const PostgresPlan rest, PlanPostgres(*facts));
+  if (!rest.restart) return {};
+  return {Code::kPrecondition, "PostgreSQL has ignored " + rest.settings.front(),
+          "its command line may have this setting; see systemctl cat " + service};
+}
+
+}  // namespace
+
+Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
+  std::string dsn = std::string("user=postgres host=") + kSocketDir;
+  postgres::AppendOption("port", database.port, &dsn);
+  postgres::AppendOption("dbname", database.name, &dsn);
+  AdminConnection connection;
+  const Status opened = AsPostgresUser([&]() -> Status {
+    ASSIGN_OR_RETURN(connection, postgres::Connection::Open({dsn, "kembarctl"}));
+    return {};
+  });
+  if (opened.message().find("password") != std::string::npos) {
+    return opened.WithHint(
+        "give the password of the role postgres: read -s PGPASSWORD; export PGPASSWORD; "
+        "kembarctl protect");
+  }
+  RETURN_IF_ERROR(opened);
+  RETURN_IF_ERROR(connection->Execute("SET lock_timeout = '1s'; SET synchronous_commit = local"));
+  return connection;
+}
+
+Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts) {
   ASSIGN_OR_RETURN(
       const postgres::Rows role,
       connection->Query("SELECT rolcanlogin AND (rolreplication OR rolsuper), "
@@ -156,31 +201,8 @@ Status ReadRoleFacts(postgres::Connection* connection, PostgresFacts* facts) {
   return {};
 }
 
-Status ReadTableFacts(postgres::Connection* connection, PostgresFacts* facts) {
-  const std::string tables =
-      std::string(kOfficeRelations) + " AND c.relkind = 'r' AND c.relpersistence = 'p'";
-  ASSIGN_OR_RETURN(
-      facts->superuser_tables,
-      FirstColumn(connection, "SELECT c.oid::regclass::text" + tables +
-                                  " AND o.rolsuper AND pg_has_role((SELECT oid FROM pg_roles WHERE "
-                                  "rolname = 'kembar'), o.oid, 'USAGE') IS NOT TRUE ORDER BY 1"));
-  // The sizes are those of the statistics, because the exact ones need a lock on each table.
-  ASSIGN_OR_RETURN(
-      const postgres::Rows sums,
-      connection->Query(
-          "SELECT count(*) FILTER (WHERE c.relreplident IN ('d', 'n') AND NOT EXISTS (SELECT 1 "
-          "FROM pg_index WHERE indrelid = c.oid AND indisprimary)), "
-          "sum(greatest(c.reltuples::bigint, pg_stat_get_live_tuples(c.oid))), "
-          "sum(c.relpages::bigint) * current_setting('block_size')::int" +
-          tables));
-  facts->keyless_tables = postgres::Number(sums.at(0)[0]);
-  facts->rows = postgres::Number(sums.at(0)[1]);
-  facts->bytes = postgres::Number(sums.at(0)[2]);
-  return {};
-}
-
 // The file keeps its mode. It is written as its user, who may have made it a link to any file.
-Status PrependHbaLine(const std::string& file, const std::string& line) {
+Status AddHbaLine(const std::string& file, const std::string& line) {
   return AsPostgresUser([&]() -> Status {
     std::error_code error;
     const std::string path = std::filesystem::canonical(file, error);
@@ -188,33 +210,11 @@ Status PrependHbaLine(const std::string& file, const std::string& line) {
     if (error || ::stat(path.c_str(), &before) != 0) return {Code::kIo, "cannot find " + file};
     ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
     const mode_t mask = ::umask(~before.st_mode & 0777);
-    Status written = WriteSynced(path, line + "  # the agent of Kembar\n" + text);
+    Status written = WriteSynced(path, line + "  # added by Kembar\n" + text);
     ::umask(mask);
     return written;
   });
 }
-
-Status RestartPostgres(const FoundDatabase& database, const std::string& service) {
-  if (service.empty()) {
-    return {Code::kPrecondition, "the new settings of PostgreSQL count only after a restart",
-            "restart it as you usually do, then type kembarctl protect"};
-  }
-  Note("Restarting PostgreSQL.");
-  const std::string look = "SPSE may be down; see systemctl status " + service;
-  RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", service}).WithHint(look));
-  const auto deadline = client::Deadline::After(std::chrono::minutes(5));
-  client::Backoff backoff;
-  Result<PostgresFacts> facts = ReadPostgresFacts(database);
-  while (!facts.ok() && backoff.Wait(deadline)) facts = ReadPostgresFacts(database);
-  RETURN_IF_ERROR(facts.status().WithHint(look));
-  Note("PostgreSQL runs again.");
-  ASSIGN_OR_RETURN(const PostgresPlan rest, PlanPostgres(*facts));
-  if (!rest.restart) return {};
-  return {Code::kPrecondition, "PostgreSQL has ignored " + rest.settings.front(),
-          "its command line may have this setting; see systemctl cat " + service};
-}
-
-}  // namespace
 
 std::vector<std::string> LocalPostgresPorts() {
   constexpr std::string_view kSocket = ".s.PGSQL.";
@@ -233,7 +233,7 @@ std::vector<std::string> LocalPostgresPorts() {
 Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>& ports) {
   std::vector<FoundDatabase> found;
   for (const std::string& port : ports) {
-    ASSIGN_OR_RETURN(const AdminConnection connection, ConnectAsPostgres({"postgres", port}));
+    ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal({"postgres", port}));
     ASSIGN_OR_RETURN(const std::vector<std::string> names,
                      FirstColumn(connection.get(),
                                  "SELECT datname FROM pg_database WHERE datallowconn AND NOT "
@@ -244,11 +244,11 @@ Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>&
 }
 
 Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database) {
-  ASSIGN_OR_RETURN(const AdminConnection connection, ConnectAsPostgres(database));
+  ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal(database));
   PostgresFacts facts;
   facts.database = database.name;
   RETURN_IF_ERROR(ReadServerFacts(connection.get(), &facts));
-  RETURN_IF_ERROR(ReadRoleFacts(connection.get(), &facts));
+  RETURN_IF_ERROR(ReadAgentRights(connection.get(), &facts));
   RETURN_IF_ERROR(ReadTableFacts(connection.get(), &facts));
   return facts;
 }
@@ -256,10 +256,10 @@ Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database) {
 Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
                   const PostgresPlan& plan) {
   if (plan.empty()) return {};
-  ASSIGN_OR_RETURN(const AdminConnection connection, ConnectAsPostgres(database));
+  ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal(database));
   // The statements of one text are one transaction.
   if (!plan.rights.empty()) RETURN_IF_ERROR(connection->Execute(absl::StrJoin(plan.rights, "; ")));
-  if (!plan.hba_line.empty()) RETURN_IF_ERROR(PrependHbaLine(facts.hba_file, plan.hba_line));
+  if (!plan.hba_line.empty()) RETURN_IF_ERROR(AddHbaLine(facts.hba_file, plan.hba_line));
   for (const std::string& setting : plan.settings) RETURN_IF_ERROR(connection->Execute(setting));
   RETURN_IF_ERROR(connection->Execute("SELECT pg_reload_conf()"));
   if (!plan.restart) return {};

@@ -7,11 +7,13 @@
 // Thread-safety: none. The whole process is that user for a moment.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "replicator/base/status.h"
 #include "tools/kembarctl/postgres_plan.h"
+#include "tools/postgres/connection.h"
 
 namespace kembar::ctl {
 
@@ -20,6 +22,11 @@ std::vector<std::string> LocalPostgresPorts();
 // The databases of these servers, without those that every server has.
 Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>& ports);
 Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database);
+Result<std::unique_ptr<postgres::Connection>> ConnectToLocal(const FoundDatabase& database);
+// Reads only the facts about the agent's role, on any server, as a superuser.
+Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts);
+// Makes `line` the first one of this pg_hba.conf.
+Status AddHbaLine(const std::string& file, const std::string& line);
 // Makes the changes, and returns when the server runs with them. If it is interrupted, a new plan
 // has the rest.
 Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,

@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads the commands of the runbook's first two sections, in either language.
+
+A step begins with its number in bold. The words before a block of commands say where it is typed.
+"""
+import os
+import re
+
+from cluster import SOURCE
+
+FILES = {"en": "runbook.md", "id": "runbook.id.md"}
+DISASTER, WAY_HOME = 1, 2
+
+
+def section(language, number):
+    with open(os.path.join(SOURCE, "docs", FILES[language]), encoding="utf-8") as page:
+        return re.split(r"(?m)^## ", page.read())[number]
+
+
+def commands(language, number):
+    """The commands of a section, each with the number of its step, and the site at which it is typed."""
+    found = []
+    for step, text in re.findall(r"(?ms)^\*\*(\d)\. (.*?)(?=^\*\*\d\. |\Z)", section(language, number)):
+        for before, block in re.findall(r"(?s)([^\n]*)\n```sh\n(.*?)\n```", text):
+            site = re.search(r"(?:In|Di) (Tebo|Jambi):$", before)
+            assert site, f"the runbook does not say where this is typed: {block}"
+            found += [(int(step), site.group(1).lower(), line) for line in block.split("\n")]
+    return found

@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The day of the disaster and the way home, by the runbook as it is printed.
+
+The power is cut in Tebo. After the runbook's commands, the application stores a bid in Jambi. Then a new, empty server
+joins in Tebo, and the office goes home. Once in English without warm copies, and once in Bahasa Indonesia with them.
+"""
+import json
+import re
+import shlex
+import time
+
+from application import DATABASE, PASSWORD, ROLE, TENDER, UPLOADS, USER, Application, file_sums, row_sums
+from cluster import main, wait_for
+from guide import install_command
+from office import ADDRESSES, DebianPostgres, OfficeTest
+from runbook import DISASTER, WAY_HOME, commands
+from servers import Server, Terminal
+
+WARM_DIR = "/home/file/file_siaga"
+WARM_AGENT = f"""[agent]
+name = "siaga"
+nodes = ["10.2.0.5:7401", "10.1.0.5:7401"]
+http = "127.0.0.1:7490"
+[tls]
+certificate = "agent-spse.pem"
+authorities = "authorities.pem"
+[sink]
+dsn = "host=/var/run/postgresql dbname=epns_siaga"
+at = "jambi"
+[documents_sink]
+dir = "{WARM_DIR}"
+at = "jambi"
+"""
+OWNERS = """
+SELECT relname, relowner::regrole FROM pg_class WHERE relnamespace = 'public'::regnamespace
+UNION ALL SELECT datcollate || encoding, datdba::regrole FROM pg_database WHERE datname = current_database()
+UNION ALL SELECT md5(lo_get(oid)), lomowner::regrole FROM pg_largeobject_metadata ORDER BY 1
+"""
+ENGLISH = re.compile(r"\b(the|and|with|its|is)\b")
+
+
+class TakeoverTest(OfficeTest):
+    def test_english_without_warm_copies(self):
+        self.there_and_back("en", warm=False)
+
+    def test_indonesian_with_warm_copies(self):
+        self.there_and_back("id", warm=True)
+
+    def there_and_back(self, language, warm):
+        self.language, self.shown = language, {}
+        self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
+        self.application.sql("SELECT lo_from_bytea(0, 'kontrak')")
+        self.tebo.shell(f"umask 027; mkdir -p {UPLOADS}/kosong/dalam", USER)
+        self.follow_the_guide()
+        self.jambi.shell(f"useradd --create-home {USER}")  # as the installation of SPSE does
+        if warm:
+            self.start_warm_copies()
+        self.jambi.shell("systemctl start kembar-drill")
+        self.assertIn("could take over", self.jambi.shell("journalctl -u kembar-drill"))
+        self.let_it_work()
+        self.application.stop()
+        self.wait_safe(self.jambi)
+        sums = self.sums(self.tebo, UPLOADS)
+        self.tebo.power_off()
+        self.step("the power is cut in Tebo")
+
+        self.follow(DISASTER, 2, 3)
+        folder = WARM_DIR if warm else UPLOADS
+        self.assertIn(folder, self.shown[DISASTER, 2])
+        self.assertEqual(self.sums(self.jambi, folder), sums)
+        self.store_bid(self.jambi, folder, "di jambi")
+        self.step("a bid of Jambi is captured")
+
+        self.replace_tebo()
+        self.join_tebo()
+        self.follow(WAY_HOME, 3)
+        self.store_bid(self.jambi, folder, "terakhir", wait=False)
+        sums = self.sums(self.jambi, folder)
+        self.follow(WAY_HOME, 4, 5, 6)
+        self.assertEqual(self.sums(self.tebo, UPLOADS), sums)
+        self.store_bid(self.tebo, UPLOADS, "di rumah")
+        self.wait_safe(self.jambi)
+        self.step("the office is at home")
+
+    def sums(self, server, folder):
+        owners = server.shell(f"psql -XAt -d {DATABASE} -c {shlex.quote(OWNERS)}", "postgres")
+        modes = server.shell(f"cd {folder}; find . ! -name '.kembar-*' -printf '%p %u %g %m\\n' | sort")
+        self.assertIn(f"./kosong/dalam {USER} {USER} 750", modes)
+        return row_sums(server, "psql", DATABASE) + owners + file_sums(server, folder) + modes
+
+    def status(self, server):
+        return json.loads(server.try_shell("kembarctl --output json status").out)
+
+    def wait_safe(self, server):
+        """Until the other site has everything that SPSE has accepted by now."""
+        now = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() + 1))
+        wait_for("everything to be safe", lambda: (self.status(server)["safe_until"] or "") > now, 90, poll_s=1)
+
+    def start_warm_copies(self):
+        self.jambi.shell("psql -c 'ALTER SYSTEM SET wal_level = logical' -c 'CREATE ROLE kembar LOGIN'"
+                         " -c 'CREATE DATABASE epns_siaga OWNER kembar'"
+                         " -c 'GRANT SET ON PARAMETER session_replication_role TO kembar'", "postgres")
+        self.jambi.write("/etc/kembar/agent.toml", WARM_AGENT)
+        self.jambi.shell(f"install -d -o kembar {WARM_DIR}; systemctl restart postgresql; systemctl start kembar-agent")
+
+    def type(self, site, line):
+        return Terminal(self.servers[site], f"KEMBAR_LANG={self.language} {line}")
+
+    def follow(self, number, *steps):
+        for step, site, line in commands(self.language, number):
+            if step not in steps:
+                continue
+            terminal = self.type(site, line)
+            if "takeover --to" in line:
+                terminal.answer(rf"(Type|Ketik) {site} .*: ", site + "\n")
+            if "password" in line:
+                self.assertIn(line, self.shown[number, step - 1])
+                for question in ("Enter new password.*: ", "Enter it again: "):
+                    terminal.answer(question, PASSWORD + "\n")
+            shown = self.shown[number, step] = terminal.finish()
+            print(f"{site}# {line}\n{shown}", flush=True)
+            if "takeover" in line:
+                self.check_words(shown)
+
+    def check_words(self, shown):
+        for line in re.split(r"[\r\n]", re.sub(r"\x1b\[[0-9;]*[a-zA-Z]", "", shown)):
+            self.assertLessEqual(len(line), 80, line)
+            self.assertFalse(self.language == "id" and ENGLISH.search(line), line)
+
+    def store_bid(self, server, folder, name, wait=True):
+        """With the application's own user, role and password."""
+        application = Application(server, DebianPostgres.programs)
+        application.sql(TENDER)
+        self.assertEqual(application.faults, [], ROLE)
+        server.shell(f"umask 077; cd {folder}; cat 1/* >/dev/null; mkdir '{name}';"
+                     f" head -c 90000 /dev/urandom | tee 'baru/{name}.pdf' >'{name}/penawaran.pdf'", USER)
+        self.assertNotEqual(server.try_shell(f"ls {folder}", "postgres").code, 0, "another user can see the bids")
+        comparisons = (f"kembarctl compare documents --dir {folder};"
+                       f"kembarctl compare postgres --dsn 'host=127.0.0.1 dbname={DATABASE} user={ROLE}"
+                       f" password={PASSWORD}'")
+        if wait:
+            wait_for("the bid to be captured", lambda: server.try_shell(comparisons).code == 0, 60, poll_s=1)
+
+    def replace_tebo(self):
+        """The new server has the address of the old one, and nothing of its disk."""
+        old = self.tebo
+        self.network.cut(old)
+        self.tebo = self.servers["tebo"] = self.ended_later(
+            Server("tebo2", ADDRESSES["tebo"], self.root, self.network, old.shared))
+        self.tebo.power_on()
+        self.tebo.shell(f"cp /mnt/*.deb /root; useradd --create-home {USER}")
+        DebianPostgres().install(self.tebo)
+        Terminal(self.tebo, install_command("Debian 12")).finish()
+        self.jambi.shell("ip neighbour flush all")
+
+    def join_tebo(self):
+        invite, join = [(site, line) for step, site, line in commands(self.language, WAY_HOME) if step == 1]
+        jambi = self.type(*invite)
+        jambi.expect(re.escape(join[1]))
+        code = jambi.expect(r"\b\w{4}-\w{4}-\w{4}\b").group(0)
+        tebo = self.type(*join)
+        tebo.answer(r"\(HOST:PORT\).*\]: ", "\n")
+        tebo.answer(r"(Code|Kode).*: ", code + "\n")
+        print(tebo.finish(), jambi.finish(), flush=True)
+        wait_for("Tebo to catch up", lambda: self.status(self.jambi)["state"] == "protected", 90, poll_s=1)
+        self.step("a new server has joined in Tebo")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// journal.h — the file takeover.state, which says how far a takeover has come. With it, the same
+// command continues after an interruption, and does nothing after the end.
+//
+// It is first written when the old agents are stopped and the moment is chosen. All steps before
+// that can simply be repeated.
+//
+// Thread-safety: none. IsCurrent is pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "replicator/schema/writer.h"
+
+namespace kembar::ctl {
+
+struct TakeoverJournal {
+  std::string log, site;  // empty: there is no journal
+  std::string as_of;      // as it was typed
+  bool site_lost = false;
+  uint64_t index = 0;  // the moment that is restored
+  bool newest = false;
+  int64_t safe_until_us = 0;
+  std::string database, dir;
+  std::string built;  // the name of the database until it gets its own
+  bool warm_database = false, warm_dir = false;
+  // For each source, the id and the run of its writer when it was stopped.
+  std::map<std::string, std::pair<std::string, std::string>> writers;
+  std::map<std::string, std::string> results;  // of the steps that have ended
+  std::vector<std::string> remarks, logins;
+  std::vector<std::string> standbys;  // the names of the warm copies in the log
+  std::string left_out;               // why the result is not complete; empty: it is
+  bool finished = false;
+};
+
+Result<TakeoverJournal> ReadJournal(const std::string& config_dir);
+Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journal);
+Status RemoveJournal(const std::string& config_dir);
+
+// Whether nothing has happened to the sources since the journal was written, except that the agent
+// of this machine has taken them. Otherwise the journal belongs to an earlier takeover.
+bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, WriterItems>& writers,
+               const std::string& host);
+
+}  // namespace kembar::ctl
