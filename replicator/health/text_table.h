@@ -15,6 +15,7 @@ namespace kembar::text_table {
 using Part = std::span<const Words>();
 
 // Texts that are translated before their values are filled in.
+Part DeletedTexts;
 Part LossTexts;
 Part PackageFlawTexts;
 Part SitesTexts;
@@ -22,6 +23,7 @@ Part StatusTexts;
 Part TakeoverTexts;
 Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
+    DeletedTexts,
     LossTexts,
     PackageFlawTexts,
     SitesTexts,

@@ -18,13 +18,13 @@
 
 #include "replicator/log/record.h"
 #include "tools/documents/fetch.h"
+#include "tools/documents/naming.h"
 
 namespace kembar::documents {
 namespace {
 
 // Set-uid, set-gid and sticky bits are not restored: a record must not create a set-uid program.
 constexpr mode_t kFileModes = 0777;
-constexpr char kUnfinished[] = ".kembar-restore-";
 // Each file waits for the network and its fsync, so several are restored at the same time.
 constexpr size_t kFilesAtOnce = 8;
 
@@ -45,32 +45,6 @@ Status SetFacts(int fd, const Document& document) {
   if (fchmod(fd, document.mode & kFileModes) != 0) return SystemError("set the mode");
   if (futimens(fd, times) != 0) return SystemError("set the time");
   return Status::Ok();
-}
-
-// Like renameat, but fails with EEXIST if `to` exists. `from` may remain.
-int RenameUnlessThere(int directory, const char* from, const char* to) {
-  if (renameat2(directory, from, directory, to, RENAME_NOREPLACE) == 0) return 0;
-  // Some file systems lack RENAME_NOREPLACE. A hard link does not replace a file either.
-  const bool lacks_flag = errno == EINVAL || errno == ENOSYS;
-  if (lacks_flag && linkat(directory, from, directory, to, 0) == 0) return 0;
-  if (errno != EPERM && errno != ENOSYS && errno != EOPNOTSUPP) return -1;
-  // Some file systems have no hard links either. There, a file that appears between this check and
-  // the rename is replaced.
-  struct stat there {};
-  const bool exists = fstatat(directory, to, &there, AT_SYMLINK_NOFOLLOW) == 0;
-  errno = EEXIST;
-  return exists ? -1 : renameat(directory, from, directory, to);
-}
-
-// kExists: the file cannot get the name `to`.
-Status GiveName(int directory, const char* from, const char* to, bool overwrite) {
-  const int failed =
-      overwrite ? renameat(directory, from, directory, to) : RenameUnlessThere(directory, from, to);
-  if (failed == 0) return {};
-  if (errno == EISDIR) return {Code::kExists, "there is a directory of this name"};
-  if (errno == EEXIST) return {Code::kExists, "another file appeared there meanwhile"};
-  if (errno == ENAMETOOLONG) return {Code::kExists, "its name is too long"};
-  return SystemError("give the file its name");
 }
 
 bool HasMode(const FileFacts& facts, const Document& document) {

@@ -19,6 +19,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/package_past.h"
 
 namespace kembar::ctl {
 namespace {
@@ -84,10 +85,7 @@ std::string PackageWord(const std::string& package) {
   return (package.size() > 1 && package.starts_with('-') ? "-- " : "") + ShellWord(package);
 }
 
-Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
-  ASSIGN_OR_RETURN(std::vector<v1::Package> packages, log->Packages(as_of));
+Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter) {
   std::erase_if(packages, [&filter](const v1::Package& one) { return !Matches(filter, one); });
   const std::string code = packages.size() == 1 ? PackageWord(packages[0].package()) : "CODE";
   const Layout next = Fixed(NextText("kembarctl package show " + code));
@@ -96,6 +94,13 @@ Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
       Stack({Rows("CODE {package} | PACKAGE {title} | UNIT {unit} | VALUE {value:rupiah} | "
                   "MISSING {missing_documents} | STATE {state:word}"),
              Line("{:size} packages"), If("", next)})};
+}
+
+Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  ASSIGN_OR_RETURN(std::vector<v1::Package> packages, log->Packages(as_of));
+  return ListAnswer(std::move(packages), filter);
 }
 
 // SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the codes of tenders, the
@@ -146,6 +151,13 @@ Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
     ASSIGN_OR_RETURN(answer, RunPackageList(context, {.packages = inside}));
   }
   if (!answer.json.empty()) return answer;
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  ASSIGN_OR_RETURN(const auto deleted, DeletedPackages(context, as_of));
+  answer = ListAnswer(deleted, filter);
+  if (!answer.json.empty()) {
+    Note(Say("This list has packages that were deleted in SPSE."));
+    return answer;
+  }
   return Status(Code::kNotFound,
                 "no package has \"" + filter.text + "\" in its code, title, unit or vendor",
                 "try one word of the title. Done on paper? kembarctl import manual FILE.csv");
@@ -232,6 +244,11 @@ std::string ListSites(std::vector<std::string> nodes) {
 
 // `caveat` and `flaws` are in the reader's language.
 std::string ShowText(const Json& json, const std::string& caveat, const std::string& flaws) {
+  const Json& deleted = json["deleted"];
+  const Layout title = If("title", Line("\n{title}\n{unit}, {value:rupiah}\n"));
+  if (!deleted.is_null() && deleted["whole"] == true) {
+    return DeletionText(deleted) + title(json) + DeletionAdvice(deleted);
+  }
   std::vector<std::string> asked;  // without those that do not answer, or refuse
   for (const Json& site : json["sites"]) {
     if (site["error"] == Json("")) asked.push_back(site["name"]);
@@ -262,11 +279,15 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
   } else if (!caveat.empty()) {
     text += "\n" + caveat;
   }
-  text += "\n" + flaws + Line("{rows} rows of the database are stored.")(json) +
-          If("title", Line("\n{title}\n{unit}, {value:rupiah}\n"))(json) +
+  text += "\n" + flaws + Line("{rows} rows of the database are stored.")(json) + title(json) +
           Rows(
               "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest} | "
               "STORED IN {sites}")(files);
+  if (!deleted.is_null()) {
+    if (deleted["standing"] == true)
+      return DeletionText(deleted) + text + "\n" + DeletionAdvice(deleted);
+    text += "\n" + DeletionText(deleted) + DeletionAdvice(deleted);
+  }
   if (nowhere.empty()) return text;
   return text + "\n" + NextText(Say("ask the committee to upload {} again in SPSE.", {nowhere}));
 }
@@ -287,6 +308,9 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   }
   AddNeededDocuments(shown, &json);
   RETURN_IF_ERROR(AddFiles(context, request, &json));
+  const Result<Json> deleted = DeletionJson(context, request.package(), request.as_of());
+  if (!deleted.ok()) Note("warning: " + deleted.status().message());
+  json["deleted"] = deleted.ok() ? *deleted : Json();
   const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown)](
                         const Json& all) { return ShowText(all, caveat, flaws); };
   return Answer{std::move(json),

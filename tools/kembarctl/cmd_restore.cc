@@ -10,8 +10,10 @@
 #include "replicator/base/escape.h"
 #include "tools/documents/directory_sink.h"
 #include "tools/documents/fetch.h"
+#include "tools/kembarctl/application.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
+#include "tools/kembarctl/package_past.h"
 #include "tools/restore/repair.h"
 #include "tools/restore/restore.h"
 #include "tools/restore/standby.h"
@@ -24,7 +26,7 @@ constexpr char kTrustSchemaHelp[] =
 
 struct TargetOptions {
   std::string dsn, dir, owner;
-  std::vector<std::string> tables;
+  std::vector<std::string> tables, paths;
   std::string left_out = "kembar-left-out.sql";
   bool overwrite = false, strict = false, roles = false, trust_schema = false;
   bool accept_behind = false;
@@ -234,7 +236,12 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
     const Layout tables = Rows("tables",
                                "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED "
                                "{deleted} | UNCHANGED {unchanged}");
-    const Layout done = Line(std::string("repaired as of ") + kBoundary + ", in {seconds} s");
+    if (report.Written() == 0) NoteDeletions(context);
+    const Layout done = report.Written() == 0
+                            ? Line(
+                                  "Nothing was restored: the database lacks no row that the log "
+                                  "has at that moment.")
+                            : Line(std::string("repaired as of ") + kBoundary + ", in {seconds} s");
     return Answer{std::move(json), Stack({deleted, tables, done})};
   }
   const restore::RowNote& first = report.refused.front();
@@ -274,16 +281,6 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
 }
 
 // ---- restore documents -------------------------------------------------------------------------
-
-// Returns the node that listed the documents, then all others with the log: any may have a chunk.
-documents::Nodes NodesOf(Context* context, const DocumentsOfMoment& found) {
-  documents::Nodes nodes = {found.node};
-  for (const client::NodeView& view : context->cluster()->nodes()) {
-    if (view.Log(context->log()) == nullptr || view.address == found.node->address) continue;
-    nodes.push_back(context->cluster()->Stubs(view.address));
-  }
-  return nodes;
-}
 
 Json TroublesJson(const std::vector<documents::Trouble>& troubles) {
   return ListOf(troubles, [](const documents::Trouble& trouble) -> Json {
@@ -400,11 +397,15 @@ Json WarnOfInexact(const std::vector<documents::PlacedDocument>& all) {
 Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(std::optional<documents::Owner> owner, ChooseOwner(context, options));
-  documents::RestoreRules rules{.overwrite = options.overwrite,
-                                .owner = owner,
-                                .owner_takes_all = !options.owner.empty(),
-                                .whole = context->selected.packages.empty()};
-  ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context));
+  documents::RestoreRules rules{
+      .overwrite = options.overwrite,
+      .owner = owner,
+      .owner_takes_all = !options.owner.empty(),
+      .whole = context->selected.packages.empty() && options.paths.empty()};
+  ASSIGN_OR_RETURN(const DocumentsOfMoment found,
+                   options.paths.empty()
+                       ? ListDocumentsOfMoment(context)
+                       : ListDocumentsAtPaths(context, options.paths, options.dir));
   ASSIGN_OR_RETURN(const auto arrangement, ChooseArrangement(context, options, found, owner));
   if (arrangement) {
     rules.arrangement = &*arrangement;
@@ -419,7 +420,8 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   report->missing.insert(report->missing.end(), found.unreadable.begin(), found.unreadable.end());
   if (!report->refused.empty()) Note("--overwrite replaces files that differ");
   const Json inexact = WarnOfInexact(found.documents);
-  const Json newer = WarnOfNewer(context, found);
+  const Json newer = options.paths.empty() ? WarnOfNewer(context, found) : Json(0);
+  if (report->files == 0) NoteDeletions(context);
   if (owner) Note("The restored files belong to " + owner->Text() + ".");
   if (!owner && geteuid() == 0 && report->files > 0) {
     Note("The files belong to root. For the application, add --owner USER, or use chown -R.");
@@ -544,7 +546,10 @@ void AddRestoreCommands(CommandLine* line) {
       .Option("--overwrite", &o->overwrite, "Replace files that differ")
       .Option("--owner", &o->owner,
               "USER[:GROUP] who gets the files (default for root: as at the source)")
-      .Shared({"--package", "--as-of", "--source", "--at"});
+      .Shared({"--package", "--as-of", "--source", "--at"})
+      .Option("--path", &o->paths, "Only this file or folder of the uploads, even if it is deleted",
+              {.excludes = "--package"});
+  AddRestorePackageCommand(line);
   line->Add("sink", "The warm standby that kembar-agent keeps");
   line->Add("sink promote",
             "Promote a standby database and directory: stop the sinks, set sequences, roles and "

@@ -11,6 +11,7 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/package_past.h"
 
 namespace kembar::ctl {
 namespace {
@@ -185,9 +186,16 @@ Result<std::string> CompletePackage(Context* context, const std::string& name) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
   ASSIGN_OR_RETURN(const std::vector<v1::Package> packages, log->Packages({}));
   std::vector<std::string> found;
-  for (const v1::Package& package : packages) {
-    const std::string& full = package.package();
-    if (full == name || full.ends_with("/" + name)) found.push_back(full);
+  const auto look_in = [&](const std::vector<v1::Package>& list) {
+    for (const v1::Package& package : list) {
+      const std::string& full = package.package();
+      if (full == name || full.ends_with("/" + name)) found.push_back(full);
+    }
+  };
+  look_in(packages);
+  if (found.empty()) {
+    ASSIGN_OR_RETURN(const std::vector<v1::Package> deleted, DeletedPackages(context, {}));
+    look_in(deleted);
   }
   if (found.empty()) {
     return Status(Code::kNotFound, "there is no package " + name, "kembarctl package find WORD");
@@ -221,6 +229,15 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context) {
                          found.referenced.documents.end());
   RETURN_IF_ERROR(WarnOfUnassigned(found.node.get(), log, as_of, packages));
   return found;
+}
+
+documents::Nodes NodesOf(Context* context, const DocumentsOfMoment& found) {
+  documents::Nodes nodes = {found.node};
+  for (const client::NodeView& view : context->cluster()->nodes()) {
+    if (view.Log(context->log()) == nullptr || view.address == found.node->address) continue;
+    nodes.push_back(context->cluster()->Stubs(view.address));
+  }
+  return nodes;
 }
 
 Result<uint64_t> IndexOfDocuments(restore::LogReader* log, const v1::AsOf& as_of,

@@ -58,6 +58,8 @@ struct DocumentsOfMoment {
 };
 // Lists the documents of the packages that --package names, at the moment of --as-of.
 Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context);
+// Returns the node that listed the documents, then all others with the log: any may have a chunk.
+documents::Nodes NodesOf(Context* context, const DocumentsOfMoment& found);
 
 // Returns the --as-of with which the documents fit a database that was restored as of `as_of`, and
 // so up to `boundary`. 0: the newest documents. A file is recorded some seconds after its row, so

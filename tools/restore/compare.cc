@@ -13,6 +13,7 @@
 #include "replicator/log/record.h"
 #include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
+#include "tools/postgres/local_login.h"
 #include "tools/postgres/replication.h"
 #include "tools/restore/float_text.h"
 #include "tools/restore/standby.h"
@@ -533,7 +534,7 @@ bool CompareReport::Identical() const {
 Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
                               const OnProgress& progress) {
   ASSIGN_OR_RETURN(const Boundary boundary, FindBoundary(log, options.as_of, options.source));
-  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
+  ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
   RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
   return CompareDatabase(connection.get(), log, boundary, options.packages, progress);
 }

@@ -6,6 +6,8 @@
 
 #include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
+#include "tools/postgres/foreign_keys.h"
+#include "tools/postgres/local_login.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/float_text.h"
 #include "tools/restore/objects.h"
@@ -67,6 +69,10 @@ struct PlannedRow {
 };
 using Plan = std::vector<PlannedRow>;
 
+RowNote NoteOf(const PlannedRow& row) {
+  return {row.package, row.table->name, ParseItem(row.item).key, row.columns};
+}
+
 // A row that was deleted long ago may have columns that the table no longer has. Without a key, it
 // would also seem to equal rows that differ from it only in a newer column.
 std::vector<std::string> ColumnsToRead(const PlannedRow& row) {
@@ -75,11 +81,6 @@ std::vector<std::string> ColumnsToRead(const PlannedRow& row) {
   const auto dropped = [&now](const std::string& column) { return !Contains(now, column); };
   return row.key.empty() || std::ranges::any_of(row.row.columns, dropped) ? now : row.row.columns;
 }
-
-struct ForeignKey {
-  TableName child, parent;
-  std::vector<std::string> child_columns, parent_columns;
-};
 
 // Returns prefixes of items that cover the rows of `table` with these values in `columns`. The node
 // searches all packages for each prefix, so for many rows it is faster to read the whole table.
@@ -96,16 +97,6 @@ std::vector<std::string> PrefixesOf(const capture::TableShape& table,
   return items;
 }
 
-// Lists each column of each foreign key.
-constexpr char kForeignKeys[] =
-    "SELECT f.oid, cn.nspname, c.relname, pn.nspname, p.relname, ca.attname, pa.attname"
-    " FROM pg_constraint f"
-    " JOIN pg_class c ON c.oid = f.conrelid JOIN pg_namespace cn ON cn.oid = c.relnamespace"
-    " JOIN pg_class p ON p.oid = f.confrelid JOIN pg_namespace pn ON pn.oid = p.relnamespace"
-    " CROSS JOIN LATERAL unnest(f.conkey, f.confkey) AS k(child, parent)"
-    " JOIN pg_attribute ca ON ca.attrelid = c.oid AND ca.attnum = k.child"
-    " JOIN pg_attribute pa ON pa.attrelid = p.oid AND pa.attnum = k.parent WHERE f.contype = 'f'";
-
 // Lists the triggers and foreign keys of the tables $1. For each, it returns the SQL that suspends
 // it until all rows are written, and the SQL that restores it.
 constexpr char kSuspendRules[] =
@@ -121,12 +112,8 @@ constexpr char kSuspendRules[] =
 class Repairer {
  public:
   Repairer(postgres::Connection* connection, LogReader* log, const Captured& captured,
-           const FloatText& floats, bool overwrite)
-      : connection_(connection),
-        log_(log),
-        captured_(captured),
-        floats_(floats),
-        overwrite_(overwrite) {}
+           const FloatText& floats, const RowRules& rules)
+      : connection_(connection), log_(log), captured_(captured), floats_(floats), rules_(rules) {}
 
   Result<RepairReport> Run(const RowHistories& rows) {
     report_.boundary = captured_.boundary;
@@ -135,7 +122,13 @@ class Repairer {
     for (const postgres::TableInfo& table : tables) tables_[table.shape.name] = table;
     ASSIGN_OR_RETURN(Plan logged, DecodeAndLock(rows));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
-    if (report_.refused.empty()) RETURN_IF_ERROR(Write());
+    if (!report_.refused.empty() && !rules_.keep_refused) return std::move(report_);
+    RETURN_IF_ERROR(AddParents());
+    for (const PlannedRow& row : plan_) {
+      TableRepair& count = report_.tables[row.table->name];
+      ++(row.deleted ? count.deleted : row.columns.empty() ? count.inserted : count.updated);
+    }
+    if (!rules_.dry_run) RETURN_IF_ERROR(Write());
     return std::move(report_);
   }
 
@@ -174,7 +167,7 @@ class Repairer {
         return Status(Code::kNotFound, connection_->where() + " has no table " + table.Display(),
                       "bring its schema to the state of the log first");
       }
-      if (!locked.insert(table).second) continue;
+      if (rules_.dry_run || !locked.insert(table).second) continue;
       RETURN_IF_ERROR(connection_->Execute("LOCK TABLE ONLY " + QuoteTable(table) +
                                            " IN SHARE ROW EXCLUSIVE MODE"));
     }
@@ -244,8 +237,12 @@ class Repairer {
       } else {
         ASSIGN_OR_RETURN(const capture::Row now, capture::DecodeRow(there));
         if (!row.deleted) row.columns = DifferingColumns(row.row, now);
+        if (!rules_.overwrite && rules_.changed_later.contains(row.item)) {
+          report_.refused.push_back(NoteOf(row));
+          continue;
+        }
         const bool clear =
-            !row.deleted && (overwrite_ || rows.at(row.item).digests.contains(digest));
+            !row.deleted && (rules_.overwrite || rows.at(row.item).digests.contains(digest));
         if (!clear) odd_items.insert(row.item);
         (clear ? plan_ : odd).push_back(std::move(row));
       }
@@ -260,11 +257,10 @@ class Repairer {
       if (!known) {
         ASSIGN_OR_RETURN(known, HadInOtherText(row, digest));
       }
-      if (known && (!row.deleted || (overwrite_ && !row.key.empty()))) {
+      if (known && (!row.deleted || (rules_.overwrite && !row.key.empty()))) {
         plan_.push_back(row);
       } else {
-        (row.deleted ? report_.deleted_in_log : report_.refused)
-            .push_back({row.package, row.table->name, ParseItem(row.item).key, row.columns});
+        (row.deleted ? report_.deleted_in_log : report_.refused).push_back(NoteOf(row));
       }
     }
     return {};
@@ -272,25 +268,17 @@ class Repairer {
 
   // Adds the rows that the planned rows refer to and that the database lacks, and their parents.
   Status AddParents() {
-    ASSIGN_OR_RETURN(const postgres::Rows columns, connection_->Query(kForeignKeys));
-    std::map<std::string, ForeignKey> keys;  // by OID
-    for (const auto& row : columns) {
-      ForeignKey& key = keys[Text(row[0])];
-      key.child = {Text(row[1]), Text(row[2])};
-      key.parent = {Text(row[3]), Text(row[4])};
-      key.child_columns.push_back(Text(row[5]));
-      key.parent_columns.push_back(Text(row[6]));
-    }
+    ASSIGN_OR_RETURN(const auto keys, postgres::ListForeignKeys(connection_));
     for (size_t from = 0; from < plan_.size();) {
       const size_t next = plan_.size();
-      for (const auto& [oid, key] : keys) RETURN_IF_ERROR(AddParentsBy(key, from, next));
+      for (const auto& key : keys) RETURN_IF_ERROR(AddParentsBy(key, from, next));
       from = next;
     }
     return {};
   }
 
   // Adds the parents of the planned rows with the numbers [from, to).
-  Status AddParentsBy(const ForeignKey& key, size_t from, size_t to) {
+  Status AddParentsBy(const postgres::ForeignKey& key, size_t from, size_t to) {
     const auto is_parent = [&key](const capture::TableShape& table) {
       return table.name == key.parent || table.root == key.parent;
     };
@@ -324,12 +312,14 @@ class Repairer {
       ASSIGN_OR_RETURN(plan_.emplace_back(), Decode(version));
       return {};
     };
-    ListQuery query{.as_of = AtIndex(report_.boundary.index), .in_log_order = true};
-    for (const auto& [name, table] : captured_.tables) {
-      if (wanted.empty() || !is_parent(table)) continue;
-      for (const std::string& prefix : PrefixesOf(table, key.parent_columns, wanted)) {
-        query.item_prefix = prefix;
-        RETURN_IF_ERROR(log_->List(query, take_logged));
+    for (const uint64_t index : {report_.boundary.index, rules_.earlier}) {
+      ListQuery query{.as_of = AtIndex(index), .in_log_order = true};
+      for (const auto& [name, table] : captured_.tables) {
+        if (index == 0 || wanted.empty() || !is_parent(table)) continue;
+        for (const std::string& prefix : PrefixesOf(table, key.parent_columns, wanted)) {
+          query.item_prefix = prefix;
+          RETURN_IF_ERROR(log_->List(query, take_logged));
+        }
       }
     }
     return {};
@@ -338,7 +328,6 @@ class Repairer {
   // ---- Writing ----
 
   Status Write() {
-    RETURN_IF_ERROR(AddParents());
     std::set<uint32_t> oids;
     for (const PlannedRow& row : plan_) {
       oids.insert({tables_[row.table->name].oid, tables_[row.table->root].oid});
@@ -388,8 +377,6 @@ class Repairer {
   Status WriteRows() {
     std::vector<PlannedRow*> waiting;
     for (PlannedRow& row : plan_) {
-      TableRepair& count = report_.tables[row.table->name];
-      ++(row.deleted ? count.deleted : row.columns.empty() ? count.inserted : count.updated);
       if (row.deleted) RETURN_IF_ERROR(DeleteRow(row));
       if (!row.deleted) waiting.push_back(&row);
     }
@@ -453,8 +440,11 @@ class Repairer {
                      connection_->Query("SELECT oid FROM pg_largeobject_metadata"));
     for (const auto& row : there) missing.erase(Text(row[0]));
     for (const auto& [oid, table] : missing) {
-      RETURN_IF_ERROR(
-          WriteLargeObjects(connection_, log_, report_.boundary.index, oid + "/").status());
+      ASSIGN_OR_RETURN(const uint64_t written,
+                       WriteLargeObjects(connection_, log_, report_.boundary.index, oid + "/"));
+      if (written == 0 && rules_.earlier != 0) {
+        RETURN_IF_ERROR(WriteLargeObjects(connection_, log_, rules_.earlier, oid + "/").status());
+      }
       ASSIGN_OR_RETURN(
           const auto statements,
           connection_->Query("SELECT format('ALTER LARGE OBJECT %s OWNER TO %s', m.oid,"
@@ -471,7 +461,7 @@ class Repairer {
   LogReader* const log_;
   const Captured& captured_;
   const FloatText& floats_;
-  const bool overwrite_;
+  const RowRules& rules_;
   std::map<TableName, postgres::TableInfo> tables_;  // the tables of the database
   Plan plan_;
   RepairReport report_;
@@ -511,14 +501,29 @@ Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
 Result<RepairReport> Repair(LogReader* log, const RepairOptions& options) {
   ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
   ASSIGN_OR_RETURN(const RowHistories rows, ReadHistories(log, captured.boundary.index, options));
-  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
-  RETURN_IF_ERROR(connection->Execute("BEGIN"));
-  ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection.get(), captured));
-  Result<RepairReport> report =
-      Repairer(connection.get(), log, captured, floats, options.overwrite).Run(rows);
+  ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
+  return RepairRows(connection.get(), log, captured, rows, {.overwrite = options.overwrite});
+}
+
+Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log,
+                                const Captured& captured, const RowHistories& rows,
+                                const RowRules& rules) {
+  RETURN_IF_ERROR(connection->Execute(rules.dry_run ? "BEGIN READ ONLY" : "BEGIN"));
+  ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection, captured));
+  Result<RepairReport> report = Repairer(connection, log, captured, floats, rules).Run(rows);
   if (!report.ok()) return RolledBack(report.status());
-  if (report->refused.empty()) RETURN_IF_ERROR(connection->Execute("COMMIT").Prepend("commit"));
+  const bool written = !rules.dry_run && (report->refused.empty() || rules.keep_refused);
+  if (written && rules.before_commit) {
+    if (const Status done = rules.before_commit(); !done.ok()) return RolledBack(done);
+  }
+  RETURN_IF_ERROR(connection->Execute(written ? "COMMIT" : "ROLLBACK").Prepend("commit"));
   return report;
+}
+
+uint64_t RepairReport::Written() const {
+  uint64_t rows = 0;
+  for (const auto& [name, table] : tables) rows += table.inserted + table.updated + table.deleted;
+  return rows;
 }
 
 }  // namespace kembar::restore

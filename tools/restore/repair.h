@@ -7,11 +7,13 @@
 // Thread-safety: functions use the reader they are given.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "tools/postgres/connection.h"
 #include "tools/restore/captured.h"
 
 namespace kembar::restore {
@@ -45,6 +47,8 @@ struct RepairReport {
   // Rows that are deleted in the log but still exist in the database. They were kept.
   std::vector<RowNote> deleted_in_log;
   uint64_t sequences_raised = 0;
+
+  uint64_t Written() const;  // how many rows were inserted, updated or deleted
 };
 
 Result<RepairReport> Repair(LogReader* log, const RepairOptions& options);
@@ -65,5 +69,21 @@ Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairO
 // Finds these items in all packages, without payloads. It must read the names of all rows.
 Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
                                    const std::set<std::string>& items);
+
+struct RowRules {
+  bool overwrite = false;
+  bool keep_refused = false;  // a refused row stays as it is, and the others are written
+  bool dry_run = false;       // count what would be written; lock nothing
+  // Items of which the log has a later version. They are refused even if they equal an older one.
+  std::set<std::string> changed_later = {};
+  // Parents and large objects that the log lacks at the boundary are taken as of this index.
+  uint64_t earlier = 0;
+  // Is called when all rows are written and checked. Its error leaves the database as it was.
+  std::function<Status()> before_commit = {};
+};
+// Does the work of Repair for any rows. After an error, close the connection.
+Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log,
+                                const Captured& captured, const RowHistories& rows,
+                                const RowRules& rules);
 
 }  // namespace kembar::restore

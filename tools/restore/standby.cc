@@ -85,8 +85,10 @@ Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& 
 }
 
 Result<SinkPosition> ReadPosition(postgres::Connection* connection, const std::string& source) {
-  ASSIGN_OR_RETURN(const postgres::Value there,
-                   connection->QueryValue("SELECT to_regclass('kembar.sink_position')"));
+  // The application's own role may not look into the schema, so the catalog is asked.
+  constexpr char kThere[] =
+      "SELECT 1 FROM pg_tables WHERE schemaname = 'kembar' AND tablename = 'sink_position'";
+  ASSIGN_OR_RETURN(const postgres::Value there, connection->QueryValue(kThere));
   if (!there) return SinkPosition();
   constexpr char kRead[] = "SELECT log_index, lsn FROM kembar.sink_position WHERE source = $1";
   ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(kRead, {source}));

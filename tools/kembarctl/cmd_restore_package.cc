@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_restore_package.cc — `restore package`: brings the rows and files of one package back into
+// the running application (docs/restore.md, "One package").
+//
+// It first compares, and changes nothing if something newer is in the way. Then it fetches the
+// files under temporary names, while no table is locked. The files get their names inside the
+// transaction that writes the rows, and lose them again if that fails.
+#include <unistd.h>
+
+#include <set>
+
+#include "replicator/base/escape.h"
+#include "tools/documents/staged.h"
+#include "tools/kembarctl/application.h"
+#include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/package_past.h"
+#include "tools/postgres/local_login.h"
+
+namespace kembar::ctl {
+namespace {
+
+struct PackageRestoreOptions : Application {
+  std::string package, owner;
+  bool dry_run = false, overwrite = false, keep_newer = false;
+};
+
+struct PackageFiles {
+  std::vector<documents::PlacedDocument> write;
+  Json listed = Json::array();  // those of `write`
+  Json newer = Json::array();
+  uint64_t bytes = 0, there = 0;
+};
+
+class PackageRestorer {
+ public:
+  PackageRestorer(Context* context, PackageRestoreOptions options)
+      : context_(context), options_(std::move(options)) {}
+
+  Result<Answer> Run() {
+    RETURN_IF_ERROR(Open());
+    RETURN_IF_ERROR(CompareFiles());
+    wanted_.rules.overwrite = options_.overwrite;
+    wanted_.rules.keep_refused = options_.keep_newer;
+    wanted_.rules.dry_run = true;
+    RETURN_IF_ERROR(RunRepair());
+    const bool has_work = rows_.Written() > 0 || !files_.write.empty();
+    if (has_work && !Refused() && !options_.dry_run) RETURN_IF_ERROR(Write());
+    return MakeAnswer();
+  }
+
+ private:
+  Status Open() {
+    if (!options_.owner.empty()) {
+      const Result<documents::Owner> owner = documents::ParseOwner(options_.owner);
+      if (!owner.ok()) return context_->WrongUsage("--owner: " + owner.status().message(), "");
+      owner_ = *owner;
+    }
+    ASSIGN_OR_RETURN(log_, OpenLog(context_));
+    ASSIGN_OR_RETURN(package_, CompletePackage(context_, options_.package));
+    if (package_ == kNoPackage) return context_->WrongUsage("- is no package", "");
+    ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context_));
+    std::vector<postgres::ForeignKey> keys;
+    if (!options_.dsn.empty()) {
+      ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options_.dsn));
+      // The application would have to queue behind a lock that this command waits for.
+      RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '5s'"));
+      ASSIGN_OR_RETURN(keys, postgres::ListForeignKeys(connection_.get()));
+    }
+    ASSIGN_OR_RETURN(wanted_, FindWantedPackage(context_, package_, as_of, keys));
+    if (wanted_.rows.empty() && wanted_.documents.empty()) {
+      return {Code::kNotFound, Say("the log has nothing of package {} at that moment", {package_}),
+              "kembarctl package show " + ShellWord(package_)};
+    }
+    if (!wanted_.rows.empty() && connection_ == nullptr) {
+      return context_->WrongUsage("--dsn is missing", Say("name SPSE's database"));
+    }
+    if (wanted_.documents.empty()) {
+      // The mapping may assign no files. Then nobody must think that they are back.
+      ASSIGN_OR_RETURN(const auto node, context_->Reader());
+      return WarnOfUnassigned(node.get(), context_->log(), as_of, {package_});
+    }
+    if (options_.dir.empty()) {
+      return context_->WrongUsage("--dir is missing", Say("name the folder with SPSE's uploads"));
+    }
+    ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
+    return {};
+  }
+
+  Status CompareFiles() {
+    using documents::Occupant;
+    for (const documents::PlacedDocument& placed : wanted_.documents) {
+      const Document& document = placed.document;
+      const std::string path = JsonPath(document.path);
+      ASSIGN_OR_RETURN(const Occupant occupant, documents::OccupantOf(*tree_, document));
+      if (occupant == Occupant::kNoFile) {
+        return {Code::kExists, Say("a folder or a link is in the way of {}", {path}),
+                Say("move it away; nothing was changed")};
+      }
+      if (occupant == Occupant::kSame) {
+        ++files_.there;
+      } else if (occupant == Occupant::kOtherFile && !options_.overwrite) {
+        files_.newer.push_back({{"path", path}});
+      } else {
+        ASSIGN_OR_RETURN(const documents::Owner owner, OwnerFor(document.path));
+        files_.listed.push_back({{"path", path},
+                                 {"bytes", document.size},
+                                 {"owner", owner.Text()},
+                                 {"replaces", occupant == Occupant::kOtherFile}});
+        files_.write.push_back(placed);
+        files_.bytes += document.size;
+      }
+    }
+    return {};
+  }
+
+  Result<documents::Owner> OwnerFor(const std::string& path) const {
+    Result<documents::Owner> owner =
+        owner_ ? Result<documents::Owner>(*owner_) : documents::OwnerAround(*tree_, path);
+    if (!owner.ok() || options_.dry_run || geteuid() == 0 || geteuid() == owner->user) return owner;
+    return Status(Code::kDenied, Say("only root can give the files to {}", {owner->Text()}),
+                  Say("run the command with sudo"));
+  }
+
+  Status RunRepair() {
+    if (wanted_.rows.empty()) return {};
+    Result<restore::RepairReport> report = restore::RepairRows(
+        connection_.get(), log_.get(), *wanted_.captured, wanted_.rows, wanted_.rules);
+    if (!report.ok() && connection_->sqlstate() == "55P03") {
+      return report.status().WithHint(Say("SPSE is busy with these tables; try again in a minute"));
+    }
+    ASSIGN_OR_RETURN(rows_, std::move(report));
+    return {};
+  }
+
+  bool Refused() const {
+    return !options_.keep_newer && (!rows_.refused.empty() || !files_.newer.empty());
+  }
+
+  Status Write() {
+    std::optional<documents::StagedFiles> staged;
+    if (!files_.write.empty()) {
+      ASSIGN_OR_RETURN(const auto node, context_->Reader());
+      documents::Fetcher fetcher(context_->log(), NodesOf(context_, {.node = node}));
+      const Status fetched = staged.emplace(*tree_, owner_)
+                                 .Fetch(&fetcher, files_.write, ShowProgress("restore package"));
+      RETURN_IF_ERROR(fetched.Prepend(Say("nothing was changed")));
+    }
+    const auto place = [&] { return staged ? staged->Place(options_.overwrite) : Status(); };
+    if (rows_.Written() == 0) {
+      RETURN_IF_ERROR(place());
+    } else {
+      wanted_.rules.dry_run = false;
+      wanted_.rules.before_commit = place;
+      const Status written = RunRepair();
+      wanted_.rules.before_commit = {};
+      RETURN_IF_ERROR(written);
+    }
+    // The application may have written a row since the comparison. Then nothing was placed.
+    if (staged && !Refused()) staged->Keep();
+    return {};
+  }
+
+  Json Facts() const {
+    const Json tables = ListOf(rows_.tables, [](const auto& table) -> Json {
+      return {{"name", table.first.Display()},
+              {"inserted", table.second.inserted},
+              {"updated", table.second.updated},
+              {"unchanged", table.second.unchanged}};
+    });
+    const Json newer_rows = ListOf(rows_.refused, [](const restore::RowNote& row) -> Json {
+      return {{"table", row.table.Display()}, {"key", row.key}, {"columns", row.columns}};
+    });
+    const Json missing = ListOf(wanted_.lost, [](const documents::Trouble& lost) -> Json {
+      return {{"path", JsonPath(lost.path)}, {"why", lost.why}};
+    });
+    const bool refused = Refused();
+    return {{"package", package_},
+            {"dry_run", options_.dry_run},
+            {"rows", refused ? 0 : rows_.Written()},
+            {"files", refused ? 0 : files_.write.size()},
+            {"bytes", refused ? 0 : files_.bytes},
+            {"skipped", files_.there},
+            {"tables", refused ? Json::array() : tables},
+            {"documents", refused ? Json::array() : files_.listed},
+            {"newer_rows", newer_rows},
+            {"newer_files", files_.newer},
+            {"missing", missing},
+            {"seconds", SecondsSince(start_ns_)}};
+  }
+
+  Answer MakeAnswer() const {
+    const Layout newer =
+        Stack({Rows("newer_rows", "CHANGED ROW {table} | KEY {key} | COLUMNS {columns}"),
+               Rows("newer_files", "CHANGED FILE {path}")});
+    if (Refused()) {
+      return {Facts(), newer, kExitFailed,
+              Status(Code::kDiverged,
+                     Say("SPSE has rows or files of {} in another state; nothing was changed",
+                         {package_}),
+                     Say("--keep-newer brings back only what is missing; --overwrite also replaces "
+                         "what has changed"))};
+    }
+    const bool nothing = rows_.Written() == 0 && files_.write.empty();
+    const char* const summary =
+        nothing ? "Nothing was restored: SPSE lacks nothing that the log has of {package}."
+        : options_.dry_run ? "Nothing was changed. Without --dry-run, {package} gets back {rows} "
+                             "rows and {files} files."
+                           : "Restored: {package} has got back {rows} rows and {files} files.";
+    std::vector<Layout> parts = {newer, Rows("missing", "NOT IN THE LOG {path}"), Line(summary)};
+    if (nothing) {
+      context_->selected.packages = {package_};
+      NoteDeletions(context_);
+    } else {
+      parts.insert(parts.begin(),
+                   {Rows("tables",
+                         "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | UNCHANGED "
+                         "{unchanged}"),
+                    Rows("documents", "FILE {path} | SIZE {bytes:bytes} | OWNER {owner}")});
+    }
+    if (!rows_.refused.empty() || !files_.newer.empty()) {
+      parts.push_back(Line("The changed rows and files stay as they are."));
+    }
+    if (wanted_.lost.empty()) return {Facts(), Stack(std::move(parts))};
+    parts.push_back(Line("Warning: the log never had {missing:size} of its files."));
+    parts.push_back(Fixed(NextText(Say("ask the committee to upload them again in SPSE."))));
+    return {Facts(), Stack(std::move(parts)), kExitFailed};
+  }
+
+  Context* const context_;
+  const PackageRestoreOptions options_;
+  const int64_t start_ns_ = MonoNs();
+  std::string package_;
+  std::optional<documents::Owner> owner_;
+  std::unique_ptr<restore::LogReader> log_;
+  std::unique_ptr<postgres::Connection> connection_;
+  std::optional<documents::Tree> tree_;
+  WantedPackage wanted_;
+  PackageFiles files_;
+  restore::RepairReport rows_;
+};
+
+Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& given) {
+  const Result<std::string> zone = CheckAsOf(context->selected.as_of, WallUs());
+  if (!zone.ok()) return context->WrongUsage(zone.status().message(), zone.status().hint());
+  Note(*zone);
+  PackageRestoreOptions options = given;
+  ASSIGN_OR_RETURN(const Application found, CompleteApplication({given.dsn, given.dir}));
+  options.dsn = found.dsn;
+  options.dir = found.dir;
+  return PackageRestorer(context, std::move(options)).Run();
+}
+
+}  // namespace
+
+void AddRestorePackageCommand(CommandLine* line) {
+  const auto o = std::make_shared<PackageRestoreOptions>();
+  line->Add("restore package", "Bring a package's rows and files back into the running SPSE",
+            RunRestorePackage, o)
+      .Option("package", &o->package, "Its code, such as 10074391000", kRequired)
+      .Option("--dsn", &o->dsn, "SPSE's database (default: that of this server's agent)")
+      .Option("--dir", &o->dir, "The folder with SPSE's uploads (default: that of the agent)")
+      .Option("--dry-run", &o->dry_run, "Show what would be restored, and change nothing")
+      .Option("--overwrite", &o->overwrite, "Also replace rows and files that have changed")
+      .Option("--keep-newer", &o->keep_newer,
+              "Bring back what is missing, and keep the rows and files that have changed",
+              {.excludes = "--overwrite"})
+      .Option("--owner", &o->owner,
+              "USER[:GROUP] who gets the files (default: the owner of their folder)")
+      .Shared({"--as-of", "--source", "--at"})
+      .Footer(
+          "Without --as-of, it brings back what was deleted last, and all else that SPSE lacks.\n"
+          "It deletes nothing. After a failure, the database and the folder are as they were.");
+}
+
+}  // namespace kembar::ctl

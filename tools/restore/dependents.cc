@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/dependents.h"
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "replicator/log/record.h"
+#include "tools/restore/sql.h"
+
+namespace kembar::restore {
+namespace {
+
+// A foreign key may name a partitioned table. Its rows are in the partitions.
+bool IsPartOf(const Captured& captured, const TableName& table, const TableName& named) {
+  const auto shape = captured.tables.find(table);
+  return table == named || (shape != captured.tables.end() && shape->second.root == named);
+}
+
+// Returns the values that a child of one of `rows` has in the columns of `key`.
+Result<std::set<RowKey>> ReferredValues(const Captured& captured, const postgres::ForeignKey& key,
+                                        const std::vector<Version>& rows) {
+  std::set<RowKey> values;
+  for (const Version& version : rows) {
+    if (!IsPartOf(captured, ParseItem(version.item).table, key.parent)) continue;
+    ASSIGN_OR_RETURN(const capture::Row row,
+                     capture::DecodeRow(version.payload).Prepend(version.Which()));
+    if (const Result<RowKey> value = KeyOf(row, key.parent_columns); value.ok()) {
+      values.insert(*value);
+    }
+  }
+  return values;
+}
+
+}  // namespace
+
+Result<std::vector<Version>> FindDependents(LogReader* log, const Captured& captured,
+                                            const std::vector<postgres::ForeignKey>& keys,
+                                            uint64_t index, std::vector<Version> rows) {
+  std::vector<Version> all;
+  std::set<std::string> seen;
+  for (const Version& row : rows) seen.insert(row.item);
+  while (!rows.empty()) {
+    std::vector<Version> children;
+    for (const postgres::ForeignKey& key : keys) {
+      ASSIGN_OR_RETURN(const std::set<RowKey> values, ReferredValues(captured, key, rows));
+      const auto take = [&](Version version) -> Status {
+        ASSIGN_OR_RETURN(const capture::Row row,
+                         capture::DecodeRow(version.payload).Prepend(version.Which()));
+        const Result<RowKey> value = KeyOf(row, key.child_columns);  // NULL refers to nothing
+        if (value.ok() && values.contains(*value) && seen.insert(version.item).second) {
+          children.push_back(std::move(version));
+        }
+        return {};
+      };
+      for (const auto& [table, shape] : captured.tables) {
+        if (values.empty() || !IsPartOf(captured, table, key.child)) continue;
+        const ListQuery query{.package = kNoPackage,
+                              .item_prefix = RowPrefix(table),
+                              .as_of = AtIndex(index),
+                              .in_log_order = true};
+        RETURN_IF_ERROR(log->List(query, take));
+      }
+    }
+    all.insert(all.end(), children.begin(), children.end());
+    rows = std::move(children);
+  }
+  return all;
+}
+
+}  // namespace kembar::restore
