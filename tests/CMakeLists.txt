@@ -72,6 +72,7 @@ kembar_unit(import kembar_import)
 
 if(KEMBAR_GRPC)
   kembar_unit(capture kembar_postgres)
+  kembar_unit(propose kembar_propose)
   kembar_unit(notify kembar_notify)
   set(pch kembar_gtest_grpc_pch)
   kembar_unit(wire kembar_wire)

@@ -16,6 +16,11 @@ file(GLOB POSTGRES_SOURCES CONFIGURE_DEPENDS postgres/*.cc)
 add_library(kembar_postgres STATIC ${POSTGRES_SOURCES})
 target_link_libraries(kembar_postgres PUBLIC kembar_capture PostgreSQL::PostgreSQL)
 
+# Proposes a mapping from samples of a database and its uploads. Pure.
+file(GLOB PROPOSE_SOURCES CONFIGURE_DEPENDS propose/*.cc)
+add_library(kembar_propose STATIC ${PROPOSE_SOURCES})
+target_link_libraries(kembar_propose PUBLIC kembar_capture PRIVATE nlohmann_json::nlohmann_json)
+
 # Messages to people, by mail and webhook.
 add_library(kembar_notify STATIC notify/config.cc notify/letter.cc notify/memory.cc notify/post.cc notify/round.cc)
 target_link_libraries(kembar_notify PUBLIC kembar_service PRIVATE nlohmann_json::nlohmann_json PkgConfig::CURL)
@@ -63,7 +68,7 @@ target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc kembarctl/takeover/*.cc)
 list(REMOVE_ITEM CTL_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kembarctl/main.cc)
 add_library(kembar_ctl STATIC ${CTL_SOURCES})
-target_link_libraries(kembar_ctl PUBLIC kembar_client kembar_import kembar_documents kembar_restore CLI11::CLI11 nlohmann_json::nlohmann_json
+target_link_libraries(kembar_ctl PUBLIC kembar_client kembar_import kembar_documents kembar_restore kembar_propose CLI11::CLI11 nlohmann_json::nlohmann_json
   PRIVATE OpenSSL::Crypto fmt::fmt)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)

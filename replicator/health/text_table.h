@@ -18,6 +18,7 @@ using Part = std::span<const Words>();
 Part DeletedTexts;
 Part LossTexts;
 Part PackageFlawTexts;
+Part ProposalTexts;
 Part SitesTexts;
 Part StatusTexts;
 Part TakeoverTexts;
@@ -26,6 +27,7 @@ inline constexpr Part* kTextParts[] = {
     DeletedTexts,
     LossTexts,
     PackageFlawTexts,
+    ProposalTexts,
     SitesTexts,
     StatusTexts,
     TakeoverTexts,
@@ -34,7 +36,9 @@ inline constexpr Part* kTextParts[] = {
 
 // Errors, hints and notes, which come with their values in them.
 Part CommonMessages;
+Part FindingMessages;
 inline constexpr Part* kMessageParts[] = {
+    FindingMessages,
     CommonMessages,
 };
 

@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include "replicator/base/config_text.h"
+#include "tools/kembarctl/cmd_mapping.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/losses.h"
 #include "tools/kembarctl/setup.h"
@@ -254,7 +255,7 @@ int Main(int argc, char** argv) {
        {AddInitCommands, AddLogCommands, AddStatusCommands, AddSourceMoveCommands,
         AddImportCommands, AddExportCommands, AddPackageCommands, AddRestoreCommands,
         AddCompareCommands, AddAuditCommands, AddDrillCommands, AddFailoverCommands,
-        AddQuarantineCommands}) {
+        AddQuarantineCommands, AddMappingCommands}) {
     add(&line);
   }
   line.Add("completion", "Completion for a shell");

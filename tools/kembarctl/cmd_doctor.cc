@@ -10,6 +10,7 @@
 #include "node/service/program.h"
 #include "proto/wire/identity.h"
 #include "replicator/health/alarms.h"
+#include "tools/kembarctl/cmd_mapping.h"
 #include "tools/kembarctl/first_copy.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/status_verdict.h"
@@ -124,6 +125,7 @@ Answer WithVerdict(Context* context, Answer answer) {
 
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   ASSIGN_OR_RETURN(Json checks, CheckDaemons(options.dir));
+  for (const Json& check : MappingChecks(options.dir + "/agent.toml")) checks.push_back(check);
   checks.push_back(CheckJsonOf("kembarctl", "certificate", CheckOwnCertificate(*context)));
   return WithVerdict(context, FaultsOf(checks));
 }

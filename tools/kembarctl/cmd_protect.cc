@@ -13,6 +13,7 @@
 
 #include "node/service/host.h"
 #include "tools/documents/tree.h"
+#include "tools/kembarctl/cmd_mapping.h"
 #include "tools/kembarctl/first_copy.h"
 #include "tools/kembarctl/local_postgres.h"
 #include "tools/kembarctl/setup.h"
@@ -220,6 +221,7 @@ Result<Protection> AgreeOnProtection(const Context& context, const Recorded& giv
   if (!recorded.documents.empty()) {
     Note("The agent reads " + recorded.documents + ". No permission there is changed.");
   }
+  protection.proposes_mapping = protection.postgres && OfferProposal(AgentFilePath());
   if (questions.yes) return protection;
   ASSIGN_OR_RETURN(const std::string answer,
                    questions.Ask("Do this now, and start the agent? Type yes or no", ""));
@@ -238,6 +240,7 @@ Result<Answer> Protect(const Protection& protection) {
     RETURN_IF_ERROR(
         FollowPlan({recorded.database, recorded.port}, *protection.postgres, protection.plan));
   }
+  if (protection.proposes_mapping) ProposeForAgent(AgentFilePath());
   ASSIGN_OR_RETURN(const CopyAmount amount, MeasureCopy(protection));
   RETURN_IF_ERROR(StartAgent());
   ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));

@@ -29,6 +29,7 @@ Answer FaultsOf(const Json& checks);
 struct Protection {
   Recorded recorded;
   bool writes_agent_file = false;
+  bool proposes_mapping = false;
   std::optional<PostgresFacts> postgres;  // unset: no database of this server is prepared
   PostgresPlan plan;
 };

@@ -105,7 +105,9 @@ Result<AgentFile> ReadAgentFile(const std::string& file) {
   return AgentFile{.text = text,
                    .http = config.One("agent").Texts()["http"],
                    .dsn = config.One("postgres").Texts()["dsn"],
-                   .documents = config.One("documents").Texts()["dir"]};
+                   .documents = config.One("documents").Texts()["dir"],
+                   .mapping = config.One("postgres").Texts()["mapping"],
+                   .documents_mapping = config.One("documents").Texts()["mapping"]};
 }
 
 Result<std::string> FetchPage(const std::string& address, const std::string& path) {

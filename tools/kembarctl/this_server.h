@@ -42,6 +42,7 @@ struct AgentFile {
   std::string http;
   std::string dsn;
   std::string documents;
+  std::string mapping = {}, documents_mapping = {};
 };
 Result<AgentFile> ReadAgentFile(const std::string& file);
 

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+// propose_test.cc — which rules are proposed, and above all which are not.
+#include "tools/propose/propose.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/propose/fake_survey.h"
+
+namespace kembar::propose {
+namespace {
+
+using testing::Contains, testing::ElementsAre, testing::HasSubstr, testing::IsEmpty,
+    testing::UnorderedElementsAre;
+
+// A number from 1 to `max` that has nothing to do with the age of the row.
+int Scattered(int n, int max) {
+  return static_cast<int>(Sha256({std::to_string(n)})[0] * 256 + n) % max + 1;
+}
+
+class ProposeTest : public testing::Test {
+ protected:
+  // Returns each rule on one line, without quotes and without the names of its keys.
+  std::vector<std::string> Rules(const std::string& given = "") {
+    const Result<Proposal> proposal =
+        ProposeMapping(&survey_, *capture::Mapping::Parse(given, "m"));
+    EXPECT_TRUE(proposal.ok()) << proposal.status().ToString();
+    if (proposal.ok()) proposal_ = *proposal;
+    std::vector<std::string> lines;
+    for (const ProposedRule& rule : proposal_.rules) {
+      std::string line = rule.kind + " " + rule.table;
+      for (size_t at = rule.keys.find(" = "); at != std::string::npos;
+           at = rule.keys.find(" = ", at + 1)) {
+        line += " " + rule.keys.substr(at + 3, rule.keys.find('\n', at) - at - 3);
+      }
+      std::erase(line, '"');
+      lines.push_back(line);
+    }
+    return lines;
+  }
+  std::string WhyUnassigned(const std::string& table) const {
+    const auto found = std::ranges::find(proposal_.tables, table, &UnassignedTable::table);
+    return found == proposal_.tables.end() ? "it is assigned" : found->why;
+  }
+  void AddPackages(int rows) {
+    survey_.Add("paket", rows, {Serial("id"), Titles("c1"), Amounts("c2")});
+  }
+  // Row n of the table "berkas" has the file `path(n)`.
+  void AddFiles(int rows, const std::function<std::string(int)>& path,
+                std::vector<MadeColumn> columns) {
+    for (int n = 1; n <= rows; ++n) survey_.files[path(n)] = Content(n);
+    columns.insert(columns.begin(), Serial("id"));
+    survey_.Add("berkas", rows, std::move(columns));
+  }
+  static std::string Content(int n) {
+    return std::string(static_cast<size_t>(n % 50) + 100, 'x') + std::to_string(n);
+  }
+  static std::string PlainPath(int n) { return "a/f" + std::to_string(n * 7919) + ".pdf"; }
+
+  FakeSurvey survey_;
+  Proposal proposal_;
+};
+
+TEST_F(ProposeTest, SmallNumbersAloneAreNoLink) {
+  AddPackages(40);
+  survey_.Add("t1", 120, {Serial("id"), Numbers("c1", [](int n) { return (n + 2) / 3; })});
+  survey_.Add("t2", 55,
+              {Serial("id"), Titles("c1"), Numbers("c2", [](int n) { return n % 4 + 1; })});
+  // It refers to t2, whose keys begin like those of the packages.
+  survey_.Add("t3", 165, {Serial("id"), Numbers("c1", [](int n) { return (n + 2) / 3; })});
+  survey_.Add("t4", 300, {Serial("id"), Numbers("c1", [](int n) { return Scattered(n, 40); })});
+  survey_.Add("t5", 31,
+              {Serial("id"), Serial("c1"), Numbers("c2", [](int n) { return 1 + n / 9; })});
+  survey_.Add("t6", 40, {Serial("id")}).key.clear();
+  survey_.Add("t7", 90, {Serial("id"), Numbers("jumlah_paket", [](int n) { return n % 5 + 1; })});
+  EXPECT_THAT(Rules(),
+              testing::IsSupersetOf({"package s.paket paket/ c1 c2", "member s.t1 c1 s.paket"}));
+  for (const char* table : {"s.t2", "s.t3", "s.t4", "s.t5", "s.t7"}) {
+    EXPECT_NE(WhyUnassigned(table), "it is assigned") << proposal_.text;
+  }
+  EXPECT_THAT(WhyUnassigned("s.t4"), HasSubstr("c1 may refer to s.paket"));
+}
+
+TEST_F(ProposeTest, TwoTablesThatFitEquallyAreADoubtUnlessTheNamesAgree) {
+  AddPackages(40);
+  survey_.Add("rekanan", 40, {Serial("id"), Titles("c1")});
+  const auto thirds = [](int n) { return (n + 2) / 3; };
+  survey_.Add("t1", 120, {Serial("id"), Numbers("c1", thirds)});
+  survey_.Add("t2", 120, {Serial("id"), Numbers("pkt_id", thirds)});
+  survey_.Add("t3", 120, {Serial("id"), Numbers("idRekanan", thirds)});
+  survey_.Add("t4", 0, {Serial("id"), Numbers("paket_id", thirds)});
+  EXPECT_THAT(Rules(), ElementsAre("package s.paket paket/ c1 c2", "member s.t2 pkt_id s.paket",
+                                   "member s.t4 paket_id s.paket"));
+  EXPECT_THAT(WhyUnassigned("s.t1"), HasSubstr("s.paket or s.rekanan"));
+}
+
+TEST_F(ProposeTest, GapsProveALinkDespiteOrphansAndAnyOrder) {
+  const auto key = [](int n) { return int64_t{n} * 10 + Scattered(n, 9); };
+  survey_.Add("t0", 2'000, {Numbers("id", key), Titles("c1"), Amounts("c2")});
+  survey_.Add("t1", 30'000, {Serial("id")});
+  survey_.Add("t2", 5'000,
+              {Serial("id"), Numbers("c1", [key](int n) { return key(Scattered(n, 2'100)); })});
+  EXPECT_THAT(Rules(), ElementsAre("package s.t0 t0/ c1 c2", "member s.t2 c1 s.t0"));
+}
+
+TEST_F(ProposeTest, UnitsAndVendorsAreNoPackages) {
+  survey_.Add("satker", 6, {Serial("id"), Titles("c1")});
+  survey_.Add("rekanan", 25,
+              {Serial("id"), Titles("c1"), Amounts("modal"),
+               Numbers("paket_id", [](int n) { return n % 2 * n; })});
+  survey_.Add("paket", 40,
+              {Serial("id"), Titles("c1"), Amounts("c2"),
+               Numbers("satker_id", [](int n) { return Scattered(n, 6); })});
+  survey_.Add("peserta", 120,
+              {Serial("id"), Numbers("paket_id", [](int n) { return (n + 2) / 3; }),
+               Numbers("rekanan_id", [](int n) { return Scattered(n, 25); })});
+  survey_.Add("izin", 50,
+              {Serial("id"), Numbers("rekanan_id", [](int n) { return Scattered(n, 25); })});
+  EXPECT_THAT(Rules(),
+              ElementsAre("package s.paket paket/ c1 c2", "member s.peserta paket_id s.paket"));
+  EXPECT_THAT(proposal_.notes, ElementsAre(HasSubstr("s.paket.satker_id leads to s.satker.c1")));
+}
+
+TEST_F(ProposeTest, TheColumnsThatShareOutTheNumbersHoldThem) {
+  AddPackages(40);
+  AddFiles(200, PlainPath,
+           {Texts("c1", [](int n) { return "/srv/old/" + PlainPath(n); }),
+            Numbers("c2", [](int n) { return std::ssize(Content(n)); }),
+            Texts("c3", [](int n) { return ToHex(Sha256({Content(n)})); })});
+  survey_.files.erase(PlainPath(5));
+  survey_.files["tmp/x"] = "";
+  survey_.Add("t1", 120,
+              {Serial("id"), Numbers("paket_id", [](int n) { return (n + 2) / 3; }),
+               Numbers("score", [](int n) { return Scattered(n, 100); }),
+               Numbers("status", [](int n) { return n % 3 + 1; }),
+               Numbers("c1", [](int n) { return (n - 1) / 3 * 5 + (n - 1) % 3 + 1; })});
+  survey_.Add("t2", 40, {Serial("id"), Serial("paket_id"), Serial("line"), Numbers("c1", [](int n) {
+                           return n * 5 - 1;
+                         })});
+  survey_.Add("vendor", 40,
+              {Serial("id"), Titles("c2"), Numbers("c1", [](int n) { return n * 5; })});
+  EXPECT_THAT(Rules(),
+              UnorderedElementsAre("package s.paket paket/ c1 c2", "member s.t1 paket_id s.paket",
+                                   "member s.t2 paket_id s.paket",
+                                   "files s.berkas id c1 /srv/old/ c2 c3 sha256",
+                                   "attachment s.t1 c1 s.berkas", "attachment s.t2 c1 s.berkas"));
+  EXPECT_THAT(proposal_.text, HasSubstr("# 199 of 200 paths exist."));
+  EXPECT_EQ(WhyUnassigned("s.vendor"), "c1 holds numbers of files");
+  EXPECT_EQ(proposal_.files_assigned, 160U);
+  EXPECT_THAT(proposal_.text, HasSubstr("1 in tmp/: tmp/x"));
+}
+
+struct PathLayout {
+  std::string rule;
+  std::function<std::string(int)> path;
+};
+
+TEST_F(ProposeTest, PathsAreFoundInEachLayout) {
+  const auto two = [](int n) { return (n < 10 ? "0" : "") + std::to_string(n); };
+  const auto name = [](int n) { return "Surat " + std::to_string(n % 3) + ".pdf"; };
+  const auto hash = [](int n) { return ToHex(Sha256({Content(n)})); };
+  const auto text = [](int n) { return std::to_string(n); };
+  const std::vector<PathLayout> layouts = {
+      {"{c1:%Y}/{c1:%m}/{c1:%d}/{id}/{c2->file->name} +07:00",
+       [&](int n) {
+         return "2026/" + two(n % 9 + 1) + "/" + two(n % 20 + 2) + "/" + text(n) + "/" + name(n);
+       }},
+      {"{c3:0..2}/{c3:2..4}/{c3}",
+       [&](int n) { return hash(n).substr(0, 2) + "/" + hash(n).substr(2, 2) + "/" + hash(n); }},
+      {"data/{id:/100}/f{id:06}.bin",
+       [&](int n) {
+         return "data/" + text(n / 100) + "/f" + text(1'000'000 + n).substr(1) + ".bin";
+       }},
+      {"{id}_{c2->file->name}", [&](int n) { return text(n) + "_" + name(n); }}};
+  for (const PathLayout& layout : layouts) {
+    survey_ = {};
+    AddPackages(40);
+    survey_.Add("other", 900, {Serial("id"), Serial("c1")});
+    AddFiles(
+        600, layout.path,
+        {{"c1", ValueKind::kTime,
+          [&](int n) { return "2026-" + two(n % 9 + 1) + "-" + two(n % 20 + 1) + " 19:00:00+00"; }},
+         Texts("c2", [&](int n) { return R"({"file": {"name": ")" + name(n) + "\"}}"; }),
+         Texts("c3", hash)});
+    survey_.Add("t1", 600,
+                {Serial("id"), Numbers("paket_id", [](int n) { return (n + 14) / 15; }),
+                 Serial("berkas_id")});
+    EXPECT_THAT(Rules(),
+                UnorderedElementsAre("package s.paket paket/ c1 c2", "member s.t1 paket_id s.paket",
+                                     "files s.berkas id " + layout.rule + " c3 sha256",
+                                     "attachment s.t1 berkas_id s.berkas"));
+    EXPECT_EQ(proposal_.files_assigned, 600U);
+  }
+}
+
+TEST_F(ProposeTest, ATableWithPathsMayBeAnOrdinaryMember) {
+  AddPackages(40);
+  AddFiles(120, PlainPath,
+           {Numbers("paket_id", [](int n) { return (n + 2) / 3; }), Texts("c1", PlainPath)});
+  survey_.Add("nilai", 240,
+              {Serial("id"), Numbers("berkas_id", [](int n) { return (n + 1) / 2; })});
+  EXPECT_THAT(Rules(),
+              ElementsAre("package s.paket paket/ c1 c2", "member s.berkas paket_id s.paket",
+                          "member s.nilai berkas_id s.berkas", "document_column s.berkas c1"));
+}
+
+TEST_F(ProposeTest, FoldersThatAreNamedAfterPackages) {
+  AddPackages(40);
+  survey_.Add("rekanan", 30, {Serial("id"), Titles("c1")});
+  for (int n = 1; n <= 40; ++n) {
+    survey_.files["x/" + std::to_string(2020 + n / 20) + "/" + std::to_string(n) + "/a.pdf"] = "";
+    survey_.files["y/" + std::to_string(n % 30 + 1) + "/a.pdf"] = "";
+  }
+  EXPECT_THAT(Rules(),
+              ElementsAre("package s.paket paket/ c1 c2", "document  x/*/{key}/** paket/{key}"));
+}
+
+TEST_F(ProposeTest, GivenRulesStayAndNothingIsProposedTwice) {
+  AddPackages(40);
+  AddFiles(120, PlainPath, {Texts("c1", PlainPath)});
+  survey_.Add(
+      "t1", 120,
+      {Serial("id"), Numbers("paket_id", [](int n) { return (n + 2) / 3; }), Serial("berkas_id")});
+  const std::string given = "# Ours.\n[[package]]\ntable = \"s.paket\"\nprefix = \"p/\"";
+  EXPECT_THAT(Rules(given), ElementsAre("member s.t1 paket_id s.paket", "files s.berkas id c1",
+                                        "attachment s.t1 berkas_id s.berkas"));
+  const std::string first = proposal_.text;
+  EXPECT_TRUE(first.starts_with(given));
+  EXPECT_THAT(Rules(first), IsEmpty());
+  EXPECT_EQ(proposal_.text, first);
+}
+
+TEST_F(ProposeTest, NamesCannotLeaveTheirPlaceInTheText) {
+  AddPackages(40);
+  survey_.Add("x\n[[unit]]", 1, {Serial("id")});
+  survey_.files["a\n[[unit]]/b"] = "";
+  EXPECT_THAT(Rules(), Contains("package s.paket paket/ c1 c2"));
+  EXPECT_EQ(proposal_.text.find("\n[[unit]]"), std::string::npos);
+}
+
+TEST_F(ProposeTest, ACheckNamesRulesThatFailForMostRows) {
+  AddPackages(40);
+  AddFiles(120, PlainPath,
+           {Texts("c1", PlainPath), Numbers("c2", [](int n) { return n + 5'000; })});
+  survey_.files.erase(PlainPath(1));
+  survey_.Add(
+      "t1", 120,
+      {Serial("id"), Numbers("paket_id", [](int n) { return (n + 2) / 3; }), Serial("berkas_id")});
+  Rules();
+  const auto faults = [this](const std::string& from, const std::string& to) {
+    std::string text = proposal_.text;
+    text.replace(text.find(from), from.size(), to);
+    std::vector<std::string> found;
+    const auto findings = CheckMapping(&survey_, *capture::Mapping::Parse(text, "m"), true);
+    for (const MappingFinding& finding : *findings) found.push_back(finding.text);
+    return found;
+  };
+  EXPECT_THAT(faults("#", "#"), IsEmpty());
+  EXPECT_THAT(faults("\"paket_id\"", "\"id\""),
+              ElementsAre("only 40 of 120 values of s.t1.id are in s.paket.id"));
+  EXPECT_THAT(faults("path = \"c1\"", "path = \"c2\""),
+              ElementsAre("only 0 of 120 paths in s.berkas lead to a file"));
+  EXPECT_THAT(faults("path = \"c1\"", "path = \"c1->x\""),
+              ElementsAre("only 0 of 120 rows of s.berkas have a path"));
+  EXPECT_THAT(faults("path = ", "size = \"c2\"\npath = "),
+              ElementsAre(HasSubstr("0 of 119 sizes")));
+  EXPECT_THAT(faults("number = \"id\"", "number = \"c2\""),
+              ElementsAre(HasSubstr("0 of 120 values")));
+}
+
+}  // namespace
+}  // namespace kembar::propose

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/propose/file_tables.h"
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "replicator/base/decimal.h"
+
+namespace kembar::propose {
+namespace {
+
+constexpr size_t kFilesHashed = 12;
+constexpr uint64_t kHashedBytesMax = uint64_t{64} << 20;
+constexpr size_t kNumberFieldsMax = 5;
+
+// The zones of Indonesia, and UTC.
+constexpr std::pair<const char*, int64_t> kPathZones[] = {
+    {"+07:00", 7 * 3600}, {"+08:00", 8 * 3600}, {"+09:00", 9 * 3600}, {"", 0}};
+
+// A row of the sample whose file exists.
+struct FoundFile {
+  size_t row = 0;
+  std::string path;
+  uint64_t size = 0;
+};
+
+std::vector<FoundFile> FilesOfSample(const Fields& fields, FileTable* table) {
+  const std::vector<std::string> columns = table->rule.path.Columns();
+  std::vector<FoundFile> found;
+  table->paths = {};
+  for (size_t row = 0; row < fields.table(table->table).sampled(); ++row) {
+    const auto path = table->rule.PathOf(fields.RowAt(table->table, row, columns));
+    if (!path) continue;
+    ++table->paths.tried;
+    if (const auto size = fields.survey()->SizeOf(*path)) found.push_back({row, *path, *size});
+  }
+  table->paths.hits = found.size();
+  std::ranges::stable_sort(found, {}, &FoundFile::size);
+  return found;
+}
+
+Tally TestSizes(const Fields& fields, const FileTable& table, const std::vector<FoundFile>& files) {
+  Tally tally;
+  for (const FoundFile& file : files) {
+    const capture::Row row = fields.RowAt(table.table, file.row, table.rule.size.Columns());
+    const std::optional<uint64_t> stated = table.rule.StatedBy(row).size;
+    if (stated) ++tally.tried;
+    if (stated == file.size) ++tally.hits;
+  }
+  return tally;
+}
+
+// `files` are sorted by size. The very smallest may be those that were cut short, so it tries files
+// from all over the smaller half.
+Tally TestHashes(const Fields& fields, const FileTable& table,
+                 const std::vector<FoundFile>& files) {
+  std::vector<std::pair<const FoundFile*, std::string>> stated;
+  for (const FoundFile& file : files) {
+    const capture::Row row = fields.RowAt(table.table, file.row, table.rule.hash.Columns());
+    std::string hash = table.rule.StatedBy(row).hash;
+    if (!hash.empty()) stated.emplace_back(&file, std::move(hash));
+  }
+  Tally tally;
+  uint64_t bytes = 0;
+  const size_t step = std::max<size_t>(stated.size() / kFilesHashed / 2, 1);
+  for (size_t i = 0; i < stated.size() && tally.tried < kFilesHashed; i += step) {
+    const FoundFile& file = *stated[i].first;
+    if (bytes > kHashedBytesMax || (tally.tried == 4 && tally.hits == 0)) break;
+    const auto hash = fields.survey()->HexHashOf(file.path, table.rule.algorithm);
+    if (!hash) continue;
+    bytes += file.size;
+    ++tally.tried;
+    if (*hash == stated[i].second) ++tally.hits;
+  }
+  return tally;
+}
+
+// Returns the length of a label before the hash, such as "sha256:" or "{MD5}".
+size_t LabelBytes(const Field& field) {
+  const auto first =
+      std::ranges::find_if(*field.sample, [](const Value& one) { return one.has_value(); });
+  const size_t end =
+      first == field.sample->end() ? std::string::npos : (*first)->find_first_of(":}=");
+  return end < 9 && end < field.bytes ? end + 1 : 0;
+}
+
+// Returns the kind of hash that has values of this length, in hexadecimal, as bytea or in base64.
+HashKind HashKindOfLength(const Field& field) {
+  if (field.kind != ValueKind::kText && field.kind != ValueKind::kBytes) return HashKind::kNone;
+  const size_t bytes = field.bytes - LabelBytes(field);
+  if ((bytes >= 22 && bytes <= 24) || (bytes >= 31 && bytes <= 34)) return HashKind::kMd5;
+  if (bytes == 27 || bytes == 28 || (bytes >= 39 && bytes <= 42)) return HashKind::kSha1;
+  const bool long_one = bytes == 43 || bytes == 44 || (bytes >= 63 && bytes <= 66);
+  return long_one ? HashKind::kSha256 : HashKind::kNone;
+}
+
+void FindSizeAndHash(const Fields& fields, FileTable* table) {
+  const std::vector<FoundFile> files = FilesOfSample(fields, table);
+  for (const Field& field : fields.Of(table->table)) {
+    const Result<capture::RowTemplate> value = capture::RowTemplate::Parse(field.value);
+    if (!value.ok() || field.filled == 0 || !FitsTemplate(field.column->name)) continue;
+    FileTable trial{.table = table->table, .rule = {}};
+    trial.rule.size = *value;
+    const Tally sizes = TestSizes(fields, trial, files);
+    // A column of zeros equals the size of an empty file.
+    if (sizes.share() >= 0.6 && sizes.hits > table->sizes.hits && field.ids.size() > 0) {
+      table->size = field.value;
+      table->rule.size = *value;
+      table->sizes = sizes;
+    }
+    trial.rule = {};
+    const size_t label = LabelBytes(field);
+    const std::string hash =
+        label == 0 ? field.value : "{" + field.value + ":" + std::to_string(label) + "..99}";
+    const Result<capture::RowTemplate> hash_value = capture::RowTemplate::Parse(hash);
+    if (!hash_value.ok()) continue;
+    trial.rule.hash = *hash_value;
+    trial.rule.algorithm = HashKindOfLength(field);
+    if (trial.rule.algorithm <= table->rule.algorithm) continue;
+    if (const Tally hashes = TestHashes(fields, trial, files); hashes.share() >= 0.6) {
+      table->hash = hash;
+      table->rule.hash = *hash_value;
+      table->rule.algorithm = trial.rule.algorithm;
+      table->hashes = hashes;
+    }
+  }
+}
+
+// A rule that may be right, with the files of its sample.
+struct FileTrial {
+  FileTable table;
+  std::set<uint32_t> files;
+  bool by_text = false;  // texts of the rows are in the paths. Numbers may be there by chance.
+
+  bool IsColumn() const { return table.path.find('{') == std::string::npos; }
+  bool IsProven() const { return table.sizes.hits > 0 || table.hashes.hits > 0; }
+};
+
+FileTrial TryTemplate(const Fields& fields, const FileIndex& index, size_t table,
+                      const PathTemplate& found) {
+  FileTrial best{.table = {.table = table, .rule = {}}, .files = {}};
+  const Result<capture::RowTemplate> value = capture::RowTemplate::Parse(found.path);
+  if (!value.ok()) return best;
+  const std::vector<std::string> columns = value->Columns();
+  for (const auto& [zone, zone_s] : kPathZones) {
+    FileTrial trial{.table = {.table = table, .rule = {}, .path = found.path, .zone = zone},
+                    .files = {}};
+    capture::NumberedTable& rule = trial.table.rule;
+    rule.has_files = true;
+    rule.path = *value;
+    rule.base = found.base;
+    rule.zone_s = zone_s;
+    for (size_t row = 0; row < fields.table(table).sampled(); ++row) {
+      const auto path = rule.PathOf(fields.RowAt(table, row, columns));
+      const auto file = path ? index.Find(*path) : std::nullopt;
+      if (path) ++trial.table.paths.tried;
+      if (file) ++trial.table.paths.hits;
+      if (file) trial.files.insert(*file);
+    }
+    if (trial.table.paths.hits > best.table.paths.hits) best = std::move(trial);
+    if (found.path.find(":%") == std::string::npos) break;
+  }
+  // Only a time that has a zone is moved.
+  const auto has_zone = [&](const Field& field) {
+    const auto zoned = [](const Value& time) {
+      return time && time->find_first_of("+-Z", 10) != std::string::npos;
+    };
+    return found.path.find("{" + field.value + ":%") != std::string::npos &&
+           field.kind == ValueKind::kTime && std::ranges::any_of(*field.sample, zoned);
+  };
+  if (std::ranges::none_of(fields.Of(table), has_zone)) best.table.zone.clear();
+  return best;
+}
+
+// Returns the best rule for each field that may name files.
+std::vector<FileTrial> TryTable(const Fields& fields, const FileIndex& index, size_t table) {
+  std::vector<FileTrial> trials;
+  for (const Field& anchor : fields.Of(table)) {
+    const bool may_name = anchor.kind == ValueKind::kNumber || anchor.kind == ValueKind::kText;
+    if (!may_name || anchor.ids.size() * 20 < anchor.filled) continue;
+    std::optional<FileTrial> best;
+    for (const PathTemplate& found : FindTemplates(fields, anchor, index)) {
+      FileTrial trial = TryTemplate(fields, index, table, found);
+      if (!best || trial.table.paths.hits > best->table.paths.hits) best = std::move(trial);
+    }
+    if (!best) continue;
+    best->by_text = !anchor.ids.numeric;
+    // A template that fits only some rows would call the files of the others missing.
+    const double needed = best->IsColumn() && best->by_text ? 0.25 : 0.75;
+    const auto same = [&best](const FileTrial& other) {
+      return other.table.path == best->table.path;
+    };
+    if (best->table.paths.share() < needed) continue;
+    // A reference to a vendor spells the path of his logo, too. But it repeats.
+    if (!best->by_text && best->files.size() * 2 < best->table.paths.hits) continue;
+    if (const auto known = std::ranges::find_if(trials, same); known != trials.end()) {
+      known->by_text = known->by_text || best->by_text;
+    } else {
+      trials.push_back(*std::move(best));
+    }
+  }
+  return trials;
+}
+
+// Returns the fields by which other tables may name rows of this one.
+std::vector<const Field*> NumberFields(const Fields& fields, const FileTable& table) {
+  const SurveyedTable& of = fields.table(table.table);
+  std::vector<const Field*> numbers;
+  for (const Field& field : fields.Of(table.table)) {
+    const bool id = field.kind == ValueKind::kNumber
+                        ? field.ids.numeric
+                        : field.kind == ValueKind::kText && field.bytes <= 64 && field.IsColumn();
+    const bool in_key = !of.key.empty() && of.key[0] == field.value;
+    const bool varies =
+        field.ids.size() * 20 >= of.sampled() && field.filled * 10 >= of.sampled() * 9;
+    if (id && (in_key || varies) && field.value != table.size && FitsTemplate(field.column->name)) {
+      numbers.push_back(&field);
+    }
+  }
+  std::ranges::stable_sort(numbers, std::greater{}, [&of](const Field* field) {
+    const bool in_key = std::ranges::count(of.key, field->value) > 0;
+    return std::tuple(in_key, field->column->unique, field->ids.numeric);
+  });
+  numbers.resize(std::min(numbers.size(), kNumberFieldsMax));
+  return numbers;
+}
+
+}  // namespace
+
+std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping) {
+  std::vector<capture::NumberedTable> rules;
+  for (const capture::NumberedTable& rule : mapping.attachments().tables()) {
+    if (rule.has_files) rules.push_back(rule);
+  }
+  for (const capture::DocumentColumn& column : mapping.document_columns()) {
+    if (!FitsTemplate(column.column)) continue;
+    capture::NumberedTable& rule = rules.emplace_back();
+    rule.table = column.table;
+    rule.path = *capture::RowTemplate::Parse(column.column);
+    rule.base = column.base;
+  }
+  return rules;
+}
+
+void TestFileTable(const Fields& fields, FileTable* table) {
+  const std::vector<FoundFile> files = FilesOfSample(fields, table);
+  table->sizes = TestSizes(fields, *table, files);
+  table->hashes = TestHashes(fields, *table, files);
+}
+
+Status ReadFileTable(const Fields& fields, const FileIndex& files, const Field* number,
+                     FileTable* table) {
+  struct NumberReader {
+    capture::RowTemplate value;
+    std::vector<int64_t>* of_rows;
+    IdSet* all;
+  };
+  std::vector<std::string> columns = table->rule.path.Columns();
+  std::vector<NumberReader> readers;
+  for (const Field* const field :
+       number != nullptr ? std::vector{number} : NumberFields(fields, *table)) {
+    ASSIGN_OR_RETURN(capture::RowTemplate value, capture::RowTemplate::Parse(field->value));
+    readers.push_back({std::move(value), &table->row_ids[field], &table->all_ids[field]});
+    columns.push_back(field->column->name);
+  }
+  std::sort(columns.begin(), columns.end());
+  columns.erase(std::unique(columns.begin(), columns.end()), columns.end());
+  table->paths = {};
+  const auto take = [&](const capture::Row& row) {
+    const std::optional<std::string> path = table->rule.PathOf(row);
+    for (const NumberReader& reader : readers) {
+      const int64_t id = reader.all->Add(reader.value.Of(row).value_or(""));
+      if (path) reader.of_rows->push_back(id);
+    }
+    if (!path) return;
+    table->files.push_back(files.Find(*path).value_or(FileTable::kNoFile));
+    ++table->paths.tried;
+    if (table->files.back() != FileTable::kNoFile) ++table->paths.hits;
+  };
+  RETURN_IF_ERROR(fields.survey()->Scan(fields.table(table->table).name, columns, take));
+  for (const NumberReader& reader : readers) reader.all->Finish();
+  return {};
+}
+
+Result<std::vector<FileTable>> FindFileTables(const Fields& fields, const FileIndex& files,
+                                              std::vector<FileTable> kept) {
+  std::vector<FileTrial> trials;
+  for (size_t table = 0; table < fields.table_count() && !files.paths().empty(); ++table) {
+    for (FileTrial& trial : TryTable(fields, files, table)) {
+      FindSizeAndHash(fields, &trial.table);
+      trials.push_back(std::move(trial));
+    }
+  }
+  // If files are named by numbers, many tables seem to name them. The true one names most of them,
+  // and few that do not exist.
+  std::ranges::stable_sort(trials, std::greater{}, [&fields](const FileTrial& trial) {
+    const SurveyedTable& table = fields.table(trial.table.table);
+    const double share = trial.table.paths.share();
+    const double named =
+        Ratio(trial.files.size(), table.sampled()) * static_cast<double>(table.rows);
+    return std::tuple(trial.IsProven(), trial.by_text, named * share * share, trial.IsColumn());
+  });
+  std::vector<FileTable> tables = std::move(kept);
+  std::vector<size_t> namer(files.paths().size(), SIZE_MAX);
+  const auto claim = [&namer](const FileTable& table) {
+    for (const uint32_t file : table.files) {
+      if (file != FileTable::kNoFile) namer[file] = table.table;
+    }
+  };
+  std::ranges::for_each(tables, claim);
+  for (FileTrial& trial : trials) {
+    size_t own = 0, claimed = 0;
+    for (const uint32_t file : trial.files) {
+      if (namer[file] != SIZE_MAX) ++claimed;
+      if (namer[file] == trial.table.table) ++own;
+    }
+    // Two tables may hold the same path. But a template may only seem to lead to the same files.
+    const bool sure =
+        trial.IsProven() || (trial.IsColumn() && trial.by_text && trial.table.paths.share() >= 0.9);
+    if ((sure ? own : claimed) * 3 > trial.files.size()) continue;
+    RETURN_IF_ERROR(ReadFileTable(fields, files, nullptr, &trial.table));
+    claim(tables.emplace_back(std::move(trial.table)));
+  }
+  return tables;
+}
+
+}  // namespace kembar::propose

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/propose/links.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kembar::propose {
+namespace {
+
+constexpr uint64_t kKeysInMemoryMax = 12'000'000;
+// Without foreign keys, some rows have lost their parent.
+constexpr double kShareByName = 0.6, kShareByValues = 0.8;
+// What speaks for a parent besides the values, in nats.
+constexpr double kForWholeName = 25, kForPartOfName = 8, kForSameSchema = 2.5, kForTitle = 2.5;
+// The best parent must be so much better than the next one.
+constexpr double kLead = 2;
+
+bool CanHoldId(const Field& field) {
+  return field.IsColumn() && (field.kind == ValueKind::kNumber || field.kind == ValueKind::kText);
+}
+
+// Names several columns as one value: "{a}/{b}".
+std::string JoinedValue(const std::vector<std::string>& columns) {
+  if (columns.size() == 1) return columns[0];
+  std::string value;
+  for (const std::string& column : columns) value += (value.empty() ? "n{" : "/{") + column + "}";
+  return value;
+}
+
+}  // namespace
+
+const Link* Links::Of(const Field& field) const {
+  const auto link = std::ranges::find(found, &field, &Link::field);
+  return link == found.end() ? nullptr : &*link;
+}
+
+Status Linker::Load() {
+  std::vector<const Field*> keys;
+  for (size_t table = 0; table < fields_->table_count(); ++table) {
+    for (const Field& field : fields_->Of(table)) {
+      const bool identifies = field.column->unique || &field == fields_->KeyOf(table);
+      if (identifies && CanHoldId(field) && fields_->table(table).unread.empty()) {
+        keys.push_back(&field);
+      }
+    }
+  }
+  const auto rows_of = [this](const Field* key) { return fields_->table(key->table).rows; };
+  std::ranges::stable_sort(keys, {}, rows_of);
+  uint64_t read = 0;
+  for (const Field* const key : keys) {
+    read += rows_of(key);
+    if (rows_of(key) > kParentRowsMax || read > kKeysInMemoryMax) break;
+    ASSIGN_OR_RETURN(const IdSet* const ids, fields_->AllIds(*key));
+    targets_.push_back({key, ids});
+  }
+  return {};
+}
+
+void Linker::AddDeclared(size_t table, Links* links) const {
+  for (const Reference& reference : fields_->table(table).references) {
+    const std::optional<size_t> parent = fields_->IndexOf(reference.parent);
+    if (!parent) continue;
+    const Field* const field = fields_->Column(table, reference.columns.front());
+    const Field* const target = fields_->Column(*parent, reference.parent_columns.front());
+    if (field == nullptr || target == nullptr) continue;
+    links->found.push_back(
+        {.child = table,
+         .parent = *parent,
+         .field = field,
+         .target = target,
+         .value = JoinedValue(reference.columns),
+         .parent_value = JoinedValue(reference.parent_columns),
+         .to_key = reference.columns.size() == 1 && target == fields_->KeyOf(*parent),
+         .certain = true,
+         .cascades = reference.cascades,
+         .evidence = "A foreign key leads from " + field->value + " to " +
+                     reference.parent.Display() + "."});
+  }
+}
+
+// A key that counts by itself is among the keys of every larger table. So a key refers to another
+// table only if its gaps or its name show it.
+bool Linker::MayBeParent(const Field& field, const Candidate& candidate) const {
+  const Field& target = *candidate.target->field;
+  const bool proven = candidate.fit.gaps >= kBeyondChance;
+  // A column often begins like its own table's key, and numbers that count its rows equal that key.
+  const bool own_table = field.column != nullptr && target.table == field.table;
+  const bool unlikely = own_table || &target != fields_->KeyOf(target.table);
+  if (unlikely && !proven && candidate.names != Agreement::kWhole) return false;
+  if (field.column == nullptr || &field != fields_->KeyOf(field.table)) return true;
+  const SurveyedTable& own = fields_->table(field.table);
+  const SurveyedTable& parent = fields_->table(target.table);
+  if (field.column->counts || parent.rows * 10 < own.rows * 9) return false;
+  return proven || (candidate.names == Agreement::kWhole && own.name.table != parent.name.table &&
+                    names_.NamesOnly(field.value, parent.name));
+}
+
+std::vector<Linker::Candidate> Linker::Rank(const Field& field, const std::string& name,
+                                            const SurveyedTable* own) const {
+  std::vector<Candidate> ranked;
+  for (const Target& target : targets_) {
+    if (target.field == &field) continue;
+    Candidate candidate{.target = &target, .fit = FitOf(field, *target.ids)};
+    const bool empty = field.ids.size() == 0;
+    if (empty ? field.kind != target.field->kind : candidate.fit.share() < kShareByName) continue;
+    candidate.names = names_.Between(name, own, *target.field);
+    const bool whole = candidate.names == Agreement::kWhole;
+    if (!whole && candidate.fit.share() < kShareByValues) continue;
+    if (!MayBeParent(field, candidate)) continue;
+    const TableName& parent = fields_->table(target.field->table).name;
+    candidate.score = candidate.fit.likelihood;
+    if (candidate.names != Agreement::kNone) {
+      candidate.score += whole ? kForWholeName : kForPartOfName;
+    }
+    if (own != nullptr && own->name.schema == parent.schema) candidate.score += kForSameSchema;
+    // A table that only extends another one has the same keys, and often the same name for them.
+    if (whole && names_.NamesOnly(parent.table, {"", name})) candidate.score += kLead + 1;
+    // Of two tables with one row for each thing, the one with its name stands for that thing.
+    const bool titled = std::ranges::any_of(fields_->Of(target.field->table), &Field::is_title);
+    if (titled && own != nullptr) candidate.score += kForTitle;
+    ranked.push_back(candidate);
+  }
+  std::ranges::stable_sort(ranked, std::greater{}, &Candidate::score);
+  return ranked;
+}
+
+std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candidate>& ranked) const {
+  if (ranked.empty()) return std::nullopt;
+  const Candidate& best = ranked.front();
+  const Fit& fit = best.fit;
+  const Field& target = *best.target->field;
+  const bool leads = ranked.size() == 1 || best.score - ranked[1].score >= kLead;
+  const bool unusual = fit.place >= 9 || (fit.distinct >= 2 && fit.place >= 6) ||
+                       (fit.distinct >= 3 && fit.place >= 3 && fit.reach >= 0.5);
+  // Numbers that never repeat may only count the rows. Then no key may be left out.
+  const bool runs = fit.distinct >= 5 && fit.reach >= 0.75 && field.order >= 0.7 &&
+                    (!field.MostlyUnique() || fit.reach == 1 || field.ids.step != 1 ||
+                     Ratio(fit.matched, best.target->ids->size()) < fit.reach * 0.9);
+  std::string why;
+  bool certain = true;
+  if (fit.gaps >= kBeyondChance) {
+    why = "Chance cannot explain that.";
+  } else if (best.names == Agreement::kWhole && (leads || fit.distinct > 0)) {
+    why = "The names agree.";
+  } else if (best.names == Agreement::kPartial && leads && (fit.reach >= 0.6 || unusual)) {
+    why = "The names agree in part, and no other table fits as well.";
+    certain = !field.MostlyUnique() || fit.gaps >= kBeyondChance / 3;
+  } else if (ranked.size() == 1 && fit.gaps >= kBeyondChance / 3) {
+    why = "No other table has these keys.";
+    certain = false;
+  } else if (leads && (unusual || runs)) {
+    why = unusual ? "No other table has keys in that range that fit as well."
+                  : "They grow with the age of the rows, and no other table fits as well. "
+                    "Please check this rule.";
+    certain = false;
+  } else {
+    return std::nullopt;
+  }
+  const std::string found = fit.distinct == 0
+                                ? field.value + " has no values yet."
+                                : PartText(fit.matched, fit.distinct) + " values of " +
+                                      field.value + " are in " + fields_->NameOf(target) + ".";
+  return Link{.child = field.table,
+              .parent = target.table,
+              .field = &field,
+              .target = &target,
+              .value = field.value,
+              .parent_value = target.value,
+              .to_key = &target == fields_->KeyOf(target.table),
+              .certain = certain,
+              .evidence = found + " " + why};
+}
+
+Links Linker::FindAll() const {
+  Links links;
+  for (size_t table = 0; table < fields_->table_count(); ++table) {
+    AddDeclared(table, &links);
+    const SurveyedTable& own = fields_->table(table);
+    for (const Field& field : fields_->Of(table)) {
+      const auto declares = [&field](const Reference& reference) {
+        return std::ranges::count(reference.columns, field.value) > 0;
+      };
+      if (!CanHoldId(field) || field.column->counts) continue;
+      if (std::ranges::any_of(own.references, declares)) continue;
+      const std::vector<Candidate> ranked = Rank(field, field.value, &own);
+      if (std::optional<Link> link = Decide(field, ranked)) {
+        links.found.push_back(*std::move(link));
+        continue;
+      }
+      Doubt doubt{.field = &field, .parents = {}};
+      for (const Candidate& candidate : ranked) {
+        const bool near = ranked.front().score - candidate.score < kLead;
+        if (near && candidate.fit.distinct >= 3 && candidate.fit.reach >= 0.5) {
+          doubt.parents.push_back(candidate.target->field->table);
+        }
+      }
+      if (!doubt.parents.empty()) links.doubts.push_back(std::move(doubt));
+    }
+  }
+  return links;
+}
+
+std::optional<Link> Linker::OfFolders(const Field& folders, const std::string& above) const {
+  return Decide(folders, Rank(folders, above, nullptr));
+}
+
+}  // namespace kembar::propose

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// links.h — which column refers to which table, also where no foreign key says so.
+//
+// That all values of a column are keys of a table proves little: where keys count 1, 2, 3, every
+// status and every amount of pieces is "a key" of most tables. So all tables compete for a column,
+// also those that belong to no package. The best one is taken only if one of these holds:
+//   - the values avoid the gaps between its keys, beyond chance;
+//   - the names agree;
+//   - the values lie in its unusual range of keys, and no other table fits as well;
+//   - the values run through all its keys as the rows get younger, and no other table fits as well.
+// All else is a doubt, which a person must decide (docs/mapping.md, "Proposing a mapping").
+//
+// Thread-safety: a Linker belongs to one thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/propose/names.h"
+
+namespace kembar::propose {
+
+// A table with more rows is a parent only by a foreign key, because all its keys would be read.
+inline constexpr uint64_t kParentRowsMax = 2'000'000;
+
+struct Link {
+  size_t child = 0, parent = 0;     // tables
+  const Field* field = nullptr;     // of the child; the first one, if the link has several columns
+  const Field* target = nullptr;    // of the parent
+  std::string value, parent_value;  // as a rule names them
+  bool to_key = false;              // `target` is the whole key of the parent
+  bool certain = false;             // it does not rest only on the range and the order of numbers
+  bool cascades = false;
+  std::string evidence = {};
+};
+
+// A column whose values are keys of these tables, although that proves no link.
+struct Doubt {
+  const Field* field = nullptr;
+  std::vector<size_t> parents;
+};
+
+struct Links {
+  std::vector<Link> found;
+  std::vector<Doubt> doubts;
+
+  const Link* Of(const Field& field) const;  // null: it has none
+};
+
+class Linker {
+ public:
+  Linker(Fields* fields, const Names& names) : fields_(fields), names_(names) {}
+
+  // Reads the keys of the tables. Call it first.
+  Status Load();
+  Links FindAll() const;
+  // Finds the table whose keys are the names of these folders. `above` names their parent folder.
+  std::optional<Link> OfFolders(const Field& folders, const std::string& above) const;
+
+ private:
+  struct Target {
+    const Field* field = nullptr;
+    const IdSet* ids = nullptr;
+  };
+  struct Candidate {
+    const Target* target = nullptr;
+    Fit fit;
+    Agreement names = Agreement::kNone;
+    double score = 0;
+  };
+
+  void AddDeclared(size_t table, Links* links) const;
+  bool MayBeParent(const Field& field, const Candidate& candidate) const;
+  // Returns the explanations of a column, the best first. `own`: as in Names::Between.
+  std::vector<Candidate> Rank(const Field& field, const std::string& name,
+                              const SurveyedTable* own) const;
+  std::optional<Link> Decide(const Field& field, const std::vector<Candidate>& ranked) const;
+
+  Fields* const fields_;
+  const Names& names_;
+  std::vector<Target> targets_;
+};
+
+}  // namespace kembar::propose

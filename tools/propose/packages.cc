@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/propose/packages.h"
+
+#include <algorithm>
+#include <cmath>
+#include <tuple>
+#include <utility>
+
+#include "replicator/base/decimal.h"
+
+namespace kembar::propose {
+namespace {
+
+constexpr double kAmountMin = 100'000;  // in rupiah, for most rows
+
+// Returns the sum of the amounts in the sample; 0: these are no amounts of money.
+double AmountOf(const Field& field) {
+  std::vector<double> amounts;
+  size_t round = 0;
+  for (const Value& text : *field.sample) {
+    int64_t whole = 0;
+    if (!text || !IsDecimal(*text) || !ReadNumber(text->substr(0, text->find('.')), &whole))
+      continue;
+    amounts.push_back(static_cast<double>(whole));
+    if (whole % 100 == 0 || text->find('.') != std::string::npos) ++round;
+  }
+  if (amounts.empty() || amounts.size() * 2 < field.sample->size()) return 0;
+  std::ranges::sort(amounts);
+  const double median = amounts[amounts.size() / 2];
+  // Codes, and times in seconds, are large too. But they are close together, and not round.
+  const bool money = round * 2 > amounts.size() || amounts.back() >= 2 * amounts.front();
+  if (median < kAmountMin || !money) return 0;
+  return median * static_cast<double>(amounts.size());
+}
+
+const Field* ValueOf(const Fields& fields, const Links& links, size_t table, const FileUse& files) {
+  const Field* best = nullptr;
+  double most = 0;
+  for (const Field& field : fields.Of(table)) {
+    const bool in_key = std::ranges::count(fields.table(table).key, field.value) > 0;
+    if (field.kind != ValueKind::kNumber || !field.IsColumn() || in_key) continue;
+    if (files.used.contains(&field) || links.Of(field) != nullptr) continue;
+    if (const double amount = AmountOf(field); amount > most) {
+      most = amount;
+      best = &field;
+    }
+  }
+  return best;
+}
+
+struct Root {
+  Placed placed;
+  double score = 0;
+};
+
+class Placer {
+ public:
+  Placer(const Fields& fields, const Links& links, const FileUse& files, std::vector<Placed> kept)
+      : fields_(fields), files_(files), placed_(std::move(kept)), all_(links) {
+    for (const Link& link : links.found) {
+      if (link.child != link.parent && !files.used.contains(link.field)) links_.push_back(&link);
+    }
+    for (const Placed& one : placed_) ties_[one.table] = {one.tie, 0};
+  }
+
+  std::vector<Placed> Run() {
+    Grow();
+    while (std::optional<Placed> root = NextRoot()) {
+      ties_[root->table] = {Tie::kPackage, 0};
+      placed_.push_back(*std::move(root));
+      const size_t at = placed_.size() - 1;
+      Grow();
+      placed_[at].dependents = placed_.size() - at - 1;
+    }
+    return std::move(placed_);
+  }
+
+ private:
+  bool IsPlaced(size_t table) const { return ties_.contains(table); }
+  double Filled(const Link& link) const {
+    const size_t rows = link.field->sample->size();
+    return rows == 0 ? 1 : Ratio(link.field->held, rows);
+  }
+
+  // Returns the tables that lead to `root` and are not placed yet, and `root` itself.
+  std::set<size_t> Below(size_t root) const {
+    std::set<size_t> below = {root};
+    for (size_t before = 0; before != below.size();) {
+      before = below.size();
+      for (const Link* const link : links_) {
+        if (below.contains(link->parent) && !IsPlaced(link->child)) below.insert(link->child);
+      }
+    }
+    return below;
+  }
+
+  Root Judge(size_t table) const {
+    Root root{.placed = {.table = table,
+                         .title = TitleOf(fields_, table, files_),
+                         .value = ValueOf(fields_, all_, table, files_)}};
+    const Placed& placed = root.placed;
+    if (files_.naming.contains(table) && placed.value == nullptr) return root;
+    for (const size_t one : Below(table)) {
+      const bool has_files = files_.naming.contains(one) || files_.holding.contains(one);
+      root.score += has_files ? 3 : 1;
+    }
+    if (placed.title != nullptr) {
+      root.score *= 3 + static_cast<double>(std::min<size_t>(placed.title->bytes, 60)) / 100;
+    }
+    if (placed.value != nullptr) root.score *= 2;
+    std::set<size_t> children;
+    bool owns = false;
+    for (const Link* const link : links_) {
+      if (link->parent != table) continue;
+      children.insert(link->child);
+      owns = owns || link->cascades || link->field->order >= 0.5;
+    }
+    if (!owns) root.score *= 0.6;
+    // A table that only sorts the rows of one other table into groups, such as budget lines.
+    if (children.size() == 1 && !files_.holding.contains(table)) {
+      const size_t child = *children.begin();
+      const bool many = fields_.table(child).rows >= 3 * fields_.table(table).rows;
+      if (many && TitleOf(fields_, child, files_) != nullptr && Below(child).size() > 2) {
+        root.score *= 0.7;
+      }
+    }
+    return root;
+  }
+
+  // A second table of packages must look like the first, and no package may refer to it.
+  bool IsFurtherRoot(const Placed& root) const {
+    const auto mentions = [&](const Link* link) {
+      return link->parent == root.table && IsPlaced(link->child);
+    };
+    const bool has_files =
+        files_.holding.contains(root.table) || files_.naming.contains(root.table);
+    return root.title != nullptr && root.value != nullptr &&
+           (Below(root.table).size() > 1 || has_files) && std::ranges::none_of(links_, mentions);
+  }
+
+  std::optional<Placed> NextRoot() const {
+    std::vector<Root> roots;
+    for (size_t table = 0; table < fields_.table_count(); ++table) {
+      if (IsPlaced(table) || fields_.table(table).key.empty()) continue;
+      Root root = Judge(table);
+      const bool alone = Below(table).size() == 1 && !files_.holding.contains(table);
+      if (root.score == 0 || (alone && root.placed.title == nullptr)) continue;
+      if (placed_.empty() || IsFurtherRoot(root.placed)) roots.push_back(std::move(root));
+    }
+    if (roots.empty()) return std::nullopt;
+    std::ranges::stable_sort(roots, std::greater{}, &Root::score);
+    Placed best = roots.front().placed;
+    for (size_t i = 1; i < roots.size() && roots[i].score >= 0.6 * roots[0].score; ++i) {
+      best.rivals.push_back(roots[i].placed.table);
+    }
+    return best;
+  }
+
+  // A vendor may note his last package. He does not belong to it, because packages refer to him.
+  bool OnlyMentions(const Link& link) const {
+    const auto refers_to_child = [&](const Link* other) {
+      return other->parent == link.child && IsPlaced(other->child);
+    };
+    return Filled(link) < 0.9 && std::ranges::any_of(links_, refers_to_child);
+  }
+
+  bool CanBeMember(const Link& link) const {
+    const Tie parent = ties_.at(link.parent).first;
+    return link.to_key && (parent == Tie::kPackage || parent == Tie::kMember);
+  }
+
+  bool LeadsDown(const Link& link) const {
+    if (IsPlaced(link.child) || !IsPlaced(link.parent) || OnlyMentions(link)) return false;
+    // Vendors may have envelopes too, so only files hang on an envelope.
+    const bool has_files =
+        files_.naming.contains(link.child) ||
+        (files_.holding.contains(link.child) && TitleOf(fields_, link.child, files_) == nullptr);
+    if (ties_.at(link.parent).first == Tie::kPointedAt && !has_files) return false;
+    // A table of files has only one number.
+    if (files_.numbered.contains(link.child)) return link.certain && CanBeMember(link);
+    return CanBeMember(link) ||
+           (link.certain && FitsTemplate(link.field->value) && FitsTemplate(link.target->value));
+  }
+
+  // An envelope has files and no name, and one row refers to it. A vendor has a name.
+  bool LeadsToEnvelope(const Link& link) const {
+    if (!IsPlaced(link.child) || IsPlaced(link.parent) || !link.certain) return false;
+    if (files_.naming.contains(link.parent) || link.field->filled == 0) return false;
+    const auto has_files = [this](size_t table) {
+      return files_.holding.contains(table) || files_.naming.contains(table);
+    };
+    return link.field->MostlyUnique() && TitleOf(fields_, link.parent, files_) == nullptr &&
+           std::ranges::any_of(Below(link.parent), has_files);
+  }
+
+  // Of several ways to a package, the one wins that most rows have, then the surest and shortest.
+  auto Merit(const Link& link) const {
+    return std::tuple(CanBeMember(link), std::lround(Filled(link) * 10), link.certain,
+                      -ties_.at(link.parent).second, link.field->ids.size());
+  }
+
+  void Grow() {
+    while (true) {
+      const Link* best = nullptr;
+      for (const Link* const link : links_) {
+        if (LeadsDown(*link) && (best == nullptr || Merit(*link) > Merit(*best))) best = link;
+      }
+      if (best != nullptr) {
+        Add(best->child, CanBeMember(*best) ? Tie::kMember : Tie::kByValue, best, best->parent);
+        continue;
+      }
+      const auto up =
+          std::ranges::find_if(links_, [this](auto* one) { return LeadsToEnvelope(*one); });
+      if (up == links_.end()) return;
+      Add((*up)->parent, Tie::kPointedAt, *up, (*up)->child);
+    }
+  }
+
+  void Add(size_t table, Tie tie, const Link* link, size_t through) {
+    ties_[table] = {tie, ties_.at(through).second + 1};
+    placed_.push_back({.table = table, .tie = tie, .link = link});
+  }
+
+  const Fields& fields_;
+  const FileUse& files_;
+  std::vector<Placed> placed_;
+  const Links& all_;
+  std::vector<const Link*> links_;              // without those that lead to files
+  std::map<size_t, std::pair<Tie, int>> ties_;  // with the distance from the package
+};
+
+}  // namespace
+
+const Field* TitleOf(const Fields& fields, size_t table, const FileUse& files) {
+  const Field* best = nullptr;
+  double most = 0;
+  for (const Field& field : fields.Of(table)) {
+    if (!field.is_title || files.used.contains(&field)) continue;
+    const double filled = Ratio(field.filled, field.sample->size());
+    const double distinct = Ratio(field.ids.size(), field.filled);
+    // The title usually stands before descriptions and notes, so a later one must be much better.
+    if (filled * distinct > most * 1.3) {
+      most = filled * distinct;
+      best = &field;
+    }
+  }
+  return best;
+}
+
+bool LooksLikePackages(const Fields& fields, const Links& links, size_t table,
+                       const FileUse& files) {
+  return TitleOf(fields, table, files) != nullptr &&
+         ValueOf(fields, links, table, files) != nullptr;
+}
+
+std::vector<Placed> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
+                                std::vector<Placed> kept) {
+  return Placer(fields, links, files, std::move(kept)).Run();
+}
+
+}  // namespace kembar::propose

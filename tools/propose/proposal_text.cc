@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/propose/proposal_text.h"
+
+#include <algorithm>
+
+#include "replicator/base/config_text.h"
+#include "replicator/base/escape.h"
+#include "tools/propose/fields.h"
+
+namespace kembar::propose {
+namespace {
+
+constexpr size_t kCommentColumns = 100;
+constexpr size_t kFoldersListed = 50;
+constexpr std::string_view kRestBegins = "\n# ---- What stays unassigned ----\n";
+constexpr std::string_view kRestEnds = "# ---- End of what stays unassigned ----\n";
+
+// Names come from outside. None of them may end the comment.
+std::string TomlComment(std::string_view text, std::string_view indent = "") {
+  const std::string plain = PlainLine(text);
+  std::string lines;
+  std::string line = "#" + std::string(indent);
+  bool has_word = false;
+  for (size_t at = 0; at < plain.size();) {
+    const size_t end = std::min(plain.find(' ', at), plain.size());
+    if (has_word && line.size() + end - at >= kCommentColumns) {
+      lines += line + "\n";
+      line = "#" + std::string(indent) + std::string(indent);
+    }
+    line += " " + plain.substr(at, end - at);
+    has_word = true;
+    at = end + 1;
+  }
+  return lines + line + "\n";
+}
+
+// A person may have added rules inside the list. They stay.
+std::string WithoutRest(std::string_view given) {
+  const size_t from = given.find(kRestBegins), to = given.find(kRestEnds);
+  if (from == std::string_view::npos || to == std::string_view::npos || to < from) {
+    return std::string(given);
+  }
+  std::string text(given.substr(0, from));
+  for (size_t at = from + kRestBegins.size(); at < to;) {
+    const size_t end = given.find('\n', at) + 1;
+    if (given[at] != '#') text += "\n" + std::string(given.substr(at, end - at - 1));
+    at = end;
+  }
+  if (!text.ends_with('\n')) text += "\n";
+  return text + std::string(given.substr(to + kRestEnds.size()));
+}
+
+std::string RestText(const Proposal& proposal) {
+  std::string text(kRestBegins);
+  for (const std::string& note : proposal.notes) text += TomlComment(note) + "#\n";
+  text += TomlComment(PartText(proposal.tables.size(), proposal.tables_in_all) +
+                      " tables belong to no package. They are copied all the same.");
+  for (const UnassignedTable& table : proposal.tables) {
+    text += TomlComment(table.table + " (" + CountText(table.rows) + " rows)" +
+                            (table.why.empty() ? "" : ": " + table.why),
+                        "  ");
+  }
+  text += "#\n" + TomlComment(PartText(proposal.files_in_all - proposal.files_assigned,
+                                       proposal.files_in_all) +
+                              " files belong to no package. They are copied all the same.");
+  for (size_t i = 0; i < std::min(proposal.folders.size(), kFoldersListed); ++i) {
+    const UnassignedFiles& folder = proposal.folders[i];
+    std::string line = CountText(folder.files) +
+                       (folder.folder.empty() ? " at the top" : " in " + folder.folder + "/");
+    if (folder.named > 0)
+      line += ", of which rows outside the packages name " + CountText(folder.named);
+    for (const std::string& example : folder.examples) {
+      line += (&example == folder.examples.data() ? ": " : ", ") + example;
+    }
+    text += TomlComment(line + (folder.files > folder.examples.size() ? ", …" : ""), "  ");
+  }
+  if (proposal.folders.size() > kFoldersListed) {
+    text += TomlComment("--output json lists the other folders.", "  ");
+  }
+  return text + std::string(kRestEnds);
+}
+
+}  // namespace
+
+std::string KeyLine(std::string_view key, std::string_view value) {
+  return value.empty() ? "" : std::string(key) + " = " + Quoted(value) + "\n";
+}
+
+std::string ProposalText(const Proposal& proposal, std::string_view given) {
+  std::string text = WithoutRest(given);
+  if (!text.empty() && !text.ends_with('\n')) text += "\n";
+  if (!proposal.rules.empty()) {
+    text += (text.empty() ? "" : "\n") +
+            TomlComment(
+                "Proposed by kembarctl mapping propose, from the rows and files themselves. The "
+                "comment on each rule is its evidence. Every key: docs/mapping.md");
+  }
+  for (const ProposedRule& rule : proposal.rules) {
+    text += "\n" + TomlComment(rule.evidence) + "[[" + rule.kind + "]]\n" +
+            KeyLine("table", rule.table) + rule.keys;
+  }
+  return text + RestText(proposal);
+}
+
+}  // namespace kembar::propose

@@ -1,0 +1,520 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/propose/propose.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "tools/propose/holders.h"
+#include "tools/propose/packages.h"
+#include "tools/propose/proposal_text.h"
+
+namespace kembar::propose {
+namespace {
+
+constexpr size_t kFolderDepthMax = 6;
+constexpr size_t kFileExamples = 3;
+
+enum class FileUseState : uint8_t { kUnnamed, kNamed, kAssigned };
+
+// The files that no row names, whose paths have this beginning before some part.
+struct FolderGroup {
+  std::string above;  // the name of the folder before that part, if all have the same
+  std::vector<std::string> pattern;
+  std::vector<std::pair<std::string, uint32_t>> files;  // each with that part
+};
+
+std::vector<std::string> PartsOfPath(const std::string& path) {
+  std::vector<std::string> parts;
+  for (size_t at = 0; at <= path.size();) {
+    const size_t end = std::min(path.find('/', at), path.size());
+    parts.push_back(path.substr(at, end - at));
+    at = end + 1;
+  }
+  return parts;
+}
+
+class Proposer {
+ public:
+  Proposer(Survey* survey, const capture::Mapping& given, std::vector<std::string> paths)
+      : given_(given),
+        fields_(survey),
+        names_(fields_),
+        linker_(&fields_, names_),
+        index_(std::move(paths)),
+        states_(index_.paths().size(), FileUseState::kUnnamed) {}
+
+  Result<Proposal> Run() {
+    RETURN_IF_ERROR(linker_.Load());
+    links_ = linker_.FindAll();
+    ASSIGN_OR_RETURN(std::vector<FileTable> kept, KeptFileTables());
+    ASSIGN_OR_RETURN(file_tables_, FindFileTables(fields_, index_, std::move(kept)));
+    RETURN_IF_ERROR(FindAllHolders());
+    do {
+      placed_ = PlaceTables(fields_, links_, use_, KeptTables());
+    } while (ReleaseChildren());
+    for (const Placed& placed : placed_) AddTableRules(placed);
+    for (size_t i = 0; i < file_tables_.size(); ++i) AddFileRules(file_tables_[i], holders_[i]);
+    AddFolderRules();
+    NoteUnits();
+    ListUnassignedTables();
+    ListUnassignedFiles();
+    proposal_.has_packages = !placed_.empty();
+    return std::move(proposal_);
+  }
+
+ private:
+  std::string NameOf(size_t table) const { return fields_.table(table).name.Display(); }
+  const Placed* PlaceOf(size_t table) const {
+    const auto found = std::ranges::find(placed_, table, &Placed::table);
+    return found == placed_.end() ? nullptr : &*found;
+  }
+  void AddRule(const char* kind, size_t table, std::string evidence, std::string keys) {
+    proposal_.rules.push_back({kind, NameOf(table), std::move(evidence), std::move(keys)});
+  }
+
+  // ---- What the given mapping has ----
+
+  std::vector<Placed> KeptTables() const {
+    std::vector<Placed> kept;
+    for (size_t table = 0; table < fields_.table_count(); ++table) {
+      const TableName& name = fields_.table(table).name;
+      const capture::NumberedTable* const numbered = given_.attachments().Find(name);
+      if (given_.FindPackage(name) != nullptr) {
+        kept.push_back({.table = table, .tie = Tie::kPackage, .kept = true});
+      } else if (given_.FindMember(name) != nullptr) {
+        kept.push_back({.table = table, .tie = Tie::kMember, .kept = true});
+      } else if (numbered != nullptr && !numbered->has_files) {
+        kept.push_back({.table = table, .tie = Tie::kByValue, .kept = true});
+      }
+    }
+    return kept;
+  }
+
+  Result<std::vector<FileTable>> KeptFileTables() const {
+    std::vector<FileTable> kept;
+    for (const capture::NumberedTable& rule : FileRulesOf(given_)) {
+      const std::optional<size_t> table = fields_.IndexOf(rule.table);
+      if (!table || !fields_.table(*table).unread.empty()) continue;
+      const auto exists = [&](const auto& name) { return fields_.Column(*table, name) != nullptr; };
+      if (!std::ranges::all_of(rule.path.Columns(), exists)) continue;
+      FileTable& read = kept.emplace_back(FileTable{.table = *table, .rule = rule, .kept = true});
+      const Field* const number = fields_.Matching(*table, rule.number);
+      RETURN_IF_ERROR(ReadFileTable(fields_, index_, number, &read));
+      if (number == nullptr) read.all_ids.clear();
+    }
+    return kept;
+  }
+
+  std::vector<const Field*> KeptHolders(size_t to) const {
+    std::vector<const Field*> kept;
+    for (const capture::AttachmentColumn& rule : given_.attachments().columns()) {
+      const std::optional<size_t> table = fields_.IndexOf(rule.table);
+      if (!table || rule.to != fields_.table(to).name) continue;
+      if (const Field* const field = fields_.Matching(*table, rule.column)) kept.push_back(field);
+    }
+    return kept;
+  }
+
+  // ---- Files ----
+
+  Status FindAllHolders() {
+    std::vector<const Field*> taken;
+    for (const FileTable& table : file_tables_) {
+      for (const Field& field : fields_.Of(table.table)) {
+        const bool in_path = table.path == field.value ||
+                             (field.kind == ValueKind::kText &&
+                              table.path.find("{" + field.value + "}") != std::string::npos);
+        if ((in_path && links_.Of(field) == nullptr) || field.value == table.size) {
+          use_.used.insert(&field);
+        }
+      }
+      Holders& holders = holders_.emplace_back();
+      // A mapping has one [[files]] for a table, so only its first rule can have a number.
+      if (!use_.naming.insert(table.table).second) continue;
+      // What refers to the table of packages means the package, even if that has a file.
+      if (!table.kept && LooksLikePackages(fields_, links_, table.table, use_) &&
+          IsParent(table.table)) {
+        continue;
+      }
+      ASSIGN_OR_RETURN(
+          holders, FindHolders(&fields_, names_, links_, table, KeptHolders(table.table), taken));
+      const bool only_paths = !table.kept && table.size.empty() && table.hash.empty();
+      if (only_paths && IsListOfNames(table.table, holders)) holders = {};
+      if (holders.number != nullptr) use_.numbered.insert(table.table);
+      for (const Holder& holder : holders.columns) {
+        taken.push_back(holder.field);
+        use_.used.insert(holder.field);
+        use_.holding.insert(holder.field->table);
+      }
+    }
+    return {};
+  }
+
+  // Officials may have a photo. What refers to them, again and again, does not mean the photo.
+  bool IsListOfNames(size_t table, const Holders& holders) const {
+    const auto means_file = [](const Holder& one) {
+      return one.field->held > 0 && one.field->MostlyUnique();
+    };
+    return TitleOf(fields_, table, use_) != nullptr &&
+           std::ranges::none_of(holders.columns, means_file);
+  }
+
+  // Whether several rows of some table refer to one row of this table.
+  bool IsParent(size_t table) const {
+    return std::ranges::any_of(links_.found, [table](const Link& link) {
+      return link.parent == table && !link.field->MostlyUnique();
+    });
+  }
+
+  // A table with a path may be an ordinary member, such as that of the bids. A table that has no
+  // other way to a package is then its child, and does not hold a number of a file. If all its rows
+  // have a package, no guess about its numbers is needed either. Returns whether it changed
+  // anything.
+  bool ReleaseChildren() {
+    bool any = false;
+    for (size_t i = 0; i < file_tables_.size(); ++i) {
+      const Placed* const placed = PlaceOf(file_tables_[i].table);
+      if (placed == nullptr) continue;
+      const Field* const up = placed->link == nullptr ? nullptr : placed->link->field;
+      const bool all_placed = up == nullptr || up->filled == up->sample->size();
+      std::erase_if(holders_[i].columns, [&](const Holder& holder) {
+        const Link* const link = links_.Of(*holder.field);
+        const bool child = link != nullptr && link->parent == placed->table &&
+                           PlaceOf(holder.field->table) == nullptr;
+        const bool release = child || (all_placed && !holder.proven);
+        if (release) use_.used.erase(holder.field);
+        any = any || release;
+        return release;
+      });
+    }
+    return any;
+  }
+
+  std::string FilesEvidence(const FileTable& table) const {
+    std::string text = table.paths.Text() + " paths exist.";
+    if (!table.size.empty())
+      text += " The size is right for " + table.sizes.Text() + " files tried.";
+    if (!table.hash.empty())
+      text += " The hash is right for " + table.hashes.Text() + " files tried.";
+    if (table.size.empty() && table.hash.empty()) {
+      text += " No column has their size or hash, so a damaged file cannot be noticed.";
+    }
+    return text;
+  }
+
+  void AddFilesRule(const FileTable& table, const std::string& number) {
+    numbered_.insert(table.table);
+    AddRule("files", table.table, FilesEvidence(table),
+            KeyLine("number", number) + KeyLine("path", table.path) +
+                KeyLine("base", table.rule.base) + KeyLine("zone", table.zone) +
+                KeyLine("size", table.size) + KeyLine("hash", table.hash) +
+                KeyLine("algorithm", HashName(table.rule.algorithm)));
+  }
+
+  void Mark(const FileTable& table, FileUseState state) {
+    for (const uint32_t file : table.files) {
+      if (file != FileTable::kNoFile) states_[file] = std::max(states_[file], state);
+    }
+  }
+
+  void AddFileRules(const FileTable& table, const Holders& holders) {
+    const Placed* const placed = PlaceOf(table.table);
+    const bool has_rule = numbered_.contains(table.table) ||
+                          given_.attachments().Find(fields_.table(table.table).name) != nullptr;
+    const auto in_package = [this](const Holder& one) {
+      return PlaceOf(one.field->table) != nullptr;
+    };
+    Mark(table, FileUseState::kNamed);
+    if (std::ranges::any_of(holders.columns, in_package) && (table.kept || !has_rule)) {
+      if (!table.kept) AddFilesRule(table, holders.number->value);
+      AddHolderRules(table, holders);
+      if (placed != nullptr && !table.kept) AddOwnFiles(table, holders.number->value);
+    } else if (placed == nullptr) {
+      outside_[table.table] = table.paths.Text() + " paths in it exist, but no package leads to it";
+    } else if (table.kept || written_.contains(&table)) {
+      Mark(table, FileUseState::kAssigned);
+    } else if (table.path.find_first_of("{>") == std::string::npos &&
+               (has_rule || (table.size.empty() && table.hash.empty()))) {
+      AddRule("document_column", table.table, FilesEvidence(table),
+              KeyLine("column", table.path) + KeyLine("base", table.rule.base));
+      Mark(table, FileUseState::kAssigned);
+    } else if (!has_rule) {
+      // With the path as the number, a row that has no path needs no file.
+      AddFilesRule(table, table.path);
+      AddOwnFiles(table, table.path);
+    } else {
+      proposal_.notes.push_back(NameOf(table.table) + " also names files by " + table.path +
+                                ", but a table can have only one [[files]].");
+    }
+  }
+
+  void AddOwnFiles(const FileTable& table, const std::string& number) {
+    AddRule("attachment", table.table, "Each row of this table names its own file.",
+            KeyLine("column", number) + KeyLine("to", NameOf(table.table)));
+    Mark(table, FileUseState::kAssigned);
+  }
+
+  void AddHolderRules(const FileTable& table, const Holders& holders) {
+    const std::vector<const Field*> kept = KeptHolders(table.table);
+    const IdSet& numbers = table.all_ids.at(holders.number);
+    std::vector<bool> needed(numbers.size());
+    std::vector<Holder> columns = holders.columns;
+    std::ranges::sort(columns, {},
+                      [](const Holder& one) { return std::pair(one.field->table, one.field); });
+    for (const Holder& holder : columns) {
+      const Field& field = *holder.field;
+      if (PlaceOf(field.table) == nullptr) {
+        outside_[field.table] = field.value + " holds numbers of files";
+        continue;
+      }
+      for (const int64_t id : holder.ids->ids) {
+        if (const std::optional<size_t> rank = numbers.RankOf(id)) needed[*rank] = true;
+      }
+      if (std::ranges::count(kept, &field) > 0) continue;
+      const std::string found =
+          holder.numbers.tried == 0
+              ? "It has no values yet. "
+              : holder.numbers.Text() + " numbers have a row in " + NameOf(table.table) + ". ";
+      AddRule("attachment", field.table, found + holder.why,
+              KeyLine("column", field.value) + KeyLine("to", NameOf(table.table)) +
+                  KeyLine("none", numbers.none == holder.ids->none ? "" : holder.ids->none));
+    }
+    const std::vector<int64_t>& ids = table.row_ids.at(holders.number);
+    for (size_t row = 0; row < ids.size(); ++row) {
+      const std::optional<size_t> rank = numbers.RankOf(ids[row]);
+      if (rank && needed[*rank] && table.files[row] != FileTable::kNoFile) {
+        states_[table.files[row]] = FileUseState::kAssigned;
+      }
+    }
+  }
+
+  // ---- Tables ----
+
+  void AddTableRules(const Placed& placed) {
+    if (placed.tie == Tie::kPackage) AddPackageRule(placed);
+    if (placed.link == nullptr) return;
+    const Link& link = *placed.link;
+    if (placed.tie == Tie::kMember) {
+      return AddRule("member", placed.table, link.evidence,
+                     KeyLine("column", link.value) + KeyLine("parent", NameOf(link.parent)));
+    }
+    const bool down = placed.tie == Tie::kByValue;
+    const std::string& number = down ? link.value : link.parent_value;
+    const auto files = std::ranges::find(file_tables_, placed.table, &FileTable::table);
+    if (given_.attachments().Find(fields_.table(placed.table).name) != nullptr) return;
+    if (files != file_tables_.end()) {
+      AddFilesRule(*files, number);
+      written_.insert(&*files);
+    } else {
+      numbered_.insert(placed.table);
+      AddRule("linked", placed.table, link.evidence, KeyLine("number", number));
+    }
+    // A parent need not have children. But an envelope exists only for its files.
+    const bool optional = down && PlaceOf(link.parent)->tie != Tie::kPointedAt;
+    AddRule("attachment", down ? link.parent : link.child, link.evidence,
+            KeyLine("column", down ? link.parent_value : link.value) +
+                KeyLine("to", NameOf(placed.table)) +
+                KeyLine("none", down ? "" : link.field->ids.none) +
+                (optional || (down && files == file_tables_.end()) ? "optional = true\n" : ""));
+  }
+
+  void AddPackageRule(const Placed& placed) {
+    const TableName& name = fields_.table(placed.table).name;
+    if (placed.kept) {
+      prefixes_[placed.table] = given_.FindPackage(name)->prefix;
+      return;
+    }
+    const auto is_free = [this](const std::string& prefix) {
+      const auto has_it = [&prefix](const auto& other) { return other.second == prefix; };
+      return std::ranges::none_of(prefixes_, has_it) &&
+             std::ranges::count(given_.packages(), prefix, &capture::PackageTable::prefix) == 0;
+    };
+    std::string prefix = PercentEncode(name.table, {}) + "/";
+    while (!is_free(prefix)) prefix = PercentEncode(name.schema, {}) + "-" + prefix;
+    prefixes_[placed.table] = prefix;
+    std::string evidence = "It has " + CountText(fields_.table(placed.table).rows) + " rows, and " +
+                           CountText(placed.dependents) + " tables lead to it.";
+    if (placed.title != nullptr) evidence += " " + placed.title->value + " holds titles.";
+    if (placed.value != nullptr) evidence += " " + placed.value->value + " holds large amounts.";
+    for (const size_t rival : placed.rivals) {
+      const Placed* const other = PlaceOf(rival);
+      if (other != nullptr && other->tie == Tie::kPackage) continue;
+      evidence += " " + NameOf(rival) + " came close. If its rows are the packages, write that " +
+                  "rule into a file, and name the file with --from.";
+      break;
+    }
+    AddRule("package", placed.table, evidence,
+            KeyLine("prefix", prefix) +
+                KeyLine("title", placed.title != nullptr ? placed.title->value : "") +
+                KeyLine("value", placed.value != nullptr ? placed.value->value : ""));
+  }
+
+  // Accounts are given to work units, so a wrong guess would show packages to the wrong people.
+  void NoteUnits() {
+    std::string tables;
+    for (const Link& link : links_.found) {
+      const Placed* const child = PlaceOf(link.child);
+      if (child == nullptr || PlaceOf(link.parent) != nullptr || !link.to_key) continue;
+      const auto to_package = [&](const Link& other) {
+        return other.child == link.child && prefixes_.contains(other.parent);
+      };
+      const bool near =
+          child->tie == Tie::kPackage || std::ranges::any_of(links_.found, to_package);
+      const Field* const title = near ? TitleOf(fields_, link.parent, use_) : nullptr;
+      if (title == nullptr || use_.naming.contains(link.parent)) continue;
+      tables += (tables.empty() ? "" : "; ") + fields_.NameOf(*link.field) + " leads to " +
+                fields_.NameOf(*title);
+    }
+    if (tables.empty() || given_.unit_table()) return;
+    proposal_.notes.push_back(
+        "The data does not show which table has the work units. To name them, add [[unit]] and the "
+        "key unit. These may be they: " +
+        tables + ".");
+  }
+
+  // ---- Folders that are named after packages ----
+
+  std::map<std::string, FolderGroup> FolderGroups(size_t depth) const {
+    std::map<std::string, FolderGroup> groups;
+    for (uint32_t file = 0; file < states_.size(); ++file) {
+      if (states_[file] != FileUseState::kUnnamed) continue;
+      std::vector<std::string> parts = PartsOfPath(index_.paths()[file]);
+      if (parts.size() < depth + 2) continue;
+      std::string key, part = std::move(parts[depth]);
+      parts.resize(depth);
+      // Years and other numbers vary. A word names a kind of file.
+      for (std::string& one : parts) {
+        const bool varies = one.find_first_of("0123456789*{}") != std::string::npos;
+        if (varies || !FitsTemplate(one)) one = "*";
+        key += one + "/";
+      }
+      FolderGroup& group = groups[key];
+      for (const std::string& one : parts) group.above = one == "*" ? group.above : one;
+      group.pattern = std::move(parts);
+      group.files.emplace_back(std::move(part), file);
+    }
+    return groups;
+  }
+
+  void AddFolderRules() {
+    for (uint32_t file = 0; file < states_.size(); ++file) {
+      if (given_.PackageOfDocument(index_.paths()[file])) states_[file] = FileUseState::kAssigned;
+    }
+    for (size_t depth = 0; depth < kFolderDepthMax; ++depth) {
+      for (const auto& [pattern, group] : FolderGroups(depth)) {
+        Field folders{.value = "the folders", .ids = {}, .order = 1};
+        for (const auto& file : group.files) {
+          folders.ids.Add(file.first);
+          folders.bytes += file.first.size();
+        }
+        folders.bytes /= group.files.size();
+        folders.ids.Finish();
+        folders.held = folders.ids.size();
+        const auto link =
+            folders.held == 0 ? std::nullopt : linker_.OfFolders(folders, group.above);
+        if (!link || !link->to_key || !prefixes_.contains(link->parent)) continue;
+        proposal_.rules.push_back(
+            {"document", "",
+             link->evidence + " No row names these files, so a missing one cannot be noticed.",
+             KeyLine("path", pattern + "{key}/**") +
+                 KeyLine("package", prefixes_.at(link->parent) + "{key}")});
+        for (const auto& file : group.files) states_[file.second] = FileUseState::kAssigned;
+      }
+    }
+  }
+
+  // ---- What is left ----
+
+  std::string WhyUnassigned(size_t table) const {
+    if (!fields_.table(table).unread.empty()) return fields_.table(table).unread;
+    std::string why = outside_.contains(table) ? outside_.at(table) : "";
+    for (const Doubt& doubt : links_.doubts) {
+      const auto placed = [this](size_t parent) { return PlaceOf(parent) != nullptr; };
+      if (doubt.field->table != table || use_.used.contains(doubt.field)) continue;
+      if (std::ranges::none_of(doubt.parents, placed)) continue;
+      std::string parents;
+      for (size_t i = 0; i < std::min<size_t>(doubt.parents.size(), 4); ++i) {
+        parents += (i == 0 ? "" : " or ") + NameOf(doubt.parents[i]);
+      }
+      why += (why.empty() ? "" : "; ") + doubt.field->value + " may refer to " + parents +
+             ", but its values do not prove it";
+    }
+    return why;
+  }
+
+  void ListUnassignedTables() {
+    proposal_.tables_in_all = fields_.table_count();
+    for (size_t table = 0; table < fields_.table_count(); ++table) {
+      const SurveyedTable& facts = fields_.table(table);
+      const bool named = given_.attachments().Find(facts.name) != nullptr ||
+                         given_.IsUnitTable(facts.name) || numbered_.contains(table);
+      if (PlaceOf(table) != nullptr || named) continue;
+      proposal_.tables.push_back({NameOf(table), facts.rows, WhyUnassigned(table)});
+    }
+  }
+
+  void ListUnassignedFiles() {
+    std::map<std::string, UnassignedFiles> folders;
+    proposal_.files_in_all = states_.size();
+    for (size_t file = 0; file < states_.size(); ++file) {
+      if (states_[file] == FileUseState::kAssigned) {
+        ++proposal_.files_assigned;
+        continue;
+      }
+      const std::string& path = index_.paths()[file];
+      const size_t slash = path.find('/');
+      UnassignedFiles& folder = folders[slash == std::string::npos ? "" : path.substr(0, slash)];
+      ++folder.files;
+      if (states_[file] == FileUseState::kNamed) ++folder.named;
+      if (folder.examples.size() < kFileExamples) folder.examples.push_back(path);
+    }
+    for (auto& [name, folder] : folders) {
+      folder.folder = name;
+      proposal_.folders.push_back(std::move(folder));
+    }
+    std::ranges::stable_sort(proposal_.folders, std::greater{}, &UnassignedFiles::files);
+  }
+
+  const capture::Mapping& given_;
+  Fields fields_;
+  const Names names_;
+  Linker linker_;
+  const FileIndex index_;
+  std::vector<FileUseState> states_;  // for each file
+
+  Links links_;
+  std::vector<FileTable> file_tables_;
+  std::vector<Holders> holders_;  // for each of file_tables_
+  FileUse use_;
+  std::vector<Placed> placed_;
+
+  std::map<size_t, std::string> prefixes_;  // of the tables of packages
+  std::set<size_t> numbered_;               // tables that have got [[files]] or [[linked]]
+  std::set<const FileTable*> written_;      // those that a link has given their [[files]]
+  std::map<size_t, std::string> outside_;  // what tables outside the packages have to do with files
+  Proposal proposal_;
+};
+
+}  // namespace
+
+Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given) {
+  ASSIGN_OR_RETURN(std::vector<std::string> paths, survey->ListFiles());
+  ASSIGN_OR_RETURN(Proposal proposal, Proposer(survey, given, std::move(paths)).Run());
+  if (!given.text().empty()) {
+    ASSIGN_OR_RETURN(const auto findings, CheckMapping(survey, given, proposal.files_in_all > 0));
+    for (const MappingFinding& finding : findings) {
+      if (finding.fault)
+        proposal.notes.push_back("A rule that was kept is wrong: " + finding.text + ".");
+    }
+  }
+  proposal.text = ProposalText(proposal, given.text());
+  const Result<capture::Mapping> whole = capture::Mapping::Parse(proposal.text, "the proposal");
+  RETURN_IF_ERROR(whole.status().Prepend("the new rules do not go together with the given ones"));
+  return proposal;
+}
+
+}  // namespace kembar::propose
