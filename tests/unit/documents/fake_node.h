@@ -49,12 +49,12 @@ class FakeNode : public v1::Admin::Service,
 
   const std::string& address() const { return address_; }
 
-  // Items that are not deleted: "package item" -> payload.
+  // Items that are not deleted, without places: "package item" -> payload.
   std::map<std::string, std::string> Living() const {
     const std::lock_guard lock(mutex_);
     std::map<std::string, std::string> living;
     for (const auto& [key, versions] : items_) {
-      if (versions.back().kind() == v1::RECORD_KIND_PUT) {
+      if (versions.back().kind() == v1::RECORD_KIND_PUT && !key.second.starts_with("place/")) {
         living[key.first + " " + key.second] = versions.back().payload();
       }
     }
@@ -69,9 +69,14 @@ class FakeNode : public v1::Admin::Service,
     for (const v1::ItemVersion& version : at->second) payloads.push_back(version.payload());
     return payloads;
   }
+  // The records that are no places, and those that are.
   uint64_t records() const {
     const std::lock_guard lock(mutex_);
-    return index_;
+    return index_ - place_records_;
+  }
+  uint64_t place_records() const {
+    const std::lock_guard lock(mutex_);
+    return place_records_;
   }
   uint64_t bytes_put() const {
     const std::lock_guard lock(mutex_);
@@ -233,6 +238,7 @@ class FakeNode : public v1::Admin::Service,
     version.set_kind(kind);
     version.set_payload(payload);
     version.set_index(++index_);
+    if (item.starts_with("place/")) ++place_records_;
   }
 
   mutable std::mutex mutex_;
@@ -243,7 +249,7 @@ class FakeNode : public v1::Admin::Service,
   std::map<std::pair<std::string, std::string>, std::vector<v1::ItemVersion>> items_;
   std::map<std::string, uint64_t> positions_;
   std::map<Digest, std::string> chunks_;
-  uint64_t index_ = 0;
+  uint64_t index_ = 0, place_records_ = 0;
   uint64_t bytes_put_ = 0;
   std::string address_;
   std::unique_ptr<grpc::Server> server_;

@@ -327,6 +327,7 @@ TEST_F(SourceTest, ABacklogKeepsNothingWaitingThatComes) {
   std::mutex mutex;
   std::vector<std::set<std::string>> appends;
   node_.OnAppend([&](const v1::AppendRequest& request) {
+    if (request.drafts(0).item().starts_with(kPlacePrefix)) return;
     const std::lock_guard lock(mutex);
     auto& items = appends.emplace_back();
     for (const v1::Draft& draft : request.drafts()) items.insert(draft.item());
