@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/view/catalog.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "node/service/clock.h"
+
+namespace kembar {
+namespace {
+
+constexpr int64_t kSlowListMs = 500;
+constexpr int64_t kSlowListLastsTimes = 10;
+constexpr size_t kTendersKeptMax = 200'000;
+constexpr size_t kListsKeptMax = 64;
+
+}  // namespace
+
+Result<LogSight> Catalog::Sight(const std::string& log) const {
+  ASSIGN_OR_RETURN(auto statuses, engine_->ReadStatus(log));
+  return Sight(log, statuses[log]);
+}
+
+LogSight Catalog::Sight(const std::string& log, const ReplicaStatus& status) const {
+  LogSight sight{.store = engine_->store(),
+                 .scope = {.log = log,
+                           .as_of = status.commit_index,
+                           .others = OtherSitesOf(status, ledgers_->Others(log)),
+                           .documents = ledgers_->Documents(log)},
+                 .node = node_,
+                 .certified = certified_};
+  if (status.role == Role::kMirror) sight.others = {status.primary};
+  for (const PeerStatus& peer : status.peers) {
+    if (peer.member && status.role != Role::kMirror) sight.others.push_back(peer.name);
+  }
+  return sight;
+}
+
+Result<SharedTenders> Catalog::Tenders(const std::string& log, const TenderWish& wish) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(wish.wait_ms);
+  const Key key(log, wish.as_of);
+  MutexLock lock(&mutex_);
+  const std::shared_ptr<Entry> entry =
+      entries_.try_emplace(key, std::make_shared<Entry>()).first->second;
+  entry->used_ms = MonoMs();
+  const int64_t lasts_ms = entry->took_ms < kSlowListMs ? 0 : kSlowListLastsTimes * entry->took_ms;
+  if (entry->list && entry->used_ms - entry->ended_ms < std::max(lasts_ms, wish.age_ms)) {
+    return entry->list;
+  }
+  // A reading that has begun may miss what was appended just now, so another one follows it.
+  if (entry->asked == entry->begun) {
+    ++entry->asked;
+    thread_.Run([this, key, entry] { Read(key, entry); });
+  }
+  const uint64_t wanted = entry->asked, before = entry->ended;
+  const auto is_slow = [&] { return entry->ended > before && entry->took_ms >= kSlowListMs; };
+  while (entry->ended < wanted && !is_slow() && !stopping_ && ended_.WaitUntil(&lock, until)) {
+  }
+  if (stopping_) return Status(Code::kCancelled, "the node is stopping");
+  RETURN_IF_ERROR(entry->failure);
+  if (entry->list) return entry->list;
+  return Status(Code::kTimeout, "the packages of log " + log + " are being read", "try again");
+}
+
+void Catalog::Read(const Key& key, const std::shared_ptr<Entry>& entry) {
+  MutexLock lock(&mutex_);
+  ++entry->begun;
+  lock.Unlock();
+  const int64_t begin_ms = MonoMs();
+  const Result<SharedTenders> list = ReadList(key);
+  lock.Lock();
+  entry->failure = list.status();
+  entry->list = list.ok() ? *list : nullptr;
+  entry->ended_ms = MonoMs();
+  entry->took_ms = entry->ended_ms - begin_ms;
+  ++entry->ended;
+  MakeRoom();
+  ended_.NotifyAll();
+}
+
+Result<SharedTenders> Catalog::ReadList(const Key& key) const {
+  TenderList list{.read_us = WallUs()};
+  ASSIGN_OR_RETURN(LogSight sight, Sight(key.first));
+  // The settings of today also say how the records of an earlier moment are read.
+  ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(sight));
+  if (key.second != 0) sight.scope.as_of = std::min(sight.scope.as_of, key.second);
+  ASSIGN_OR_RETURN(list.tenders, ReadTenders(sight, settings, [this] { return !stopping_; }));
+  return std::make_shared<const TenderList>(std::move(list));
+}
+
+void Catalog::MakeRoom() {
+  std::multimap<int64_t, Key, std::greater<>> by_use;
+  for (const auto& [key, entry] : entries_) {
+    if (entry->asked == entry->ended) by_use.emplace(entry->used_ms, key);
+  }
+  size_t lists = 0, tenders = 0;
+  for (const auto& [used_ms, key] : by_use) {
+    if (const SharedTenders& list = entries_.at(key)->list) tenders += list->tenders.size();
+    if (++lists > kListsKeptMax || (lists > 1 && tenders > kTendersKeptMax)) entries_.erase(key);
+  }
+}
+
+void Catalog::Stop() {
+  {
+    const MutexLock lock(&mutex_);
+    stopping_ = true;
+    ended_.NotifyAll();
+  }
+  thread_.Stop();
+}
+
+}  // namespace kembar

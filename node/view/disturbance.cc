@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/view/disturbance.h"
+
+#include <algorithm>
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "node/view/moments.h"
+#include "replicator/base/time.h"
+#include "replicator/health/verdict.h"
+#include "replicator/log/control.h"
+#include "replicator/log/items.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+// A capture reports every 30 s, and that of version 0.1.0 at least every five minutes.
+constexpr int64_t kOutageGapMs = 360'000;
+constexpr size_t kFailoversReadMax = 16;
+constexpr size_t kPastChecksMax = 400;
+
+// The account of a failover has the moment that the operator was shown.
+int64_t MomentInAccount(const std::string& account) {
+  constexpr std::string_view kKey = "safe_until=";
+  const size_t at = account.find(kKey);
+  if (at == std::string::npos) return 0;
+  const std::string_view rest = std::string_view(account).substr(at + kKey.size());
+  const Result<int64_t> time = ParseTime(rest.substr(0, rest.find_first_of(" \n")));
+  return time.ok() ? *time : 0;
+}
+
+int64_t EarlierMoment(int64_t a, int64_t b) {
+  return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
+}
+
+class OutageFinder {
+ public:
+  OutageFinder(const Store& store, const NodeFacts& node, const std::string& log, int64_t since_us)
+      : store_(store), node_(node), log_(log), facts_(node.logs.at(log)), since_us_(since_us) {
+    const int64_t late_ms = node.source_silence_ms / 3;
+    gap_us_ = (late_ms > 0 ? std::min(late_ms, kOutageGapMs) : kOutageGapMs) * 1'000;
+  }
+
+  Result<std::optional<Outage>> Run() {
+    RETURN_IF_ERROR(FindFailovers());
+    const std::vector<Outage> failovers = found_;
+    for (const PartProof& capture : facts_.proof.captures) {
+      RETURN_IF_ERROR(FindGap(capture, failovers));
+    }
+    RETURN_IF_ERROR(FindIncidents());
+    RETURN_IF_ERROR(FindSilentSite());
+    std::erase_if(found_, [this](const Outage& one) { return one.end_us < since_us_; });
+    if (found_.empty()) return std::optional<Outage>();
+    Outage outage = Latest();
+    ASSIGN_OR_RETURN(const int64_t captured_us, CapturedUntil(store_, log_, outage.as_of));
+    if (outage.cause == OutageCause::kFailover) {
+      outage.safe_until_us = EarlierMoment(outage.safe_until_us, captured_us);
+    } else if (outage.cause != OutageCause::kIncident) {
+      // Records prove nothing that the other site does not hold.
+      const int64_t now_safe_us = VerdictOf(node_, log_, NodeAlarms(node_)).safe_until_us;
+      outage.safe_until_us =
+          outage.end_us == kOutageLasts ? now_safe_us : std::min(captured_us, now_safe_us);
+    }
+    return std::optional(std::move(outage));
+  }
+
+ private:
+  // The one that ends last, with all that overlap it. A capture is noticed only by its reports, so
+  // a gap that begins a little earlier does not move the start.
+  Outage Latest() {
+    std::ranges::stable_sort(found_, std::greater<>(), &Outage::end_us);
+    Outage lead = found_.front(), first = lead;
+    for (const Outage& one : found_) {
+      if (one.end_us < first.start_us) break;
+      if (one.cause > lead.cause) lead = one;
+      if (one.start_us < first.start_us) first = one;
+    }
+    lead.end_us = found_.front().end_us;
+    if (first.start_us < lead.start_us - gap_us_) {
+      lead.start_us = first.start_us;
+      lead.as_of = first.as_of;
+    }
+    return lead;
+  }
+
+  // A switchover is planned, and keeps the old primary as a member. It is no disturbance.
+  Status FindFailovers() {
+    const std::vector<EpochEntry>& epochs = facts_.history.entries();
+    size_t read = 0;
+    for (size_t i = epochs.size(); i > 1 && read < kFailoversReadMax; --i) {
+      const EpochEntry &epoch = epochs[i - 1], &before = epochs[i - 2];
+      if (SamePrimary(epoch.epoch, before.epoch) || epoch.first_index > facts_.commit_index) {
+        continue;
+      }
+      ++read;
+      ASSIGN_OR_RETURN(const Record first, ReadRecord(store_, log_, epoch.first_index));
+      ASSIGN_OR_RETURN(const ControlState now, DecodeControl(first.payload));
+      ASSIGN_OR_RETURN(const Record old_first, ReadRecord(store_, log_, before.first_index));
+      ASSIGN_OR_RETURN(const ControlState old, DecodeControl(old_first.payload));
+      if (now.primary == old.primary) continue;
+      if (now.config.HasMember(old.primary) && !epoch.lossy && !epoch.unproven) continue;
+      ASSIGN_OR_RETURN(const Record last, ReadRecord(store_, log_, epoch.first_index - 1));
+      found_.push_back({.cause = OutageCause::kFailover,
+                        .start_us = last.time_us,
+                        .end_us = first.time_us,
+                        .as_of = last.index,
+                        .safe_until_us = MomentInAccount(now.known),
+                        .site = old.primary,
+                        .successor = now.primary,
+                        .taken_over_us = first.time_us});
+    }
+    return {};
+  }
+
+  // Adds the latest gap between two reports that is long, or that has a failover in it.
+  Status FindGap(const PartProof& capture, const std::vector<Outage>& failovers) {
+    const std::string item = kProgressPrefix + capture.name;
+    int64_t next_us = kOutageLasts;
+    uint64_t next_index = UINT64_MAX;
+    const ItemRange range{
+        .package = kNoPackage, .item_prefix = item, .as_of = facts_.commit_index, .brief = true};
+    return store_.VisitItems(log_, range, [&](const ItemVersion& report) {
+      if (report.item != item || next_us < since_us_) return Visit::kStop;
+      const auto is_inside = [&](const Outage& failover) {
+        return report.index <= failover.as_of && failover.as_of < next_index;
+      };
+      const bool is_long = next_us == kOutageLasts ? !capture.fresh && capture.time_us != 0
+                                                   : next_us - report.time_us > gap_us_;
+      if (is_long || std::ranges::any_of(failovers, is_inside)) {
+        found_.push_back({.start_us = report.time_us, .end_us = next_us, .as_of = report.index});
+        return Visit::kStop;
+      }
+      next_us = report.time_us;
+      next_index = report.index;
+      return Visit::kNext;
+    });
+  }
+
+  Status FindIncidents() { return {}; }
+
+  Status FindSilentSite() {
+    Outage outage{.as_of = facts_.commit_index};
+    int64_t silent_ms = -1;
+    if (facts_.role == Role::kMirror && facts_.state == LogState::kNoPrimary) {
+      outage.cause = OutageCause::kPrimarySilent;
+      outage.site = facts_.primary.empty() ? facts_.control.primary : facts_.primary;
+      silent_ms = facts_.primary_contact_ms_ago;
+    }
+    for (const PeerStatus& peer : facts_.peers) {
+      if (!peer.member || peer.connected) continue;
+      outage.cause = OutageCause::kMirrorSilent;
+      outage.site = peer.name;
+      silent_ms = peer.contact_ms_ago;
+    }
+    if (outage.site.empty() || facts_.commit_index == 0) return {};
+    ASSIGN_OR_RETURN(const Record last, ReadRecord(store_, log_, facts_.commit_index));
+    outage.start_us = silent_ms < 0 ? last.time_us : node_.wall_us - silent_ms * 1'000;
+    found_.push_back(std::move(outage));
+    return {};
+  }
+
+  const Store& store_;
+  const NodeFacts& node_;
+  const std::string& log_;
+  const LogFacts& facts_;
+  const int64_t since_us_;
+  int64_t gap_us_ = 0;
+  std::vector<Outage> found_;
+};
+
+// An audit has passed if it says of every table, or of the files, that they are equal.
+bool HasAuditPassed(const std::string& payload) {
+  const auto audit = nlohmann::json::parse(payload, nullptr, /*allow_exceptions=*/false);
+  const auto is_equal = [](const nlohmann::json& part) {
+    return part.contains("equal") && part["equal"] == true;
+  };
+  if (audit.contains("files")) return is_equal(audit["files"]);
+  return audit.contains("tables") && audit["tables"].is_array() &&
+         std::all_of(audit["tables"].begin(), audit["tables"].end(), is_equal);
+}
+
+}  // namespace
+
+Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
+                                               const std::string& log, int64_t since_us) {
+  return OutageFinder(store, node, log, since_us).Run();
+}
+
+Result<Outage> StatedOutage(const Store& store, const std::string& log, uint64_t commit_index,
+                            int64_t start_us, int64_t end_us) {
+  Outage outage{.cause = OutageCause::kStated, .start_us = start_us, .end_us = end_us};
+  ASSIGN_OR_RETURN(outage.as_of, IndexAtTime(store, log, commit_index, start_us));
+  ASSIGN_OR_RETURN(outage.safe_until_us, CapturedUntil(store, log, outage.as_of));
+  return outage;
+}
+
+Result<std::vector<PastCheck>> ReadPastChecks(const Store& store, const std::string& log,
+                                              uint64_t as_of, const std::string& prefix,
+                                              int64_t since_us) {
+  std::set<uint64_t> records;
+  size_t count = 0;
+  std::string item;
+  const ItemRange range{
+      .package = kNoPackage, .item_prefix = prefix, .as_of = as_of, .brief = true};
+  RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
+    const bool newest = std::exchange(item, version.item) != version.item;
+    if (!newest && (version.time_us < since_us || count >= kPastChecksMax)) return Visit::kNextItem;
+    if (version.kind == RecordKind::kPut) records.insert(version.index);
+    return ++count < 2 * kPastChecksMax ? Visit::kNext : Visit::kStop;
+  }));
+  std::vector<PastCheck> checks;
+  for (const uint64_t index : records) {
+    ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, index));
+    const bool passed =
+        prefix == kDrillPrefix
+            ? DecodeDrill(record.payload, record.time_us).result == DrillResult::kPassed
+            : HasAuditPassed(record.payload);
+    checks.push_back({record.time_us, passed});
+  }
+  return checks;
+}
+
+}  // namespace kembar

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// disturbance.h — what a log tells about its own past: the latest disturbance, and the results of
+// audits and drills (docs/page.md, "Statement of disturbance").
+//
+// Thread-safety: pure functions over a store, which may be read from any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/health/alarms.h"
+#include "replicator/log/store.h"
+
+namespace kembar {
+
+// Where disturbances overlap, they are one, and the later cause of this list names it.
+enum class OutageCause : uint8_t {
+  kNotRecorded,    // a capture made no progress
+  kMirrorSilent,   // the primary hears too few mirrors
+  kPrimarySilent,  // this mirror hears no primary
+  kFailover,       // another site took over without the primary
+  kIncident,       // the source lost much at once
+  kStated,         // a person has given the times
+};
+
+inline constexpr int64_t kOutageLasts = INT64_MAX;
+
+struct Outage {
+  OutageCause cause = OutageCause::kNotRecorded;
+  int64_t start_us = 0;
+  int64_t end_us = kOutageLasts;
+  uint64_t as_of = 0;          // the last record before it
+  int64_t safe_until_us = 0;   // the verdict's moment at its start; 0: there was none
+  std::string site = {};       // the site that was silent or lost
+  std::string successor = {};  // the site that took over
+  int64_t taken_over_us = 0;   // and when it did
+};
+
+// Nothing: no disturbance has ended after `since_us`. `node` has the facts of `log`.
+Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
+                                               const std::string& log, int64_t since_us);
+// The disturbance between two times that a person has given.
+Result<Outage> StatedOutage(const Store& store, const std::string& log, uint64_t commit_index,
+                            int64_t start_us, int64_t end_us);
+
+struct PastCheck {
+  int64_t time_us = 0;
+  bool passed = false;
+};
+// The results of audits (kAuditPrefix) or drills (kDrillPrefix), the oldest first: the newest of
+// each source or site, and all since `since_us`.
+Result<std::vector<PastCheck>> ReadPastChecks(const Store& store, const std::string& log,
+                                              uint64_t as_of, const std::string& prefix,
+                                              int64_t since_us);
+
+}  // namespace kembar
