@@ -18,11 +18,13 @@ Usage: $self site INSTITUTION KIND/NAME...     all that a site needs
        $self revoke FILE                       one certificate whose key was stolen
        $self authority INSTITUTION
        $self node|agent|person INSTITUTION NAME [DAYS]
+       $self page HOST...                      for the committee's page, under these names or addresses
 
 INSTITUTION is a domain name, such as tebo.go.id. Files are made in the current directory:
   authority.pem, authority.key    keep the key offline; give authority.pem to the other institution
   authorities.pem                 all authorities that are trusted here
   KIND-NAME.pem                   key and certificate in one file, for that machine or person alone
+  page.pem                        the same for browsers; it signs itself, and needs no authority
 
 Example:
   $self site tebo.go.id node/tebo agent/spse person/siti
@@ -95,6 +97,28 @@ make_certificate() {  # kind, institution, name, days (optional)
   ssl x509 -req -in "$new/request" -CA authority.pem -CAkey authority.key -days "$days" -out "$new/certificate" \
     -extfile <(printf '%s\n' "subjectAltName=$names" "basicConstraints=critical,CA:FALSE" \
       "keyUsage=critical,digitalSignature" "extendedKeyUsage=serverAuth,clientAuth")
+  put_in_place "$file"
+  echo "made $file for spiffe://$2/$1/$3, valid for $days days"
+}
+
+# No authority signs it, so its key opens nothing else. Some browsers refuse more than 825 days.
+make_page_certificate() {  # host...
+  local host names=
+  for host; do
+    if [[ $host =~ ^[0-9.]+$ || $host == *:* ]]; then names+=",IP:$host"; else names+=",DNS:$host"; fi
+  done
+  new=$(mktemp -d)
+  trap 'rm -rf "$new"' EXIT
+  new_key -x509 -days 825 -subj "/O=Kembar/CN=${1:0:64}" -addext "subjectAltName=${names#,}" \
+    -addext "basicConstraints=critical,CA:FALSE" -addext "extendedKeyUsage=serverAuth" \
+    -keyout "$new/key" -out "$new/certificate"
+  put_in_place page.pem
+  echo "made page.pem for $*, valid for 825 days; kembard takes it with: systemctl reload kembard"
+  echo "Compare this in the browser: $(ssl x509 -in page.pem -noout -fingerprint -sha256)"
+}
+
+put_in_place() {  # file; the key and the certificate are in $new
+  local file=$1
   cat "$new/key" "$new/certificate" >"$file.new"
   rm -r "$new"
   # Whoever reads the old one, such as a service, must be able to read the new one.
@@ -103,7 +127,6 @@ make_certificate() {  # kind, institution, name, days (optional)
     fail "$file belongs to somebody else, and was not replaced (hint: do it as root)"
   fi
   mv "$file.new" "$file"
-  echo "made $file for spiffe://$2/$1/$3, valid for $days days"
 }
 
 plain='^[A-Za-z0-9._-]+$'
@@ -125,5 +148,9 @@ case ${1:-} in
   node | agent | person)
     [ $# -ge 3 ] && [ $# -le 4 ] && [[ $2 =~ $plain && $3 =~ $plain ]] || { usage >&2; exit 2; }
     make_certificate "$1" "$2" "$3" "${4:-}" ;;
+  page)
+    [ $# -ge 2 ] || { usage >&2; exit 2; }
+    for host in "${@:2}"; do [[ $host =~ ^[A-Za-z0-9.:_-]+$ ]] || fail "$host is not the name or the address of a server"; done
+    make_page_certificate "${@:2}" ;;
   *) usage >&2; exit 2 ;;
 esac

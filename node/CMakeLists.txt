@@ -24,6 +24,8 @@ kembar_floor(kembar_migrate migrate kembar_content RocksDB::rocksdb-shared)
 target_link_libraries(kembar_migrate PRIVATE nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
 kembar_floor(kembar_view view kembar_content)
 kembar_floor(kembar_http http kembar_view)
+pkg_check_modules(PAGES REQUIRED IMPORTED_TARGET libmicrohttpd md4c-html)
+target_link_libraries(kembar_http PRIVATE PkgConfig::PAGES OpenSSL::Crypto)
 # The page `/runbook` shows docs/, wherever the node runs.
 set(runbook ${PROJECT_SOURCE_DIR}/docs/runbook)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${runbook}.md ${runbook}.id.md)
@@ -50,7 +52,7 @@ target_link_libraries(kembar_daemon PUBLIC kembar_service
 kembar_floor(kembar_rpc rpc kembar_view kembar_wire)
 target_precompile_headers(kembar_rpc REUSE_FROM kembar_grpc_pch)
 
-add_library(kembar_node STATIC checks.cc config.cc node.cc)
+add_library(kembar_node STATIC checks.cc config.cc node.cc web.cc)
 target_link_libraries(kembar_node PUBLIC kembar_rpc kembar_http PRIVATE grpc++_reflection)
 target_precompile_headers(kembar_node REUSE_FROM kembar_grpc_pch)
 

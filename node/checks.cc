@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "kembar/v1/admin.grpc.pb.h"
+#include "node/http/https_server.h"
 #include "node/rpc/access.h"
 #include "node/service/clock.h"
 #include "node/service/listener.h"
@@ -177,6 +178,9 @@ std::vector<Check> CheckNode(const NodeConfig& config) {
   if (!config.mistake.ok()) checks.push_back({"names in the configuration", config.mistake});
   if (OwnIdentity() != nullptr) checks.push_back({"access", CheckAccess(config)});
   checks.push_back({"port", CheckPort(config)});
+  if (!config.page.listen.empty()) {
+    checks.push_back({"certificate of the page", CheckPageCertificate(config.page)});
+  }
   checks.push_back({"data directory", CheckData(config)});
   for (const PeerConfig& peer : config.peers) {
     if (!peer.address.empty()) checks.push_back({"node " + peer.name, CheckPeer(peer)});

@@ -58,6 +58,28 @@ std::vector<ConfigKey> TlsKeysOf(NodeConfig* c) {
   return keys;
 }
 
+std::vector<ConfigKey> PageKeysOf(PageConfig* page) {
+  return {
+      {"listen", &page->listen, kListen,
+       "where the committee's page is served over HTTPS; empty: off"},
+      {"certificate",
+       &page->certificate,
+       {.text = "a file"},
+       "the certificate that browsers get, with its chain"},
+      {"key", &page->key, {.text = "a file"}, "its key; empty: it is in the certificate's file"},
+  };
+}
+
+Status ReadPage(const ConfigSection& section, const std::string& file, PageConfig* page) {
+  RETURN_IF_ERROR(section.Read(PageKeysOf(page)));
+  page->certificate = BesideFile(page->certificate, file);
+  page->key = BesideFile(page->key, file);
+  if (page->listen.empty() || !page->certificate.empty()) return {};
+  return section.Error(
+      "listen", "the page needs a certificate",
+      "make one with kembar-certificates page HOST, and name it in page.certificate");
+}
+
 std::vector<ConfigKey> PeerKeys(PeerConfig* peer) {
   return {
       {"name", &peer->name, kName, "the other node's `node.name`", "jambi"},
@@ -233,7 +255,7 @@ Result<NodeConfig> ParseConfig(std::string_view text, const std::string& file) {
   ASSIGN_OR_RETURN(const ConfigFile toml,
                    ConfigFile::Parse(text, file,
                                      {"[node]", "[[peer]]", "[[link_limit]]", "[[log]]", "[[hook]]",
-                                      "[limits]", "[mirror]", "[tls]"}));
+                                      "[limits]", "[mirror]", "[page]", "[tls]"}));
   NodeConfig config;
   RETURN_IF_ERROR(ReadNode(toml.One("node"), file, &config));
   RETURN_IF_ERROR(ReadPeers(toml.All("peer"), &config));
@@ -243,6 +265,7 @@ Result<NodeConfig> ParseConfig(std::string_view text, const std::string& file) {
       ReadEach(toml.All("hook"), HookKeys, "program", &HookConfig::program, &config.hooks));
   RETURN_IF_ERROR(ReadLimits(toml.One("limits"), &config));
   RETURN_IF_ERROR(toml.One("mirror").Read(MirrorKeys(&config)));
+  RETURN_IF_ERROR(ReadPage(toml.One("page"), file, &config.page));
   RETURN_IF_ERROR(toml.One("tls").Read(TlsKeysOf(&config)));
   for (std::string* path :
        {&config.tls.certificate, &config.tls.key, &config.tls.authorities, &config.access}) {
@@ -269,6 +292,7 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config) {
   for (HookConfig& hook : config->hooks) tables.push_back({"[[hook]]", HookKeys(&hook)});
   tables.push_back({"[limits]", LimitKeys(config)});
   tables.push_back({"[mirror]", MirrorKeys(config)});
+  tables.push_back({"[page]", PageKeysOf(&config->page)});
   tables.push_back({"[tls]", TlsKeysOf(config)});
   return tables;
 }
@@ -277,7 +301,7 @@ std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) 
   NodeConfig before = running;
   return KeepFixed(NodeTables(&before), NodeTables(next),
                    {"node.disk_reserve", "node.log_level", "limits.source_silence_s",
-                    "limits.stop_ms", "mirror.accept_logs"});
+                    "limits.stop_ms", "mirror.accept_logs", "page"});
 }
 
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer) {

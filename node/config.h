@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/http/page_config.h"
 #include "node/service/config_file.h"
 #include "node/service/peer.h"
 #include "node/service/rate_limit.h"
@@ -40,6 +41,8 @@ struct NodeConfig {
 
   TlsFiles tls;
   std::string access;  // the file with the callers' rights; empty: the default rights apply
+
+  PageConfig page;
 
   std::vector<PeerConfig> peers;
   std::vector<LinkLimit> link_limits;  // their periods do not overlap

@@ -10,7 +10,6 @@
 #include <filesystem>
 #include <utility>
 
-#include "node/http/pages.h"
 #include "node/rpc/services.h"
 #include "node/service/clock.h"
 #include "node/service/http_server.h"
@@ -24,6 +23,7 @@
 #include "node/view/refused_writers.h"
 #include "node/view/sources.h"
 #include "node/view/watch.h"
+#include "node/web.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/config_text.h"
@@ -114,6 +114,7 @@ struct Parts {
   std::unique_ptr<PackageCounter> package_counter;
   std::unique_ptr<Follower> follower;
   std::unique_ptr<Links> links;
+  std::unique_ptr<Web> web;
   std::unique_ptr<Hooks> hooks;
   std::vector<std::unique_ptr<grpc::Service>> services;
   std::unique_ptr<Listener> listener;
@@ -256,6 +257,8 @@ Status Parts::StartEngine() {
   package_counter->Start();
   CheckDisk();
   links->Configure(config.peers, config.link_limits);
+  web = std::make_unique<Web>(config.name, engine.get(), ledgers.get(), access != nullptr,
+                              [this] { return Snapshot(); });
   hooks =
       std::make_unique<Hooks>([this] { return Current()->hooks; }, [this] { return Snapshot(); });
   hooks->Start();
@@ -275,6 +278,7 @@ Status Parts::StartServer() {
                            .facts = std::bind_front(&Parts::Facts, this),
                            .raise = std::bind_front(&Sources::RaiseFor, sources.get()),
                            .check_files = [this] { return store->CheckFiles(); },
+                           .statement = std::bind_front(&Web::WriteStatement, web.get()),
                            .serving = std::bind_front(&Parts::IsServing, this),
                            .wait_ms = config.append_wait_ms};
   for (const auto make :
@@ -285,11 +289,9 @@ Status Parts::StartServer() {
       TakeConnections(server.builder(), access, config.network_buffer_bytes);
   RETURN_IF_ERROR(server.Start());
   listener->Start(std::move(take));
+  web->Serve(config.page);
   if (!http_socket) return {};
-  const bool local = IsLoopback(ParseHostPort(config.http)->host);
-  http = std::make_unique<HttpServer>(
-      *std::move(http_socket),
-      NodePages([this] { return Snapshot(); }, {local ? engine.get() : nullptr, ledgers.get()}));
+  http = std::make_unique<HttpServer>(*std::move(http_socket), web->PlainPages(config.http));
   return {};
 }
 
@@ -370,6 +372,7 @@ void Parts::Reload(const NodeConfig& next) {
     current = std::make_shared<const NodeConfig>(next);
   }
   links->Configure(next.peers, next.link_limits);
+  web->Serve(next.page);
 }
 
 Status Parts::Stop() {
@@ -380,6 +383,7 @@ Status Parts::Stop() {
   directory.ExitIfCovered();
   watch.Stop();
   if (hooks) hooks->Stop();
+  if (web) web->Stop();
   if (http) http->Stop();
   if (listener) listener->Stop();
   // These parts ask the engine, so they stop first. The runner answers every waiting Ensure.
@@ -470,6 +474,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   facts.certificate_s = OwnSecondsValid();
   if (access) facts.access_unreadable = access->trouble().message();
   if (access) facts.access_mistake = access->mistake().message();
+  facts.page_fault = web->fault();
   facts.config_mistake = at->mistake.message();
   facts.not_mounted = directory.not_mounted();
   facts.disk_free_bytes = space.free_bytes;

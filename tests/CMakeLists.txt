@@ -60,7 +60,7 @@ kembar_unit(store kembar_store RocksDB::rocksdb-shared)
 kembar_unit(engine kembar_engine)
 kembar_unit(blob kembar_content kembar_view RocksDB::rocksdb-shared)
 kembar_unit(view kembar_view)
-kembar_unit(http kembar_http)
+kembar_unit(http kembar_http md4c-html)
 
 # Everything below has no threads, or needs gRPC.
 if(KEMBAR_SANITIZE STREQUAL "thread")

@@ -11,66 +11,66 @@
 #include <string_view>
 #include <vector>
 
+#include "node/http/wording.h"
 #include "node/service/http_server.h"
 #include "replicator/health/conditions.h"
 
 namespace kembar {
 
-// The result is safe as HTML text and inside a quoted attribute.
+// The result is safe as HTML text and inside a quoted attribute. It is one line of valid UTF-8.
 std::string EscapeHtml(std::string_view text);
 
 // The first value of a parameter; empty: there is none.
 std::string Parameter(const HttpQuery& query, const std::string& name);
+// `path` with the parameters that are not empty. The language comes last.
+std::string PageUrl(const std::string& path, const HttpQuery& query);
+// English if `query` has lang=en.
+Language LanguageOfQuery(const HttpQuery& query);
 
-class HtmlPage {
+// The class that gives an element the colour of a state: "ok", "warn" or "bad".
+std::string LookOfSeverity(Severity severity);
+std::string_view PageStyle();
+
+class HtmlPage : public Wording {
  public:
-  // The page is English if `query` has lang=en. `now_us` is the moment that the page shows.
-  HtmlPage(const HttpQuery& query, int64_t now_us)
-      : language(Parameter(query, "lang") == "en" ? Language::kEnglish : Language::kIndonesian),
-        query_(query),
-        now_us_(now_us) {}
+  HtmlPage(const HttpQuery& query, int64_t now)
+      : Wording(LanguageOfQuery(query), now), query_(query) {}
 
   std::string Asked(const std::string& name) const { return Parameter(query_, name); }
 
-  // Begins a page that shows a state: its title with the worst severity, and a line below it.
-  void Begin(Severity worst, const std::string& title, const std::string& below);
   // Begins a page that shows no state. Such a page does not turn grey with age.
   void Head(const std::string& title);
-  // Ends the page with a line of facts and a link to the other language.
-  HttpAnswer End(const std::string& facts = {});
+  // Begins a page that shows a state: its title with the worst severity, a line below it, and a
+  // field that searches in `log`. Without `search`, there is no such field.
+  void Begin(Severity worst, const std::string& title, const std::string& below,
+             const Words& search = {}, const std::string& log = {});
+  // Ends the page with a line of facts and with links. `account`: who can log out; may be null.
+  HttpAnswer End(const std::string& facts = {}, const Account* account = nullptr);
 
   // Adds `html`, in which each "{}" stands for one of the texts. The texts are escaped.
   void Html(std::string_view html, std::vector<std::string> texts = {});
-  void Heading(std::string_view english) { Html("<h2>{}</h2>\n", {Say(english)}); }
-  void Paragraph(const std::string& text) { Html("<p>{}</p>\n", {text}); }
-  // Adds the most prominent part of the page: a word, a sentence, and what to do.
-  void Verdict(Severity severity, const std::string& word, const std::string& sentence,
-               const std::vector<std::string>& more);
+  // Adds what a library has made of the project's own Markdown.
+  void Trusted(std::string_view html) { out_ += html; }
+  // Begins a section. It must be closed with EndSection.
+  void Section(const Words& heading, const std::string& below = {});
+  void EndSection() { Html("</section>\n"); }
+  void Paragraph(const std::string& text);  // an empty text adds nothing
+  // Begins the most prominent part of the page: a word and a sentence. EndSection ends it.
+  void Verdict(Severity severity, const std::string& word, const std::string& sentence);
   void State(Severity severity, const std::string& text);
-  // The link keeps the language, unless `query` names one. Empty values are left out.
+  // Says whom to call, with a link for each telephone number.
+  void Calls(const std::vector<std::string>& calls);
+  // The link keeps the language, unless `query` names one.
+  std::string Url(const std::string& path, HttpQuery query) const;
   void Link(const std::string& path, const HttpQuery& query, const std::string& text);
-  // The headings are in English; a leading '#' marks a column of numbers. Their cells have the
-  // class "n". Cells of the class "wide" are left out on phones, where headings have no room.
-  void BeginTable(const std::vector<std::string_view>& headings);
-
-  // Translates the text into the reader's language, and fills in the values.
-  std::string Say(std::string_view english, const std::vector<std::string>& values = {}) const {
-    return Fill(Translate(english, language), values);
-  }
-  std::string Number(uint64_t value) const { return GroupDigits(std::to_string(value), language); }
-  // The date is left out if it is today.
-  std::string Moment(int64_t time_us) const { return MomentText(time_us, now_us_, language); }
-  std::string Now() const { return MomentText(now_us_, 0, language); }
-  // A negative duration is shown as "never".
-  std::string Duration(int64_t ms) const {
-    return ms < 0 ? Say("never") : DurationText(ms, language);
-  }
-
-  const Language language;
+  // Adds the hidden fields with which a form keeps the language and the log.
+  void KeepInForm(const std::string& log);
+  // A leading '#' in the English heading marks a column of numbers. Their cells have the class "n".
+  // Cells of the class "wide" are left out on phones, where headings have no room.
+  void BeginTable(const std::vector<Words>& headings);
 
  private:
   const HttpQuery query_;
-  const int64_t now_us_;
   std::string out_;
 };
 

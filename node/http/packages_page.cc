@@ -1,172 +1,231 @@
 // SPDX-License-Identifier: Apache-2.0
-// The pages that show packages.
-#include "node/http/pages.h"
-
+// The list of packages, with its search and its filters.
 #include <algorithm>
 #include <cstring>
+#include <set>
+#include <sstream>
+#include <tuple>
 #include <vector>
 
-#include "node/service/clock.h"
-#include "replicator/content/inventory.h"
-#include "replicator/log/items.h"
-#include "replicator/schema/document.h"
-#include "replicator/schema/items.h"
+#include "node/http/log_pages.h"
+#include "replicator/base/decimal.h"
 
 namespace kembar {
 namespace {
 
-constexpr size_t kPackagesShown = 100;
-constexpr size_t kDocumentsShown = 1'000;
-// One thread answers all requests, so a long list ends after this time and says so.
-constexpr int64_t kListUs = 1'000'000;
+constexpr size_t kPackagesAtFirst = 10;
+constexpr size_t kPackagesOfPage = 50;
+constexpr int64_t kListIsOldUs = 5'000'000;
 
-Severity SeverityOfState(PackageState state) {
-  return state == PackageState::kComplete ? Severity::kOk : Severity::kWarning;
+// The values of the parameter `state`.
+constexpr std::pair<std::string_view, Words> kStateTabs[] = {
+    {"", {"All", "Semua"}},
+    {"incomplete", {"Incomplete", "Tidak lengkap"}},
+    {"at-risk", {"At risk", "Belum pasti"}},
+    {"unproven", {"Unproven", "Belum terbukti"}},
+    {"open", {"Open", "Sedang berjalan"}},
+    {"complete", {"Complete", "Lengkap"}},
+    {"deleted", {"Deleted", "Dihapus"}}};
+constexpr const char* kValueSteps[] = {"200000000", "1000000000", "10000000000", "50000000000"};
+
+std::string_view StateNameOf(const PackageInfo& package) {
+  if (package.gone) return "deleted";
+  switch (package.state) {
+    case PackageState::kComplete: return "complete";
+    case PackageState::kIncomplete: return "incomplete";
+    case PackageState::kUnproven: return "unproven";
+    case PackageState::kAtRisk: break;
+  }
+  return "at-risk";
 }
 
-std::string_view NameOf(PackageState state) {
-  if (state == PackageState::kComplete) return "complete";
-  return state == PackageState::kIncomplete ? "incomplete" : "at-risk";
-}
+class PackageList {
+ public:
+  PackageList(const LogAccess& access, const LogAccess::Seen& seen, HtmlPage* page)
+      : access_(access), seen_(seen), page_(page) {
+    std::istringstream typed(page->Asked("q"));
+    for (std::string word; typed >> word;) words_.push_back(word);
+  }
 
-// Returns the scope of all records that are committed here.
-Result<InventoryScope> ScopeOf(const PackageReader& packages, const std::string& log) {
-  ASSIGN_OR_RETURN(auto statuses, packages.engine->ReadStatus(log));
-  const ReplicaStatus& status = statuses[log];
-  return InventoryScope{.log = log,
-                        .as_of = status.commit_index,
-                        .others = OtherSitesOf(status, packages.ledgers->Others(log)),
-                        .documents = packages.ledgers->Documents(log)};
-}
-
-void SearchForm(const std::string& log, HtmlPage* page) {
-  page->Html(R"(<form role=search><label>{}<input type=search name=q value="{}"></label>)"
-             R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value="{}">)",
-             {page->Say("Code, name or unit"), page->Asked("q"), log, page->Asked("lang")});
-  page->Html("<button>{}</button></form>\n<nav>", {page->Say("Search")});
-  for (const std::string state : {"", "incomplete", "at-risk", "complete"}) {
-    const std::string text = SiteName(page->Say(state.empty() ? "all" : state));
-    if (page->Asked("state") == state) {
-      page->Html("<span aria-current=page>{}</span>", {text});
-    } else {
-      page->Link("", {{"log", log}, {"q", page->Asked("q")}, {"state", state}}, text);
+  Status Write() {
+    std::vector<const TenderInfo*> found = seen_.tenders;
+    std::erase_if(found, [this](const TenderInfo* one) { return !HasWords(*one); });
+    if (found.empty() && words_.size() == 1) {
+      ASSIGN_OR_RETURN(found, access_.WithKey(seen_, words_.front()));
+      by_key_ = !found.empty();
     }
+    std::erase_if(found, [this](const TenderInfo* one) { return !Fits(*one); });
+    // On a phone, what was searched for must be in sight, so the filters follow it.
+    if (words_.empty()) Filters(found);
+    std::vector<const TenderInfo*> chosen = found;
+    const std::string state = page_->Asked("state");
+    std::erase_if(chosen, [&](const TenderInfo* one) { return !IsIn(*one, state); });
+    std::ranges::stable_sort(chosen, {}, [this](const TenderInfo* one) { return Rank(*one); });
+    Table(chosen);
+    if (!words_.empty()) Filters(found);
+    return {};
   }
-  page->Html("</nav>\n");
-}
 
-// Lists the packages that match the search. Those that are not complete come first.
-Status PackageTable(const PackageReader& packages, const std::string& log, HtmlPage* page) {
-  ASSIGN_OR_RETURN(const InventoryScope scope, ScopeOf(packages, log));
-  const std::string wanted = page->Asked("q"), state = page->Asked("state");
-  const int64_t until_us = MonoUs() + kListUs;
-  std::vector<PackageInfo> found;
-  bool in_time = true;
-  RETURN_IF_ERROR(ForEachPackage(*packages.engine->store(), scope, [&](const PackageInfo& package) {
-    const std::string text = package.package + "\n" + package.title + "\n" + package.unit;
-    const bool matches = strcasestr(text.c_str(), wanted.c_str()) != nullptr;
-    if (matches && (state.empty() || state == NameOf(package.state))) found.push_back(package);
-    in_time = MonoUs() < until_us;
-    return in_time;
-  }));
-  std::stable_partition(found.begin(), found.end(), [](const PackageInfo& package) {
-    return package.state != PackageState::kComplete;
-  });
-  const std::string all = page->Number(found.size()) + (in_time ? "" : "+");
-  found.resize(std::min(found.size(), kPackagesShown));
-  page->BeginTable({"Package", "#Documents", "#Value", "State"});
-  for (const PackageInfo& package : found) {
-    page->Html("<tr><td>");
-    page->Link("package", {{"log", log}, {"package", package.package}},
-               package.title.empty() ? package.package : package.title);
-    page->Html("<small>{}</small><td class=\"n wide\">{}<td class=n>{}<td>",
-               {package.package + (package.unit.empty() ? "" : " · " + package.unit),
-                page->Number(package.documents), RupiahText(package.value, page->language)});
-    page->State(SeverityOfState(package.state), page->Say(NameOf(package.state)));
+ private:
+  bool HasWords(const TenderInfo& tender) const {
+    if (words_.empty()) return true;
+    std::string text = tender.package + "\n" + tender.title + "\n" + tender.unit;
+    for (const std::string& code : tender.codes) text += "\n" + code;
+    return std::ranges::all_of(words_, [&text](const std::string& word) {
+      return strcasestr(text.c_str(), word.c_str()) != nullptr;
+    });
   }
-  page->Html("</table>\n<p>{}</p>\n", {page->Say("{} of {}", {page->Number(found.size()), all})});
-  return {};
-}
+  bool Fits(const TenderInfo& tender) const {
+    const std::string unit = page_->Asked("unit"), least = page_->Asked("min");
+    if (!unit.empty() && unit != tender.unit) return false;
+    return !IsDecimal(least) ||
+           (IsDecimal(tender.value) && CompareDecimals(tender.value, least) >= 0);
+  }
+  // A search also finds what was deleted.
+  bool IsIn(const TenderInfo& tender, std::string_view state) const {
+    if (state.empty()) return !tender.gone || !words_.empty();
+    if (state == "open") return tender.IsOpen(page_->now_us, page_->now_us);
+    return state == StateNameOf(tender);
+  }
+  // The code that was typed, then the worst, then the open ones, then the newest.
+  std::tuple<bool, bool, bool, bool, uint64_t> Rank(const TenderInfo& tender) const {
+    const bool typed = words_.size() == 1 && tender.Code() == words_.front();
+    return {!typed, !IsIn(tender, "incomplete"), !IsIn(tender, "at-risk"), !IsIn(tender, "open"),
+            UINT64_MAX - tender.last_index};
+  }
 
-Status DocumentTable(const Store& store, const InventoryScope& scope, const std::string& package,
-                     HtmlPage* page) {
-  std::vector<ItemInfo> own;
-  std::vector<std::string> lacking;  // documents that a row refers to, and that never arrived
-  RETURN_IF_ERROR(ForEachItem(store, scope, package, [&](const ItemInfo& item) {
-    for (const std::string& missing : item.missing) {
-      if (missing != item.latest.item) lacking.push_back(missing);
+  HttpQuery With(const std::string& state, size_t skip) const {
+    return {{"log", access_.log()},       {"q", page_->Asked("q")}, {"unit", page_->Asked("unit")},
+            {"min", page_->Asked("min")}, {"state", state},         {"skip", std::to_string(skip)}};
+  }
+
+  void Option(const std::string& name, const std::string& value, const std::string& text) {
+    page_->Html(R"(<option value="{}"{}>{})",
+                {value, value == page_->Asked(name) ? " selected" : "", text});
+  }
+
+  void Filters(const std::vector<const TenderInfo*>& found) {
+    std::set<std::string> units;
+    for (const TenderInfo* tender : seen_.tenders) units.insert(tender->unit);
+    units.erase("");
+    const std::string any = page_->Say({"Any", "Semua"});
+    page_->Html(R"(<form action="./"><label>{}<select name=unit>)",
+                {page_->Say({"Work unit", "Satuan kerja"})});
+    Option("unit", "", any);
+    for (const std::string& unit : units) Option("unit", unit, unit);
+    page_->Html("</select></label><label>{}<select name=min>",
+                {page_->Say({"Value of at least", "Nilai sekurangnya"})});
+    Option("min", "", any);
+    for (const char* value : kValueSteps) Option("min", value, page_->Rupiah(value));
+    page_->Html(R"(</select></label><input type=hidden name=q value="{}">)"
+                R"(<input type=hidden name=state value="{}"><input type=hidden name=skip value=0>)",
+                {page_->Asked("q"), page_->Asked("state")});
+    page_->KeepInForm(access_.log());
+    page_->Html("<button>{}</button></form>\n<nav>", {page_->Say({"Show", "Tampilkan"})});
+    for (const auto& tab : kStateTabs) {
+      const std::string state(tab.first);
+      const auto count = static_cast<uint64_t>(
+          std::ranges::count_if(found, [&](const TenderInfo* one) { return IsIn(*one, state); }));
+      const std::string text = page_->Say(tab.second) + " " + page_->Number(count);
+      if (page_->Asked("state") == state) {
+        page_->Html("<span aria-current=page>{}</span>", {text});
+      } else if (count > 0 || state.empty()) {
+        page_->Link("./", With(state, 0), text);
+      }
     }
-    if (IsDocument(item.latest.item) && item.latest.kind == RecordKind::kPut) own.push_back(item);
-    return own.size() < kDocumentsShown;
-  }));
-  page->BeginTable({"Document", "Received", "#Size", "SHA-256", "State"});
-  for (const ItemInfo& item : own) {
-    ASSIGN_OR_RETURN(const Record record, ReadRecord(store, scope.log, item.latest.index));
-    ASSIGN_OR_RETURN(const Document file, DecodeDocument(record.payload));
-    page->Html("<tr><td>{}<td>{}<td class=n>{}<td class=wide><code>{}</code><td>",
-               {file.path, page->Moment(record.time_us), BytesText(file.size, page->language),
-                ToHex(file.sha256)});
-    page->State(item.missing.empty() ? Severity::kOk : Severity::kWarning,
-                page->Say(item.missing.empty() ? "stored" : "not whole here"));
+    page_->Html("</nav>\n");
   }
-  for (const std::string& missing : lacking) {
-    page->Html("<tr><td>{}<td><td><td><td>", {missing.substr(sizeof kDocumentPrefix - 1)});
-    page->State(Severity::kWarning, page->Say("not whole here"));
-  }
-  page->Html("</table>\n");
-  return {};
-}
 
-std::string StateSentence(const PackageInfo& package, const HtmlPage& page) {
-  if (package.state == PackageState::kIncomplete) {
-    return page.Say("{} documents of this package are missing here.",
-                    {page.Number(package.missing_documents)});
+  void Table(const std::vector<const TenderInfo*>& chosen) {
+    if (chosen.empty()) {
+      return page_->Paragraph(
+          page_->Say({"No package was found.", "Tidak ada paket yang ditemukan."}));
+    }
+    if (by_key_) {
+      page_->Paragraph(page_->Say({"A row of these packages has the number that you have typed.",
+                                   "Sebuah baris data paket berikut memakai nomor yang dicari."}));
+    }
+    size_t skip = 0;
+    if (!ReadNumber(page_->Asked("skip"), &skip) || skip >= chosen.size()) skip = 0;
+    const bool at_first = !AsksForPackages(*page_);
+    const size_t end =
+        std::min(chosen.size(), at_first ? kPackagesAtFirst : skip + kPackagesOfPage);
+    page_->BeginTable({{"Package", "Paket"},
+                       {"Stage", "Tahap"},
+                       {"#Documents", "Dokumen"},
+                       {"#Value", "Nilai"},
+                       {"State", "Keadaan"}});
+    for (size_t i = skip; i < end; ++i) Row(*chosen[i]);
+    page_->Html(
+        "</table>\n<nav><span>{}</span>",
+        {page_->Say({"{} to {} of {}", "{} sampai {} dari {}"},
+                    {page_->Number(skip + 1), page_->Number(end), page_->Number(chosen.size())})});
+    const std::string state = page_->Asked("state");
+    if (skip > 0) {
+      page_->Link("./", With(state, skip - std::min(skip, kPackagesOfPage)),
+                  page_->Say({"Previous", "Sebelumnya"}));
+    }
+    if (end < chosen.size()) {
+      page_->Link("./", With(state, at_first ? 0 : end),
+                  at_first ? page_->Say({"Show more", "Tampilkan lebih banyak"})
+                           : page_->Say({"Next", "Berikutnya"}));
+    }
+    page_->Html("</nav>\n");
   }
-  return page.Say(package.state == PackageState::kComplete
-                      ? "This package is whole at all sites that must hold it."
-                      : "This package is perhaps at one site only.");
-}
 
-Status WritePackage(const PackageReader& packages, HtmlPage* page) {
-  if (packages.engine == nullptr) {
-    return {Code::kDenied, "packages are shown only at a local address"};
+  void Row(const TenderInfo& tender) {
+    page_->Html("<tr><td>");
+    LinkToPackage(access_, tender, page_);
+    page_->Html(
+        "<small>{}</small><td class=wide>{}<td class=\"n wide\">{}<td class=n>{}<td class=w>",
+        {tender.Code() + (tender.unit.empty() ? "" : " · " + tender.unit),
+         page_->StageText(tender, page_->now_us), page_->Number(tender.documents),
+         page_->Rupiah(tender.value)});
+    page_->State(SeverityOfPackage(tender), page_->StateWord(tender));
   }
-  const Store& store = *packages.engine->store();
-  const std::string log = page->Asked("log"), name = page->Asked("package");
-  ASSIGN_OR_RETURN(const InventoryScope scope, ScopeOf(packages, log));
-  ASSIGN_OR_RETURN(const PackageInfo package, FindPackage(store, scope, name));
-  const Severity severity = SeverityOfState(package.state);
-  const std::string title = package.title.empty() ? name : package.title;
-  page->Begin(severity, title, page->Say("as of {}", {page->Now()}));
-  page->Link("./", {{"log", log}}, log);
-  const std::string changed = MomentText(package.last_time_us, 0, page->language);
-  page->Verdict(severity, SiteName(page->Say(NameOf(package.state))), StateSentence(package, *page),
-                {page->Say("{} rows of the database are stored.", {page->Number(package.items)}) +
-                 " " + page->Say("The last change came on {}.", {changed})});
-  page->Paragraph(name + " · " + package.unit + " · " + RupiahText(package.value, page->language));
-  page->Heading("Documents");
-  if (!package.needed.records.empty()) return DocumentTable(store, scope, name, page);
-  page->Paragraph(page->Say("This package has no documents."));
-  return {};
+
+  const LogAccess& access_;
+  const LogAccess::Seen& seen_;
+  HtmlPage* const page_;
+  std::vector<std::string> words_;  // that the reader has typed
+  bool by_key_ = false;
+};
+
+std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen,
+                            const Wording& wording) {
+  Stake all;
+  uint64_t complete = 0;
+  for (const TenderInfo* tender : seen.tenders) {
+    if (!tender->gone) all.Add(*tender);
+    if (SeverityOfPackage(*tender) == Severity::kOk) ++complete;
+  }
+  std::string text = wording.Say(
+      {"{} worth {} in all; {} whole.", "{} senilai {} seluruhnya; {} lengkap."},
+      {wording.Packages(all.packages), wording.Rupiah(all.value), wording.Packages(complete)});
+  if (!access.reader.SeesAll()) {
+    std::string units;
+    for (const std::string& unit : access.reader.account->units) {
+      units += (units.empty() ? "" : "; ") + unit;
+    }
+    text = wording.Say({"Your work units: {}. ", "Satuan kerja Anda: {}. "}, {units}) + text;
+  }
+  if (wording.now_us - seen.list->read_us < kListIsOldUs) return text;
+  return text + wording.Say({" This list is as of {}.", " Daftar ini per {}."},
+                            {wording.Moment(seen.list->read_us)});
 }
 
 }  // namespace
 
-void PackagesSection(const PackageReader& packages, const std::string& log, HtmlPage* page) {
-  if (packages.engine == nullptr) {
-    page->Paragraph(page->Say("Packages are listed only at a local address of this server."));
-    return;
-  }
-  SearchForm(log, page);
-  const Status listed = PackageTable(packages, log, page);
-  if (!listed.ok()) page->Paragraph(listed.ToString());
+bool AsksForPackages(const HtmlPage& page) {
+  const auto asked = [&page](const char* name) { return !page.Asked(name).empty(); };
+  return asked("q") || asked("state") || asked("unit") || asked("min") || asked("skip");
 }
 
-HttpAnswer RenderPackage(const PackageReader& packages, const HttpQuery& query) {
-  HtmlPage page(query, WallUs());
-  const Status status = WritePackage(packages, &page);
-  if (status.ok()) return page.End();
-  return {.body = status.ToString() + "\n", .status = status.code() == Code::kNotFound ? 404 : 403};
+void PackagesSection(const LogAccess& access, const Result<LogAccess::Seen>& seen, HtmlPage* page) {
+  page->Section({"Packages", "Paket"}, seen.ok() ? PackagesSummary(access, *seen, *page) : "");
+  const Status listed = seen.ok() ? PackageList(access, *seen, page).Write() : seen.status();
+  if (!listed.ok()) page->Paragraph(page->Say(FailureWords(listed)));
+  page->EndSection();
 }
 
 }  // namespace kembar

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/http/pages.h"
 
+#include <spdlog/spdlog.h>
+
 #include <charconv>
 #include <nlohmann/json.hpp>
+
+#include "replicator/base/escape.h"
 
 namespace kembar {
 namespace {
@@ -76,10 +80,49 @@ int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
   return mirror.durable_index >= primary.last_index ? 0 : mirror.in_sync_ms_ago;
 }
 
+Words FailureWords(const Status& failure) {
+  switch (failure.code()) {
+    case Code::kNotFound:
+      return {"There is no such page, or it is not among the packages that you may see.",
+              "Halaman ini tidak ada, atau tidak termasuk paket yang boleh Anda lihat."};
+    case Code::kDenied:
+      return {
+          "Packages are shown only after a login, or at a local address of this server.",
+          "Paket hanya ditampilkan setelah masuk dengan akun, atau di alamat lokal server ini."};
+    case Code::kInvalid:
+      return {"Name one package, or a start that lies before the end and not in the future.",
+              "Sebutkan satu paket, atau waktu mulai yang sudah lewat dan sebelum waktu selesai."};
+    case Code::kTimeout:
+      return {"The packages are being read. Load this page again in a moment.",
+              "Daftar paket sedang dibaca. Muat ulang halaman ini sebentar lagi."};
+    default:
+      spdlog::warn("page_failed error=\"{}\"", PlainLine(failure.ToString()));
+      return {"This cannot be read now. Tell the IT staff of the LPSE.",
+              "Bagian ini tidak dapat dibaca sekarang. Beri tahu staf TI LPSE."};
+  }
+}
+
+HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure) {
+  const std::map<Code, int> statuses = {
+      {Code::kInvalid, 400}, {Code::kDenied, 403}, {Code::kNotFound, 404}};
+  HtmlPage page({{"lang", Parameter(query, "lang")}}, /*now=*/0);
+  page.Head("Kembar");
+  page.Html("<main class=login><h1>{}</h1>\n<p>", {page.Say(FailureWords(failure))});
+  page.Link("/", {{"log", Parameter(query, "log")}},
+            page.Say({"Back to the state", "Kembali ke keadaan"}));
+  page.Html("</p>\n");
+  HttpAnswer answer = page.End();
+  answer.status = statuses.contains(failure.code()) ? statuses.at(failure.code()) : 503;
+  return answer;
+}
+
 HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const PackageReader& packages) {
   return {
       {"/", [=](const HttpQuery& query) { return RenderStatusPage(snapshot(), query, packages); }},
-      {"/package", std::bind_front(RenderPackage, packages)},
+      {"/package",
+       [=](const HttpQuery& query) { return RenderPackage(snapshot(), query, packages); }},
+      {"/report",
+       [=](const HttpQuery& query) { return RenderReport(snapshot(), query, packages); }},
       {"/runbook", RenderRunbook},
       {"/healthz", [=](const HttpQuery&) { return Health(snapshot()); }},
       {"/metrics",

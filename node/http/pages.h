@@ -2,8 +2,8 @@
 // pages.h — what a node shows over HTTP: pages for people, /metrics, /healthz, and where the
 // primary is. Each request takes one fresh snapshot and renders it.
 //
-// Names of documents can reveal who has made a bid. So a node shows packages only where its address
-// for HTTP is a loopback address, behind a web server that asks for a password.
+// Names of documents can reveal who has made a bid. So a node shows packages only to those who have
+// logged in (committee.h), and where its address for plain HTTP is a loopback address.
 //
 // Pure, except for packages and delays, which are read when a page shows them.
 #pragma once
@@ -19,6 +19,7 @@
 #include "node/http/html.h"
 #include "node/service/http_server.h"
 #include "node/service/program.h"
+#include "node/view/catalog.h"
 #include "node/view/sources.h"
 #include "node/view/watch.h"
 #include "replicator/content/exchange.h"
@@ -50,26 +51,38 @@ int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror);
 // Records the current delays of all logs, for the plots of the status page.
 void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history);
 
-// Where the pages read packages. Both objects must outlive the pages.
+// Where the pages read packages, and who reads them.
 struct PackageReader {
-  Engine* engine = nullptr;  // null: packages are not shown
-  const Ledgers* ledgers = nullptr;
+  Catalog* catalog = nullptr;        // null: packages are not shown
+  int64_t wait_ms = 1'000;           // how long a page may wait for the list of packages
+  const Account* account = nullptr;  // who has logged in; null: an operator
+
+  bool SeesAll() const { return account == nullptr || account->all; }
+  bool Sees(const PackageInfo& one) const { return SeesAll() || account->Sees(one.unit); }
 };
 
-// Returns the pages of a node by path. The HTTP server's thread calls `snapshot` for each request.
+// Returns the plain pages of a node by path. The HTTP server's thread calls `snapshot` for each
+// request.
 HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const PackageReader& packages);
 
 // The page of one log, for officials as well as for operators: is the data safe, since when, and
-// what is to be done? For a node with several logs there is a page of all of them, the worst first.
-// `query`: lang; log, which is needed where the node has several; and those of PackagesSection.
+// whom to call? `query`: lang; log, without which a node with several gives RenderHub; and those of
+// PackagesSection.
 HttpAnswer RenderStatusPage(const NodeSnapshot& snapshot, const HttpQuery& query,
                             const PackageReader& packages);
-
-// The packages of a log as a list that can be searched.
-// The page's query: q, a part of the name, the title or the unit; state, such as "incomplete".
-void PackagesSection(const PackageReader& packages, const std::string& log, HtmlPage* page);
+// All logs of a node, the worst first. `query`: lang; q, a part of an office's name; sort=name.
+HttpAnswer RenderHub(const NodeSnapshot& snapshot, const HttpQuery& query,
+                     const PackageReader& packages);
 // One package with its documents. `query`: lang, log, package.
-HttpAnswer RenderPackage(const PackageReader& packages, const HttpQuery& query);
+HttpAnswer RenderPackage(const NodeSnapshot& snapshot, const HttpQuery& query,
+                         const PackageReader& packages);
+// A statement. `query`: lang, log; package, or else from and to; format=markdown.
+HttpAnswer RenderReport(const NodeSnapshot& snapshot, const HttpQuery& query,
+                        const PackageReader& packages);
+// Says why something cannot be shown. The error itself could tell of other packages, so it only
+// goes to the node's log.
+Words FailureWords(const Status& failure);
+HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure);
 
 // The runbook (docs/runbook.md, docs/runbook.id.md), so that nobody has to look for it on the day
 // of a disaster. It is compiled into the program. `query`: lang; section, a number (default: all).

@@ -2,8 +2,9 @@
 // The page that shows the runbook.
 #include "node/http/pages.h"
 
+#include <md4c-html.h>
+
 #include <algorithm>
-#include <sstream>
 
 namespace kembar {
 
@@ -27,64 +28,73 @@ std::string RunbookTitle(Language language, size_t number) {
   return std::string(section.substr(0, section.find('\n')));
 }
 
-// Renders bold text and commands. A link is shown as plain text.
-void WriteLine(std::string_view line, HtmlPage* page) {
-  bool bold = false, command = false;
-  while (!line.empty()) {
-    const size_t link = line.find("](");
-    size_t used = 1;
-    if (line.starts_with("**") && !command) {
-      page->Html((bold = !bold) ? "<b>" : "</b>");
-      used = 2;
-    } else if (line.starts_with('`')) {
-      page->Html((command = !command) ? "<code>" : "</code>");
-    } else if (line.starts_with('[') && !command && link != std::string_view::npos) {
-      WriteLine(line.substr(1, link - 1), page);
-      used = std::min(line.find(')', link), line.size() - 1) + 1;
-    } else {
-      used = std::min(line.find_first_of("*`[", 1), line.size());
-      page->Html("{}", {std::string(line.substr(0, used))});
-    }
-    line.remove_prefix(used);
+// The name by which Markdown links to a heading: "the-line-is-down".
+std::string RunbookAnchor(const std::string& title) {
+  std::string anchor;
+  for (const char c : title) {
+    if (c >= 'A' && c <= 'Z') anchor += static_cast<char>(c - 'A' + 'a');
+    if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9')) anchor += c;
+    if (c == ' ' || c == '-') anchor += '-';
   }
+  return anchor;
 }
 
-void WriteSection(std::string_view section, HtmlPage* page) {
-  std::istringstream lines{std::string(section)};
-  std::string line;
-  std::getline(lines, line);
-  page->Html("<h2>{}</h2>\n", {line});
-  for (bool commands = false; std::getline(lines, line);) {
-    if (line.find("```") != std::string::npos) {
-      page->Html((commands = !commands) ? "<pre>" : "</pre>\n");
-    } else if (commands) {
-      page->Html("{}\n", {line});
-    } else if (!line.empty() && !line.starts_with("| ---")) {
-      page->Html("<p>");
-      WriteLine(line.starts_with("> ") ? std::string_view(line).substr(2) : line, page);
-      page->Html("</p>\n");
-    }
+// A link to a section leads into the whole runbook. The node has no other page of the manual, so a
+// link to one becomes its text.
+void WriteWithLinks(std::string_view html, HtmlPage* page) {
+  constexpr std::string_view kOpen = "<a href=\"", kClose = "</a>";
+  for (size_t at = html.find(kOpen); at != std::string_view::npos; at = html.find(kOpen)) {
+    page->Trusted(html.substr(0, at));
+    html.remove_prefix(at + kOpen.size());
+    const std::string target(html.substr(0, html.find('"')));
+    const size_t begin = html.find('>') + 1, end = html.find(kClose);
+    const bool inner = target.starts_with('#');
+    if (inner) page->Html(R"(<a href="{}">)", {page->Url("runbook", {}) + target});
+    page->Trusted(html.substr(begin, end - begin + (inner ? kClose.size() : 0)));
+    html.remove_prefix(end + kClose.size());
   }
+  page->Trusted(html);
+}
+
+void WriteSection(size_t number, HtmlPage* page) {
+  const std::string title = RunbookTitle(page->language, number);
+  if (number > 0) page->Html("<h2 id=\"{}\">{}</h2>\n", {RunbookAnchor(title), title});
+  const std::string_view text = RunbookSection(page->language, number).substr(title.size());
+  std::string html;
+  const auto append = [](const MD_CHAR* part, MD_SIZE size, void* out) {
+    static_cast<std::string*>(out)->append(part, size);
+  };
+  const int failed = md_html(text.data(), static_cast<MD_SIZE>(text.size()), append, &html,
+                             MD_FLAG_TABLES | MD_FLAG_NOHTML, 0);
+  if (failed == 0) return WriteWithLinks(html, page);
+  page->Paragraph(std::string(text));  // it fails only without memory
 }
 
 }  // namespace
 
 HttpAnswer RenderRunbook(const HttpQuery& query) {
-  HtmlPage page(query, /*now_us=*/0);
-  const std::string asked = page.Asked("section");
-  page.Head(RunbookTitle(page.language, 0));
-  page.Html("<main>\n");
+  HtmlPage page(query, /*now=*/0);
+  const std::string asked = page.Asked("section"), title = RunbookTitle(page.language, 0);
+  page.Head(title);
+  page.Html("<main class=runbook><nav>");
+  page.Link("./", {{"log", page.Asked("log")}},
+            page.Say({"Back to the state", "Kembali ke keadaan"}));
+  if (!asked.empty()) page.Link("runbook", {}, page.Say({"All sections", "Semua bagian"}));
+  page.Html("</nav>\n<h1>{}</h1>\n<p class=example>{}</p>\n",
+            {title, page.Say({"This guide is for the IT staff. Its names, times and numbers are "
+                              "examples: use those that your own commands print.",
+                              "Panduan ini untuk staf TI. Nama, waktu, dan angka di dalamnya hanya "
+                              "contoh: pakai yang ditampilkan oleh perintah Anda sendiri."})});
   for (size_t number = 0; !RunbookSection(page.language, number).empty(); ++number) {
-    if (!asked.empty() && asked != std::to_string(number)) continue;
-    WriteSection(RunbookSection(page.language, number), &page);
+    if (asked.empty() || asked == std::to_string(number)) WriteSection(number, &page);
   }
-  if (!asked.empty()) page.Link("/runbook", {}, RunbookTitle(page.language, 0));
   return page.End();
 }
 
 void LinkToRunbook(const Alarm& alarm, HtmlPage* page) {
   constexpr size_t kAgentSection = 11;
-  const size_t section = alarm.source.empty() ? InfoOf(alarm.condition).runbook : kAgentSection;
+  size_t section = InfoOf(alarm.condition).runbook;
+  if (section == 0 && !alarm.source.empty()) section = kAgentSection;
   if (section == 0) return;
   page->Html(" ");
   page->Link("/runbook", {{"section", std::to_string(section)}},

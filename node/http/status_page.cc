@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// The status page of a node.
-#include "node/http/pages.h"
-
+// The page of one log: its verdict, its sites, its packages, and the evidence.
 #include <algorithm>
-#include <cmath>
-#include <cstdlib>
 #include <utility>
 
-#include "node/service/clock.h"
+#include "node/http/log_pages.h"
+#include "node/view/disturbance.h"
+#include "replicator/base/time.h"
+#include "replicator/health/package_texts.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -17,311 +16,374 @@ namespace {
 constexpr std::string_view kServer =
     "<svg aria-hidden=true viewBox=\"0 0 48 52\"><path d=\"M3 1h42v50H3ZM3 18h42M3 34h42M10 10h2"
     "M10 26h2M10 42h2M24 10h14M24 26h14M24 42h14\"/></svg>";
+constexpr size_t kPackagesInVerdict = 3;
+constexpr int64_t kUndisturbedUs = 30 * kDayUs;  // how far the page looks back
 
 // Another node of the log, or this one.
 struct Site {
   std::string name;
-  std::string_view role;
+  Words role;
   bool silent = false;
-  int64_t behind_ms = -1;  // the age of the newest data that it is known to hold; -1: not known
 };
 
 // The primary comes first.
 std::vector<Site> SitesOf(const std::string& self, const ReplicaStatus& status) {
+  constexpr Words kPrimary = {"primary site", "situs utama"};
+  constexpr Words kMirror = {"mirror site", "situs cermin"};
   if (status.role != Role::kPrimary) {
-    const Site here{self, "mirror site", false, MirrorLagMs(status)};
-    if (status.primary.empty()) return {here};
-    const bool silent = status.state == LogState::kNoPrimary;
-    return {{status.primary, "primary site", silent, silent ? -1 : 0}, here};
+    if (status.primary.empty()) return {{self, kMirror}};
+    return {{status.primary, kPrimary, status.state == LogState::kNoPrimary}, {self, kMirror}};
   }
-  std::vector<Site> sites = {{self, "primary site", false, 0}};
+  std::vector<Site> sites = {{self, kPrimary}};
   for (const PeerStatus& peer : status.peers) {
-    // A disconnected mirror may hold everything, but is known to exist only up to the last contact.
-    const int64_t lag_ms = PeerLagMs(status, peer);
-    sites.push_back({peer.name, peer.member ? "mirror site" : "left out", !peer.connected,
-                     lag_ms == 0 && !peer.connected ? peer.contact_ms_ago : lag_ms});
+    sites.push_back(
+        {peer.name, peer.member ? kMirror : Words{"left out", "dikeluarkan"}, !peer.connected});
   }
   return sites;
-}
-
-// Like SitesOf, for the office's data: what a silent capture has not sent is at no site.
-std::vector<Site> SitesOfData(const std::string& self, const LogFacts& facts) {
-  std::vector<Site> sites = SitesOf(self, facts);
-  for (const SourceSeen& source : facts.sources) {
-    for (Site& site : sites) {
-      if (source.retired || site.behind_ms < 0) continue;
-      site.behind_ms = std::max(site.behind_ms, source.silent_ms);
-    }
-  }
-  return sites;
-}
-
-// The mirror that is least behind. If none is known, behind_ms is -1.
-Site BestMirror(const std::vector<Site>& sites) {
-  Site best;
-  for (const Site& site : sites) {
-    if (site.role != "mirror site" || site.behind_ms < 0) continue;
-    if (best.behind_ms < 0 || site.behind_ms < best.behind_ms) best = site;
-  }
-  return best;
-}
-
-constexpr int64_t kPlotTopMs = 86'400'000;  // longer delays are clipped
-
-// Returns where a bar ends, in percent from the top. The scale is logarithmic.
-int64_t HeightOf(int64_t ms) {
-  const double part = std::log1p(static_cast<double>(ms) / 1'000) / std::log1p(kPlotTopMs / 1'000);
-  return 100 - std::lround(100 * std::clamp(part, 0.02, 1.0));
 }
 
 class StatusPage : HtmlPage {
  public:
-  StatusPage(const NodeSnapshot& node, const HttpQuery& query)
-      : HtmlPage(query, node.wall_us), node_(node) {
-    for (Alarm& alarm : NodeAlarms(node)) alarms_[alarm.log].push_back(std::move(alarm));
-  }
+  StatusPage(const NodeSnapshot& node, const std::string& log, const HttpQuery& query,
+             const PackageReader& reader)
+      : HtmlPage(query, node.wall_us),
+        node_(node),
+        log_(log),
+        facts_(node.logs.at(log)),
+        reader_(reader),
+        verdict_(VerdictOf(node, log, NodeAlarms(node))),
+        access_(LogAccess::Open(node, reader, log)),
+        seen_(access_.ok() ? access_->Tenders() : access_.status()) {}
 
-  // A log's page also shows what is wrong with the node.
-  HttpAnswer OfLog(const std::string& log, const PackageReader& packages) {
-    std::vector<Alarm> alarms = alarms_[log];
-    alarms.insert(alarms.end(), alarms_[""].begin(), alarms_[""].end());
-    const LogFacts& facts = node_.logs.at(log);
-    const std::vector<Site> sites = SitesOfData(node_.node, facts);
-    Begin(WorstOf(alarms), SiteName(log),
-          Say("as of {}, as {} sees it", {Now(), SiteName(node_.node)}));
-    if (alarms.empty()) {
-      SafeVerdict(sites);
+  HttpAnswer Write() {
+    Begin(verdict_.severity, access_.ok() ? access_->Office() : SiteName(log_),
+          Say({"As of {}, as {} sees it", "Keadaan per {}, menurut situs {}"},
+              {DatedMoment(now_us), SiteName(node_.node)}),
+          access_.ok() ? kSearchPackages : Words(), log_);
+    if (access_.ok() && AsksForPackages(*this)) {
+      ShortVerdict();
+      PackagesSection(*access_, seen_, this);
+      return End(NodeLine(node_, *this), reader_.account);
+    }
+    WholeVerdict();
+    SitesSection();
+    if (access_.ok()) {
+      PackagesSection(*access_, seen_, this);
     } else {
-      AlarmVerdict(WorstFirst(alarms), BestMirror(sites));
+      CountsSection();
     }
-    SitesSection(sites);
-    if (node_.delays != nullptr) DelaysSection(log);
-    if (!facts.sources.empty()) SourcesSection(facts.sources);
-    if (facts.followed) DrillSection(facts.drills.last);
-    Heading("Packages");
-    if (facts.packages) CountsLine(*facts.packages);
-    PackagesSection(packages, log, this);
-    if (node_.logs.size() > 1) Link("", {}, Say("all logs"));
-    return End(NodeLine());
-  }
-
-  // Lists all logs, the worst one first.
-  HttpAnswer OfAllLogs() {
-    std::vector<std::pair<Severity, std::string>> logs;
-    std::map<Severity, uint64_t> count;
-    Severity worst = node_.logs.empty() ? Severity::kWarning : Severity::kOk;
-    for (const auto& [log, alarms] : alarms_) worst = std::min(worst, WorstOf(alarms), IsWorse);
-    for (const auto& [log, facts] : node_.logs) {
-      ++count[logs.emplace_back(WorstOf(alarms_[log]), log).first];
-    }
-    std::ranges::stable_sort(logs, IsWorse, [](const auto& log) { return log.first; });
-    Begin(worst, Say("Kembar at {}", {SiteName(node_.node)}), Say("as of {}", {Now()}));
-    const uint64_t critical = count[Severity::kCritical];
-    const uint64_t others = logs.size() - critical - count[Severity::kOk];
-    std::string sentence = Say("of {} logs, {} are critical and {} need a look",
-                               {Number(logs.size()), Number(critical), Number(others)});
-    if (logs.empty()) sentence = Say("this server does not hold a log yet");
-    Verdict(worst, SeverityWord(worst, language), SiteName(sentence) + ".", {});
-    AlarmList(alarms_[""]);
-    BeginTable({"Log", "State", "#Delay", "#Packages"});
-    for (const auto& [severity, log] : logs) {
-      const LogFacts& facts = node_.logs.at(log);
-      const std::vector<Alarm>& alarms = alarms_[log];
-      Html("<tr><td>");
-      Link("", {{"log", log}}, log);
-      Html("<td>");
-      State(severity, alarms.empty() ? Say("Safe") : AlarmText(alarms.front(), language));
-      Html("<td class=n>{}<td class=\"n wide\">{}",
-           {Duration(BestMirror(SitesOfData(node_.node, facts)).behind_ms),
-            facts.packages ? Number(facts.packages->complete) : "–"});
-    }
-    Html("</table>\n");
-    return End(NodeLine());
+    EvidenceSection();
+    HistorySections(node_, log_, access_.ok() ? &*access_ : nullptr, this);
+    if (reader_.account == nullptr) StaffSection();
+    Html("<nav>");
+    if (access_.ok()) LinkToStatement();
+    Link("runbook", {{"log", log_}}, Say({"Runbook", "Panduan operasi"}));
+    if (node_.logs.size() > 1) Link("./", {}, Say({"All offices", "Semua kantor"}));
+    Html("</nav>\n");
+    return End(NodeLine(node_, *this), reader_.account);
   }
 
  private:
-  std::string MomentAgo(int64_t ms) const { return Moment(node_.wall_us - ms * 1'000); }
-  std::string Advice(const Alarm& alarm) const {
-    return SiteName(InfoOf(alarm.condition).advice.In(language));
-  }
-  // Like AlarmText, but the date is left out if it is today.
-  std::string Sentence(Alarm alarm) const {
-    const int64_t since_us = std::exchange(alarm.since_us, 0);
-    const std::string since = since_us == 0 ? "" : " " + Say("since {}", {Moment(since_us)});
-    return SiteName(AlarmText(alarm, language)) + since + ".";
-  }
-
-  // Says up to which moment all data is stored, and at which sites.
-  void SafeVerdict(const std::vector<Site>& sites) {
-    std::vector<std::string> names;
-    int64_t behind_ms = 0;
-    for (const Site& site : sites) {
-      if (site.behind_ms >= 0) names.push_back(site.name);
-      behind_ms = std::max(behind_ms, site.behind_ms);
+  // The packages of the reader that `pick` chooses, the greatest value first.
+  template <class Pick>
+  std::vector<const TenderInfo*> Chosen(const Pick& pick, Stake* stake) const {
+    std::vector<const TenderInfo*> chosen;
+    if (!seen_.ok()) return chosen;
+    for (const TenderInfo* tender : seen_->tenders) {
+      if (tender->gone || !pick(*tender)) continue;
+      chosen.push_back(tender);
+      stake->Add(*tender);
     }
-    const std::string safe = Say("all tender data up to {} is stored in {}",
-                                 {MomentAgo(behind_ms), InSites(names, language)});
-    Verdict(Severity::kOk, Say("Safe"), SiteName(safe) + ".", {Say("There is nothing to do.")});
+    SortByValue(&chosen);
+    return chosen;
+  }
+  std::vector<const TenderInfo*> Incomplete(Stake* stake) const {
+    return Chosen([](const auto& one) { return one.state == PackageState::kIncomplete; }, stake);
+  }
+  std::string IncompleteSentence(const Stake& stake) const {
+    return Say(
+        {"{} incomplete, worth {}.", "{} tidak lengkap. Nilainya {}."},
+        {Count(stake.packages, "package is", {"packages are", "paket"}), Rupiah(stake.value)});
   }
 
-  void AlarmVerdict(const std::vector<Alarm>& alarms, const Site& mirror) {
-    const Alarm& worst = alarms.front();
-    std::vector<std::string> more = {Advice(worst)};
-    if (mirror.behind_ms >= 0) {
-      more.push_back(Say("Data up to {} is safe in {}.",
-                         {MomentAgo(mirror.behind_ms), SiteName(mirror.name)}));
+  bool LeadsWithPackages() const {
+    return !verdict_.reasons.empty() &&
+           verdict_.reasons.front().condition == Condition::kPackagesIncomplete;
+  }
+  std::string FirstSentence() const {
+    Stake stake;
+    if (LeadsWithPackages() && !Incomplete(&stake).empty()) return IncompleteSentence(stake);
+    return Headline(verdict_, reader_.SeesAll());
+  }
+
+  // Above a list that was searched for, the verdict takes one line.
+  void ShortVerdict() {
+    Html("<p>");
+    State(verdict_.severity, SeverityWord(verdict_.severity, language) + ": " + FirstSentence());
+    Html(" ");
+    Link("./", {{"log", log_}}, Say({"See the state", "Lihat keadaan"}));
+    Html("</p>\n");
+  }
+
+  void WholeVerdict() {
+    Verdict(verdict_.severity, SeverityWord(verdict_.severity, language), FirstSentence());
+    if (verdict_.safe) {
+      Paragraph(Undisturbed() +
+                Say({"There is nothing to do.", "Tidak ada yang perlu dilakukan."}));
+      return EndSection();
     }
-    Verdict(SeverityOf(worst), SeverityWord(SeverityOf(worst), language), Sentence(worst), more);
-    LinkToRunbook(worst, this);
-    AlarmList(std::span(alarms).subspan(1));
+    if (LeadsWithPackages()) IncompletePackages();
+    Paragraph(MomentSentence(verdict_, now_us, language));
+    if (!LeadsWithPackages()) OpenTenders();
+    Calls(access_.ok() ? access_->settings.calls : std::vector<std::string>());
+    Html("<nav>");
+    if (access_.ok() && verdict_.severity == Severity::kCritical) LinkToStatement();
+    if (!verdict_.reasons.empty() && reader_.SeesAll()) {
+      LinkToRunbook(verdict_.reasons.front(), this);
+    }
+    Html("</nav>");
+    EndSection();
+    if (verdict_.reasons.empty()) return;
+    // The reader's own incomplete packages are told in the place of the alarm about all of them.
+    std::vector<Alarm> others(verdict_.reasons.begin() + 1, verdict_.reasons.end());
+    std::erase_if(others, [this](const Alarm& alarm) {
+      return (alarm.condition == Condition::kPackagesIncomplete && seen_.ok()) ||
+             AlarmSentence(alarm, reader_.SeesAll()) == FirstSentence();
+    });
+    AlarmList(others, reader_.SeesAll(), this);
+    if (Stake stake; !LeadsWithPackages() && !Incomplete(&stake).empty()) {
+      Html("<p>");
+      State(Severity::kWarning, IncompleteSentence(stake));
+      Html("</p>\n");
+    }
   }
 
-  void AlarmList(std::span<const Alarm> alarms) {
-    if (alarms.empty()) return;
+  void LinkToStatement() {
+    Link("report", {{"log", log_}}, Say({"Statement of disturbance", "Berita acara gangguan"}));
+  }
+
+  std::string Undisturbed() const {
+    if (!access_.ok() || verdict_.captures_nothing) return {};
+    const int64_t first_us = now_us - kUndisturbedUs;
+    const auto outage = FindLatestOutage(*access_->sight.store, node_, log_, first_us);
+    if (!outage.ok()) return Say(FailureWords(outage.status())) + " ";
+    const int64_t since_us = outage->has_value() ? (*outage)->end_us : facts_.drills.log_begun_us;
+    if (since_us == kOutageLasts || since_us == 0) return {};
+    if (since_us < first_us) {
+      return Say({"Undisturbed for more than 30 days. ", "Tanpa gangguan lebih dari 30 hari. "});
+    }
+    return Say({"Undisturbed since {}. ", "Tanpa gangguan sejak {}. "}, {Moment(since_us)});
+  }
+
+  // Names the first of these packages, each with the text that `more` gives for it.
+  template <class More>
+  void NamePackages(const std::vector<const TenderInfo*>& tenders, const std::string& state,
+                    const More& more) {
+    if (tenders.empty()) return;
     Html("<ul>");
-    for (const Alarm& alarm : alarms) {
+    for (size_t i = 0; i < std::min(tenders.size(), kPackagesInVerdict); ++i) {
       Html("<li>");
-      State(SeverityOf(alarm), Sentence(alarm));
-      Html("<small>{}", {Advice(alarm)});
-      LinkToRunbook(alarm, this);
-      Html("</small>");
+      LinkToPackage(*access_, *tenders[i], this);
+      Html(": {}", {more(*tenders[i])});
+    }
+    if (tenders.size() > kPackagesInVerdict) {
+      Html("<li>");
+      Link("./", {{"log", log_}, {"state", state}},
+           Say({"and {} more", "dan {} lainnya"}, {Number(tenders.size() - kPackagesInVerdict)}));
     }
     Html("</ul>\n");
   }
 
-  // Shows the primary, then the age of the newest data at the other site, then the mirrors.
-  void SitesSection(const std::vector<Site>& sites) {
-    const int64_t behind_ms = BestMirror(sites).behind_ms;
-    const bool fine = behind_ms >= 0 && std::ranges::none_of(sites, &Site::silent);
+  void IncompletePackages() {
+    Stake stake;
+    NamePackages(Incomplete(&stake), "incomplete", [this](const TenderInfo& tender) {
+      const auto documents = access_->DocumentsOf(tender);
+      if (!documents.ok()) return Say(FailureWords(documents.status()));
+      const bool one = tender.missing_documents == 1 && !documents->empty();
+      return one ? FlawText(documents->front(), language) : PackageSentence(tender, {});
+    });
+  }
+
+  // What is at stake: the open tenders, or all packages where no schedule is known.
+  void OpenTenders() {
+    Stake open, all;
+    const auto tenders =
+        Chosen([this](const auto& one) { return one.IsOpen(now_us, now_us); }, &open);
+    if (!tenders.empty()) {
+      Paragraph(
+          Say({"{} open, worth {}:", "{} sedang berjalan, senilai {}:"},
+              {Count(open.packages, "tender is", {"tenders are", "tender"}), Rupiah(open.value)}));
+      NamePackages(tenders, "open", [this](const TenderInfo& one) { return Rupiah(one.value); });
+    } else if (!Chosen([](const auto&) { return true; }, &all).empty()) {
+      Paragraph(Say({"It concerns {} worth {}. None is known to be open.",
+                     "Ini menyangkut {} senilai {}. Tidak ada yang diketahui sedang berjalan."},
+                    {Packages(all.packages), Rupiah(all.value)}));
+    }
+  }
+
+  // Shows the primary, then the age of the verdict's moment, then the mirrors.
+  void SitesSection() {
+    const std::vector<Site> sites = SitesOf(node_.node, facts_);
+    const auto is_stale = [](const Evidence& one) {
+      return !one.ok && (one.name == "sites" || one.name.starts_with("capture/"));
+    };
+    const bool fine = std::ranges::none_of(sites, &Site::silent) &&
+                      std::ranges::none_of(verdict_.evidence, is_stale);
     Html("<section class=sites>");
     for (const Site& site : sites) {
-      const std::string here = site.name == node_.node ? ", " + Say("this site") : "";
-      Html("<div class={}>" + std::string(kServer) + "<b>{}</b><small>{}</small>",
-           {site.silent ? "bad" : "ok", SiteName(site.name), Say(site.role) + here});
+      const bool here = site.name == node_.node, first = &site == &sites.front();
+      Html("<div class=\"{}{}\">" + std::string(kServer) + "<b>{}</b><small>{}</small>",
+           {site.silent ? "bad" : "ok", first ? "" : " far", SiteName(site.name),
+            Say(site.role) + (here ? Say({", this site", ", situs ini"}) : "")});
       State(site.silent ? Severity::kCritical : Severity::kOk,
-            Say(site.silent ? "does not answer" : "connected"));
+            site.silent ? Say({"Does not answer", "Tidak menjawab"})
+                        : Say({"Connected", "Terhubung"}));
+      if (here && reader_.SeesAll()) DiskBar();
       Html("</div>");
-      if (&site != &sites.front() || sites.size() < 2) continue;
+      if (!first || sites.size() < 2) continue;
       Html("<div class=\"between {}\"><b>{}</b><small>{}</small></div>",
-           {fine ? "ok" : "bad", Duration(behind_ms),
-            Say("age of the newest data that is proven at the other site")});
+           {fine ? "ok" : "bad", Age(verdict_.safe_until_us),
+            Say({"age of the newest data that is proven at the other site",
+                 "umur data terbaru yang terbukti ada di situs lain"})});
     }
-    Html("</section>\n");
+    EndSection();
   }
 
-  void DelaysSection(const std::string& log) {
-    Heading("Delays");
-    Html("<section class=plots>");
-    for (const auto& [span, words] :
-         {std::pair(kOneDay, Say("last 24 hours")), std::pair(kOneMonth, Say("last 30 days"))}) {
-      std::vector<int64_t> other_site, silence;
-      for (const Delays& slot : node_.delays->Of(log, span, node_.wall_us)) {
-        other_site.push_back(slot.other_site_ms);
-        silence.push_back(slot.source_ms);
+  void DiskBar() {
+    const uint64_t used = node_.store_bytes + node_.blob_disk_bytes;
+    const uint64_t room = used + node_.disk_free_bytes;
+    if (room == 0) return;
+    Html(R"(<span class=bar><i style="width:{}%"></i></span><small>{}</small>)",
+         {std::to_string(used / (room / 100 + 1)),
+          Say({"disk: {} of {}", "disk: {} dari {}"},
+              {BytesText(used, language), BytesText(room, language)})});
+    if (node_.disk_full_us == 0) return;
+    Html("<small>{}</small>",
+         {Say({"full around {}", "penuh sekitar {}"}, {Day(node_.disk_full_us)})});
+  }
+
+  // Where no package is shown, the page still has their numbers.
+  void CountsSection() {
+    Section({"Packages", "Paket"});
+    if (facts_.packages && reader_.SeesAll()) {
+      const PackageCounts& counts = *facts_.packages;
+      std::string line = Say({"{} whole", "{} lengkap"}, {Packages(counts.complete)});
+      const std::pair<uint64_t, Words> others[] = {
+          {counts.incomplete, {"{} incomplete", "{} tidak lengkap"}},
+          {counts.at_risk, {"{} perhaps at one site only", "{} mungkin baru di satu situs"}},
+          {counts.unproven, {"{} unproven", "{} belum terbukti"}}};
+      for (const auto& [count, words] : others) {
+        if (count > 0) line += " · " + Say(words, {Number(count)});
       }
-      Plot(Say("Data to the other site, {}", {words}), span, other_site, /*alarm_ms=*/0);
-      Plot(Say("Silence of a source, {}", {words}), span, silence, node_.source_silence_ms);
+      Paragraph(line);
     }
-    Html("</section>\n");
+    Paragraph(Say(FailureWords(access_.status())));
+    EndSection();
   }
 
-  // Draws a bar for each delay in `slots`; -1 is not known. Bars beyond `alarm_ms` are red, unless
-  // that is 0. A sentence above the picture says what matters in it.
-  void Plot(const std::string& title, const DelaySpan& span, const std::vector<int64_t>& slots,
-            int64_t alarm_ms) {
-    const auto ago = [&](int64_t count) {
-      return count == 0 ? Say("now") : Say("{} ago", {Duration(count * span.slot_s * 1'000)});
-    };
-    const auto longest = std::ranges::max_element(slots);
-    std::string most = Say("at most {}, {}", {Duration(*longest), ago(slots.end() - longest - 1)});
-    if (*longest < 0) most = Say("nothing is known yet");
-    Html("<figure><figcaption><b>{}</b><small>{}</small></figcaption>\n", {title, SiteName(most)});
-    std::string fine, beyond;
-    for (size_t i = 0; i < slots.size(); ++i) {
-      if (slots[i] < 0) continue;
-      std::string& path = alarm_ms > 0 && slots[i] > alarm_ms ? beyond : fine;
-      path += "M" + std::to_string(i) + " 100V" + std::to_string(HeightOf(slots[i])) + "h1V100";
+  // What a piece of evidence proves if it holds; empty: another line says that already.
+  std::string Claim(const Evidence& evidence) const {
+    const std::string& name = evidence.name;
+    const std::string rest = name.substr(name.find('/') + 1);
+    if (name.starts_with("capture/")) return Say({"{} is recorded", "{} terekam"}, {Part(rest)});
+    if (name.starts_with(kStandbyPrefix)) {
+      return Say({"the warm standby {} works", "salinan siaga {} bekerja"}, {Part(name)});
     }
-    Html(R"(<svg class=plot aria-hidden=true><svg preserveAspectRatio=none viewBox="0 0 {} 100">)"
-         R"(<path d="{}"/><path class=bad d="{}"/></svg>)",
-         {std::to_string(slots.size()), fine, beyond});
-    const auto line = [this](int64_t ms, const std::string& look) {
-      const std::string y = std::to_string(HeightOf(ms)) + "%";
-      Html(R"(<line class="{}" x2="100%" y1="{}" y2="{}"/><text y="{}">{}</text>)",
-           {look, y, y, y, Duration(ms)});
-    };
-    if (alarm_ms > 0) line(alarm_ms, "bad");
-    for (const int64_t ms : {10'000L, 60'000L, 3'600'000L, kPlotTopMs}) {
-      // Two labels at one height cannot be read.
-      if (alarm_ms == 0 || std::abs(HeightOf(ms) - HeightOf(alarm_ms)) > 10) line(ms, "");
+    if (name.starts_with("notify/")) {
+      return Say({"messages from {} arrive", "pesan dari {} terkirim"}, {SiteName(rest)});
     }
-    Html("</svg><small class=ends><span>{}</span><span>{}</span></small></figure>\n",
-         {ago(span.slots), ago(0)});
+    if (name == "source" && evidence.ok && !verdict_.captures_nothing) return {};
+    const std::pair<std::string_view, Words> claims[] = {
+        {"source", {"data has been recorded", "ada data yang tercatat"}},
+        {"sites", {"the other site holds it all", "situs lain menyimpan semuanya"}},
+        {"drill",
+         {"no restore drill has failed or is late", "uji pemulihan tidak gagal atau telat"}},
+        {"alarms", {"no alarm is open", "tidak ada alarm yang aktif"}}};
+    for (const auto& [known, words] : claims) {
+      if (known == name) return Say(words);
+    }
+    return reader_.SeesAll() ? evidence.Text(language) : "";
   }
 
-  // Shows when each capture was last heard. This reveals a backup that has silently stopped.
-  void SourcesSection(const std::vector<SourceSeen>& sources) {
-    Heading("Sources");
-    BeginTable({"Source", "Last heard", "#Limit"});
-    for (const SourceSeen& source : sources) {
-      Html("<tr><td>{}<small>{}</small><td>{}<td class=\"n wide\">{}",
-           {Say(source.source.starts_with(kDocumentsSources) ? "Documents" : "Database"),
-            source.source,
-            source.retired ? Say("retired") : Say("sent {} ago", {Duration(source.silent_ms)}),
-            node_.source_silence_ms > 0 ? Duration(node_.source_silence_ms) : "–"});
+  void EvidenceRow(const std::string& claim, bool ok, int64_t time_us) {
+    Html("<tr><td>{}<td class=w>", {SiteName(claim)});
+    State(ok ? Severity::kOk : Severity::kWarning,
+          ok ? Say({"Proven", "Terbukti"}) : Say({"Not proven", "Tidak terbukti"}));
+    if (time_us == 0) return Html("<td class=wide><td>");
+    Html("<td class=wide>{}<td class=n>{}",
+         {Moment(time_us), Say({"{} ago", "{} yang lalu"}, {Age(time_us)})});
+  }
+
+  void EvidenceSection() {
+    Section({"Evidence", "Bukti"},
+            Say({"The data is called safe only while all of this is proven, and recently so.",
+                 "Data disebut aman hanya selama semua ini terbukti, dan buktinya masih baru."}));
+    BeginTable(
+        {{"What must hold", "Syarat"}, {"State", "Keadaan"}, {"Time", "Waktu"}, {"#Age", "Umur"}});
+    for (const Evidence& evidence : verdict_.evidence) {
+      const std::string claim = Claim(evidence);
+      if (!claim.empty()) EvidenceRow(claim, evidence.ok, evidence.time_us);
     }
     Html("</table>\n");
+    if (facts_.followed) LastChecks();
+    EndSection();
   }
 
-  void DrillSection(const Drill& last) {
-    Heading("Checks");
-    const std::string result = Moment(last.time_us) + ", " + Say(DrillWord(last.result));
-    Paragraph(Say("Last restore drill: {}", {last.time_us == 0 ? Say("never") : result}));
+  void LastChecks() {
+    const auto say = [this](const Words& words, int64_t time_us, bool passed) {
+      const Words result = passed ? Words{"passed", "berhasil"} : Words{"not passed", "gagal"};
+      Paragraph(Say(words, {time_us == 0 ? Say({"never", "belum pernah"})
+                                         : Moment(time_us) + ", " + Say(result)}));
+    };
+    const Drill& drill = facts_.drills.last;
+    say({"Last restore drill: {}.", "Uji pemulihan terakhir: {}."}, drill.time_us,
+        drill.result == DrillResult::kPassed);
+    if (!access_.ok() || facts_.sources.empty()) return;
+    // Without a time to look back to, these are the newest audits of all sources.
+    const auto audits = ReadPastChecks(*access_->sight.store, log_, facts_.commit_index,
+                                       kAuditPrefix, /*since_us=*/INT64_MAX);
+    if (!audits.ok()) return Paragraph(Say(FailureWords(audits.status())));
+    say({"Last comparison with SPSE: {}.", "Audit isi terakhir terhadap SPSE: {}."},
+        audits->empty() ? 0 : audits->back().time_us,
+        std::ranges::all_of(*audits, &PastCheck::passed));
   }
 
-  void CountsLine(const PackageCounts& counts) {
-    std::string line = Say("{} packages whole", {Number(counts.complete)});
-    for (const auto& [count, words] : {std::pair(counts.incomplete, "{} packages are incomplete"),
-                                       std::pair(counts.at_risk, "{} perhaps at one site only")}) {
-      if (count > 0) line += " · " + Say(words, {Number(count)});
+  // The alarms with their advice, and when each capture was last heard.
+  void StaffSection() {
+    if (verdict_.reasons.empty() && facts_.sources.empty()) return;
+    BeginStaffDetails(verdict_.reasons, this);
+    if (!facts_.sources.empty()) {
+      BeginTable({{"Source", "Sumber"}, {"Last heard", "Terakhir mengirim"}, {"#Limit", "Batas"}});
+      for (const SourceSeen& source : facts_.sources) {
+        Html("<tr><td>{}<td>{}<td class=\"n wide\">{}",
+             {source.source,
+              source.retired
+                  ? Say({"retired", "tidak dipakai lagi"})
+                  : Say({"sent {} ago", "mengirim {} yang lalu"}, {Duration(source.silent_ms)}),
+              node_.source_silence_ms > 0 ? Duration(node_.source_silence_ms) : "–"});
+      }
+      Html("</table>");
     }
-    Paragraph(line);
-  }
-
-  std::string NodeLine() const {
-    std::string line = Say("version {}", {node_.version});
-    line += " · " + Say("running for {}", {Duration(node_.uptime_ms)});
-    line += " · " + Say("{} free on the disk", {BytesText(node_.disk_free_bytes, language)});
-    if (node_.disk_full_us > 0) line += " · " + Say("full around {}", {Moment(node_.disk_full_us)});
-    return line;
+    Html("</details>\n");
   }
 
   const NodeSnapshot& node_;
-  std::map<std::string, std::vector<Alarm>> alarms_;  // by log; "": those of the node itself
+  const std::string& log_;
+  const LogFacts& facts_;
+  const PackageReader& reader_;
+  const LogVerdict verdict_;
+  const Result<LogAccess> access_;
+  const Result<LogAccess::Seen> seen_;
 };
 
 }  // namespace
-
-void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history) {
-  const auto logs = engine->ReadStatus({});
-  if (!logs.ok()) return;
-  std::map<std::string, Delays> now;
-  for (const auto& [log, status] : *logs) {
-    Delays& delays = now[log];
-    delays.other_site_ms = BestMirror(SitesOf({}, status)).behind_ms;
-    for (const SourceSeen& source : sources.Of(log)) {
-      if (!source.retired) delays.source_ms = std::max(delays.source_ms, source.silent_ms);
-    }
-  }
-  history->Note(WallUs(), now);
-}
 
 HttpAnswer RenderStatusPage(const NodeSnapshot& snapshot, const HttpQuery& query,
                             const PackageReader& packages) {
   std::string log = Parameter(query, "log");
   if (log.empty() && snapshot.logs.size() == 1) log = snapshot.logs.begin()->first;
-  StatusPage page(snapshot, query);
-  return snapshot.logs.contains(log) ? page.OfLog(log, packages) : page.OfAllLogs();
+  if (!snapshot.logs.contains(log)) return RenderHub(snapshot, query, packages);
+  return StatusPage(snapshot, log, query, packages).Write();
 }
 
 }  // namespace kembar

@@ -23,6 +23,11 @@
 
 namespace kembar {
 
+namespace v1 {
+class StatementRequest;
+class StatementResponse;
+}  // namespace v1
+
 // The parts of the node that the services use. These must outlive the services.
 struct ServiceParts {
   RpcServer* server = nullptr;
@@ -42,7 +47,9 @@ struct ServiceParts {
                      int64_t for_ms)>
       raise;
   std::function<Status()> check_files;  // checks the store's files, for Verify
-  std::function<bool()> serving;        // false: the node is stopping, or its store is closed
+  std::function<Status(const std::string& log, const v1::StatementRequest&, v1::StatementResponse*)>
+      statement;
+  std::function<bool()> serving;  // false: the node is stopping, or its store is closed
 
   int64_t wait_ms = 30'000;  // how long an append or an Ensure waits if its client sets no deadline
   size_t stream_requests_max = 1024;  // unanswered requests of one AppendStream

@@ -164,6 +164,22 @@ class TenderService final : public v1::Tender::Service {
     });
   }
 
+  grpc::Status Statement(grpc::ServerContext* call, const v1::StatementRequest* request,
+                         grpc::ServerWriter<v1::StatementResponse>* writer) override {
+    return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
+      ASSIGN_OR_RETURN(const auto slot, parts_.gate->EnterStream(*call));
+      v1::StatementResponse whole, part;
+      RETURN_IF_ERROR(parts_.statement(log, *request, &whole));
+      const std::string &text = whole.text(), &facts = whole.facts();
+      for (size_t at = 0; at < std::max(text.size(), facts.size()); at += kAnswerBytes) {
+        part.set_text(text.substr(std::min(at, text.size()), kAnswerBytes));
+        part.set_facts(facts.substr(std::min(at, facts.size()), kAnswerBytes));
+        if (!writer->Write(part)) return CallerGone();
+      }
+      return Status();
+    });
+  }
+
   grpc::Status ListItems(grpc::ServerContext* call, const v1::ListItemsRequest* request,
                          grpc::ServerWriter<v1::ListItemsResponse>* writer) override {
     return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {

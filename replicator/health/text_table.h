@@ -20,6 +20,7 @@ Part LossTexts;
 Part PackageFlawTexts;
 Part ProposalTexts;
 Part SitesTexts;
+Part PageTexts;
 Part StatusTexts;
 Part TakeoverTexts;
 Part VerdictTexts;
@@ -29,6 +30,7 @@ inline constexpr Part* kTextParts[] = {
     PackageFlawTexts,
     ProposalTexts,
     SitesTexts,
+    PageTexts,
     StatusTexts,
     TakeoverTexts,
     VerdictTexts,

@@ -83,7 +83,9 @@ class Browser:
         elif method == "Log.entryAdded" and params["entry"]["level"] == "error":
             self.troubles.append(params["entry"]["text"])
         elif method == "Network.requestWillBeSent" and params["request"]["url"] != self.url:
-            self.troubles.append("request for " + params["request"]["url"])
+            # The icon of a field for dates is a part of the browser.
+            if (self.url or params["type"] != "Document") and not params["request"]["url"].startswith("data:"):
+                self.troubles.append("request for " + params["request"]["url"])
 
     def size(self, width, height, dark=False):
         self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1,
@@ -95,6 +97,28 @@ class Browser:
         """Waits until the page is loaded. `troubles` begins anew."""
         self.url, self.events, self.troubles = url, [], []
         self.call("Page.navigate", url=url)
+        while "Page.loadEventFired" not in self.events:
+            self._next()
+
+    def type(self, selector, text):
+        """Replaces the text of a field."""
+        self.ask(f"(field => {{ field.focus(); field.select(); }})(document.querySelector({json.dumps(selector)}))")
+        self.call("Input.insertText", text=text)
+
+    def press(self, text):
+        """Presses the first link or button with this text, where it is on the screen."""
+        x, y = self.ask(f"""(() => {{
+            const it = [...document.querySelectorAll('a, button')].find(e => e.innerText == {json.dumps(text)});
+            it.scrollIntoView({{block: 'center'}});
+            const box = it.getClientRects()[0];
+            return [box.x + box.width / 2, box.y + box.height / 2]; }})()""")
+        for kind in ("mousePressed", "mouseReleased"):
+            self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+
+    def follow(self, text):
+        """Presses, and waits until the next page is loaded."""
+        self.url, self.events, self.troubles = "", [], []
+        self.press(text)
         while "Page.loadEventFired" not in self.events:
             self._next()
 

@@ -105,13 +105,13 @@ class PageTest(ClusterTest):
         cluster = self.start_cluster("tebo", "jambi")
         tebo, jambi = cluster
         cluster.ctl("import", "rup", self.sample("--packages", "6"))
-        for source in ("postgres/epns_prod", "documents/file_prod"):  # as their agents do
-            cluster.ctl("append", "--package", "-", "--item", f"progress/{source}", "--file", self.path("empty", b""))
         cluster.wait_level()
         package = cluster.packages()[0]["package"]
         self.month_of_delays(tebo, cluster.log)
         cluster.wait_level()
-        wait_for("the packages to be counted", lambda: "6 paket lengkap" in tebo.get("/")[1])
+        for node in cluster:
+            wait_for("the page to be safe", lambda node=node: all(
+                words in node.get("/")[1] for words in ("6 paket lengkap", "<title>Aman")))
         self.look("safe", tebo, "/", "ok", "Aman", "tersimpan di Tebo dan di Jambi", "Tidak ada yang perlu dilakukan")
         self.check_old_page()
         self.look("safe-english", jambi, "/?lang=en", "ok", "Safe", "is stored in Tebo and in Jambi")
@@ -120,12 +120,12 @@ class PageTest(ClusterTest):
         self.assertEqual(back, f"{tebo.http}/?log={cluster.log}&lang=id")
 
         self.lose_document(cluster, package)
-        wait_for("the package to be incomplete", lambda: "1 paket tidak lengkap" in tebo.get("/")[1])
+        wait_for("the package to be incomplete", lambda: "<h2>1 paket tidak lengkap" in tebo.get("/")[1])
         self.look("warning", tebo, "/", "warn", "Peringatan", "1 paket tidak lengkap")
         self.look("package-incomplete", tebo, self.package_page(cluster, package), None, "Tidak lengkap")
 
         cluster.ctl("log", "create", "kerinci", "--primary", f"jambi={jambi.address}", "--mirror", f"tebo={tebo.address}")
-        self.look("hub", jambi, "/", None, "2 log")
+        self.look("hub", jambi, "/", None, "2 kantor")
         tebo.kill9()
         wait_for("jambi to notice", lambda: "tidak menjawab" in jambi.get(f"/?log={cluster.log}")[1])
         self.look("critical", jambi, f"/?log={cluster.log}", "bad", "Kritis", "Situs utama tidak menjawab sejak ")

@@ -96,10 +96,10 @@ class HostileNames(PgTest):
         for words in ([], *([f"judul/{number}"] for number in range(len(NAMES)))):
             page = self.cluster.ctl("report", *words).out
             self.assert_plain(page)
-            fence = re.search("(?m)^`{3,}$", page)[0]
-            _, facts, after = re.split(f"(?m)^ {{0,3}}{fence}`* *$", page)
-            self.assertIn("Place and date", after)
-            self.assertIn("This package has no documents" if words else "BARIS2", facts)
+            self.assertNotRegex(page, r"(?<!\\)[`\[]|<[h!]")
+            self.assertIn("Place and date", page)
+            self.assertIn("This package has no documents" if words else "BARIS2", page)
+            self.assertNotRegex(self.cluster.ctl("report", *words, "--format", "html").out, "<h1>Lengkap|<!here>")
 
     def command_of_package_list(self):
         for number, name in enumerate(NAMES):

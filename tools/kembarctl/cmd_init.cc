@@ -16,6 +16,7 @@
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/join.h"
 #include "tools/kembarctl/local_postgres.h"
+#include "tools/kembarctl/page.h"
 #include "tools/kembarctl/setup.h"
 
 namespace kembar::ctl {
@@ -165,10 +166,16 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
     Note("start kembard now");
   }
   if (site.join.empty()) RETURN_IF_ERROR(CreateLog(site, other));
-  const Json json = {
-      {"site", site.site}, {"other", other.name()}, {"log", site.log}, {"dir", site.dir}};
-  const Layout joined = Stack({Line("{site} and {other} are joined. Both hold the log {log}."),
-                               Line("Move {dir}/authority.key to a disk that you keep offline.")});
+  const Json json = {{"site", site.site},
+                     {"other", other.name()},
+                     {"log", site.log},
+                     {"dir", site.dir},
+                     {"page", PageAddressIn(".")}};
+  const Layout joined =
+      Stack({Line("{site} and {other} are joined. Both hold the log {log}."),
+             Line("The committee's page: {page}"),
+             Line("A person gets an account with: sudo kembarctl account add NAME --all"),
+             Line("Move {dir}/authority.key to a disk that you keep offline.")});
   const bool may_protect = site.join.empty() && site.dir == kConfigDir && CanProtect().ok() &&
                            (!LocalPostgresPorts().empty() || !site.recorded.documents.empty());
   if (!may_protect || !site.answered) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_status.cc — `status`, `check`, `verify` and `source`: show the state of a log at each node,
-// and of the captures that feed it. `report`: the same on a page that an official can sign. `hub
-// status`, `log list`: every log of the nodes that --node names.
+// and of the captures that feed it. `hub status`, `log list`: every log of the nodes that --node
+// names.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -11,6 +11,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/page.h"
 #include "tools/kembarctl/status_verdict.h"
 #include "tools/kembarctl/status_view.h"
 
@@ -301,51 +302,9 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
       Line("{source} is retired since record {index}; a new record from it makes it active again")};
 }
 
-// ---- report ------------------------------------------------------------------------------------
-
-// Returns the status, and adds who chose the current primary, when, and why.
-Result<Answer> DescribeLog(Context* context) {
-  ASSIGN_OR_RETURN(Answer status, ShowStatus(context));
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
-  const v1::LogStatus& log = *node->Log(context->log());
-  auto request = client::RequestFor<v1::ReadRequest>(log.log());
-  request.set_from(log.control_index());
-  request.set_to(log.control_index());
-  int64_t time_us = 0;
-  const auto take = [&time_us](const v1::Record& record) {
-    time_us = record.time_us();
-    return true;
-  };
-  const auto stubs = context->cluster()->Stubs(node->address);
-  RETURN_IF_ERROR(client::ReadRecords(stubs.get(), request, context->deadline(), take));
-  const v1::ControlState& control = log.control();
-  status.json["last_change"] = {{"primary", control.primary()},
-                                {"actor", control.actor()},
-                                {"reason", control.reason()},
-                                {"word", control.assurance()},
-                                {"time", TimeOrNull(time_us)}};
-  status.layout = Stack({status.layout,
-                         Line("\n{last_change.primary} is the primary site since "
-                              "{last_change.time:time}: {last_change.reason}"),
-                         If("last_change.actor", Line("By: {last_change.actor}")),
-                         If("last_change.word", Line("Assurance given: {last_change.word}"))});
-  return status;
-}
-
-Result<Answer> RunReport(Context* context, const std::string& package) {
-  ASSIGN_OR_RETURN(Answer answer,
-                   package.empty() ? DescribeLog(context) : ShowPackage(context, package));
-  const std::string title =
-      Say(package.empty() ? "Statement of disturbance" : "Statement about a tender package");
-  answer.layout = [title, facts = answer.layout](const Json& json) {
-    return "# " + title + "\n\n" + Say("as of {}", {MomentText(WallUs(), 0, ReaderLanguage())}) +
-           "\n\n" + MarkdownBlock(facts(json)) + "\n" + Say("Place and date:") +
-           " ____________\n\n" + Say("Name, office and signature:") + " ____________\n";
-  };
-  return answer;
-}
-
 }  // namespace
+
+Result<Answer> ShowStatusOfLog(Context* context) { return ShowStatus(context); }
 
 void AddStatusCommands(CommandLine* line) {
   const auto check = std::make_shared<CheckOptions>();
@@ -380,10 +339,8 @@ void AddStatusCommands(CommandLine* line) {
       .Option("source", word.get(), "Its name, such as postgres/epns, or that of a warm standby",
               kRequired)
       .Shared({"--reason"});
-  line->Add("report",
-            "A page to sign, as Markdown: what has happened to the log, or the state of a package",
-            RunReport, word)
-      .Option("package", word.get(), "Its code (default: the whole log)");
+  AddReportCommand(line);
+  AddAccountCommands(line);
   line->Add("hub", "A node that keeps the logs of many offices");
   line->Add("hub status", "A line for each log that needs attention, the worst first",
             RunHubStatus);

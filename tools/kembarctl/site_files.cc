@@ -15,6 +15,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/health/texts.h"
 #include "tools/kembarctl/log_copy.h"
+#include "tools/kembarctl/page.h"
 #include "tools/postgres/connection.h"
 
 namespace kembar::ctl {
@@ -39,6 +40,17 @@ Status MakeServiceCertificate(const std::string& kind, const std::string& instit
                               const std::string& name) {
   RETURN_IF_ERROR(RunToEnd({InstalledProgram(kCertificateMaker), kind, institution, name}));
   return GiveToService(kind + "-" + name + ".pem");
+}
+
+// It signs itself, so people need its fingerprint to trust it.
+Status MakePageCertificate(const NewSite& site) {
+  ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(site.address));
+  ASSIGN_OR_RETURN(const std::string said,
+                   OutputOf({InstalledProgram(kCertificateMaker), "page", at.host}));
+  const std::string fingerprint = said.substr(said.rfind('=') + 1);
+  Note(Say("The SHA-256 fingerprint of the page's certificate:") + "\n  " +
+       fingerprint.substr(0, fingerprint.find('\n')));
+  return GiveToService("page.pem");
 }
 
 // Gives the other institution the rights that the runbook needs, but only on the log that both
@@ -77,7 +89,9 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
                          "\ndisk_reserve = \"2GiB\"\n\n[[peer]]\nname = " + Quoted(other.name()) +
                          "\naddress = " + Quoted(other.address()) + "\ninstitution = " +
                          Quoted(institution) + "\n\n[mirror]\naccept_logs = [" + Quoted(site.log) +
-                         "]\n\n[tls]\ncertificate = " + Quoted("node-" + site.site + ".pem") +
+                         "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
+                         "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
+                         Quoted("node-" + site.site + ".pem") +
                          "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
 }
 
@@ -170,6 +184,7 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
   }
   RETURN_IF_ERROR(WriteNotifyDraft(site, other));
   RETURN_IF_ERROR(WriteAccess(site, institution));
+  RETURN_IF_ERROR(MakePageCertificate(site));
   RETURN_IF_ERROR(WriteSynced(
       "kembarctl.toml",
       "# Written by kembarctl init: what kembarctl uses when no option says otherwise.\n[sites]\n"

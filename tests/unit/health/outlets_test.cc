@@ -187,7 +187,11 @@ void ExpectOnPage(const ConditionInfo& info, Alarm alarm,
     const std::string body = page({{"lang", english ? "en" : "id"}}).body;
     EXPECT_THAT(body, HasSubstr("class=\"verdict " + colour + "\""));
     EXPECT_THAT(body, HasSubstr("</svg>" + SeverityWord(info.severity, language) + "<"));
-    EXPECT_THAT(body, HasSubstr("<h2>" + EscapeHtml(SiteName(AlarmText(alarm, language)))));
+    const std::string sentence = Wording(language, kNow).AlarmSentence(alarm, /*see_all=*/true);
+    EXPECT_THAT(body, HasSubstr("<h2>" + EscapeHtml(sentence.substr(0, sentence.size() - 1))));
+    if (english) {
+      EXPECT_THAT(body, HasSubstr(EscapeHtml(AlarmText(alarm))));
+    }
     EXPECT_THAT(body, HasSubstr(EscapeHtml(SiteName(info.advice.In(language)))));
   }
 }

@@ -32,11 +32,14 @@ TEST(RunbookPage, AnAlarmLeadsToItsSection) {
 
 TEST(RunbookPage, ShowsOneSectionOrAll) {
   const std::string line = RenderRunbook({{"section", "3"}, {"lang", "en"}}).body;
-  EXPECT_THAT(line, HasSubstr("<h2>The line is down</h2>"));
-  EXPECT_THAT(line, Not(HasSubstr("<h2>The disk is full</h2>")));
+  EXPECT_THAT(line, HasSubstr("<h2 id=\"the-line-is-down\">The line is down</h2>"));
+  EXPECT_THAT(line, Not(HasSubstr(">The disk is full</h2>")));
+  EXPECT_THAT(line, HasSubstr("numbers are examples"));
   for (const char* language : {"en", "id"}) {
     const std::string all = RenderRunbook({{"lang", language}}).body;
-    EXPECT_THAT(all, HasSubstr("kembarctl failover --to jambi --without tebo</code>"));
+    EXPECT_THAT(all, HasSubstr("kembarctl status</code>"));
+    EXPECT_THAT(all, HasSubstr("<table>"));
+    EXPECT_THAT(all, Not(HasSubstr(".md\""))) << "the node does not have these pages";
     EXPECT_THAT(all, Not(HasSubstr("**")));
     EXPECT_THAT(all, Not(HasSubstr("](")));
   }

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-// status_page_test.cc — node/http/status_page: both languages, every state in words, escaping.
+// status_page_test.cc — the pages of a log and of a hub: both languages, every state in words, the
+// verdict's moment, and escaping.
 #include "node/http/pages.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdlib>
-
 #include <string>
 
 namespace kembar {
 namespace {
+
+constexpr int64_t kPageNowUs = 1'566'000'000'000'000;  // 2019-08-17 00:00 UTC
 
 bool Shows(const std::string& page, const std::string& text) {
   return page.find(text) != std::string::npos;
@@ -19,22 +21,27 @@ NodeSnapshot Node(LogState state) {
   NodeSnapshot snapshot;
   snapshot.node = "jambi";
   snapshot.version = "0.1.0";
-  snapshot.wall_us = 1'566'000'000'000'000;  // 2019-08-17 00:00 UTC
-  ReplicaStatus status;
-  status.role = Role::kMirror;
-  status.state = state;
-  status.primary = "tebo";
-  status.durable_index = status.commit_index = 1'234'567;
-  status.primary_last_index = 1'234'569;
-  status.primary_contact_ms_ago = 95'000;
-  status.in_sync_ms_ago = 3'700'000;
-  snapshot.logs["lpse-tebo"] = {status};
+  snapshot.wall_us = kPageNowUs;
+  LogFacts& log = snapshot.logs["lpse-tebo"];
+  log.role = Role::kMirror;
+  log.state = state;
+  log.primary = "tebo";
+  log.durable_index = log.commit_index = 1'234'567;
+  log.primary_last_index = 1'234'569;
+  log.primary_contact_ms_ago = 95'000;
+  log.in_sync_ms_ago = 1'000;
+  const int64_t until_us = kPageNowUs - 3'700'000'000;
+  log.proof = {.captures = {{"postgres/epns", until_us, true}},
+               .sites = {{"tebo", until_us, 0, true}, {"jambi", until_us, 0, true}}};
   return snapshot;
 }
 
 std::string Page(const NodeSnapshot& snapshot, const std::string& language) {
   return RenderStatusPage(snapshot, {{"lang", language}}, {}).body;
 }
+
+// What a reader sees who does not open the part for the IT staff.
+std::string ForOfficials(const std::string& page) { return page.substr(0, page.find("<details")); }
 
 TEST(StatusPage, SpeaksIndonesianByDefault) {
   setenv("TZ", "WIB-7", 1);
@@ -46,6 +53,7 @@ TEST(StatusPage, SpeaksIndonesianByDefault) {
   EXPECT_TRUE(Shows(page, "Data sampai 05.58.20 WIB aman di Jambi."));
   EXPECT_TRUE(Shows(page, "17 Agu 2019 07.00.00 WIB")) << "the machine's zone";
   EXPECT_TRUE(Shows(page, "\"?lang=en\">English<"));
+  EXPECT_FALSE(Shows(ForOfficials(page), "kembarctl"));
 }
 
 TEST(StatusPage, LeadsToTheSamePageInTheOtherLanguage) {
@@ -54,27 +62,25 @@ TEST(StatusPage, LeadsToTheSamePageInTheOtherLanguage) {
   EXPECT_TRUE(Shows(page, "?%22%3E%3C=1&amp;log=lpse-tebo&amp;q=a%26b&amp;lang=en\"")) << page;
 }
 
-TEST(StatusPage, SpeaksEnglish) {
+TEST(StatusPage, ShowsTheMomentOfTheVerdictAndItsEvidence) {
+  setenv("TZ", "WIB-7", 1);
   const std::string page = Page(Node(LogState::kProtected), "en");
   EXPECT_TRUE(Shows(page, "<title>Safe: Lpse-tebo<")) << page;
   EXPECT_TRUE(
       Shows(page, "<h2>All tender data up to 05:58:20 WIB is stored in Tebo and in Jambi.<"));
   EXPECT_TRUE(Shows(page, "There is nothing to do."));
-  EXPECT_TRUE(Shows(page, "<b>1 h</b>")) << "the age of the newest data at the mirror";
-  EXPECT_TRUE(Shows(page, "lang=id"));
+  EXPECT_TRUE(Shows(page, "<b>1 h</b>")) << "the age of that moment, and not the mirror's lag";
+  EXPECT_TRUE(Shows(page, "database is recorded<"));
+  EXPECT_TRUE(Shows(page, "Proven</span><td class=wide>05:58:20 WIB<td class=n>1 h ago"));
 }
 
-TEST(StatusPage, NamesNoMomentAfterACaptureFellSilent) {
-  setenv("TZ", "WIB-7", 1);
-  for (const LogState state : {LogState::kProtected, LogState::kNoPrimary}) {
-    NodeSnapshot snapshot = Node(state);
-    snapshot.logs.begin()->second.sources = {
-        {.source = "postgres/epns", .silent_ms = 7'200'000},
-        {.source = "postgres/lama", .silent_ms = 10'800'000, .retired = true}};
-    const std::string page = Page(snapshot, "en");
-    EXPECT_TRUE(Shows(page, "ata up to 05:00:00 WIB is")) << page;
-    EXPECT_TRUE(Shows(page, "<b>2 h</b>"));
-  }
+TEST(StatusPage, IsNotGreenWithoutEvidence) {
+  NodeSnapshot snapshot = Node(LogState::kProtected);
+  snapshot.logs["lpse-tebo"].proof = {.sites = {{"tebo"}, {"jambi"}}};
+  const std::string page = Page(snapshot, "en");
+  EXPECT_TRUE(Shows(page, "<h2>Not protected yet")) << page;
+  EXPECT_TRUE(Shows(page, "Not proven"));
+  EXPECT_FALSE(Shows(page, "ata up to"));
 }
 
 TEST(StatusPage, SaysWhichPackagesAreWholeAndWhoIsHeard) {
@@ -84,13 +90,12 @@ TEST(StatusPage, SaysWhichPackagesAreWholeAndWhoIsHeard) {
   snapshot.logs[log].sources = {{.source = "postgres/epns", .index = 9, .silent_ms = 12'000},
                                 {.source = "postgres/<lama>", .index = 1, .retired = true}};
   const std::string page = Page(snapshot, "en");
-  EXPECT_TRUE(
-      Shows(page, "1,500 packages whole · 2 packages are incomplete · 1 perhaps at one site only"))
+  EXPECT_TRUE(Shows(page, "1,500 packages whole · 2 incomplete · 1 perhaps at one site only"))
       << page;
   EXPECT_TRUE(Shows(page, "<h2>2 packages are incomplete"));
-  EXPECT_TRUE(Shows(page, "<small>postgres/epns</small><td>sent 12 s ago"));
-  EXPECT_TRUE(Shows(page, "<small>postgres/&lt;lama&gt;</small><td>retired"));
-  EXPECT_TRUE(Shows(page, "only at a local address")) << "there is no store to read packages from";
+  EXPECT_TRUE(Shows(page, "<td>postgres/epns<td>sent 12 s ago"));
+  EXPECT_TRUE(Shows(page, "<td>postgres/&lt;lama&gt;<td>retired"));
+  EXPECT_TRUE(Shows(page, "at a local address")) << "there is no store to read packages from";
 }
 
 TEST(StatusPage, SaysEveryStateInWordsAndColour) {
@@ -113,17 +118,36 @@ TEST(StatusPage, ShowsWhatAPrimaryKnowsOfItsPeers) {
   NodeSnapshot snapshot = Node(LogState::kStalled);
   ReplicaStatus& status = snapshot.logs["lpse-tebo"];
   status.role = Role::kPrimary;
-  status.last_index = 1'234'569;
-  PeerStatus peer;
-  peer.name = "tebo";
-  peer.member = true;
-  peer.durable_index = 1'234'560;
-  peer.trouble = "diverged at index 9";
-  status.peers.push_back(peer);
+  status.peers.push_back({.name = "tebo", .member = true, .trouble = "diverged at index 9"});
   const std::string page = Page(snapshot, "en");
   EXPECT_TRUE(Shows(page, "Does not answer")) << page;
-  EXPECT_TRUE(Shows(page, "<b>never</b>"));
   EXPECT_TRUE(Shows(page, "ebo: diverged at index 9"));
+}
+
+TEST(StatusPage, KeepsInnerNamesAndMessagesOfProgramsFromOfficials) {
+  NodeSnapshot snapshot = Node(LogState::kProtected);
+  const Alarm blocked{.condition = Condition::kCaptureBlocked,
+                      .values = {"the database has identifier 7588120390123456789"},
+                      .source = "postgres/epns"};
+  snapshot.logs["lpse-tebo"].sources = {{.source = "postgres/epns", .alarms = {blocked}}};
+  const std::string page = Page(snapshot, "id");
+  EXPECT_TRUE(Shows(page, "<h2>Basis data SPSE: perekaman data memerlukan operator.<")) << page;
+  EXPECT_FALSE(Shows(page, "identifier"));
+  EXPECT_FALSE(Shows(ForOfficials(page), "postgres/epns"));
+  EXPECT_TRUE(Shows(Page(snapshot, "en"), "identifier 7588120390123456789"));
+}
+
+// This holds for the conditions of later versions too.
+TEST(StatusPage, TellsAWorkUnitNoValueOfAnAlarmAboutPackagesOrFiles) {
+  for (const ConditionInfo& info : Conditions()) {
+    const Alarm alarm{info.condition,
+                      std::vector<std::string>(PlacesIn(info.sentence.english), "paket/77")};
+    const std::string text = Wording(Language::kEnglish, 0).AlarmSentence(alarm, false);
+    const bool of_data = Shows(std::string(info.sentence.english), "package") ||
+                         Shows(std::string(info.sentence.english), "file") ||
+                         Shows(std::string(info.sentence.english), ": {}");
+    EXPECT_FALSE(of_data && Shows(text, "77")) << text;
+  }
 }
 
 TEST(StatusPage, DrawsTheDelaysOfTheLastDayAndMonth) {
@@ -135,11 +159,10 @@ TEST(StatusPage, DrawsTheDelaysOfTheLastDayAndMonth) {
   history.Note(snapshot.wall_us, {{log, {.other_site_ms = 2'000, .source_ms = 600'000}}});
   snapshot.delays = &history;
   const std::string page = Page(snapshot, "en");
-  EXPECT_TRUE(
-      Shows(page, "<b>Data to the other site, last 24 hours</b><small>At most 41 s, 2 h ago"))
-      << page;
-  EXPECT_TRUE(Shows(page, "<b>Silence of a source, last 30 days</b><small>At most 10 min, now"));
-  EXPECT_TRUE(Shows(page, "<path class=bad d=\"M95 100V")) << "the silence is beyond its limit";
+  EXPECT_TRUE(Shows(page, "last 24 hours</h2>\n<small>At most 41 s, 2 h ago")) << page;
+  EXPECT_TRUE(Shows(page, "Line between the sites<small>no trouble<"));
+  EXPECT_TRUE(Shows(page, "Recording of SPSE<small>last trouble on 17 Aug 2019<"));
+  EXPECT_TRUE(Shows(page, "<path class=warn d=\"M290 20V0"));
 }
 
 TEST(StatusPage, EscapesWhatComesFromOutside) {
@@ -155,14 +178,19 @@ TEST(StatusPage, EscapesWhatComesFromOutside) {
   EXPECT_TRUE(Shows(page, "&lt;script&gt;"));
 }
 
-TEST(StatusPage, ShowsTheWorstOfManyLogsFirst) {
+TEST(StatusPage, ShowsTheWorstOfManyOfficesFirst) {
   NodeSnapshot snapshot = Node(LogState::kProtected);
-  snapshot.logs["lpse-alor"] = snapshot.logs["lpse-bima"] = snapshot.logs["lpse-tebo"];
+  snapshot.logs["lpse-alor"] = snapshot.logs["lpse-bima"] = snapshot.logs["lpse-empty"] =
+      snapshot.logs["lpse-tebo"];
   snapshot.logs["lpse-bima"].state = LogState::kNoPrimary;
+  snapshot.logs["lpse-empty"].proof = {.sites = {{"tebo"}, {"jambi"}}};
   const std::string page = Page(snapshot, "en");
-  EXPECT_TRUE(Shows(page, "Of 3 logs, 1 are critical and 0 need a look.")) << page;
-  EXPECT_LT(page.find(">lpse-bima<"), page.find(">lpse-alor<"));
-  EXPECT_LT(page.find(">lpse-alor<"), page.find(">lpse-tebo<"));
+  EXPECT_TRUE(Shows(page, "Of 4 offices, 1 critical and 1 in need of a look.")) << page;
+  EXPECT_LT(page.find("Lpse-bima: Critical"), page.find("Lpse-empty: Warning"));
+  EXPECT_LT(page.find("Lpse-empty: Warning"), page.find("Lpse-alor: Safe"));
+  EXPECT_LT(page.find("Lpse-alor: Safe"), page.find("Lpse-tebo: Safe"));
+  const std::string found = RenderStatusPage(snapshot, {{"q", "ALO"}}, {}).body;
+  EXPECT_TRUE(Shows(found, "Lpse-alor") && !Shows(found, "Lpse-tebo")) << found;
   const std::string one = RenderStatusPage(snapshot, {{"log", "lpse-alor"}}, {}).body;
   EXPECT_TRUE(Shows(one, "<title>Aman: Lpse-alor<")) << one;
 }

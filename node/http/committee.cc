@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/http/committee.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+
+#include "node/service/clock.h"
+#include "node/service/refusals.h"
+#include "replicator/base/utf8.h"
+#include "replicator/schema/limits.h"
+
+namespace kembar {
+namespace {
+
+constexpr char kCookieRules[] = "; Path=/; Secure; HttpOnly; SameSite=Lax";
+
+bool IsCommitteePath(const std::string& path) {
+  return path == "/" || path == "/package" || path == "/report" || path == "/runbook";
+}
+
+// The form of the login is sent to the page that was asked for, so the browser returns there.
+WebAnswer BackToPage(const WebRequest& request, const std::string& cookie) {
+  const bool known = IsCommitteePath(request.path);
+  const std::string url = PageUrl(known ? request.path : "/", request.query);
+  return {{.body = "\n", .status = 303}, {{"Location", url}, {"Set-Cookie", cookie}}};
+}
+
+}  // namespace
+
+WebAnswer CommitteePages::Answer(const WebRequest& request) {
+  Result<WebAnswer> answer = Route(request);
+  if (answer.ok()) return *std::move(answer);
+  return {RenderFailure(request.query, answer.status())};
+}
+
+Result<std::optional<Account>> CommitteePages::FindAccount(const std::string& log,
+                                                           const std::string& name) const {
+  if (std::ranges::count(packages_.catalog->Logs(), log) == 0) return std::optional<Account>();
+  ASSIGN_OR_RETURN(const LogSight sight, packages_.catalog->Sight(log));
+  return ReadAccount(sight, name);
+}
+
+Result<WebAnswer> CommitteePages::Route(const WebRequest& request) {
+  if (request.post && request.from_other_site) {
+    ReportRefusal(Refused::kHttp, request.address, "another site has sent the form");
+    return LoginForm(request, 403, {"Log in on this page.", "Silakan masuk di halaman ini."});
+  }
+  const auto cookie = request.cookies.find(cookie_);
+  const std::string secret = cookie == request.cookies.end() ? "" : cookie->second;
+  if (request.post) {
+    sessions_.Close(secret);
+    if (request.path != "/logout") return LogIn(request);
+    return BackToPage(request, cookie_ + "=; Max-Age=0" + kCookieRules);
+  }
+  const std::optional<Login> login = sessions_.Find(secret, MonoMs());
+  const int without_login = request.path == "/" ? 200 : 403;
+  if (!login) return LoginForm(request, without_login, {});
+  ASSIGN_OR_RETURN(const std::optional<Account> account, FindAccount(login->log, login->name));
+  if (account && Sha256({EncodeAccount(*account)}) == login->account) {
+    return ShowTo(login->log, *account, request);
+  }
+  sessions_.Close(secret);
+  return LoginForm(request, without_login, {});
+}
+
+Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
+  const std::vector<std::string> logs = packages_.catalog->Logs();
+  std::string log = logs.size() == 1 ? logs.front() : Parameter(request.form, "office");
+  if (!IsPlainName(log, kLogIdBytesMax)) log.clear();
+  const Result<std::string> typed = AccountName(Parameter(request.form, "name"));
+  const std::string name = typed.ok() ? *typed : "?";
+  const std::string who = log + "/" + name;
+  if (const int64_t wait_ms = attempts_.Begin(who, request.address, MonoMs()); wait_ms > 0) {
+    ReportRefusal(Refused::kHttp, request.address, "too many wrong passwords");
+    WebAnswer refused =
+        LoginForm(request, 429,
+                  {"There were too many wrong attempts. Try again in {} min.",
+                   "Terlalu banyak percobaan yang salah. Coba lagi dalam {} menit."},
+                  {std::to_string((wait_ms + 59'999) / 60'000)});
+    refused.headers["Retry-After"] = std::to_string((wait_ms + 999) / 1'000);
+    return refused;
+  }
+  ASSIGN_OR_RETURN(const std::optional<Account> account, FindAccount(log, name));
+  // A name without an account takes as long as a wrong password.
+  const PasswordHash stored = account ? account->password : PasswordHash();
+  MutexLock lock(&hashing_);
+  const Result<bool> right = IsPassword(Parameter(request.form, "password"), stored);
+  lock.Unlock();
+  RETURN_IF_ERROR(right.status());
+  if (!account || !*right) {
+    // What was typed as an unknown name may be a password.
+    ReportRefusal(Refused::kHttp, request.address,
+                  account ? "a wrong password for " + who : "a login with an unknown name");
+    return LoginForm(request, 403,
+                     {"The name or the password is wrong.", "Nama atau kata sandi salah."});
+  }
+  attempts_.Succeed(who, request.address);
+  spdlog::info("page_login log={} account={} from={}", log, name, request.address);
+  const std::string secret =
+      sessions_.Open({log, name, Sha256({EncodeAccount(*account)})}, MonoMs());
+  return BackToPage(request, cookie_ + "=" + secret + kCookieRules);
+}
+
+WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status, const Words& trouble,
+                                    const std::vector<std::string>& values) const {
+  HtmlPage page(request.query, WallUs());
+  page.Head(page.Say({"Log in to Kembar", "Masuk ke Kembar"}));
+  page.Html("<main class=login><h1>{}</h1>\n", {page.Say({"Log in to Kembar", "Masuk ke Kembar"})});
+  page.Paragraph(page.Say({"See whether your tender packages are stored whole at both sites.",
+                           "Lihat apakah paket tender Anda tersimpan lengkap di kedua situs."}));
+  if (!trouble.english.empty()) {
+    page.Html("<p role=alert>");
+    page.State(Severity::kCritical, page.Say(trouble, values));
+    page.Html("</p>\n");
+  }
+  page.Html(R"(<form method=post action="{}">)",
+            {PageUrl(IsCommitteePath(request.path) ? request.path : "/", request.query)});
+  constexpr std::string_view kField =
+      R"(<label>{}<input name={} value="{}" required autocapitalize=none {}></label>)";
+  if (packages_.catalog->Logs().size() > 1) {
+    const std::string office = Parameter(request.form, "office");
+    page.Html(kField, {page.Say({"Office", "Kantor"}), "office",
+                       office.empty() ? page.Asked("log") : office, ""});
+  }
+  page.Html(kField, {page.Say({"Name", "Nama"}), "name", Parameter(request.form, "name"),
+                     "autocomplete=username"});
+  page.Html(kField, {page.Say({"Password", "Kata sandi"}), "password", "",
+                     "type=password autocomplete=current-password"});
+  page.Html("<button>{}</button></form>\n<small>{}</small>\n",
+            {page.Say({"Log in", "Masuk"}),
+             page.Say({"The IT staff of the LPSE give you an account, or a new password.",
+                       "Akun dan kata sandi baru diberikan oleh staf TI LPSE."})});
+  WebAnswer answer{page.End()};
+  answer.status = status;
+  return answer;
+}
+
+WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
+                                 const WebRequest& request) const {
+  PackageReader packages = packages_;
+  packages.account = &account;
+  HttpQuery query = request.query;
+  query.erase("log");
+  query.emplace("log", log);
+  if (request.path == "/runbook") return {RenderRunbook(query)};
+  NodeSnapshot snapshot = snapshot_();
+  std::erase_if(snapshot.logs, [&log](const auto& one) { return one.first != log; });
+  if (snapshot.logs.empty()) {
+    return {RenderFailure(query, {Code::kUnavailable, "the state of " + log + " is not known"})};
+  }
+  if (request.path == "/") return {RenderStatusPage(snapshot, query, packages)};
+  if (request.path == "/package") return {RenderPackage(snapshot, query, packages)};
+  if (request.path != "/report") return {RenderFailure(query, {Code::kNotFound, "no such page"})};
+  WebAnswer report{RenderReport(snapshot, query, packages)};
+  if (report.type.starts_with("text/markdown")) {
+    report.headers["Content-Disposition"] = "attachment; filename=kembar.md";
+  }
+  return report;
+}
+
+}  // namespace kembar

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// committee.h — the pages behind a login (docs/page.md): the state of one log, its packages, the
+// statements and the runbook. A person sees only the log that holds the account, and only the
+// packages that the account allows. No page has the content of a document.
+//
+// The account is read from the log for each request, so a change counts at once.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "node/http/https_server.h"
+#include "node/http/pages.h"
+#include "node/http/sessions.h"
+#include "node/service/mutex.h"
+
+namespace kembar {
+
+class CommitteePages {
+ public:
+  // `snapshot` may be called from many threads.
+  CommitteePages(const std::string& node, std::function<NodeSnapshot()> snapshot,
+                 const PackageReader& packages)
+      : cookie_("__Host-kembar-" + node), snapshot_(std::move(snapshot)), packages_(packages) {}
+
+  WebAnswer Answer(const WebRequest& request);
+
+ private:
+  // The account with this name; nothing: the log or the account does not exist.
+  Result<std::optional<Account>> FindAccount(const std::string& log, const std::string& name) const;
+  Result<WebAnswer> Route(const WebRequest& request);
+  Result<WebAnswer> LogIn(const WebRequest& request);
+  WebAnswer LoginForm(const WebRequest& request, int status, const Words& trouble,
+                      const std::vector<std::string>& values = {}) const;
+  WebAnswer ShowTo(const std::string& log, const Account& account, const WebRequest& request) const;
+
+  const std::string cookie_;  // its name; browsers do not tell two ports of one host apart
+  const std::function<NodeSnapshot()> snapshot_;
+  const PackageReader packages_;
+  Sessions sessions_;
+  LoginAttempts attempts_;
+  Mutex hashing_;  // one password is checked at a time, so that logins take one processor at most
+};
+
+}  // namespace kembar

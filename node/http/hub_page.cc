@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+// The page of a node that keeps the logs of many offices: those that need action, then all of them.
+#include <algorithm>
+#include <cstring>
+#include <map>
+#include <utility>
+
+#include "node/http/log_pages.h"
+#include "node/service/clock.h"
+#include "replicator/base/decimal.h"
+
+namespace kembar {
+namespace {
+
+// The packages of each of these offices are read. The grid shows the others.
+constexpr size_t kOfficesInTable = 30;
+constexpr int64_t kStakeAgeMs = 600'000;
+
+struct HubOffice {
+  std::string log;
+  std::string name;
+  LogVerdict verdict;
+  std::optional<Stake> stake = {};  // nothing: not known
+};
+
+class HubPage : HtmlPage {
+ public:
+  HubPage(const NodeSnapshot& node, const HttpQuery& query, const PackageReader& reader)
+      : HtmlPage(query, node.wall_us), node_(node), reader_(reader) {
+    // An office is judged with the node's own alarms and with its own, and not with all of them.
+    std::map<std::string, std::vector<Alarm>> alarms;
+    for (Alarm& alarm : NodeAlarms(node)) alarms[alarm.log].push_back(std::move(alarm));
+    own_alarms_ = alarms[""];
+    for (const auto& [log, facts] : node.logs) {
+      std::vector<Alarm>& of_log = alarms[log];
+      of_log.insert(of_log.end(), own_alarms_.begin(), own_alarms_.end());
+      const Result<LogAccess> access = LogAccess::Open(node, reader, log);
+      offices_.push_back(
+          {log, access.ok() ? access->Office() : SiteName(log), VerdictOf(node, log, of_log)});
+    }
+    std::ranges::stable_sort(offices_, {}, &HubOffice::name);
+    std::ranges::stable_sort(offices_, IsWorse,
+                             [](const HubOffice& one) { return one.verdict.severity; });
+  }
+
+  HttpAnswer Write() {
+    Severity worst = offices_.empty() ? Severity::kWarning : offices_.front().verdict.severity;
+    worst = std::min(worst, WorstOf(own_alarms_), IsWorse);
+    Begin(worst, Say({"Kembar at {}", "Kembar di {}"}, {SiteName(node_.node)}),
+          Say({"As of {}", "Keadaan per {}"}, {DatedMoment(now_us)}),
+          offices_.empty() ? Words() : Words{"Name of an office", "Nama kantor"});
+    ReadStakes();
+    HubVerdict(worst);
+    AlarmList(own_alarms_, /*see_all=*/true, this);
+    const std::string typed = Asked("q");
+    std::erase_if(offices_, [&typed](const HubOffice& one) {
+      return strcasestr((one.log + "\n" + one.name).c_str(), typed.c_str()) == nullptr;
+    });
+    ActionSection();
+    if (!node_.logs.empty()) GridSection();
+    if (!own_alarms_.empty()) {
+      BeginStaffDetails(own_alarms_, this);
+      Html("</details>\n");
+    }
+    return End(NodeLine(node_, *this) + " · " +
+               Say({"{} free on the disk", "sisa ruang disk {}"},
+                   {BytesText(node_.disk_free_bytes, language)}));
+  }
+
+ private:
+  // At stake are the incomplete packages if these are the trouble, and otherwise the open tenders.
+  void ReadStakes() {
+    if (reader_.catalog == nullptr) return;
+    const int64_t until_ms = MonoMs() + reader_.wait_ms;
+    for (size_t i = 0; i < std::min(offices_.size(), kOfficesInTable); ++i) {
+      HubOffice& office = offices_[i];
+      if (office.verdict.reasons.empty()) continue;
+      const bool incomplete =
+          office.verdict.reasons.front().condition == Condition::kPackagesIncomplete;
+      const TenderWish wish{.wait_ms = std::max<int64_t>(until_ms - MonoMs(), 0),
+                            .age_ms = incomplete ? 0 : kStakeAgeMs};
+      const Result<SharedTenders> list = reader_.catalog->Tenders(office.log, wish);
+      if (!list.ok()) continue;  // the table shows that it is not known
+      Stake& stake = office.stake.emplace();
+      for (const TenderInfo& tender : (*list)->tenders) {
+        const bool lacks = !tender.gone && tender.state == PackageState::kIncomplete;
+        if (incomplete ? lacks : tender.IsOpen(now_us, now_us)) stake.Add(tender);
+      }
+    }
+  }
+
+  void HubVerdict(Severity worst) {
+    uint64_t critical = 0, safe = 0;
+    Stake all;
+    bool known = true;
+    for (const HubOffice& office : offices_) {
+      critical += office.verdict.severity == Severity::kCritical ? 1 : 0;
+      safe += office.verdict.safe ? 1 : 0;
+      known = known && (office.verdict.safe || office.stake);
+      if (!office.stake) continue;
+      all = {all.packages + office.stake->packages, AddDecimals(all.value, office.stake->value)};
+    }
+    const std::string count = Count(offices_.size(), "office", {"offices", "kantor"});
+    std::string sentence =
+        Say({"Of {}, {} critical and {} in need of a look.",
+             "Dari {}, {} kritis dan {} perlu diperhatikan."},
+            {count, Number(critical), Number(offices_.size() - critical - safe)});
+    if (safe == offices_.size()) sentence = Say({"All {} are safe.", "Semua {} aman."}, {count});
+    if (offices_.empty()) {
+      sentence = Say({"This server does not hold a log yet.", "Server ini belum menyimpan log."});
+    }
+    Verdict(worst, SeverityWord(worst, language), sentence);
+    if (all.packages > 0) {
+      Paragraph(Say(known ? Words{"At stake: {} worth {}.", "Yang terdampak: {} senilai {}."}
+                          : Words{"At stake: at least {} worth {}.",
+                                  "Yang terdampak: sedikitnya {} senilai {}."},
+                    {Packages(all.packages), Rupiah(all.value)}));
+    }
+    EndSection();
+  }
+
+  void ActionSection() {
+    if (offices_.empty() || offices_.front().verdict.safe) return;
+    Section({"In need of action", "Perlu tindakan"},
+            Say({"The worst first. At stake are the open tenders, or the incomplete packages.",
+                 "Terburuk dahulu. Yang terdampak adalah tender yang berjalan, atau paket yang "
+                 "tidak lengkap."}));
+    BeginTable({{"Office", "Kantor"},
+                {"State", "Keadaan"},
+                {"#Safe until", "Aman sampai"},
+                {"#At stake", "Terdampak"}});
+    for (size_t i = 0; i < std::min(offices_.size(), kOfficesInTable); ++i) {
+      const HubOffice& office = offices_[i];
+      const LogVerdict& verdict = office.verdict;
+      if (verdict.safe) break;
+      Html("<tr><td>");
+      Link("./", {{"log", office.log}}, office.name);
+      Html("<td>");
+      State(verdict.severity, Headline(verdict, /*see_all=*/true));
+      const bool any = office.stake && office.stake->packages > 0;
+      Html("<td class=n>{}<td class=n>{}<small>{}</small>",
+           {verdict.safe_until_us == 0 ? "–" : Moment(verdict.safe_until_us),
+            office.stake ? Rupiah(office.stake->value) : "?",
+            any ? Packages(office.stake->packages) : ""});
+    }
+    Html("</table>\n");
+    EndSection();
+  }
+
+  void GridSection() {
+    Section({"All offices", "Semua kantor"},
+            Say({"The number is the age of the newest data that is proven at a mirror site. An "
+                 "office without a sign is safe.",
+                 "Angkanya adalah umur data terbaru yang terbukti ada di situs cermin. Kantor "
+                 "tanpa tanda berarti aman."}));
+    Html("<nav>");
+    for (const auto& [sort, words] : {std::pair("", Words{"Worst first", "Terburuk dahulu"}),
+                                      std::pair("name", Words{"By name", "Menurut nama"})}) {
+      if (Asked("sort") == sort) {
+        Html("<span aria-current=page>{}</span>", {Say(words)});
+      } else {
+        Link("./", {{"q", Asked("q")}, {"sort", sort}}, Say(words));
+      }
+    }
+    Html("</nav>\n<div class=grid>");
+    if (Asked("sort") == "name") std::ranges::stable_sort(offices_, {}, &HubOffice::name);
+    for (const HubOffice& office : offices_) {
+      const Severity severity = office.verdict.severity;
+      Html(R"(<a class={} href="{}" title="{}: {}">)",
+           {LookOfSeverity(severity), Url("./", {{"log", office.log}}), office.name,
+            SeverityWord(severity, language)});
+      if (office.verdict.safe) {
+        Html("<span>{}</span>", {office.name});
+      } else {
+        State(severity, office.name);
+      }
+      Html("<span>{}</span></a>\n", {Age(office.verdict.safe_until_us)});
+    }
+    Html("</div>\n");
+    if (offices_.empty()) Paragraph(Say({"No office was found.", "Kantor itu tidak ditemukan."}));
+    EndSection();
+  }
+
+  const NodeSnapshot& node_;
+  const PackageReader& reader_;
+  std::vector<Alarm> own_alarms_;  // of the node itself
+  std::vector<HubOffice> offices_;
+};
+
+}  // namespace
+
+HttpAnswer RenderHub(const NodeSnapshot& snapshot, const HttpQuery& query,
+                     const PackageReader& packages) {
+  return HubPage(snapshot, query, packages).Write();
+}
+
+}  // namespace kembar

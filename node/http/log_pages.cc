@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/http/log_pages.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "replicator/base/decimal.h"
+
+namespace kembar {
+namespace {
+
+// A shorter key would be that of too many rows.
+constexpr size_t kRowKeyBytesMin = 4;
+
+Status NoSuchPackage(const std::string& typed) {
+  return {Code::kNotFound, "there is no package " + typed, "kembarctl package find WORD"};
+}
+
+}  // namespace
+
+Result<LogAccess> LogAccess::Open(const NodeSnapshot& node, const PackageReader& reader,
+                                  std::string log) {
+  if (reader.catalog == nullptr) return Status(Code::kDenied, "packages are not shown here");
+  if (log.empty() && node.logs.size() == 1) log = node.logs.begin()->first;
+  const auto facts = node.logs.find(log);
+  if (facts == node.logs.end()) return Status(Code::kNotFound, "there is no log " + log);
+  LogAccess access{&node, reader, reader.catalog->Sight(log, facts->second), {}};
+  ASSIGN_OR_RETURN(access.settings, ReadPageSettings(access.sight));
+  return access;
+}
+
+Result<LogAccess::Seen> LogAccess::Tenders(uint64_t as_of) const {
+  Seen seen;
+  ASSIGN_OR_RETURN(seen.list, reader.catalog->Tenders(log(), {as_of, reader.wait_ms}));
+  for (const TenderInfo& tender : seen.list->tenders) {
+    if (reader.Sees(tender)) seen.tenders.push_back(&tender);
+  }
+  return seen;
+}
+
+Result<TenderInfo> LogAccess::Tender(const std::string& package) const {
+  Result<TenderInfo> tender = ReadTender(sight, package);
+  if (tender.ok() ? reader.Sees(*tender) : tender.status().code() != Code::kNotFound) return tender;
+  return NoSuchPackage(package);
+}
+
+Result<std::vector<const TenderInfo*>> LogAccess::WithKey(const Seen& seen,
+                                                          const std::string& key) const {
+  std::vector<const TenderInfo*> found;
+  if (key.size() < kRowKeyBytesMin || key.find(' ') != std::string::npos) return found;
+  const int64_t until_ms = MonoMs() + reader.wait_ms;
+  ASSIGN_OR_RETURN(const std::set<std::string> names,
+                   PackagesWithKey(sight, key, [until_ms] { return MonoMs() < until_ms; }));
+  for (const TenderInfo* tender : seen.tenders) {
+    if (names.contains(tender->package)) found.push_back(tender);
+  }
+  return found;
+}
+
+Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
+  Result<TenderInfo> named = Tender(typed);
+  if (named.ok() || named.status().code() != Code::kNotFound) return named;
+  ASSIGN_OR_RETURN(const Seen seen, Tenders());
+  std::vector<const TenderInfo*> found, coded;
+  for (const TenderInfo* tender : seen.tenders) {
+    if (tender->package.ends_with("/" + typed)) found.push_back(tender);
+    if (std::ranges::count(tender->codes, typed) > 0) coded.push_back(tender);
+  }
+  if (found.empty()) found = coded;
+  if (found.empty()) {
+    ASSIGN_OR_RETURN(found, WithKey(seen, typed));
+  }
+  if (found.empty()) return NoSuchPackage(typed);
+  if (found.size() == 1) return Tender(found.front()->package);
+  return Status(Code::kInvalid,
+                "there are " + found[0]->package + " and " + found[1]->package + "; which one?",
+                "give the whole name");
+}
+
+Result<std::vector<NeededDocument>> LogAccess::DocumentsOf(const TenderInfo& tender) const {
+  ASSIGN_OR_RETURN(std::vector<NeededDocument> documents,
+                   DocumentsOfPackage(*sight.store, sight.scope, tender.package));
+  std::ranges::stable_sort(documents, {}, [](const NeededDocument& document) {
+    return std::pair(!IsLack(document.flaw), document.item);
+  });
+  return documents;
+}
+
+std::string LogAccess::SilentSitesText(const Wording& wording) const {
+  const LogFacts& facts = node->logs.at(log());
+  std::vector<std::string> silent;
+  if (facts.state == LogState::kNoPrimary && !facts.primary.empty()) silent = {facts.primary};
+  for (const PeerStatus& peer : facts.peers) {
+    if (peer.member && !peer.connected) silent.push_back(peer.name);
+  }
+  if (silent.empty()) return {};
+  return wording.Say({"There is no answer from {} now. What is said of it is its last report.",
+                      "Saat ini tidak ada jawaban dari {}. Keterangan tentangnya berasal dari "
+                      "laporan terakhirnya."},
+                     {wording.Sites(silent)});
+}
+
+void SortByValue(std::vector<const TenderInfo*>* tenders) {
+  const auto value = [](const TenderInfo* one) {
+    return IsDecimal(one->value) ? std::string_view(one->value) : "0";
+  };
+  std::ranges::stable_sort(*tenders, [&value](const TenderInfo* a, const TenderInfo* b) {
+    return CompareDecimals(value(a), value(b)) > 0;
+  });
+}
+
+void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* page) {
+  page->Link("package", {{"log", access.log()}, {"package", tender.package}},
+             TitleOfPackage(tender));
+}
+
+std::string NodeLine(const NodeSnapshot& node, const Wording& wording) {
+  return wording.Say({"Kembar {}, running for {}", "Kembar {}, berjalan selama {}"},
+                     {node.version, wording.Duration(node.uptime_ms)});
+}
+
+void AlarmList(const std::vector<Alarm>& alarms, bool see_all, HtmlPage* page) {
+  if (alarms.empty()) return;
+  std::set<std::string> said;
+  page->Html("<ul class=alarms>");
+  for (const Alarm& alarm : alarms) {
+    const std::string sentence = page->AlarmSentence(alarm, see_all);
+    if (!said.insert(sentence).second) continue;
+    page->Html("<li>");
+    page->State(SeverityOf(alarm), sentence);
+  }
+  page->Html("</ul>\n");
+}
+
+void BeginStaffDetails(const std::vector<Alarm>& alarms, HtmlPage* page) {
+  page->Html("<details><summary>{}</summary>\n<ul class=alarms>",
+             {page->Say({"For the IT staff", "Untuk staf TI"})});
+  for (const Alarm& alarm : alarms) {
+    bool cut = false;
+    page->Html("<li>");
+    page->State(SeverityOf(alarm), page->StaffSentence(alarm, &cut));
+    page->Html("<small>{}", {SiteName(InfoOf(alarm.condition).advice.In(page->language))});
+    LinkToRunbook(alarm, page);
+    if (cut) {
+      page->Html(" ");
+      page->Link("", {{"log", page->Asked("log")}, {"lang", "en"}},
+                 "Pesan programnya, dalam bahasa Inggris");
+    }
+    page->Html("</small>");
+  }
+  page->Html("</ul>\n");
+}
+
+}  // namespace kembar

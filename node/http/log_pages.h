@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+// log_pages.h — what the pages and the statements of one log share.
+//
+// Each function that gives packages leaves out those that the reader may not see. Pages get
+// packages in no other way.
+//
+// Thread-safety: each object belongs to one thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "node/http/pages.h"
+#include "node/http/statement.h"
+
+namespace kembar {
+
+// One log, as one reader may see it.
+class LogAccess {
+ public:
+  // `log` may be empty if the node has only one. kDenied: the reader may see no packages.
+  // kNotFound: there is no such log. `node` must outlive the result.
+  static Result<LogAccess> Open(const NodeSnapshot& node, const PackageReader& reader,
+                                std::string log);
+
+  const std::string& log() const { return sight.scope.log; }
+  std::string Office() const { return settings.office.empty() ? SiteName(log()) : settings.office; }
+
+  // The packages up to this record (0: now), also the deleted ones. They live as long as `list`.
+  struct Seen {
+    SharedTenders list;
+    std::vector<const TenderInfo*> tenders;
+  };
+  Result<Seen> Tenders(uint64_t as_of = 0) const;
+  // Reads the package with this name. One that the reader may not see is kNotFound too.
+  Result<TenderInfo> Tender(const std::string& package) const;
+  // The packages among `seen` that have a row with this key, in any table.
+  Result<std::vector<const TenderInfo*>> WithKey(const Seen& seen, const std::string& key) const;
+  // Like Tender, but `typed` may also be a tender's code. kInvalid: several packages have it.
+  Result<TenderInfo> TenderOfCode(const std::string& typed) const;
+  // The documents of a package that Tender has returned. Those with a flaw come first.
+  Result<std::vector<NeededDocument>> DocumentsOf(const TenderInfo& tender) const;
+
+  // The other sites that do not answer now. What is said of them is what they last reported.
+  std::string SilentSitesText(const Wording& wording) const;
+
+  const NodeSnapshot* node = nullptr;
+  PackageReader reader;
+  LogSight sight;
+  PageSettings settings;
+};
+
+// The greater value first.
+void SortByValue(std::vector<const TenderInfo*>* tenders);
+// The field of the header that searches packages.
+inline constexpr Words kSearchPackages = {"Tender code or name of a package",
+                                          "Kode tender atau nama paket"};
+
+// The list of packages, with its filters. The page's query: q, a tender's code or a part of the
+// name, the title or the unit; state, such as "incomplete" or "open"; unit; min, a value; skip.
+void PackagesSection(const LogAccess& access, const Result<LogAccess::Seen>& seen, HtmlPage* page);
+// Whether the page's query has one of these.
+bool AsksForPackages(const HtmlPage& page);
+void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* page);
+
+// The delays of the last day, and the last 30 days. `access` may be null.
+void HistorySections(const NodeSnapshot& node, const std::string& log, const LogAccess* access,
+                     HtmlPage* page);
+// The version of the node, for the footer.
+std::string NodeLine(const NodeSnapshot& node, const Wording& wording);
+// Lists alarms for officials.
+void AlarmList(const std::vector<Alarm>& alarms, bool see_all, HtmlPage* page);
+// Begins a folded part with the inner names and the advice of each alarm, for operators. The caller
+// ends it with "</details>".
+void BeginStaffDetails(const std::vector<Alarm>& alarms, HtmlPage* page);
+
+struct StatementWish {
+  std::string package;  // its name or a tender's code; empty: the statement of disturbance
+  Language language = Language::kEnglish;
+  int64_t from_us = 0, to_us = 0;  // of the disturbance; 0: the log tells
+};
+Result<Statement> MakeStatement(const LogAccess& access, const StatementWish& wish);
+
+}  // namespace kembar

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+// The page of one package: is it whole, what is missing, and where is each document stored?
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "node/http/log_pages.h"
+#include "replicator/base/time.h"
+#include "replicator/health/package_texts.h"
+#include "replicator/log/items.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+constexpr size_t kDocumentsShown = 1'000;
+constexpr size_t kFlawsShown = 10;
+constexpr size_t kDaysOfChangesShown = 60;
+
+class PackagePage : HtmlPage {
+ public:
+  PackagePage(const LogAccess& access, const HttpQuery& query)
+      : HtmlPage(query, access.node->wall_us), access_(access) {}
+
+  Result<HttpAnswer> Write() {
+    ASSIGN_OR_RETURN(tender_, access_.Tender(Asked("package")));
+    ASSIGN_OR_RETURN(documents_, access_.DocumentsOf(tender_));
+    Begin(SeverityOfPackage(tender_), TitleOfPackage(tender_),
+          Say({"As of {}, as {} sees it", "Keadaan per {}, menurut situs {}"},
+              {DatedMoment(now_us), SiteName(access_.sight.node)}),
+          kSearchPackages, access_.log());
+    Html("<nav>");
+    Link("./", {{"log", access_.log()}}, "‹ " + access_.Office());
+    Html("</nav>\n");
+    PackageVerdict();
+    Facts();
+    DocumentsSection();
+    RETURN_IF_ERROR(RowsAndHistory());
+    return End(NodeLine(*access_.node, *this), access_.reader.account);
+  }
+
+ private:
+  void PackageVerdict() {
+    Verdict(SeverityOfPackage(tender_), StateWord(tender_),
+            PackageSentence(tender_, SitesOfPackage(access_.sight, tender_)));
+    if (tender_.gone) {
+      Paragraph(Say({"Kembar keeps what it held. The IT staff can bring it back.",
+                     "Kembar masih menyimpan isinya. Staf TI dapat mengembalikannya."}));
+    } else {
+      Flaws();
+      Paragraph(SiteName(CaveatText(tender_.assignment, tender_.unchecked_documents, language)));
+      Paragraph(Say(
+          {"Stored: {} and {}. The last change came at {}.",
+           "Tersimpan: {} dan {}. Perubahan terakhir masuk pada {}."},
+          {Documents(tender_.documents), Rows(tender_.items), DatedMoment(tender_.last_time_us)}));
+    }
+    // The package may be whole as far as it was recorded, while SPSE has gone on.
+    const LogVerdict log = VerdictOf(*access_.node, access_.log(), NodeAlarms(*access_.node));
+    const auto is_stale = [](const Evidence& one) { return !one.ok && one.name != "alarms"; };
+    if (std::ranges::any_of(log.evidence, is_stale)) {
+      Paragraph(
+          log.safe_until_us == 0
+              ? Say({"The first copy is not proven yet, so SPSE may hold more of it.",
+                     "Salinan pertama belum terbukti, jadi di SPSE mungkin ada lebih banyak."})
+              : MomentSentence(log, now_us, language) + " " +
+                    Say({"What SPSE accepted later may be missing here.",
+                         "Yang masuk ke SPSE setelah itu mungkin belum ada di sini."}));
+    }
+    Paragraph(access_.SilentSitesText(*this));
+    if (SeverityOfPackage(tender_) != Severity::kOk) Calls(access_.settings.calls);
+    EndSection();
+  }
+
+  void Flaws() {
+    const auto is_lack = [](const NeededDocument& one) { return IsLack(one.flaw); };
+    const auto lacks = static_cast<size_t>(std::ranges::count_if(documents_, is_lack));
+    if (lacks == 0) return;
+    Html("<ol>");
+    for (size_t i = 0; i < std::min(lacks, kFlawsShown); ++i) {
+      Html("<li>{}", {FlawText(documents_[i], language)});
+    }
+    Html("</ol>\n");
+    const auto is_lost = [this](const NeededDocument& one) {
+      return IsLack(one.flaw) &&
+             (one.flaw != Flaw::kNotWhole || SitesOfDocument(access_.sight, one).empty());
+    };
+    Paragraph(std::ranges::any_of(documents_, is_lost)
+                  ? Say({"If the IT staff cannot bring a file back, ask whoever uploaded it to "
+                         "upload it again in SPSE.",
+                         "Bila staf TI tidak dapat mengembalikan sebuah berkas, minta "
+                         "pengunggahnya mengunggah ulang di SPSE."})
+                  : Say({"The other site has these files, and this site fetches them from there.",
+                         "Berkas itu ada di situs lain, dan situs ini mengambilnya dari sana."}));
+  }
+
+  std::string Rows(uint64_t count) const {
+    return Count(count, "row of the database", {"rows of the database", "baris basis data"});
+  }
+
+  void Facts() {
+    const std::pair<Words, std::string> facts[] = {
+        {{"Tender code", "Kode tender"}, tender_.codes.empty() ? "" : tender_.Code()},
+        {{"Package code", "Kode paket"}, tender_.package},
+        {{"Work unit", "Satuan kerja"}, tender_.unit},
+        {{"Value", "Nilai"}, tender_.value.empty() ? "" : Rupiah(tender_.value)},
+        {{"Stage", "Tahap"}, StageText(tender_, now_us)}};
+    Html("<div class=facts><dl>");
+    for (const auto& [name, value] : facts) {
+      if (!value.empty()) Html("<div><dt>{}<dd>{}</div>", {Say(name), value});
+    }
+    Html("</dl><a class=button href=\"{}\">{}</a></div>\n",
+         {Url("report", {{"log", access_.log()}, {"package", tender_.package}}),
+          Say({"Print the statement", "Cetak surat keterangan"})});
+  }
+
+  void DocumentsSection() {
+    if (documents_.empty()) {
+      Section({"Documents", "Dokumen"});
+      Paragraph(Say({"This package has no documents.", "Paket ini tidak memiliki dokumen."}));
+      return EndSection();
+    }
+    Section({"Documents", "Dokumen"},
+            Say({"SHA-256 is the fingerprint of a file's content. This page shows no content.",
+                 "SHA-256 adalah sidik isi berkas. Halaman ini tidak menampilkan isinya."}));
+    BeginTable({{"Document", "Dokumen"},
+                {"Received", "Diterima"},
+                {"#Size", "Ukuran"},
+                {"Stored in", "Tersimpan di"}});
+    for (size_t i = 0; i < std::min(documents_.size(), kDocumentsShown); ++i) Row(documents_[i]);
+    Html("</table>\n");
+    if (documents_.size() > kDocumentsShown) {
+      Paragraph(Say({"The statement lists all {}.", "Surat keterangan memuat semua {}."},
+                    {Documents(documents_.size())}));
+    }
+    EndSection();
+  }
+
+  void Row(const NeededDocument& document) {
+    const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
+    Html("<tr><td>{}", {DocumentName(document)});
+    if (document.received_us == 0) {
+      Html("<td><td><td class=w>");
+    } else {
+      Html("<small><code>{}</code></small><td class=w>{}<td class=n>{}<td class=w>",
+           {ToHex(document.sha256), DatedMoment(document.received_us),
+            BytesText(document.size, language)});
+    }
+    const bool fine = !IsLack(document.flaw) && sites.size() > 1;
+    State(fine ? Severity::kOk : Severity::kWarning, WhereText(document, sites));
+  }
+
+  // The values of rows are not shown: a bid's price is secret until the bids are opened.
+  Status RowsAndHistory() {
+    struct DayOfChanges {
+      int64_t last_us = 0;
+      uint64_t changes = 0;
+    };
+    std::map<std::string, uint64_t> tables;
+    std::map<std::string, DayOfChanges, std::greater<>> days;
+    uint64_t changes = 0;
+    std::string item;
+    const ItemQuery query{.package = tender_.package,
+                          .as_of = access_.sight.scope.as_of,
+                          .versions_max = UINT64_MAX,
+                          .brief = true};
+    const auto each = [&](const ItemVersion& version) {
+      const bool newest = std::exchange(item, version.item) != version.item;
+      const ItemName name = ParseItem(item);
+      if (newest && version.kind == RecordKind::kPut && name.kind == ItemKind::kRow) {
+        ++tables[name.table.Display()];
+      }
+      DayOfChanges& day = days[FormatTime(version.time_us, "%F")];
+      day = {std::max(day.last_us, version.time_us), day.changes + 1};
+      ++changes;
+      return true;
+    };
+    RETURN_IF_ERROR(ForEachVersion(*access_.sight.store, access_.log(), query, each));
+    constexpr std::string_view kFolded = "<details><summary>{}</summary><table class=pairs>";
+    if (!tables.empty()) {
+      Html(kFolded,
+           {Say({"{} in {}", "{} di {}"},
+                {Rows(tender_.items), Count(tables.size(), "table", {"tables", "tabel"})})});
+      for (const auto& [table, rows] : tables) {
+        Html("<tr><td>{}<td class=n>{}", {table, Number(rows)});
+      }
+      Html("</table></details>\n");
+    }
+    const auto counted = [this](uint64_t n) {
+      return Count(n, "change", {"changes", "perubahan"});
+    };
+    Html(kFolded, {Say({"History: {}", "Riwayat: {}"}, {counted(changes)})});
+    size_t shown = 0;
+    for (const auto& [date, day] : days) {
+      if (++shown > kDaysOfChangesShown) break;
+      Html("<tr><td>{}<td class=n>{}",
+           {Say({"Until {}", "Sampai {}"}, {DatedMoment(day.last_us)}), counted(day.changes)});
+    }
+    Html("</table></details>\n");
+    return {};
+  }
+
+  const LogAccess& access_;
+  TenderInfo tender_;
+  std::vector<NeededDocument> documents_;
+};
+
+}  // namespace
+
+HttpAnswer RenderPackage(const NodeSnapshot& snapshot, const HttpQuery& query,
+                         const PackageReader& packages) {
+  const Result<LogAccess> access = LogAccess::Open(snapshot, packages, Parameter(query, "log"));
+  Result<HttpAnswer> page = access.ok() ? PackagePage(*access, query).Write() : access.status();
+  return page.ok() ? *std::move(page) : RenderFailure(query, page.status());
+}
+
+}  // namespace kembar

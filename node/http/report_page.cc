@@ -1,0 +1,438 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the two statements say, for kembarctl and for the page, and the page that prints them.
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "node/http/https_server.h"
+#include "node/http/log_pages.h"
+#include "node/view/disturbance.h"
+#include "replicator/base/time.h"
+#include "replicator/health/package_texts.h"
+#include "replicator/log/control.h"
+#include "replicator/log/items.h"
+
+namespace kembar {
+namespace {
+
+using StatedFacts = nlohmann::ordered_json;
+
+// A package without a schedule may have been open if it changed so shortly before the disturbance.
+constexpr int64_t kRecentChangeUs = 30 * kDayUs;
+constexpr size_t kUnscheduledListed = 100;
+
+StatedFacts StatedTime(int64_t time_us) {
+  return time_us == 0 || time_us == kOutageLasts ? StatedFacts() : StatedFacts(JsonTime(time_us));
+}
+
+class StatementWriter : Wording {
+ public:
+  StatementWriter(const LogAccess& access, const StatementWish& wish)
+      : Wording(wish.language, access.node->wall_us),
+        access_(access),
+        wish_(wish),
+        log_(access.node->logs.at(access.log())),
+        verdict_(VerdictOf(*access.node, access.log(), NodeAlarms(*access.node))) {}
+
+  Result<Statement> Write() {
+    facts_ = {{"log", access_.log()}, {"site", access_.sight.node}, {"time", JsonTime(now_us)}};
+    RETURN_IF_ERROR(wish_.package.empty() ? OfDisturbance() : OfPackage());
+    out_.language = language;
+    out_.office = access_.Office();
+    out_.origin = Say(
+        {"Made by Kembar {} at the site {} on {}, from the log {}.",
+         "Dibuat oleh Kembar {} di situs {} pada {}, dari log {}."},
+        {access_.node->version, SiteName(access_.sight.node), DatedMoment(now_us), access_.log()});
+    // The number of records would tell how much the other work units do.
+    if (access_.reader.SeesAll()) {
+      out_.origin += Say({" It is as of record {}.", " Keadaannya menurut catatan ke-{}."},
+                         {Number(access_.sight.scope.as_of)});
+    }
+    out_.facts = facts_.dump(-1, ' ', false, StatedFacts::error_handler_t::replace);
+    return std::move(out_);
+  }
+
+ private:
+  // ---- About a package -------------------------------------------------------------------------
+
+  Status OfPackage() {
+    ASSIGN_OR_RETURN(const TenderInfo tender, access_.TenderOfCode(wish_.package));
+    ASSIGN_OR_RETURN(const std::vector<NeededDocument> documents, access_.DocumentsOf(tender));
+    out_.title = Say({"Statement about a tender package", "Surat Keterangan Paket Tender"});
+    facts_.update({{"package", tender.package},
+                   {"code", tender.Code()},
+                   {"safe_until", StatedTime(verdict_.safe_until_us)}});
+    std::string codes;
+    for (const std::string& code : tender.codes) codes = code + (codes.empty() ? "" : ", ") + codes;
+    StatementPart about{.facts = {{Say({"Package", "Nama paket"}), tender.title},
+                                  {Say({"Tender code", "Kode tender"}), codes},
+                                  {Say({"Package code", "Kode paket"}), tender.package},
+                                  {Say({"Work unit", "Satuan kerja"}), tender.unit},
+                                  {Say({"Value", "Nilai"}), Rupiah(tender.value)},
+                                  {Say({"Stage", "Tahap"}), StageText(tender, now_us)},
+                                  {Say({"State", "Keadaan"}), StateWord(tender)}}};
+    std::erase_if(about.facts, [](const auto& fact) { return fact.second.empty(); });
+    about.paragraphs = {PackageSentence(tender, SitesOfPackage(access_.sight, tender))};
+    for (const NeededDocument& document : documents) {
+      if (IsLack(document.flaw)) about.paragraphs.push_back(FlawText(document, language));
+    }
+    about.paragraphs.insert(
+        about.paragraphs.end(),
+        {SiteName(CaveatText(tender.assignment, tender.unchecked_documents, language)),
+         Say({"Rows of the database that are stored: {}. The last change came at {}.",
+              "Baris basis data yang tersimpan: {}. Perubahan terakhir masuk pada {}."},
+             {Number(tender.items), DatedMoment(tender.last_time_us)}),
+         SafeSentence(verdict_.safe_until_us), access_.SilentSitesText(*this)});
+    out_.parts = {std::move(about), DocumentsPart(documents)};
+    return {};
+  }
+
+  StatementPart DocumentsPart(const std::vector<NeededDocument>& documents) {
+    StatementPart part{
+        .heading = Say({"Documents", "Dokumen"}),
+        .columns = {Say({"Document", "Dokumen"}), Say({"Received", "Diterima"}),
+                    Say({"#Size", "#Ukuran"}), Say({"Stored in", "Tersimpan di"}), "`SHA-256"}};
+    part.paragraphs = {
+        documents.empty()
+            ? Say({"This package has no documents.", "Paket ini tidak memiliki dokumen."})
+            : Say({"\"Received\" is when Kembar first stored the file. SPSE accepted it earlier, "
+                   "so this time does not show that a bid was late. SHA-256 is the fingerprint of "
+                   "the file's content.",
+                   "\"Diterima\" adalah saat Kembar pertama kali menyimpan berkas itu. SPSE "
+                   "menerimanya lebih awal, jadi waktu ini bukan bukti bahwa penawaran terlambat. "
+                   "SHA-256 adalah sidik isi berkas."})};
+    StatedFacts list = StatedFacts::array();
+    for (const NeededDocument& document : documents) {
+      const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
+      const bool known = document.received_us != 0;
+      const std::string hash = known ? ToHex(document.sha256) : "";
+      part.rows.push_back({DocumentName(document), known ? DatedMoment(document.received_us) : "–",
+                           known ? BytesText(document.size, language) : "–",
+                           WhereText(document, sites), hash});
+      list.push_back({{"name", part.rows.back().front()},
+                      {"received", StatedTime(document.received_us)},
+                      {"bytes", document.size},
+                      {"sha256", hash},
+                      {"sites", sites},
+                      {"flaw", FlawName(document.flaw)}});
+    }
+    facts_["documents"] = std::move(list);
+    return part;
+  }
+
+  std::string SafeSentence(int64_t until_us) const {
+    if (until_us == 0) {
+      return Say({"No moment is known up to which the data of SPSE is safe at a second site.",
+                  "Belum diketahui sampai kapan data SPSE aman di situs kedua."});
+    }
+    return Say({"Everything that SPSE accepted before {} is stored at a second site. What it "
+                "accepted later may be missing there.",
+                "Semua yang diterima SPSE sebelum {} tersimpan di situs kedua. Yang diterima "
+                "sesudahnya mungkin tidak ada di sana."},
+               {DatedMoment(until_us)});
+  }
+
+  // ---- About a disturbance ---------------------------------------------------------------------
+
+  Result<std::optional<Outage>> FindOutage() const {
+    const Store& store = *access_.sight.store;
+    if (wish_.from_us == 0 && wish_.to_us == 0) {
+      return FindLatestOutage(store, *access_.node, access_.log(), /*since_us=*/0);
+    }
+    const int64_t end_us = wish_.to_us == 0 ? kOutageLasts : wish_.to_us;
+    if (wish_.from_us <= 0 || wish_.from_us >= std::min(end_us, now_us) || wish_.to_us > now_us) {
+      return Status(Code::kInvalid,
+                    "a disturbance must begin before it ends, and neither may be in the future");
+    }
+    ASSIGN_OR_RETURN(Outage outage,
+                     StatedOutage(store, access_.log(), log_.commit_index, wish_.from_us, end_us));
+    // Records that only this site holds prove nothing about the other one.
+    outage.safe_until_us = std::min(outage.safe_until_us, verdict_.safe_until_us);
+    if (verdict_.safe_until_us == 0) {
+      ASSIGN_OR_RETURN(const auto latest, FindLatestOutage(store, *access_.node, access_.log(), 0));
+      if (latest && latest->cause == OutageCause::kFailover && latest->as_of <= outage.as_of) {
+        outage.safe_until_us = latest->safe_until_us;
+      }
+    }
+    return std::optional(std::move(outage));
+  }
+
+  Status OfDisturbance() {
+    out_.title = Say({"Statement of disturbance", "Berita Acara Gangguan"});
+    ASSIGN_OR_RETURN(const std::optional<Outage> found, FindOutage());
+    const Outage outage = found.value_or(Outage{.start_us = now_us,
+                                                .end_us = now_us,
+                                                .as_of = log_.commit_index,
+                                                .safe_until_us = verdict_.safe_until_us});
+    constexpr const char* kCauses[] = {"not-recorded", "mirror-silent", "primary-silent",
+                                       "failover",     "incident",      "stated"};
+    facts_.update({{"cause", found ? kCauses[static_cast<size_t>(outage.cause)] : "none"},
+                   {"start", StatedTime(found ? outage.start_us : 0)},
+                   {"end", StatedTime(found ? outage.end_us : 0)},
+                   {"safe_until", StatedTime(outage.safe_until_us)}});
+    StatementPart what;
+    if (found) what.facts = OutageFacts(outage);
+    what.facts.emplace_back(Say({"Data safe until", "Data aman sampai"}),
+                            outage.safe_until_us == 0 ? Say({"not known", "tidak diketahui"})
+                                                      : DatedMoment(outage.safe_until_us));
+    what.paragraphs = {found ? CauseSentence(outage)
+                             : Say({"Kembar has recorded no disturbance.",
+                                    "Kembar tidak mencatat adanya gangguan."}),
+                       outage.cause == OutageCause::kIncident
+                           ? Say({"SPSE can be restored as it was at {}.",
+                                  "SPSE dapat dipulihkan ke keadaannya pada {}."},
+                                 {DatedMoment(outage.safe_until_us)})
+                           : SafeSentence(outage.safe_until_us)};
+    out_.parts = {std::move(what)};
+    RETURN_IF_ERROR(TendersParts(outage));
+    return PresentPart();
+  }
+
+  std::vector<std::pair<std::string, std::string>> OutageFacts(const Outage& outage) const {
+    const bool lasts = outage.end_us == kOutageLasts;
+    const int64_t seconds = ((lasts ? now_us : outage.end_us) - outage.start_us) / 1'000'000;
+    std::string duration;
+    const std::pair<int64_t, Words> parts[] = {{seconds / 86'400, {"{} d", "{} hari"}},
+                                               {seconds / 3'600 % 24, {"{} h", "{} jam"}},
+                                               {seconds / 60 % 60, {"{} min", "{} menit"}}};
+    for (const auto& [count, words] : parts) {
+      if (count > 0) duration += Say(words, {std::to_string(count)}) + " ";
+    }
+    duration += Say({"{} s", "{} detik"}, {std::to_string(std::max<int64_t>(seconds, 0) % 60)});
+    std::vector<std::pair<std::string, std::string>> facts = {
+        {Say({"Start", "Mulai"}), DatedMoment(outage.start_us)},
+        {Say({"End", "Selesai"}),
+         lasts ? Say({"not yet, as of {}", "belum, per {}"}, {DatedMoment(now_us)})
+               : DatedMoment(outage.end_us)},
+        {Say({"Duration", "Lama"}), duration}};
+    if (outage.taken_over_us != 0) {
+      facts.emplace_back(Say({"Taken over by {}", "Diambil alih {}"}, {SiteName(outage.successor)}),
+                         DatedMoment(outage.taken_over_us));
+    }
+    return facts;
+  }
+
+  std::string CauseSentence(const Outage& outage) const {
+    const std::string site = SiteName(outage.site);
+    switch (outage.cause) {
+      case OutageCause::kNotRecorded:
+        return Say(
+            {"In this time Kembar received nothing from SPSE. It cannot tell whether SPSE "
+             "itself was working.",
+             "Selama itu Kembar tidak menerima apa pun dari SPSE. Kembar tidak dapat "
+             "memastikan apakah SPSE sendiri bekerja."});
+      case OutageCause::kMirrorSilent:
+        return Say({"The mirror site {} does not answer.", "Situs cermin {} tidak menjawab."},
+                   {site});
+      case OutageCause::kPrimarySilent:
+        return Say({"The primary site {} does not answer.", "Situs utama {} tidak menjawab."},
+                   {site});
+      case OutageCause::kFailover:
+        return Say({"The primary site {} was lost, and {} took over. The start is the time of the "
+                    "last record from {}. The end is when recording went on.",
+                    "Situs utama {} terputus, dan {} mengambil alih. Waktu mulai adalah saat "
+                    "catatan terakhir dari {}. Waktu selesai adalah saat perekaman berlanjut."},
+                   {site, SiteName(outage.successor), site});
+      case OutageCause::kIncident:
+        return Say({"SPSE lost much data at once. The end is when a person closed the incident.",
+                    "SPSE kehilangan banyak data sekaligus. Waktu selesai adalah saat insiden itu "
+                    "ditutup oleh petugas."});
+      case OutageCause::kStated: break;
+    }
+    return Say({"The person who made this statement has given the start and the end.",
+                "Waktu mulai dan selesai diisi oleh pembuat berita acara ini."});
+  }
+
+  // The packages are read as they were before the disturbance, because schedules are moved after
+  // it.
+  Status TendersParts(const Outage& outage) {
+    ASSIGN_OR_RETURN(const LogAccess::Seen seen,
+                     access_.Tenders(std::max<uint64_t>(outage.as_of, 1)));
+    std::vector<const TenderInfo*> open, unscheduled;
+    for (const TenderInfo* tender : seen.tenders) {
+      if (tender->IsOpen(outage.start_us, std::min(outage.end_us, now_us))) open.push_back(tender);
+      const bool recent = tender->last_time_us >= outage.start_us - kRecentChangeUs;
+      if (tender->stages.empty() && recent && !tender->gone) unscheduled.push_back(tender);
+    }
+    StatementPart part = TendersPart("open", open, outage.start_us);
+    part.heading = Say({"Tenders that were open", "Tender yang sedang berjalan"});
+    if (!access_.reader.SeesAll()) {
+      part.paragraphs.push_back(Say({"Only the work units of this account are counted.",
+                                     "Yang dihitung hanya satuan kerja pemilik akun ini."}));
+    }
+    out_.parts.push_back(std::move(part));
+    part = TendersPart("unscheduled", unscheduled, outage.start_us);
+    if (part.rows.empty()) return {};
+    part.heading =
+        Say({"Packages whose schedule is not known", "Paket yang jadwalnya tidak diketahui"});
+    part.paragraphs.push_back(
+        Say({"They changed in the 30 days before, so they may have been open.",
+             "Paket ini berubah dalam 30 hari sebelumnya, jadi mungkin sedang "
+             "berjalan."}));
+    if (part.rows.size() > kUnscheduledListed) {
+      part.rows.resize(kUnscheduledListed);
+      part.paragraphs.push_back(Say({"The {} with the greatest value are listed.",
+                                     "Yang dicantumkan adalah {} dengan nilai terbesar."},
+                                    {Packages(kUnscheduledListed)}));
+    }
+    out_.parts.push_back(std::move(part));
+    return {};
+  }
+
+  StatementPart TendersPart(const std::string& key, std::vector<const TenderInfo*> tenders,
+                            int64_t time_us) {
+    SortByValue(&tenders);
+    const bool staged = key == "open";
+    StatementPart part{.columns = {Say({"Code", "Kode"}), Say({"Package", "Paket"}),
+                                   Say({"Work unit", "Satuan kerja"}), Say({"#Value", "#Nilai"})}};
+    if (staged) {
+      part.columns.insert(part.columns.end() - 1,
+                          Say({"Stage, and its end", "Tahap dan batas waktunya"}));
+    }
+    Stake stake;
+    StatedFacts list = StatedFacts::array();
+    for (const TenderInfo* tender : tenders) {
+      stake.Add(*tender);
+      auto& row = part.rows.emplace_back(std::vector{tender->Code(), TitleOfPackage(*tender),
+                                                     tender->unit, Rupiah(tender->value)});
+      list.push_back({{"package", tender->package},
+                      {"code", tender->Code()},
+                      {"title", tender->title},
+                      {"unit", tender->unit},
+                      {"value", tender->value}});
+      if (!staged) continue;
+      const TenderStage& stage = *tender->StageAt(time_us);
+      row.insert(row.end() - 1,
+                 stage.name + (stage.name.empty() ? "" : ", ") + DatedMoment(stage.ends_us));
+      list.back().update({{"stage", stage.name}, {"stage_ends", JsonTime(stage.ends_us)}});
+    }
+    facts_[key] = {{"packages", stake.packages}, {"value", stake.value}, {"list", std::move(list)}};
+    part.paragraphs = {tenders.empty()
+                           ? Say({"No schedule shows an open tender.",
+                                  "Tidak ada jadwal yang menunjukkan tender yang sedang berjalan."})
+                           : Say({"In all {}, worth {}.", "Seluruhnya {}, senilai {}."},
+                                 {Packages(stake.packages), Rupiah(stake.value)})};
+    return part;
+  }
+
+  // The verdict, and who chose the present primary, when, and why.
+  Status PresentPart() {
+    const bool see_all = access_.reader.SeesAll();
+    StatementPart part{.heading = Say({"State when this was made", "Keadaan saat dibuat"})};
+    part.facts = {{SeverityWord(verdict_.severity, language), Headline(verdict_, see_all)}};
+    uint64_t index = 0;
+    for (const EpochEntry& epoch : log_.history.entries()) {
+      const bool present = SamePrimary(epoch.epoch, log_.history.LastEpoch());
+      if (index == 0 && present && epoch.first_index <= log_.commit_index)
+        index = epoch.first_index;
+    }
+    if (index != 0) {
+      ASSIGN_OR_RETURN(const Record first, ReadRecord(*access_.sight.store, access_.log(), index));
+      ASSIGN_OR_RETURN(const ControlState control, DecodeControl(first.payload));
+      part.facts.emplace_back(
+          Say({"Primary site", "Situs utama"}),
+          Say({"{} is the primary site since {}", "{} menjadi situs utama sejak {}"},
+              {control.primary, DatedMoment(first.time_us)}));
+      // An operator's reason may name any package.
+      if (see_all && index > 1) {
+        part.facts.emplace_back(Say({"Decided by", "Diputuskan oleh"}), control.actor);
+        part.facts.emplace_back(Say({"Reason given", "Alasan yang dicatat"}), control.reason);
+      }
+      if (!control.assurance.empty()) {
+        part.paragraphs = {
+            Say({"The operator has assured that the silent site did not go on alone.",
+                 "Operator menjamin bahwa situs yang tidak menjawab tidak berjalan "
+                 "sendiri."})};
+      }
+      if (control.lossy) {
+        part.paragraphs.push_back(Say({"The operator has accepted that data may be lost.",
+                                       "Operator menerima kemungkinan hilangnya data."}));
+      }
+    }
+    out_.parts.push_back(std::move(part));
+    return {};
+  }
+
+  const LogAccess& access_;
+  const StatementWish& wish_;
+  const LogFacts& log_;
+  const LogVerdict verdict_;
+  Statement out_;
+  StatedFacts facts_;
+};
+
+// A field of the type datetime-local gives "2026-12-17T13:56". Empty: 0.
+Result<int64_t> TimeOfField(std::string text) {
+  if (text.empty()) return int64_t{0};
+  if (text.size() <= sizeof "2026-12-17T13:56:04") std::ranges::replace(text, 'T', ' ');
+  return ParseTime(text);
+}
+
+// What stands above a statement on the screen.
+std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
+  const HtmlPage page(query, access.node->wall_us);
+  const auto with = [&query](const char* name, const char* value) {
+    HttpQuery other = query;
+    other.erase(name);
+    other.emplace(name, value);
+    return PageUrl("report", other);
+  };
+  const auto html = [](std::string_view text, std::vector<std::string> values) {
+    for (std::string& value : values) value = EscapeHtml(value);
+    return Fill(text, values);
+  };
+  const std::string package = page.Asked("package");
+  const bool english = page.language == Language::kEnglish;
+  // The plain server allows no script at all.
+  std::string out =
+      access.reader.account != nullptr
+          ? html(R"(<aside><nav><button onclick="{}">{}</button>)",
+                 {kPrintScript, page.Say({"Print", "Cetak"})})
+          : html("<aside><nav>{}",
+                 {page.Say({"Print this with your browser.", "Cetak dengan peramban Anda."})});
+  out += html(
+      R"(<a href="{}">{}</a><a href="{}">{}</a><a href="{}">{}</a></nav>)",
+      {page.Url(package.empty() ? "./" : "package", {{"log", access.log()}, {"package", package}}),
+       page.Say({"Back", "Kembali"}), with("format", "markdown"),
+       page.Say({"Download as Markdown", "Unduh sebagai Markdown"}),
+       with("lang", english ? "id" : "en"), english ? "Bahasa Indonesia" : "English"});
+  if (!package.empty()) return out + "</aside>\n";
+  return out +
+         html(R"(<form><label>{}<input type=datetime-local name=from value="{}" required>)"
+              R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
+              R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
+              "<button>{}</button></form></aside>\n",
+              {page.Say({"Another start ({})", "Waktu mulai lain ({})"},
+                        {FormatTime(page.now_us, "%Z")}),
+               page.Asked("from"), page.Say({"Its end", "Waktu selesainya"}), page.Asked("to"),
+               access.log(), english ? "en" : "id", page.Say({"Show", "Tampilkan"})});
+}
+
+Result<HttpAnswer> WriteReport(const NodeSnapshot& snapshot, const HttpQuery& query,
+                               const PackageReader& packages) {
+  ASSIGN_OR_RETURN(const LogAccess access,
+                   LogAccess::Open(snapshot, packages, Parameter(query, "log")));
+  StatementWish wish{Parameter(query, "package"), LanguageOfQuery(query)};
+  ASSIGN_OR_RETURN(wish.from_us, TimeOfField(Parameter(query, "from")));
+  ASSIGN_OR_RETURN(wish.to_us, TimeOfField(Parameter(query, "to")));
+  ASSIGN_OR_RETURN(const Statement statement, MakeStatement(access, wish));
+  if (Parameter(query, "format") == "markdown") {
+    return HttpAnswer{.body = StatementMarkdown(statement), .type = "text/markdown; charset=utf-8"};
+  }
+  return HttpAnswer{.body = StatementHtml(statement, ReportControls(access, query)),
+                    .type = "text/html; charset=utf-8"};
+}
+
+}  // namespace
+
+Result<Statement> MakeStatement(const LogAccess& access, const StatementWish& wish) {
+  return StatementWriter(access, wish).Write();
+}
+
+HttpAnswer RenderReport(const NodeSnapshot& snapshot, const HttpQuery& query,
+                        const PackageReader& packages) {
+  Result<HttpAnswer> report = WriteReport(snapshot, query, packages);
+  return report.ok() ? *std::move(report) : RenderFailure(query, report.status());
+}
+
+}  // namespace kembar

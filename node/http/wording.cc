@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/http/wording.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replicator/base/bytes.h"
+#include "replicator/base/decimal.h"
+#include "replicator/base/time.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+// Stands for a value that is left out, until the sentence is whole.
+constexpr char kLeftOutValue[] = "\1";
+
+// Whether the value of an alarm is a message of a program, and not a name, a number or a time.
+bool IsProgramMessage(const std::string& value) {
+  const auto small = [](char c) { return c >= 'a' && c <= 'z'; };
+  for (size_t at = value.find(' '); at != std::string::npos; at = value.find(' ', at + 1)) {
+    if (small(value.front()) || (at + 1 < value.size() && small(value[at + 1]))) return true;
+  }
+  return false;
+}
+
+std::string WithoutLeftOut(std::string text) {
+  for (const auto& [from, to] : {std::pair(": \1", ""), {" (\1)", ""}, {"\1", "…"}}) {
+    const std::string_view gone = from;
+    for (size_t at = text.find(gone); at != std::string::npos; at = text.find(gone)) {
+      text.replace(at, gone.size(), to);
+    }
+  }
+  return text;
+}
+
+// Whether its values are only sites, sources and durations. A new condition is not among these.
+bool TellsNothingOfPackages(const Alarm& alarm) {
+  using enum Condition;
+  constexpr Condition kHarmless[] = {
+      kSourceSilent, kSourceLate, kSourceStale,   kNoMoment,  kCaptureBehind, kCaptureFarBehind,
+      kCanaryOld,    kLeftOut,    kDiskFillsSoon, kDrillLate, kAuditLate,     kStandbySilent};
+  const auto is_left_out = [](const std::string& value) { return value == kLeftOutValue; };
+  return std::ranges::count(kHarmless, alarm.condition) > 0 ||
+         std::ranges::all_of(alarm.values, is_left_out);
+}
+
+bool IsIncidentAlarm(const Alarm& alarm) {
+  using enum Condition;
+  constexpr Condition kIncidents[] = {kFilesLost, kRowsLost, kDirectoryHidden, kDatabaseSetBack,
+                                      kDatabaseMadeAnew};
+  return std::ranges::count(kIncidents, alarm.condition) > 0;
+}
+
+}  // namespace
+
+std::string Wording::Count(uint64_t count, std::string_view one, const Words& many) const {
+  const bool singular = count == 1 && language == Language::kEnglish;
+  return Number(count) + " " + std::string(singular ? one : many.In(language));
+}
+
+std::string Wording::Day(int64_t time_us) const {
+  const std::string moment = DatedMoment(time_us);
+  return moment.substr(0, moment.find(FormatTime(time_us, " %Y ")) + sizeof "2026");
+}
+
+std::string Wording::Sites(const std::vector<std::string>& nodes) const {
+  std::string text;
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (i > 0) text += i + 1 < nodes.size() ? ", " : Say({" and ", " dan "});
+    text += SiteName(nodes[i]);
+  }
+  return text;
+}
+
+std::string Wording::Part(const std::string& name) const {
+  if (name.find(' ') != std::string::npos) return name;
+  if (name.starts_with(kDatabaseSources)) return Say({"SPSE's database", "basis data SPSE"});
+  if (name.starts_with(kDocumentsSources)) {
+    return Say({"SPSE's folder of documents", "folder dokumen SPSE"});
+  }
+  if (!name.starts_with(kStandbyPrefix)) return name;
+  return name.ends_with("/documents") ? Say({"of the documents", "untuk dokumen"})
+                                      : Say({"of the database", "untuk basis data"});
+}
+
+std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
+  const int64_t since_us = std::exchange(alarm.since_us, 0);
+  const std::string source = std::exchange(alarm.source, {});
+  for (std::string& value : alarm.values) {
+    value = IsProgramMessage(value) ? kLeftOutValue : Part(value);
+  }
+  std::string text = WithoutLeftOut(AlarmText(alarm, language));
+  // On a hub, the alarms of the node itself may name other offices. These are not harmless.
+  if (!see_all && !TellsNothingOfPackages(alarm)) {
+    text = Say({"the IT staff must look at a problem", "ada masalah yang perlu diperiksa staf TI"});
+    if (IsIncidentAlarm(alarm)) {
+      text = Say({"SPSE has lost much data at once", "SPSE kehilangan banyak data sekaligus"});
+    }
+    if (alarm.condition == Condition::kNotProtectedYet) {
+      text = Say({"not protected yet: the first copy is not finished",
+                  "belum terlindungi: salinan pertama belum selesai"});
+    }
+    return SiteName(text) + ".";
+  }
+  if (source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources)) {
+    text = Part(source) + ": " + text;
+  }
+  if (since_us != 0 && !IsIncidentAlarm(alarm)) {
+    text += " " + Say({"since {}", "sejak {}"}, {Moment(since_us)});
+  }
+  return SiteName(text) + ".";
+}
+
+std::string Wording::Headline(const LogVerdict& verdict, bool see_all) const {
+  if (!verdict.reasons.empty()) return AlarmSentence(verdict.reasons.front(), see_all);
+  return SiteName(VerdictSentence(verdict, now_us, language)) + ".";
+}
+
+std::string Wording::StaffSentence(Alarm alarm, bool* cut) const {
+  *cut = false;
+  for (std::string& value : alarm.values) {
+    if (language == Language::kEnglish || !IsProgramMessage(value)) continue;
+    value = kLeftOutValue;
+    *cut = true;
+  }
+  return WithoutLeftOut(AlarmText(alarm, language));
+}
+
+std::string Wording::StateWord(const PackageInfo& package) const {
+  if (package.gone) return Say({"Deleted", "Dihapus"});
+  switch (package.state) {
+    case PackageState::kComplete: return Say({"Complete", "Lengkap"});
+    case PackageState::kIncomplete: return Say({"Incomplete", "Tidak lengkap"});
+    case PackageState::kUnproven: return Say({"Unproven", "Belum terbukti"});
+    case PackageState::kAtRisk: break;
+  }
+  return Say({"At risk", "Belum pasti"});
+}
+
+std::string Wording::PackageSentence(const PackageInfo& package,
+                                     const std::vector<std::string>& sites) const {
+  if (package.gone) {
+    return Say({"This package was deleted in SPSE at {}.", "Paket ini dihapus di SPSE pada {}."},
+               {DatedMoment(package.last_time_us)});
+  }
+  switch (package.state) {
+    case PackageState::kComplete:
+      return Say({"This package is whole in {}.", "Paket ini lengkap di {}."},
+                 {InSites(sites, language)});
+    case PackageState::kIncomplete:
+      if (package.missing_documents == 0) {
+        return Say({"A part of this package is damaged.", "Sebagian paket ini rusak."});
+      }
+      return Say({"This package lacks {}.", "Paket ini kekurangan {}."},
+                 {Documents(package.missing_documents)});
+    case PackageState::kUnproven:
+      return Say({"Nothing proves that the files of this package are all there.",
+                  "Belum ada bukti bahwa semua berkas paket ini ada."});
+    case PackageState::kAtRisk: break;
+  }
+  return Say(
+      {"This package is perhaps at one site only.", "Paket ini mungkin baru ada di satu situs."});
+}
+
+std::string Wording::StageText(const TenderInfo& tender, int64_t time_us) const {
+  if (tender.stages.empty()) return {};
+  const TenderStage* const stage = tender.StageAt(time_us);
+  if (stage == nullptr) return Say({"The schedule is over", "Jadwal sudah selesai"});
+  if (!tender.IsOpen(time_us, time_us)) return Say({"Not begun", "Belum dimulai"});
+  const std::string name = stage->name.empty() ? Say({"Open", "Berjalan"}) : stage->name;
+  return stage->begins_us <= time_us ? name : Say({"Next: {}", "Berikutnya: {}"}, {name});
+}
+
+std::string Wording::DocumentName(const NeededDocument& document) const {
+  if (!document.item.empty()) return PercentToBytes(ParseItem(document.item).key);
+  return Say({"Attachment {}", "Lampiran {}"}, {document.number});
+}
+
+std::string Wording::WhereText(const NeededDocument& document,
+                               const std::vector<std::string>& sites) const {
+  if (sites.empty()) {
+    return IsLack(document.flaw) ? Say({"Missing", "Tidak ada"})
+                                 : Say({"Not checked yet", "Belum diperiksa"});
+  }
+  const bool differs = document.flaw == Flaw::kSizeDiffers || document.flaw == Flaw::kHashDiffers;
+  return Sites(sites) + (differs ? Say({", but it differs", ", tetapi berbeda"}) : "");
+}
+
+Severity SeverityOfPackage(const PackageInfo& package) {
+  const bool fine = !package.gone && package.state == PackageState::kComplete;
+  return fine ? Severity::kOk : Severity::kWarning;
+}
+
+const std::string& TitleOfPackage(const PackageInfo& package) {
+  return package.title.empty() ? package.package : package.title;
+}
+
+}  // namespace kembar

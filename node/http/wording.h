@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+// wording.h — what the pages and the statements say to officials, in Bahasa Indonesia or English.
+//
+// Each text stands in both languages where it is used, so none can be left untranslated.
+//
+// Thread-safety: pure functions and values, except for the machine's time zone.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "node/view/tenders.h"
+#include "replicator/health/verdict.h"
+
+namespace kembar {
+
+class Wording {
+ public:
+  // `now` is the moment that the page or the statement shows.
+  Wording(Language chosen, int64_t now) : language(chosen), now_us(now) {}
+
+  std::string Say(const Words& words, const std::vector<std::string>& values = {}) const {
+    return Fill(words.In(language), values);
+  }
+  std::string Number(uint64_t value) const { return GroupDigits(std::to_string(value), language); }
+  // "1 package", "2 packages": `one` is the English word for one thing.
+  std::string Count(uint64_t count, std::string_view one, const Words& many) const;
+  std::string Packages(uint64_t count) const {
+    return Count(count, "package", {"packages", "paket"});
+  }
+  std::string Documents(uint64_t count) const {
+    return Count(count, "document", {"documents", "dokumen"});
+  }
+  std::string Rupiah(const std::string& value) const {
+    return value.empty() ? "–" : RupiahText(value, language);
+  }
+  // The date is left out if it is today.
+  std::string Moment(int64_t time_us) const { return MomentText(time_us, now_us, language); }
+  std::string DatedMoment(int64_t time_us) const { return MomentText(time_us, 0, language); }
+  std::string Day(int64_t time_us) const;
+  std::string Duration(int64_t ms) const { return DurationText(ms, language); }
+  // How old something is; "–" for the time 0.
+  std::string Age(int64_t time_us) const {
+    return time_us == 0 ? "–" : Duration((now_us - time_us) / 1'000);
+  }
+  // "Tebo and Jambi".
+  std::string Sites(const std::vector<std::string>& nodes) const;
+
+  // What a capture or a standby is, without its inner name. Any other text is returned as it is.
+  std::string Part(const std::string& name) const;
+  // An alarm as a sentence for officials: without inner names, and without the messages of
+  // programs. A reader who does not `see_all` gets no value that could tell of other packages.
+  std::string AlarmSentence(Alarm alarm, bool see_all) const;
+  // The same for a verdict.
+  std::string Headline(const LogVerdict& verdict, bool see_all) const;
+  // An alarm with its inner names. In Indonesian, English messages of programs are left out, and
+  // `cut` says so.
+  std::string StaffSentence(Alarm alarm, bool* cut) const;
+
+  // "Complete", "Incomplete", "Deleted".
+  std::string StateWord(const PackageInfo& package) const;
+  // Whether the package is whole, and where. `sites` hold it whole.
+  std::string PackageSentence(const PackageInfo& package,
+                              const std::vector<std::string>& sites) const;
+  // The name of the stage at this time; empty: the schedule is not known.
+  std::string StageText(const TenderInfo& tender, int64_t time_us) const;
+  // The path of a document, or else the number by which a row refers to it.
+  std::string DocumentName(const NeededDocument& document) const;
+  // The sites that hold a document, and whether it differs from what SPSE states.
+  std::string WhereText(const NeededDocument& document,
+                        const std::vector<std::string>& sites) const;
+
+  const Language language;
+  const int64_t now_us;
+};
+
+Severity SeverityOfPackage(const PackageInfo& package);
+// The title, or else the package's name.
+const std::string& TitleOfPackage(const PackageInfo& package);
+
+}  // namespace kembar

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/web.h"
+
+#include "kembar/v1/tender.pb.h"
+#include "node/http/log_pages.h"
+#include "replicator/base/config_text.h"
+
+namespace kembar {
+namespace {
+
+// How long each may wait for a list of packages. One thread answers all plain requests, also those
+// of load balancers, so it waits the shortest.
+constexpr int64_t kPlainWaitMs = 1'000;
+constexpr int64_t kBrowserWaitMs = 10'000;
+constexpr int64_t kStatementWaitMs = 300'000;
+
+}  // namespace
+
+Web::Web(const std::string& node, Engine* engine, const Ledgers* ledgers, bool certified,
+         const std::function<NodeSnapshot()>& snapshot)
+    : snapshot_(snapshot),
+      catalog_(node, engine, ledgers, certified),
+      committee_(node, snapshot, {&catalog_, kBrowserWaitMs}),
+      https_([this](const WebRequest& request) { return committee_.Answer(request); }) {}
+
+HttpPages Web::PlainPages(const std::string& listen) {
+  const bool local = IsLoopback(ParseHostPort(listen)->host);
+  return NodePages(snapshot_, {local ? &catalog_ : nullptr, kPlainWaitMs});
+}
+
+Status Web::WriteStatement(const std::string& log, const v1::StatementRequest& request,
+                           v1::StatementResponse* response) {
+  const NodeSnapshot node = snapshot_();
+  ASSIGN_OR_RETURN(const LogAccess access,
+                   LogAccess::Open(node, {&catalog_, kStatementWaitMs}, log));
+  const StatementWish wish{request.package(),
+                           request.indonesian() ? Language::kIndonesian : Language::kEnglish,
+                           request.from_us(), request.to_us()};
+  ASSIGN_OR_RETURN(const Statement statement, MakeStatement(access, wish));
+  response->set_text(request.html() ? StatementHtml(statement) : StatementMarkdown(statement));
+  response->set_facts(statement.facts);
+  return {};
+}
+
+// The catalog stops first, because requests may be waiting for it.
+void Web::Stop() {
+  catalog_.Stop();
+  https_.Stop();
+}
+
+}  // namespace kembar

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// web.h — what a node shows to people: the plain pages, the committee's page over HTTPS, and the
+// statements that kembarctl prints. All of them read the same lists of packages.
+//
+// Thread-safety: one thread calls Serve and Stop. Any thread may call the rest.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "node/http/committee.h"
+#include "node/http/https_server.h"
+#include "node/http/pages.h"
+#include "node/view/catalog.h"
+
+namespace kembar {
+
+namespace v1 {
+class StatementRequest;
+class StatementResponse;
+}  // namespace v1
+
+class Web {
+ public:
+  // The engine and the ledgers must outlive this object. `certified`: the node has a certificate.
+  Web(const std::string& node, Engine* engine, const Ledgers* ledgers, bool certified,
+      const std::function<NodeSnapshot()>& snapshot);
+  ~Web() { Stop(); }
+
+  // The pages for plain HTTP. They show packages only at a loopback address.
+  HttpPages PlainPages(const std::string& listen);
+  // A page that cannot be served does not stop the node. It is a fault, which raises an alarm.
+  void Serve(const PageConfig& config) { https_.Serve(config); }
+  std::string fault() const { return https_.fault(); }
+  Status WriteStatement(const std::string& log, const v1::StatementRequest& request,
+                        v1::StatementResponse* response);
+  void Stop();
+
+ private:
+  const std::function<NodeSnapshot()> snapshot_;
+  Catalog catalog_;
+  CommitteePages committee_;
+  HttpsServer https_;
+};
+
+}  // namespace kembar

@@ -1,0 +1,192 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Accounts of the committee's page: who can log in, for how long, and what each person can learn."""
+import json
+import os
+import re
+import shutil
+import socket
+
+from cluster import ClusterTest, main, program, run, wait_for
+from page_case import Visitor, add_page, make_certificate
+
+PASSWORD = "sandi yang cukup panjang"
+# All that is told of the package of the other work unit.
+SECRETS = ("Obat Rahasia", "RSUD", "paket/2", "paket%2F2", "7002509", "987.654", "987,654", "987654", "resep")
+
+
+class CommitteeTest(ClusterTest):
+    CERTIFICATES = True
+
+    def setUp(self):
+        super().setUp()
+        self.cluster = self.make_cluster("tebo", "jambi")
+        for node in self.cluster:
+            add_page(node)
+        self.cluster.start()
+        self.cluster.create_log("tebo")
+        self.tebo, self.jambi = self.cluster
+
+    def append(self, package, item, payload, *options):
+        self.cluster.ctl("--log", "tebo", "append", "--package", package, "--item", item, "--file",
+                         self.path("payload", json.dumps(payload)), *options)
+
+    def tender(self, number, title, unit, value):
+        self.append(f"paket/{number}", f"row/public.lelang_seleksi/700{number}509", {},
+                    "--title", title, "--unit", unit, "--value", value)
+        self.append(f"paket/{number}", f"row/public.jadwal/{number}",
+                    {"dtj_tglawal": "2020-01-01 08:00:00", "dtj_tglakhir": "2099-01-01 08:00:00+07"})
+        self.append(f"paket/{number}", f"row/public.peserta/88{number}77", {"psr_harga": "31415926"})
+
+    def add(self, name, *options):
+        return self.cluster.ctl_json("--log", "tebo", "account", "add", name, "--password-file",
+                                     self.path("password", PASSWORD + "\n"), *options)
+
+    def visit(self, node, name, **more):
+        self.cluster.wait_level()
+        visitor = Visitor(node)
+        self.assertEqual(visitor.log_in(name, PASSWORD, **more), 303)
+        return visitor
+
+    def test_a_person_learns_nothing_of_another_unit(self):
+        self.tender(1, "Jembatan <b>Alai</b>", "Dinas PUPR", "1000")
+        self.tender(2, "Obat Rahasia", "RSUD", "987654000")
+        self.append("paket/2", "document/resep.pdf", {
+            "path": "resep.pdf", "size": 5, "mode": "0644", "mtime_ns": "1763979600000000000", "sha256": "0" * 64,
+            "chunks": ["0" * 64], "source": ""})
+        self.assertEqual(self.add("Siti", "--unit", "dinas  pupr")["packages"], 1)
+        self.add("kepala", "--all")
+        siti, head = self.visit(self.jambi, "siti"), self.visit(self.jambi, "kepala")
+        wait_for("the alarm", lambda: "1 paket tidak lengkap. Nilainya Rp 987.654.000." in head.ask("/")[1])
+        for typed in ("7002509", "88277", "rahasia+obat"):
+            self.assertIn("Obat Rahasia", head.ask(f"/?q={typed}")[1])
+        self.assertIn("Jembatan &lt;b&gt;Alai", siti.ask("/?q=7001509")[1])
+        self.check_nothing_is_told(siti)
+
+        self.cluster.ctl("log", "create", "kerinci", "--primary", f"jambi={self.jambi.address}",
+                         "--mirror", f"tebo={self.tebo.address}")
+        self.cluster.ctl("--log", "kerinci", "append", "--package", "paket/9", "--item", "i", "--file", os.devnull,
+                         "--title", "Kantor Lain")
+        for path in ("/", "/?log=kerinci", "/package?log=kerinci&package=paket/9", "/report?log=kerinci"):
+            self.assertNotRegex(head.ask(path)[1], "Kantor Lain|Kerinci")
+        self.assertNotIn("kerinci", Visitor(self.jambi).ask("/")[1])
+        self.assertEqual(Visitor(self.jambi).log_in("kepala", PASSWORD, office="kerinci"), 403)
+
+        self.tebo.kill9()
+        siti = Visitor(self.jambi)
+        self.assertEqual(siti.log_in("siti", PASSWORD, office="tebo"), 303)
+        wait_for("jambi to notice", lambda: "Situs utama tidak menjawab" in siti.ask("/")[1])
+        self.assertIn("1 tender sedang berjalan, senilai Rp 1.000:", siti.ask("/")[1])
+        self.assertIn("2 tender sedang berjalan, senilai Rp 987.655.000:", head.ask("/")[1])
+        self.check_nothing_is_told(siti)
+
+    def check_nothing_is_told(self, siti):
+        for path in ("/?", "/?skip=0&", "/?state=incomplete&", "/?state=open&", "/?min=200000000&", "/?q=paket&",
+                     "/?q=o&", "/report?", "/report?format=markdown&", "/package?package=paket/1&",
+                     "/report?package=7001509&", "/report?from=2020-01-01&"):
+            for language in ("id", "en"):
+                status, page = siti.ask(f"{path}lang={language}")
+                self.assertEqual(status, 200, path)
+                for secret in (*SECRETS, "31415926", "kembarctl"):
+                    self.assertNotIn(secret, page, path)
+                self.assertNotRegex(page, r"\b2 (paket|package|tender)|1 (paket tidak|package is inc)", path)
+        for typed in ("7002509", "88277", "Rahasia"):
+            self.assertIn("Tidak ada paket yang ditemukan", siti.ask(f"/?q={typed}")[1])
+        self.assertIn("Tidak ada paket yang ditemukan", siti.ask("/?unit=RSUD")[1])
+        absent = siti.ask("/package?package=paket/3")
+        self.assertEqual(absent[0], 404)
+        for path in ("/package?package=paket/2", "/package?package=-", "/report?package=paket/2", "/report?package=2",
+                     "/report?package=7002509", "/report?package=88277", "/metrics", "/healthz"):
+            self.assertEqual(siti.ask(path), absent, path)
+        status, page = Visitor(siti.node).ask("/package?package=paket/1")
+        self.assertEqual(status, 403)
+        self.assertNotIn("Jembatan", page)
+
+    def test_accounts_and_sessions(self):
+        self.check_bad_input()
+        made = self.cluster.ctl("account", "add", "budi", "--all").out
+        password = re.search(r"\b(\w{4}-){3}\w{4}\b", made)[0]
+        self.add("siti", "--unit", "Dinas PUPR", "--unit", "RSUD")
+        self.assertEqual([(one["name"], one["all"], one["units"]) for one in self.cluster.ctl_json("account", "list")],
+                         [("budi", True, []), ("siti", False, ["Dinas PUPR", "RSUD"])])
+        self.assert_one_line_error(self.cluster.try_ctl("account", "add", "Siti", "--all"), "already", "--replace")
+        self.assertNotRegex(json.dumps(self.cluster.records()), f"{password}|{PASSWORD}")
+
+        siti = self.visit(self.tebo, "siti")
+        self.assertRegex(siti.headers["Set-Cookie"], r"^__Host-[^=]+=[0-9a-f]{64}; .*Secure; HttpOnly; SameSite=")
+        self.assertTrue(siti.is_in())
+        self.assertIn("frame-ancestors 'none'", siti.headers["Content-Security-Policy"])
+        self.assertEqual(siti.ask("/logout", {"x": "1"}, Origin="https://lain.example")[0], 403)
+        self.assertEqual(siti.ask("/", method="PUT")[0], 405)
+        self.assertTrue(siti.is_in())
+        self.assertEqual(siti.ask("/logout", {"x": "1"})[0], 303)
+        self.assertFalse(siti.is_in(), "the old cookie is worth nothing")
+
+        siti = self.visit(self.tebo, "siti")
+        self.add("siti", "--all", "--replace")
+        wait_for("the session to end", lambda: not siti.is_in())
+        siti = self.visit(self.jambi, "siti")
+        self.cluster.ctl("account", "remove", "siti")
+        wait_for("the session at the mirror to end", lambda: not siti.is_in())
+        self.check_an_agent_makes_no_account()
+
+        guesser = Visitor(self.tebo, "127.0.0.2")
+        self.assertEqual([guesser.log_in("budi", "salah") for _ in range(6)], [403] * 5 + [429])
+        self.assertEqual(guesser.log_in("budi", password), 429)
+        self.assertEqual(Visitor(self.tebo).log_in("budi", password), 303)
+        self.assertNotIn(password, self.tebo.log_tail(1000))
+
+    def check_bad_input(self):
+        for args, word in ((("add", "siti"), "--unit"), (("add", "a/b", "--all"), "name of an account"),
+                           (("add", "siti", "--all", "--password-file", self.path("short", "pendek")), "12 to 256"),
+                           (("add", "siti", "--all", "--password-file", self.path("absent")), "cannot be read"),
+                           (("remove", "siti"), "no account siti")):
+            self.assert_one_line_error(self.cluster.try_ctl("account", *args), word)
+        for args, word in (((), "what is to be changed"), (("--zone", "Jakarta"), "WIB"),
+                           (("--schedule", "public.jadwal"), "BEGINS"), (("--tenders", "public.x"), "public.x")):
+            self.assert_one_line_error(self.cluster.try_ctl("page", "set", *args), word)
+        self.assertEqual(self.cluster.ctl_json("account", "list"), [])
+
+    def check_an_agent_makes_no_account(self):
+        """It appends the account of a removed person again."""
+        payload = next(one["payload"] for one in self.cluster.records() if one["item"] == "account/siti")
+        agent = ("--tls-cert", os.path.join(self.cluster.folder, "agent-other.pem"))
+        self.assert_one_line_error(self.cluster.try_ctl(*agent, "account", "add", "siti", "--all"), "only a person")
+        self.cluster.ctl(*agent, "append", "--package", "-", "--item", "account/siti", "--file",
+                         self.path("forged", payload))
+        self.cluster.wait_level()
+        self.assertEqual(Visitor(self.tebo).log_in("siti", PASSWORD), 403)
+        self.assertEqual([one["name"] for one in self.cluster.ctl_json("account", "list")], ["budi"])
+
+    def test_a_fault_of_the_page_is_an_alarm_and_stops_nothing(self):
+        def has_alarm():
+            return "the committee's page has a fault" in self.tebo.get("/healthz")[1]
+
+        self.add("siti", "--all")
+        siti = self.visit(self.tebo, "siti")
+        make_certificate(self.tebo)
+        self.tebo.reload()
+        self.assertTrue(siti.is_in(), "with the new certificate, in the same session")
+
+        certificate = os.path.join(self.tebo.folder, "page.pem")
+        shutil.move(certificate, self.path("kept.pem"))
+        with open(certificate, "w", encoding="ascii") as out:
+            out.write("bukan sertifikat\n")
+        self.tebo.reload()
+        self.assertTrue(has_alarm())
+        self.assertIn("page.pem", str(run(program("kembard"), "--config", self.tebo.config_path, "--check")))
+        shutil.move(self.path("kept.pem"), certificate)
+        self.assertTrue(siti.is_in(), "the certificate before it is still in use")
+
+        self.assertEqual(self.tebo.terminate(), 0)
+        with socket.create_server(("127.0.0.1", self.tebo.page_port)):
+            self.tebo.start()
+            self.assertTrue(has_alarm())
+            self.cluster.wait_level()
+        self.tebo.reload()
+        self.assertFalse(has_alarm())
+        self.assertFalse(siti.is_in(), "a restart ends every session")
+
+
+if __name__ == "__main__":
+    main()
