@@ -231,8 +231,8 @@ constexpr ConditionInfo kLogRows[] = {
         {"{} cannot be asked, because its certificate has ended or is not trusted here",
          "{} tidak dapat ditanyai, karena sertifikatnya sudah berakhir atau tidak dipercaya di "
          "sini"},
-        {"renew it there, or trust its authority here: kembar-certificates",
-         "perbarui di sana, atau percayai otoritasnya di sini: kembar-certificates"}),
+        {"renew it there with kembar-certificates; if that site is new: kembarctl invite",
+         "perbarui di sana dengan kembar-certificates; bila situs itu baru: kembarctl invite"}),
     Row(kNeededNodeSilent, "needed-node-silent", kCritical, 0,
         {"{} does not answer, and is needed", "{} tidak menjawab, padahal diperlukan"},
         kCallThatSite),

@@ -39,9 +39,11 @@ inline constexpr Part* kTextParts[] = {
 // Errors, hints and notes, which come with their values in them.
 Part CommonMessages;
 Part FindingMessages;
+Part SitesMessages;
 inline constexpr Part* kMessageParts[] = {
     FindingMessages,
     CommonMessages,
+    SitesMessages,
 };
 
 }  // namespace kembar::text_table

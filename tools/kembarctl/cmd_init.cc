@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_init.cc — `init`: sets up this server as the first site, or joins it to one. It asks what
+// cmd_init.cc — `init`: sets up this server as the first site, or joins it to another. It asks what
 // only people can decide. At the first site it then goes on with `protect`, if a person answers.
 #include <ifaddrs.h>
 #include <net/if.h>
@@ -17,6 +17,7 @@
 #include "tools/kembarctl/join.h"
 #include "tools/kembarctl/local_postgres.h"
 #include "tools/kembarctl/page.h"
+#include "tools/kembarctl/running_site.h"
 #include "tools/kembarctl/setup.h"
 
 namespace kembar::ctl {
@@ -30,7 +31,8 @@ constexpr int64_t kStartMs = 120'000;  // how long to wait until both nodes answ
 constexpr client::Millis kAnswerWait = std::chrono::minutes(2);
 
 struct InitOptions : NewSite {
-  std::string join, code;
+  std::string join, code, allowed;
+  bool hub = false;
   bool answered = false;  // somebody has answered a question
 };
 
@@ -39,12 +41,12 @@ Status AskFor(const Context& context, const std::string& question, const char* o
               const std::string& proposal, std::string* value, bool* answered) {
   if (!value->empty()) return {};
   if (!context.globals.yes && ::isatty(STDIN_FILENO) == 1) {
-    std::cerr << question << (proposal.empty() ? ": " : " [" + proposal + "]: ") << std::flush;
+    std::cerr << Say(question) << (proposal.empty() ? ": " : " [" + proposal + "]: ") << std::flush;
     *answered = std::getline(std::cin, *value).good();
   }
   if (value->empty()) *value = proposal;
   if (!value->empty()) return {};
-  return {Code::kInvalid, std::string(option) + " is missing", "see kembarctl init --help"};
+  return {Code::kInvalid, Say("{} is missing", {option}), Say("see {}", {"kembarctl init --help"})};
 }
 
 // The first address that other machines can reach, with Kembar's port.
@@ -64,6 +66,17 @@ std::string OwnAddress() {
   return {};
 }
 
+Status AskCode(const Context& context, InitOptions* site) {
+  if (!site->join.empty()) {
+    RETURN_IF_ERROR(AskFor(context, "Code that the other site shows", "--code", "", &site->code,
+                           &site->answered));
+  } else if (site->code.empty()) {
+    site->code = NewJoinCode();
+  }
+  ASSIGN_OR_RETURN(site->code, ParseJoinCode(site->code));
+  return {};
+}
+
 Status AskAll(Context* context, InitOptions* site) {
   const auto ask = [&](const char* question, const char* option, const std::string& proposal,
                        std::string* value) {
@@ -77,24 +90,18 @@ Status AskAll(Context* context, InitOptions* site) {
       ask("Address for the other site (HOST:PORT)", "--address", OwnAddress(), &site->address));
   if (!ParseHostPort(site->address).ok()) site->address = JoinHostPort(site->address, kPort);
   RETURN_IF_ERROR(ParseHostPort(site->address).status().Prepend("--address"));
-  if (!site->join.empty()) {
-    RETURN_IF_ERROR(ask("Code that the other site shows", "--code", "", &site->code));
-  } else if (site->code.empty()) {
-    site->code = NewJoinCode();
-  }
-  ASSIGN_OR_RETURN(site->code, ParseJoinCode(site->code));
-  if (site->log.empty()) site->log = site->site;
-  if (!site->join.empty()) return {};
-  // SPSE is recognised by its usual paths.
-  Recorded& recorded = site->recorded;
+  return AskCode(*context, site);
+}
+
+// SPSE is recognised by its usual paths.
+void FindUsualSources(Recorded* recorded) {
   std::error_code error;
-  if (recorded.database.empty() && fs::exists(kSocketDir, error)) {
-    recorded.database = kUsualDatabase;
+  if (recorded->database.empty() && fs::exists(kSocketDir, error)) {
+    recorded->database = kUsualDatabase;
   }
-  if (recorded.documents.empty() && fs::exists(kUsualUploads, error)) {
-    recorded.documents = kUsualUploads;
+  if (recorded->documents.empty() && fs::exists(kUsualUploads, error)) {
+    recorded->documents = kUsualUploads;
   }
-  return {};
 }
 
 // Creates the log. Tries again until the node has started.
@@ -114,15 +121,56 @@ Status CreateLog(const InitOptions& site, const v1::Site& other) {
   }
 }
 
-Result<v1::Site> MeetOtherSite(InitOptions* site, const v1::Site& self) {
-  if (!site->join.empty()) {
-    ASSIGN_OR_RETURN(const v1::JoinResponse joined, JoinSite(site->join, site->code, self));
-    site->log = joined.log();
-    return joined.site();
+Result<Joined> MeetOtherSite(const InitOptions& site, const v1::Site& self) {
+  if (site.hub) return Joined();
+  if (!site.join.empty()) {
+    v1::Candidacy candidacy;
+    candidacy.set_new_log(site.log);
+    return JoinSite(site.join, site.code, self, candidacy);
   }
-  Note("At the other site, within an hour:  sudo kembarctl init --join " + site->address);
-  Note("It asks for this code:  " + site->code);
-  return WaitForSite(site->address, site->code, self, site->log, std::chrono::hours(1));
+  const std::string log = site.log.empty() ? site.site : site.log;
+  JoinHost host{.self = self, .code = site.code};
+  host.on_listening = [&site] {
+    Note("At the other site, within an hour:  sudo kembarctl init --join {}", {site.address});
+    Note("It asks for this code:  {}", {site.code});
+  };
+  host.admit = [&log](const v1::Site& /*other*/, const v1::Candidacy& candidacy,
+                      v1::Welcome* /*welcome*/) -> Result<std::string> {
+    if (!candidacy.set_up()) return log;
+    return Status(Code::kPrecondition, "a server that is set up cannot join a new one",
+                  "at that server: sudo kembarctl invite NAME");
+  };
+  ASSIGN_OR_RETURN(const v1::Site other, WaitForSite(site.address, host, std::chrono::hours(1)));
+  return Joined{other, log, {}};
+}
+
+// Makes the certificates, meets the other site, writes the configuration, and starts the node.
+// Returns whether this site leads the log, and so has SPSE.
+Result<bool> SetUpSite(InitOptions* site, v1::Site* other) {
+  RETURN_IF_ERROR(MakeCertificates(*site));
+  v1::Site self;
+  self.set_name(site->site);
+  self.set_address(site->address);
+  ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile("authority.pem"));
+  self.set_authority(authority);
+  ASSIGN_OR_RETURN(const Joined joined, MeetOtherSite(*site, self));
+  *other = joined.site;
+  site->log = joined.log;
+  site->joins_hub = joined.welcome.hub();
+  const bool leads =
+      site->join.empty() ? !site->hub : joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
+  if (leads) FindUsualSources(&site->recorded);
+  RETURN_IF_ERROR(WriteConfiguration(*site, self, *other));
+  for (const v1::Site& third : joined.welcome.others()) {
+    RETURN_IF_ERROR(TrustSite(third, {.log = site->log}));
+  }
+  if (HasSystemd()) {
+    RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", "kembard"}));
+  } else {
+    Note("start kembard now");
+  }
+  if (leads) RETURN_IF_ERROR(CreateLog(*site, *other));
+  return leads;
 }
 
 // Goes on with `protect`. The sites are joined in any case, so it is not a failure of `init` if
@@ -132,10 +180,12 @@ Answer ProtectAfterJoin(const Context& context, const InitOptions& given, Json j
   const Result<Protection> agreed = AgreeOnProtection(context, named, kAnswerWait);
   if (!agreed.ok()) {
     Note(agreed.status().ToString());
-    return {json, Line("Warning: SPSE is not protected yet.\nNext: sudo kembarctl protect")};
+    return {json, Stack({Line("Warning: SPSE is not protected yet."),
+                         Fixed(NextText("sudo kembarctl protect"))})};
   }
   const Result<Answer> done = Protect(*agreed);
-  if (!done.ok()) return {json, Line("Next: sudo kembarctl protect"), kExitFailed, done.status()};
+  if (!done.ok())
+    return {json, Fixed(NextText("sudo kembarctl protect")), kExitFailed, done.status()};
   json.update(done->json);
   return {json, done->layout, done->code};
 }
@@ -144,28 +194,27 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   InitOptions site = given;
   ::umask(022);  // the services must be able to read their configuration
   std::error_code error;
+  site.dir = fs::absolute(site.dir, error).string();
   fs::create_directories(site.dir, error);
   fs::current_path(site.dir, error);
-  if (error) return Status(Code::kIo, "cannot use " + site.dir + ": " + error.message());
+  if (error) return Status(Code::kIo, Say("cannot use {}", {site.dir}) + ": " + error.message());
+  if (fs::exists("kembard.toml") && !site.join.empty()) {
+    RETURN_IF_ERROR(AskCode(*context, &site));
+    return JoinFromRunningSite(context, site.dir, site.join, site.code, site.allowed);
+  }
   if (fs::exists("kembard.toml")) {
-    return Status(Code::kExists, "this server is set up already: " + site.dir + "/kembard.toml",
-                  "kembarctl doctor");
+    return Status(Code::kExists, Say("this server is set up already: {}/kembard.toml", {site.dir}),
+                  Say("to test it: kembarctl doctor; to take another server in: kembarctl invite"));
   }
   RETURN_IF_ERROR(AskAll(context, &site));
-  RETURN_IF_ERROR(MakeCertificates(site));
-  v1::Site self;
-  self.set_name(site.site);
-  self.set_address(site.address);
-  ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile("authority.pem"));
-  self.set_authority(authority);
-  ASSIGN_OR_RETURN(const v1::Site other, MeetOtherSite(&site, self));
-  RETURN_IF_ERROR(WriteConfiguration(site, self, other));
-  if (HasSystemd()) {
-    RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", "kembard"}));
-  } else {
-    Note("start kembard now");
+  v1::Site other;
+  ASSIGN_OR_RETURN(const bool leads, SetUpSite(&site, &other));
+  if (site.hub) {
+    return Answer{{{"site", site.site}, {"dir", site.dir}},
+                  Stack({Line("{site} is a hub, and waits for its offices."),
+                         Line("Move {dir}/authority.key to a disk that you keep offline."),
+                         Fixed(NextText("sudo kembarctl invite NAME"))})};
   }
-  if (site.join.empty()) RETURN_IF_ERROR(CreateLog(site, other));
   const Json json = {{"site", site.site},
                      {"other", other.name()},
                      {"log", site.log},
@@ -176,13 +225,13 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
              Line("The committee's page: {page}"),
              Line("A person gets an account with: sudo kembarctl account add NAME --all"),
              Line("Move {dir}/authority.key to a disk that you keep offline.")});
-  const bool may_protect = site.join.empty() && site.dir == kConfigDir && CanProtect().ok() &&
+  const bool may_protect = leads && site.dir == kConfigDir && CanProtect().ok() &&
                            (!LocalPostgresPorts().empty() || !site.recorded.documents.empty());
   if (!may_protect || !site.answered) {
     const char* const next = may_protect ? "protect" : "doctor";
-    return Answer{json, Stack({joined, Line(std::string("Next: sudo kembarctl ") + next)})};
+    return Answer{json, Stack({joined, Fixed(NextText(std::string("sudo kembarctl ") + next))})};
   }
-  Note(site.site + " and " + other.name() + " are joined.");
+  Note("{} and {} are joined.", {site.site, other.name()});
   Answer answer = ProtectAfterJoin(*context, given, json);
   answer.layout = Stack({joined, answer.layout});
   return answer;
@@ -193,7 +242,9 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
 void AddInitCommands(CommandLine* line) {
   const auto o = std::make_shared<InitOptions>();
   line->Add("init", "Set up this server: the first site, or one that joins it", RunInit, o)
-      .Option("--join", &o->join, "The first site's address, HOST:PORT; that site waits")
+      .Option("--join", &o->join, "The address that `init` or `invite` shows at the other site")
+      .Option("--hub", &o->hub, "Set up a hub, which has no log until it invites an office",
+              {.excludes = "--join"})
       .Option("--code", &o->code, "The code that the first site shows (there: to choose it)")
       .Option("--site", &o->site, "The name of this site, such as tebo")
       .Option("--institution", &o->institution, "Its institution's domain, such as tebo.go.id")
@@ -201,8 +252,10 @@ void AddInitCommands(CommandLine* line) {
       .Option("--id", &o->log, "The new log's name (default: the site's)")
       .Option("--database", &o->recorded.database, "SPSE's database on this server")
       .Option("--documents", &o->recorded.documents, "The folder with SPSE's documents")
+      .Option("--allow-institution", &o->allowed, "On a server that is set up: as for `invite`")
       .Option("--data", &o->data, "Where the data is stored")
       .Option("--dir", &o->dir, "Where the configuration is stored");
+  AddInviteCommand(line);
   AddProtectCommand(line);
   AddDoctorCommand(line);
   AddSupportCommand(line);

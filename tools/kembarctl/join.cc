@@ -7,13 +7,14 @@
 #include <openssl/hmac.h>
 
 #include <array>
-#include <atomic>
 #include <cctype>
 #include <future>
+#include <mutex>
 
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/check.h"
+#include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
 #include "tools/kembarctl/context.h"
 
@@ -59,47 +60,75 @@ bool Same(const std::string& a, const std::string& b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
+// Proves a part of the exchange that version 0.1.0 does not have.
+std::string ProofOfMore(const std::string& key, const std::string& proof, const std::string& more) {
+  return Proof(key, "more", proof, v1::Site(), more);
+}
+
 class Service final : public v1::Join::Service {
  public:
-  Service(const std::string& code, v1::Site self, std::string log)
-      : key_(KeyOf(code)), self_(std::move(self)), log_(std::move(log)) {}
+  explicit Service(const JoinHost& host) : key_(KeyOf(host.code)), host_(host) {}
 
-  grpc::Status Exchange(grpc::ServerContext* /*context*/, const v1::JoinRequest* request,
+  grpc::Status Exchange(grpc::ServerContext* context, const v1::JoinRequest* request,
                         v1::JoinResponse* response) override {
-    const v1::Site& other = request->site();
-    if (!Same(request->proof(), Proof(key_, "joins", request->nonce(), other, ""))) {
-      return {grpc::StatusCode::PERMISSION_DENIED, "this is not the code that is shown there"};
-    }
-    if (std::abs(other.wall_us() - WallUs()) > kClocksApartUs) {
-      return {grpc::StatusCode::FAILED_PRECONDITION,
-              "the clock of " + other.name() + " says " + FormatTime(other.wall_us()) +
-                  ", and in " + self_.name() + " it is " + FormatTime(WallUs()) +
-                  ": sudo timedatectl set-ntp true"};
-    }
-    if (client::IsSame(other.name(), self_.name())) {
-      return {grpc::StatusCode::FAILED_PRECONDITION,
-              "both sites are called " + self_.name() + ": choose another name here with --site"};
-    }
-    if (joined_.exchange(true)) {
-      return {grpc::StatusCode::ALREADY_EXISTS, "another site has joined already"};
-    }
-    *response->mutable_site() = self_;
-    response->mutable_site()->set_wall_us(WallUs());
-    response->set_log(log_);
-    response->set_proof(Proof(key_, "waits", request->nonce(), response->site(), log_));
-    site_.set_value(other);
-    return grpc::Status::OK;
+    const std::lock_guard lock(mutex_);
+    const Status joined = Admit(*request, response);
+    if (joined.ok()) site_.set_value(request->site());
+    return ToGrpc(joined, context);
   }
 
   std::future<v1::Site> site() { return site_.get_future(); }
 
  private:
+  Status Admit(const v1::JoinRequest& request, v1::JoinResponse* response) {
+    const v1::Site& other = request.site();
+    const std::string& name = host_.self.name();
+    v1::Candidacy candidacy;
+    const bool has_more = !request.candidacy().empty() || !request.candidacy_proof().empty();
+    if (!Same(request.proof(), Proof(key_, "joins", request.nonce(), other, "")) ||
+        (has_more && !Same(request.candidacy_proof(),
+                           ProofOfMore(key_, request.proof(), request.candidacy()))) ||
+        !candidacy.ParseFromString(request.candidacy())) {
+      return {Code::kDenied, "this is not the code that is shown there"};
+    }
+    if (std::abs(other.wall_us() - WallUs()) > kClocksApartUs) {
+      return {Code::kPrecondition, "the clock of " + other.name() + " says " +
+                                       FormatTime(other.wall_us()) + ", and in " + name +
+                                       " it is " + FormatTime(WallUs()) +
+                                       ": sudo timedatectl set-ntp true"};
+    }
+    if (client::IsSame(other.name(), name)) {
+      return {Code::kPrecondition,
+              "both sites are called " + name + ": choose another name here with --site"};
+    }
+    if (joined_) return {Code::kExists, "another site has joined already"};
+    v1::Welcome welcome;
+    ASSIGN_OR_RETURN(const std::string log, host_.admit(other, candidacy, &welcome));
+    joined_ = true;
+    *response->mutable_site() = host_.self;
+    response->mutable_site()->set_wall_us(WallUs());
+    response->set_log(log);
+    response->set_welcome(welcome.SerializeAsString());
+    // With a welcome, the first proof is another one. So nobody can take the welcome out, and
+    // version 0.1.0, which would not understand it, writes no configuration.
+    const char* const who = response->welcome().empty() ? "waits" : "invites";
+    response->set_proof(Proof(key_, who, request.nonce(), response->site(), log));
+    response->set_welcome_proof(ProofOfMore(key_, response->proof(), response->welcome()));
+    return {};
+  }
+
   const std::string key_;
-  const v1::Site self_;
-  const std::string log_;
-  std::atomic<bool> joined_ = false;
+  const JoinHost& host_;
+  std::mutex mutex_;
+  bool joined_ = false;
   std::promise<v1::Site> site_;
 };
+
+Result<v1::JoinResponse> ExchangeAt(const std::string& address, const v1::JoinRequest& request) {
+  const auto join =
+      v1::Join::NewStub(grpc::CreateChannel(address, grpc::InsecureChannelCredentials()));
+  return Call(join.get(), &v1::Join::Stub::Exchange, request, kJoinAnswerWait, address);
+}
 
 }  // namespace
 
@@ -123,43 +152,64 @@ Result<std::string> ParseJoinCode(std::string_view typed) {
                 "type the 12 letters that the other site shows, such as 7KQP-2MXD-9RTE");
 }
 
-Result<v1::Site> WaitForSite(const std::string& listen, const std::string& code,
-                             const v1::Site& self, const std::string& log, client::Millis wait) {
-  Service service(code, self, log);
+Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, client::Millis wait) {
+  Service service(host);
   std::future<v1::Site> site = service.site();
   grpc::ServerBuilder builder;
   int port = 0;
   builder.AddListeningPort(listen, grpc::InsecureServerCredentials(), &port);
+  builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
   builder.RegisterService(&service);
   const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
   if (server == nullptr || port == 0) {
-    return Status(Code::kIo, "cannot listen on " + listen, "is kembard running already?");
+    return Status(Code::kIo, Say("cannot listen on {}", {listen}),
+                  Say("is kembard running already?"));
   }
+  host.on_listening();
   const bool joined = site.wait_for(wait) == std::future_status::ready;
   server->Shutdown(std::chrono::system_clock::now() + kJoinAnswerWait);  // the answer is sent first
   if (joined) return site.get();
-  return Status(Code::kTimeout, "no other site has joined", "type the same command again");
+  return Status(Code::kTimeout, Say("no other site has joined"),
+                Say("type the same command again"));
 }
 
-Result<v1::JoinResponse> JoinSite(const std::string& address, const std::string& code,
-                                  const v1::Site& self) {
+Result<Joined> JoinSite(const std::string& address, const std::string& code, const v1::Site& self,
+                        const v1::Candidacy& candidacy) {
   const std::string key = KeyOf(code);
   v1::JoinRequest request;
   *request.mutable_site() = self;
   request.mutable_site()->set_wall_us(WallUs());
   request.set_nonce(RandomBytes(16));
   request.set_proof(Proof(key, "joins", request.nonce(), request.site(), ""));
-  const auto join =
-      v1::Join::NewStub(grpc::CreateChannel(address, grpc::InsecureChannelCredentials()));
-  ASSIGN_OR_RETURN(
-      const v1::JoinResponse response,
-      Call(join.get(), &v1::Join::Stub::Exchange, request, kJoinAnswerWait, "join " + address));
-  if (!Same(response.proof(),
-            Proof(key, "waits", request.nonce(), response.site(), response.log()))) {
-    return Status(Code::kInvalid, "the answer of " + address + " does not match this code",
-                  "somebody may be intercepting the connection: call the other site");
+  request.set_candidacy(candidacy.SerializeAsString());
+  request.set_candidacy_proof(ProofOfMore(key, request.proof(), request.candidacy()));
+  Result<v1::JoinResponse> response = ExchangeAt(address, request);
+  const auto nobody_waits = [](const Status& status) {
+    return status.code() == Code::kUnavailable || status.code() == Code::kUnimplemented;
+  };
+  if (nobody_waits(response.status())) {
+    const Status first = response.status();
+    if (const Result<HostPort> at = ParseHostPort(address); at.ok() && at->port < UINT16_MAX) {
+      response = ExchangeAt(JoinHostPort(at->host, static_cast<uint16_t>(at->port + 1)), request);
+    }
+    if (nobody_waits(response.status()) || response.status().code() == Code::kTimeout) {
+      return first.WithHint(
+          Say("the other site must wait in `kembarctl init` or `kembarctl invite`, and "
+              "the port that it shows must be open"));
+    }
   }
-  return response;
+  RETURN_IF_ERROR(response.status());
+  Joined joined{response->site(), response->log(), {}};
+  const bool invited = !response->welcome().empty();
+  const std::string proof =
+      Proof(key, invited ? "invites" : "waits", request.nonce(), joined.site, joined.log);
+  if (!Same(response->proof(), proof) ||
+      (invited && !Same(response->welcome_proof(), ProofOfMore(key, proof, response->welcome()))) ||
+      !joined.welcome.ParseFromString(response->welcome())) {
+    return Status(Code::kInvalid, Say("the answer of {} does not match this code", {address}),
+                  Say("somebody may be intercepting the connection: call the other site"));
+  }
+  return joined;
 }
 
 }  // namespace kembar::ctl

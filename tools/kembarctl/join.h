@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// join.h — joins a second site to a first one, with a code that a person reads out.
+// join.h — joins one site to another, with a code that a person reads out.
 //
 // The sites exchange their names, addresses and certificate authorities. These are not secret, so
 // the connection is not encrypted. The code has 60 random bits. With it, each side proves that it
@@ -8,6 +8,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "kembar/v1/join.grpc.pb.h"
@@ -21,11 +22,28 @@ std::string NewJoinCode();
 // Brings a typed code into the form above. kInvalid: it is not a code.
 Result<std::string> ParseJoinCode(std::string_view typed);
 
-// Listens on HOST:PORT until a site has joined with this code. kTimeout: none did.
-Result<v1::Site> WaitForSite(const std::string& listen, const std::string& code,
-                             const v1::Site& self, const std::string& log, client::Millis wait);
-// Joins the site that waits at `address`, and returns its answer.
-Result<v1::JoinResponse> JoinSite(const std::string& address, const std::string& code,
-                                  const v1::Site& self);
+// The site that waits.
+struct JoinHost {
+  v1::Site self;
+  std::string code;
+  std::function<void()> on_listening = [] {};
+  // Is called for a site that knows the code, for one at a time. It returns the log that both will
+  // hold. After an error, which the other site is told, the host goes on waiting.
+  std::function<Result<std::string>(const v1::Site& other, const v1::Candidacy& candidacy,
+                                    v1::Welcome* welcome)>
+      admit = {};
+};
+// Listens on HOST:PORT until a site has joined. kTimeout: none did.
+Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, client::Millis wait);
+
+struct Joined {
+  v1::Site site;  // the site that has waited
+  std::string log;
+  v1::Welcome welcome;  // empty if that site has waited in `init`
+};
+// Joins the site that waits at `address`. If nobody waits there, it also tries the next port,
+// because an invitation waits beside the node's own port.
+Result<Joined> JoinSite(const std::string& address, const std::string& code, const v1::Site& self,
+                        const v1::Candidacy& candidacy = {});
 
 }  // namespace kembar::ctl

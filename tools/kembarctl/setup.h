@@ -15,6 +15,11 @@ namespace kembar::ctl {
 AddCommands AddProtectCommand, AddDoctorCommand, AddSupportCommand;
 AddCommands AddSourceMoveCommands, AddInviteCommand;
 
+// `init --join` on a server that is set up. `allowed` is the value of --allow-institution.
+Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
+                                   const std::string& address, const std::string& code,
+                                   const std::string& allowed);
+
 // The daemons of a server, each with the name of its configuration file.
 inline constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "kembard.toml"},
                                                                    {"kembar-agent", "agent.toml"}};

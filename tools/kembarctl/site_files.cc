@@ -10,12 +10,15 @@
 #include <filesystem>
 
 #include "node/service/config_file.h"
+#include "node/service/data_mount.h"
 #include "node/service/host.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "replicator/health/texts.h"
+#include "tools/kembarctl/format.h"
 #include "tools/kembarctl/log_copy.h"
 #include "tools/kembarctl/page.h"
+#include "tools/kembarctl/site_edits.h"
 #include "tools/postgres/connection.h"
 
 namespace kembar::ctl {
@@ -56,43 +59,46 @@ Status MakePageCertificate(const NewSite& site) {
 // Gives the other institution the rights that the runbook needs, but only on the log that both
 // sites hold.
 Status WriteAccess(const NewSite& site, const std::string& institution) {
-  const auto entry = [&](const std::string& kind, const std::string& may) {
-    return "[[caller]]\nwho = " + Quoted("spiffe://" + institution + "/" + kind + "/*") +
-           "\nmay = [\"status\", " + may + "]\nlogs = [" + Quoted(site.log) + "]\n";
-  };
   std::string text = Fill(
       "# Written by kembarctl init. Who may do what at this site: docs/security.md\n"
       "# A change counts from the next call on. Nothing has to be restarted.\n#\n"
       "# Has somebody left, or is a laptop lost? Write that person above all others:\n"
       "#   [[caller]]\n#   who = \"spiffe://{}/person/agus\"\n#   may = []\n",
       {site.institution});
-  if (institution != site.institution) {
-    text +=
-        "\n# Your institution decides what the people of the other one may do here. The runbook\n"
-        "# needs these rights: \"administer\" to make the other site the primary one, to repair\n"
-        "# and to verify, \"append\" to add records again, and \"read\" to find a package.\n" +
-        entry("person", R"("read", "append", "administer")") +
-        "\n# Its agents record here when this site is the primary one, and so do its drills.\n" +
-        entry("agent", R"("read", "append")") +
-        "\n# Its node brings and copies this log, and no other.\n" +
-        entry("node", R"("replicate")");
-  }
+  if (institution != site.institution)
+    text += AccessEntries(institution, site.log, !site.joins_hub);
   return WriteSynced("access.toml", text);
 }
 
 Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& institution) {
+  const std::string peer =
+      other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
+  const std::string logs = site.log.empty() ? "" : Quoted(site.log);
   return WriteSynced("kembard.toml",
                      "# Written by kembarctl init. Every key: docs/configuration.md\n"
                      "[node]\nname = " +
                          Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
                          "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
-                         "\ndisk_reserve = \"2GiB\"\n\n[[peer]]\nname = " + Quoted(other.name()) +
-                         "\naddress = " + Quoted(other.address()) + "\ninstitution = " +
-                         Quoted(institution) + "\n\n[mirror]\naccept_logs = [" + Quoted(site.log) +
+"\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" + logs +
                          "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
                          "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
                          Quoted("node-" + site.site + ".pem") +
                          "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
+}
+
+std::string AddressesOf(const NewSite& site, const v1::Site& other) {
+  return other.name().empty() ? site.address : site.address + "," + other.address();
+}
+
+// A node that finds its folder empty takes it for a mount point without its disk.
+Status PrepareDataFolder(const std::string& data) {
+  if (!IsOnEmptyMountPoint(data)) return {};
+  std::error_code error;
+  fs::create_directories(data, error);
+  if (error) return {Code::kIo, Say("cannot use {}", {data}) + ": " + error.message()};
+  RETURN_IF_ERROR(GiveToService(data));
+  RETURN_IF_ERROR(WriteSynced(data + "/README", "Kembar's data. Never change or delete a file.\n"));
+  return GiveToService(data + "/README");
 }
 
 // Everything but the receivers is filled in. The file counts only when it is called notify.toml.
@@ -100,13 +106,14 @@ Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
   return WriteSynced(
       "notify.draft.toml",
       Fill("# Whom Kembar tells that something is wrong: docs/notify.md\n"
-           "site = {}\nnodes = {}\nlogs = [{}]\ncertificate = {}\nauthorities = {}\n\n"
+           "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
            "# Enter your own addresses and your mail server.\n"
            "[[mail]]\nfrom = {}\nto = [{}]\nserver = \"localhost:25\"\n"
            "verify = true  # check the server's certificate; send no password in clear\n"
            "# user = \"kembar\"\n# password = \"\"\n\n"
            "# [[webhook]]\n# name = \"Mattermost\"\n# url = \"https://chat.example/hooks/abc\"\n",
-           {Quoted(site.site), Quoted(site.address + "," + other.address()), Quoted(site.log),
+           {Quoted(site.site), Quoted(AddressesOf(site, other)),
+            site.log.empty() ? "" : "logs = [" + Quoted(site.log) + "]\n",
             Quoted(site.dir + "/node-" + site.site + ".pem"), Quoted(site.dir + "/authorities.pem"),
             Quoted("kembar@" + site.institution), Quoted("lpse@" + site.institution)}));
 }
@@ -171,13 +178,16 @@ Status MakeCertificates(const NewSite& site) {
   RETURN_IF_ERROR(RunToEnd({InstalledProgram(kCertificateMaker), "person", site.institution,
                             PersonName(), kPersonDays}));
   RETURN_IF_ERROR(MakeServiceCertificate("agent", site.institution, "drill"));
-  if (site.recorded.empty()) return {};
+  // A takeover needs this one, and authority.key will be offline on that day.
   return MakeServiceCertificate("agent", site.institution, "spse");
 }
 
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other) {
-  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
-  RETURN_IF_ERROR(WriteSynced("authorities.pem", self.authority() + other.authority()));
+  ASSIGN_OR_RETURN(const std::string institution,
+                   InstitutionOf((other.name().empty() ? self : other).authority()));
+  RETURN_IF_ERROR(WriteSynced("authorities.pem",
+                              WithAuthorities(self.authority(), other.authority(), institution)));
+  RETURN_IF_ERROR(PrepareDataFolder(site.data));
   if (!site.recorded.empty()) {
     RETURN_IF_ERROR(
         WriteAgent(AgentSections(site.address, other.address(), site.log), site.recorded));
@@ -189,7 +199,7 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
       "kembarctl.toml",
       "# Written by kembarctl init: what kembarctl uses when no option says otherwise.\n[sites]\n"
       "node = " +
-          Quoted(site.address + "," + other.address()) + "\nhere = " + Quoted(site.site) +
+          Quoted(AddressesOf(site, other)) + "\nhere = " + Quoted(site.site) +
           "\ntls-cert = " + Quoted(site.dir + "/person-" + PersonName() + ".pem") +
           "\ndrill-cert = " + Quoted(site.dir + "/agent-drill.pem") +
           "\ntls-ca = " + Quoted(site.dir + "/authorities.pem") + "\n"));

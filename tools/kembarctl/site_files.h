@@ -33,6 +33,7 @@ struct NewSite {
   Recorded recorded;
   std::string data = "/var/lib/kembar/data";
   std::string dir = kConfigDir;
+  bool joins_hub = false;  // the other site only keeps copies
 };
 
 // The name in the certificate of the person who types the command.
@@ -40,7 +41,8 @@ std::string PersonName();
 
 // Creates the institution's authority, and certificates for the node, the agents and this person.
 Status MakeCertificates(const NewSite& site);
-// Writes all files of the configuration. The server then counts as set up.
+// Writes all files of the configuration. The server then counts as set up. A new hub has an
+// empty `other`, and no log.
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other);
 
 // The sections of agent.toml that say what is recorded. Pure.

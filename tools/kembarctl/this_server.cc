@@ -16,6 +16,7 @@
 #include "node/service/fd.h"
 #include "node/service/program.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/decimal.h"
 
 namespace kembar::ctl {
 namespace {
@@ -70,7 +71,7 @@ std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
   return config;
 }
 
-bool DaemonRuns(const std::string& program, const std::string& config) {
+int DaemonProcess(const std::string& program, const std::string& config) {
   std::error_code error;
   for (const auto& process : std::filesystem::directory_iterator("/proc", error)) {
     std::ifstream line(process.path() / "cmdline");
@@ -78,11 +79,13 @@ bool DaemonRuns(const std::string& program, const std::string& config) {
     for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
     const std::optional<std::string> its = ConfigOfDaemon(words, program);
     // An absolute path replaces what stands before it.
-    if (its && std::filesystem::equivalent(process.path() / "cwd" / *its, config, error)) {
-      return true;
+    int id = 0;
+    if (its && std::filesystem::equivalent(process.path() / "cwd" / *its, config, error) &&
+        ReadNumber(process.path().filename().string(), &id)) {
+      return id;
     }
   }
-  return false;
+  return 0;
 }
 
 std::map<std::string, std::string> KeywordsOf(const std::string& dsn) {

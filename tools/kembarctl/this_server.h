@@ -30,8 +30,11 @@ bool HasSystemd();
 // value of --config. Pure.
 std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
                                           const std::string& program);
-// Whether a process runs `program` as a daemon with this configuration file.
-bool DaemonRuns(const std::string& program, const std::string& config);
+// The process that runs `program` as a daemon with this configuration file. 0: there is none.
+int DaemonProcess(const std::string& program, const std::string& config);
+inline bool DaemonRuns(const std::string& program, const std::string& config) {
+  return DaemonProcess(program, config) != 0;
+}
 
 // The keywords of a connection string of libpq, with their values. Empty: it is not well-formed.
 std::map<std::string, std::string> KeywordsOf(const std::string& dsn);

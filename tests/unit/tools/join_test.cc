@@ -22,9 +22,9 @@ v1::Site SiteCalled(const std::string& name) {
 }
 
 // Asks until the first site listens.
-Result<v1::JoinResponse> Join(const std::string& address, const std::string& name) {
+Result<Joined> Join(const std::string& address, const std::string& name) {
   while (true) {
-    Result<v1::JoinResponse> joined = JoinSite(address, kCode, SiteCalled(name));
+    Result<Joined> joined = JoinSite(address, kCode, SiteCalled(name));
     if (joined.status().code() != Code::kUnavailable) return joined;
   }
 }
@@ -33,13 +33,15 @@ Result<v1::JoinResponse> Join(const std::string& address, const std::string& nam
 TEST(Join, RefusesASecondSiteOfTheSameNameAndWaitsOn) {
   const std::string address = ListeningSocket::Open("127.0.0.1:0")->address();
   auto other = std::async(std::launch::async, [&address] {
-    return WaitForSite(address, kCode, SiteCalled("lpse"), "lpse", std::chrono::minutes(1));
+    JoinHost host{.self = SiteCalled("lpse"), .code = kCode};
+    host.admit = [](const auto&, const auto&, auto*) { return std::string("lpse"); };
+    return WaitForSite(address, host, std::chrono::minutes(1));
   });
   EXPECT_THAT(Join(address, "LPSE").status().message(),
               ::testing::HasSubstr("both sites are called lpse"));
-  const Result<v1::JoinResponse> joined = Join(address, "jambi");
+  const Result<Joined> joined = Join(address, "jambi");
   ASSERT_TRUE(joined.ok()) << joined.status().ToString();
-  EXPECT_EQ(joined->site().name(), "lpse");
+  EXPECT_EQ(joined->site.name(), "lpse");
   const Result<v1::Site> joiner = other.get();
   ASSERT_TRUE(joiner.ok()) << joiner.status().ToString();
   EXPECT_EQ(joiner->name(), "jambi");

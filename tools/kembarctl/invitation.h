@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// invitation.h — decides what a site becomes that has been invited.
+//
+// Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "kembar/v1/admin.pb.h"
+#include "kembar/v1/join.pb.h"
+#include "replicator/base/status.h"
+
+namespace kembar::ctl {
+
+// What a person has typed.
+struct Invited {
+  std::string name;
+  std::string log = {};  // it is to hold this log; empty: not said
+  bool office = false;   // it is to bring a log of its own
+};
+
+struct Invitation {
+  v1::Welcome::Kind kind = v1::Welcome::KIND_UNSPECIFIED;
+  std::string name;
+  // The first is told to the other site. An office that has not chosen one gets its own name.
+  std::vector<std::string> logs = {};
+};
+
+// What the invitation grants, as it is shown before anybody comes. A site that the logs here know
+// is replaced. Any other becomes a mirror of the log that this site leads. A site that leads none
+// hands out no log unless it is told to, so the other one is an office.
+Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited& invited);
+// What follows when that site has come. It never grants more than the plan.
+Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation plan,
+                                    const std::string& name, const v1::Candidacy& candidacy);
+
+}  // namespace kembar::ctl

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// site_edits.h — changes the text of a site's files when another site joins. People may have edited
+// these files, so all other lines and comments stay as they are. Each change may be repeated.
+//
+// Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/base/status.h"
+
+namespace kembar::ctl {
+
+// kembard.toml with this [[peer]]. One of that name gets the new address and institution.
+std::string WithPeer(const std::string& text, const std::string& name, const std::string& address,
+                     const std::string& institution);
+// Adds `value` to the list `key`. A list that is absent or has "*" already stands for everything.
+std::string WithListValue(std::string text, std::string_view key, const std::string& value);
+// Replaces an address wherever it stands in quotes or between commas.
+std::string WithAddress(std::string text, const std::string& from, const std::string& to);
+
+// The entries of access.toml that let another institution share a log. Without `administer`, its
+// people cannot change the primary or the sites of the log here.
+std::string AccessEntries(const std::string& institution, const std::string& log, bool administer);
+// access.toml with these entries above the one for everybody. If it names the institution's node
+// for this log already, its rights were decided by a person, and stay.
+std::string WithAccess(const std::string& text, const std::string& institution,
+                       const std::string& log, bool administer);
+
+// The certificates in `pem` that are authorities of this institution, each as PEM.
+std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string& institution);
+// Adds those of `more` that `pem` lacks. Whatever else `more` holds is left out.
+std::string WithAuthorities(std::string pem, const std::string& more,
+                            const std::string& institution);
+
+}  // namespace kembar::ctl
