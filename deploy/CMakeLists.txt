@@ -18,14 +18,22 @@ file(STRINGS ${here}/../CMakeLists.txt version REGEX "^project\\(")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version}")
 find_program(HELP2MAN help2man)
 
-# A program. Where help2man is installed, its help also becomes a manual page.
+# A program. Where help2man is installed, its help also becomes a manual page. With further arguments, the program
+# prints more sections of that page.
 function(kembar_install_program component name file section summary)
   install(PROGRAMS ${file} DESTINATION bin RENAME ${name} COMPONENT ${component})
   if(HELP2MAN)
     set(page ${CMAKE_CURRENT_BINARY_DIR}/${name}.${section})
-    install(CODE "execute_process(COMMAND ${HELP2MAN} --no-info [[--version-string=${name} ${version}]]
-      [[--output=${page}]] --section=${section} [[--name=${summary}]] [[--include=${here}/see-also.h2m]] [[${file}]]
-      COMMAND_ERROR_IS_FATAL ANY)" COMPONENT ${component})
+    install(CODE "set(ENV{KEMBAR_LANG} en)
+      set(more)
+      if(NOT [[${ARGN}]] STREQUAL [[]])
+        execute_process(COMMAND [[${file}]] ${ARGN} OUTPUT_VARIABLE more COMMAND_ERROR_IS_FATAL ANY)
+      endif()
+      file(READ [[${here}/see-also.h2m]] see_also)
+      file(WRITE [[${page}.h2m]] \"\${more}\${see_also}\")
+      execute_process(COMMAND ${HELP2MAN} --no-info [[--version-string=${name} ${version}]]
+        [[--output=${page}]] --section=${section} [[--name=${summary}]] [[--include=${page}.h2m]] [[${file}]]
+        COMMAND_ERROR_IS_FATAL ANY)" COMPONENT ${component})
     install(FILES ${page} DESTINATION share/man/man${section} COMPONENT ${component})
   endif()
 endfunction()
@@ -62,8 +70,11 @@ kembar_install_service(agent kembar-agent)
 kembar_install_service(agent kembar-guard)
 kembar_install_examples(agent config/agent.toml config/spse-mapping.toml)
 
-kembar_install_program(tools kembarctl ${KEMBAR_BIN}/kembarctl 1 "the tool for operators of Kembar")
-install(PROGRAMS certificates.sh DESTINATION bin RENAME kembar-certificates COMPONENT tools)
+kembar_install_program(tools kembarctl ${KEMBAR_BIN}/kembarctl 1 "the tool for operators of Kembar" --manual)
+# Its help says the name by which it was started.
+configure_file(certificates.sh kembar-certificates COPYONLY)
+kembar_install_program(tools kembar-certificates ${CMAKE_CURRENT_BINARY_DIR}/kembar-certificates 1
+  "makes the certificates of Kembar")
 install(FILES completion/kembarctl DESTINATION share/bash-completion/completions COMPONENT tools)
 # What programs read is not below share/doc, because small systems leave that folder out.
 install(FILES config/spse-mapping.toml notify/notify.toml DESTINATION share/kembar COMPONENT tools)

@@ -27,8 +27,10 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <sstream>
 
 #include "node/service/clock.h"
+#include "node/service/fold_text.h"
 #include "node/service/refusals.h"
 #include "replicator/base/escape.h"
 
@@ -72,7 +74,10 @@ int Fail(const std::string& what, int exit_status) {
 // Returns the exit status when the program must not go on: after --help, or after a mistake.
 std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandLine* line) {
   CLI::App app(info.about, info.name);
-  app.footer(kFooter);
+  // kembard reads kembard.toml, and kembar-agent reads agent.toml.
+  const std::string file = info.name.substr(info.name.find('-') + 1) + ".toml";
+  app.footer(kFooter + ("\n\nExample:\n  " + info.name) + " --config /etc/kembar/" + file +
+             " --check");
   app.set_version_flag("--version", info.name + " " KEMBAR_VERSION, "Print the version and exit");
   app.add_option("--config", line->config, "The configuration, a TOML file")
       ->required()
@@ -96,7 +101,10 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& done) {
-    return app.exit(done);
+    std::ostringstream help;
+    const int code = app.exit(done, help);
+    std::fputs(FoldHelp(help.str()).c_str(), stdout);
+    return code;
   } catch (const CLI::ParseError& error) {
     // An unknown argument is named first: it may be the reason why something else is missing.
     const std::vector<std::string> unknown = app.remaining();

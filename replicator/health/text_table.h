@@ -16,6 +16,8 @@ using Part = std::span<const Words>();
 
 // Texts that are translated before their values are filled in.
 Part DeletedTexts;
+Part CommandTexts;
+Part HelpTexts;
 Part LossTexts;
 Part PackageFlawTexts;
 Part ProposalTexts;
@@ -25,18 +27,12 @@ Part StatusTexts;
 Part TakeoverTexts;
 Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
-    DeletedTexts,
-    LossTexts,
-    PackageFlawTexts,
-    ProposalTexts,
-    SitesTexts,
-    PageTexts,
-    StatusTexts,
-    TakeoverTexts,
-    VerdictTexts,
+    CommandTexts, HelpTexts, DeletedTexts, LossTexts,     PackageFlawTexts, ProposalTexts,
+    SitesTexts,   PageTexts, StatusTexts,  TakeoverTexts, VerdictTexts,
 };
 
 // Errors, hints and notes, which come with their values in them.
+Part CommandMessages;
 Part CommonMessages;
 Part FindingMessages;
 Part SitesMessages;
@@ -44,6 +40,7 @@ inline constexpr Part* kMessageParts[] = {
     FindingMessages,
     CommonMessages,
     SitesMessages,
+    CommandMessages,
 };
 
 }  // namespace kembar::text_table

@@ -70,7 +70,6 @@ constexpr Words kSitesTexts[] = {
     {"somebody may be intercepting the connection: call the other site",
      "mungkin ada yang menyadap sambungan: telepon situs yang lain"},
     {"{} cannot be changed", "{} tidak dapat diubah"},
-    {"type the command with sudo", "ketik perintah itu dengan sudo"},
     {"kembard.toml must name a certificate and an access file in [tls]",
      "kembard.toml harus menyebut sertifikat dan berkas access di [tls]"},
     {"kembard cannot be told to read its configuration again",

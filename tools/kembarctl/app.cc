@@ -4,10 +4,13 @@
 
 #include <CLI/CLI.hpp>
 
+#include "node/service/fold_text.h"
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/cmd_mapping.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/examples.h"
 #include "tools/kembarctl/losses.h"
+#include "tools/kembarctl/screen.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/status_view.h"
 
@@ -102,7 +105,11 @@ int Show(const CLI::App& app, const Context& context, const Result<Answer>& answ
   if (answer.ok() && !answer->json.is_null()) {
     const bool as_json = context.globals.output == "json";
     const std::string text = as_json ? Dump(answer->json) + "\n" : answer->layout(answer->json);
-    Print(!as_json && UseColor(STDOUT_FILENO) ? Coloured(text) : text);
+    // What these commands print is a file, or is read by a program.
+    const std::string command = PathOf(Chosen(&app));
+    const bool as_it_is = as_json || command == "kembarctl report" ||
+                          command == "kembarctl check" || command == "kembarctl mapping propose";
+    Print(as_it_is ? text : ForScreen(text, STDOUT_FILENO));
   }
   const Status trouble = answer.ok() ? answer->trouble : answer.status();
   if (trouble.ok()) return answer->code;
@@ -118,6 +125,64 @@ Result<Answer> RunCommand(const CommandLine::Run& run, const std::string& path, 
   const auto losses = context->losses = std::make_shared<client::Losses>();
   Result<Answer> answer = run(context);
   return WithLosses(std::move(answer), losses->list());
+}
+
+// ---- Help and manual ---------------------------------------------------------------------------
+
+// The texts of commands and options have their line breaks where the source code needs them.
+std::string AsOneParagraph(std::string text) {
+  for (size_t at = 0; (at = text.find('\n', at)) != text.npos; ++at) {
+    const char next = at + 1 < text.size() ? text[at + 1] : ' ';
+    if (at > 0 && text[at - 1] != '\n' && next != ' ' && next != '\n') text[at] = ' ';
+  }
+  return text;
+}
+
+// The help of one command in the reader's language, with its examples.
+std::string HelpOf(CLI::App* command, size_t columns) {
+  const auto told = [](const std::string& english) {
+    return AsOneParagraph(Translate(english, ReaderLanguage()));
+  };
+  command->description(told(command->get_description()));
+  command->footer(told(command->get_footer()));
+  for (CLI::Option* option : command->get_options()) {
+    option->description(told(option->get_description()));
+  }
+  for (CLI::App* sub : command->get_subcommands(std::function<bool(CLI::App*)>())) {
+    sub->description(told(sub->get_description()));
+  }
+  const std::string path = PathOf(command);
+  std::string help = CLI::Formatter().make_help(command, path, CLI::AppFormatMode::Normal);
+  help.erase(help.find_last_not_of('\n') + 1);
+  for (const char* heading : {"Usage:", "Positionals:", "Options:", "Subcommands:"}) {
+    const size_t at = help.find(std::string("\n") + heading);
+    if (at != help.npos) help.replace(at + 1, std::string_view(heading).size(), Say(heading));
+  }
+  std::string examples;
+  const size_t blank = path.find(' ');
+  for (const std::string& example : ExamplesOf(blank == path.npos ? "" : path.substr(blank + 1))) {
+    examples += "  " + example + "\n";
+  }
+  if (!examples.empty()) examples = "\n" + Say("Example:") + "\n" + FoldText(examples, columns);
+  return FoldHelp(help + "\n", columns) + examples;
+}
+
+// The help of all commands below `group`, as a part of a manual page.
+std::string ManualOf(CLI::App* group) {
+  constexpr size_t kManualColumns = 71;  // man indents the text
+  std::string page;
+  for (CLI::App* command : group->get_subcommands(std::function<bool(CLI::App*)>())) {
+    std::string below = ManualOf(command);
+    if (below.empty()) {
+      below = ".SS \"" + PathOf(command) + "\"\n.nf\n\\&";
+      for (const char c : HelpOf(command, kManualColumns)) {
+        below += c == '\\' ? "\\e" : c == '-' ? "\\-" : c == '\n' ? "\n\\&" : std::string(1, c);
+      }
+      below += "\n.fi\n";
+    }
+    page += below;
+  }
+  return page;
 }
 
 // ---- completion bash ---------------------------------------------------------------------------
@@ -157,7 +222,8 @@ constexpr char kTail[] = R"bash(  )
     "acknowledge "|"member remove ") word="$(_kembarctl_values name status)" ;;
     *" --package"|"package show "|"package history "|"report ")
       word="$(_kembarctl_values package package list)" ;;
-    *" --source"|"source retire ") word="$(_kembarctl_values source source list)" ;;
+    *" --source"|"source retire "|"source move "|"source resume ")
+      word="$(_kembarctl_values source source list)" ;;
     *" --output") word="table json" ;;
     *" --file"|*" --dir"|*" --to"|*" --tls-"*|"import "*" ")
       COMPREPLY=($(compgen -f -- "$current")); return ;;
@@ -194,6 +260,7 @@ CommandLine& CommandLine::Add(const std::string& name, const char* about, Run ru
   const size_t blank = name.find(' ');
   CLI::App* const group = blank == name.npos ? root_ : root_->get_subcommand(name.substr(0, blank));
   last_ = group->add_subcommand(name.substr(name.rfind(' ') + 1), about);
+  last_->footer(std::string());  // it would inherit that of its group
   if (!run) last_->require_subcommand(1);
   runs_[last_] = std::move(run);
   return *this;
@@ -264,8 +331,18 @@ int Main(int argc, char** argv) {
              Print(kHead + Cases(app, app, "kembarctl") + kTail);
              return Answer{};
            });
+  // The build makes the manual page of this.
+  if (argc == 2 && std::string_view(argv[1]) == "--manual") {
+    Print("[commands]\n" + ManualOf(&app));
+    return kExitOk;
+  }
   try {
     app.parse(argc, argv);
+  } catch (const CLI::CallForHelp&) {
+    CLI::App* asked = &app;
+    while (!asked->get_subcommands().empty()) asked = asked->get_subcommands().front();
+    Print(HelpOf(asked, kHelpColumns));
+    return kExitOk;
   } catch (const CLI::Success& e) {
     return app.exit(e);
   } catch (const CLI::ParseError& e) {

@@ -13,6 +13,7 @@
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/failover.h"
+#include "tools/kembarctl/failover_words.h"
 #include "tools/kembarctl/handover.h"
 #include "tools/kembarctl/status_verdict.h"
 #include "tools/kembarctl/takeover/takeover.h"
@@ -137,12 +138,12 @@ class FailoverRun {
     for (const std::string& note : result.notes) Note("note: " + note);
     RETURN_IF_ERROR(result.status);
     const std::string lost = result.lossless && result.acknowledging ? "none" : "unknown";
-    const std::string assured =
-        "nothing, on the assurance of " + request_.actor + " that " + result.assurance;
-    std::string text =
-        fmt::format("{} is primary of log {} since record {}, epoch {}, {:.3f} s, lost: {}\n",
-                    request_.to, log_, result.from_index, EpochText(result.epoch), seconds,
-                    result.assurance.empty() ? lost : assured);
+    const std::string loss = !result.assurance.empty() ? Say("nothing, on your word")
+                             : lost == "none"          ? Say("none")
+                                                       : Say("unknown");
+    const std::string text = Say("{} is primary of log {} now, after {} s, lost: {}",
+                                 {request_.to, log_, FormatTenths(seconds), loss}) +
+                             "\n";
     return Answer{
         {{"epoch", EpochNumber(result.epoch)},
          {"primary", request_.to},
@@ -211,8 +212,9 @@ class FailoverRun {
     const failover::Plan& plan = proposer_.plan();
     const NodeFact& candidate = *failover::FindNode(facts_, request_.to);
     const auto stubs = cluster_->Stubs(candidate.address);
+    if (!candidate.documents.packages.empty()) account->push_back("packages that lack documents:");
     for (const std::string& package : candidate.documents.packages) {
-      account->push_back("  - documents are missing: " + Described(stubs.get(), log_, package));
+      account->push_back("  - " + Described(stubs.get(), log_, package));
     }
     if (plan.outlook.records_proven || plan.drains) return;
     const auto list = [&](const std::string& node, uint64_t from, uint64_t to, std::string title) {
@@ -254,18 +256,30 @@ class FailoverRun {
                   {FormatTime(safe_until_us_), SiteName(request_.to)}));
   }
 
+  // What the operator reads. `account` is that of `action`, with the lines that were added to it.
+  std::vector<std::string> WordsOf(const failover::Confirm& action,
+                                   const std::vector<std::string>& account) const {
+    std::vector<std::string> lines = FailoverWords(facts_, request_, proposer_.plan());
+    for (size_t i = action.account.size(); i < account.size(); ++i) {
+      const bool names_package = account[i].starts_with("  - ");
+      lines.push_back(names_package ? account[i].substr(2)
+                                    : Translate(account[i], ReaderLanguage()));
+    }
+    return lines;
+  }
+
   failover::Answer CarryOut(const failover::Confirm& action) {
     failover::Confirmed answer{.account = action.account};
     AddPackagesInDoubt(&answer.account);
     AddSources(&answer.account);
     if (decide) {
-      answer.yes = decide(answer.account);
+      answer.yes = decide(WordsOf(action, answer.account));
       if (safe_until_us_ != 0) answer.account.push_back("safe_until=" + JsonTime(safe_until_us_));
       return answer;
     }
-    Note(std::string(request_.switchover ? "switchover" : "failover") + " of log " + log_ + " to " +
-         request_.to + ": what is known");
-    for (const std::string& line : answer.account) Note("  " + line);
+    Note("{} of log {} to {}: what is known",
+         {request_.switchover ? "switchover" : "failover", log_, request_.to});
+    for (const std::string& line : WordsOf(action, answer.account)) Note("  {}", {line});
     // The log keeps the account. A report reads the moment from this line.
     if (safe_until_us_ != 0) answer.account.push_back("safe_until=" + JsonTime(safe_until_us_));
     constexpr char kQuestion[] = "type the name of the site that becomes primary to continue:";
@@ -396,24 +410,27 @@ void PrintAccount(client::Cluster* cluster, const std::string& log, const client
   const v1::LogStatus& own = *node.Log(log);
   const v1::LogStatus& theirs = *primary.Log(log);
   const uint64_t from = own.hard().alarm_index();
-  Note(fmt::format("repair of log {} on {}\n  alarm: {}\n  {} holds records 1 to {}, committed {}",
-                   log, node.name, own.hard().alarm(), node.name, own.durable_index(),
-                   own.commit_index()));
-  Note(fmt::format(
-      "  primary {}, epoch {}, holds records 1 to {}, committed {}; its log is taken as correct",
-      primary.name, EpochText(theirs.epoch()), theirs.durable_index(), theirs.commit_index()));
-  Note(from == 0 ? "  the first differing record is not known: ALL records of " + node.name +
-                       " go to quarantine"
-                 : fmt::format("  records of {} from {} on go to quarantine", node.name, from));
+  const std::string site = SiteName(node.name);
+  Note("repair of log {} at {}", {log, site});
+  Note("  Its alarm: {}", {Translate(own.hard().alarm(), ReaderLanguage())});
+  Note("  {} holds records 1 to {}.", {site, std::to_string(own.durable_index())});
+  Note("  The primary site {} holds records 1 to {}. They are taken as correct.",
+       {SiteName(primary.name), std::to_string(theirs.durable_index())});
+  if (from == 0) {
+    Note("  It is not known where they differ, so ALL records of {} go to quarantine.", {site});
+  } else {
+    Note("  The records of {} from {} on go to quarantine.", {site, std::to_string(from)});
+  }
   if (own.commit_index() >= std::max<uint64_t>(from, 1)) {
-    Note("  among them are records that were COMMITTED, perhaps acknowledged to a client");
+    Note("  Kembar may have CONFIRMED some of them as stored.", {});
   }
   for (const client::NodeView* side : {&node, &primary}) {
     const uint64_t to = side->Log(log)->commit_index();
     if (from == 0 || from > to) continue;
-    Note(fmt::format("  records {} to {} of {} concern:", from, to, side->name));
+    Note("  Records {} to {} of {} concern these packages:",
+         {std::to_string(from), std::to_string(to), SiteName(side->name)});
     for (const auto& package : PackagesOf(cluster->Stubs(side->address).get(), log, from, to)) {
-      Note("    " + package);
+      Note("    {}", {package});
     }
   }
 }

@@ -19,6 +19,7 @@
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/running_site.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/kembarctl/takeover/takeover.h"
 
 namespace kembar::ctl {
 namespace {
@@ -170,6 +171,7 @@ Result<bool> SetUpSite(InitOptions* site, v1::Site* other) {
     Note("start kembard now");
   }
   if (leads) RETURN_IF_ERROR(CreateLog(*site, *other));
+  if (!leads && !site->hub) PrepareTakeover(site->dir, site->log);
   return leads;
 }
 

@@ -34,7 +34,7 @@ struct Questions {
 
   Result<std::string> Ask(const std::string& question, const std::string& proposal) const {
     if (yes) return proposal;
-    std::cerr << question << (proposal.empty() ? ": " : " [" + Printable(proposal) + "]: ")
+    std::cerr << Say(question) << (proposal.empty() ? ": " : " [" + Printable(proposal) + "]: ")
               << std::flush;
     pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
     std::string typed;
@@ -55,7 +55,7 @@ struct Questions {
     for (int attempts_left = yes ? 0 : 2;; --attempts_left) {
       ASSIGN_OR_RETURN(const std::string answer, Ask(question, proposal));
       Status taken = !answer.empty() ? take(answer)
-                                     : Status(Code::kInvalid, std::string(option) + " is missing",
+                                     : Status(Code::kInvalid, Say("{} is missing", {option}),
                                               "name it, or type - if there is none");
       if (taken.ok() || attempts_left == 0) return taken;
       PrintError(taken);
@@ -81,7 +81,7 @@ Result<Recorded> AskWhatToRecord(const Questions& questions, const Recorded& giv
     return {};
   };
   for (const FoundDatabase& one : found) {
-    if (given.database.empty()) Note("Found the database " + one.name + " at port " + one.port);
+    if (given.database.empty()) Note("Found the database {} at port {}", {one.name, one.port});
   }
   const bool still_there = ChooseDatabase(found, before.database).ok();
   RETURN_IF_ERROR(questions.Settle("SPSE's database, or - for none", "--database", given.database,
@@ -219,13 +219,14 @@ Result<Protection> AgreeOnProtection(const Context& context, const Recorded& giv
   if (protection.plan.empty() && DaemonRuns("kembar-agent", AgentFilePath())) return protection;
   if (protection.postgres) Note(PlanText(*protection.postgres, protection.plan));
   if (!recorded.documents.empty()) {
-    Note("The agent reads " + recorded.documents + ". No permission there is changed.");
+    Note("The agent reads {}. No permission there is changed.", {recorded.documents});
   }
   protection.proposes_mapping = protection.postgres && OfferProposal(AgentFilePath());
   if (questions.yes) return protection;
   ASSIGN_OR_RETURN(const std::string answer,
                    questions.Ask("Do this now, and start the agent? Type yes or no", ""));
-  if (absl::AsciiStrToLower(answer) == "yes") return protection;
+  const std::string word = absl::AsciiStrToLower(answer);
+  if (word == "yes" || word == "ya") return protection;
   return Status(Code::kCancelled, "not confirmed; nothing was changed");
 }
 
@@ -255,8 +256,9 @@ Result<Answer> Protect(const Protection& protection) {
   answer.json.update({{"database", OrNull(!recorded.database.empty(), recorded.database)},
                       {"documents", OrNull(!recorded.documents.empty(), recorded.documents)},
                       {"restarted", protection.plan.restart}});
-  answer.layout = Stack({Line("The first copy is finished. The agent records each change."),
-                         answer.code == kExitOk ? Line("Next: kembarctl status") : answer.layout});
+  answer.layout =
+      Stack({Line("The first copy is finished. The agent records each change."),
+             answer.code == kExitOk ? Fixed(NextText("kembarctl status")) : answer.layout});
   return answer;
 }
 

@@ -11,6 +11,9 @@
 #include <iostream>
 #include <sstream>
 
+#include "node/service/fold_text.h"
+#include "tools/kembarctl/screen.h"
+
 namespace kembar::ctl {
 
 Result<client::Cluster*> Context::Connect() {
@@ -111,9 +114,13 @@ Status Context::Confirm(std::string_view question, const std::string& word,
                         const std::string& refusal) const {
   if (globals.yes) return {};
   std::fflush(stdout);
-  std::fprintf(stderr, "%s ", Translate(question, ReaderLanguage()).c_str());
+  std::fprintf(stderr, "%s ",
+               FoldText(Translate(question, ReaderLanguage()), ColumnsOf(STDERR_FILENO)).c_str());
   std::string typed;
   std::getline(std::cin, typed);
+  // Only a person at the terminal has ended the line of the question.
+  const bool echoed = std::cin.good() && isatty(STDIN_FILENO) != 0;
+  if (!echoed && ColumnsOf(STDERR_FILENO) != 0) std::fputc('\n', stderr);
   if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(typed), word)) return {};
   return {Code::kCancelled, refusal};
 }
@@ -147,8 +154,7 @@ double SecondsSince(int64_t start_ns) {
 void Print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
 
 void Note(std::string_view english, const std::vector<std::string>& values) {
-  std::string text = Printable(Say(english, values)) + "\n";
-  if (UseColor(STDERR_FILENO)) text = Coloured(text);
+  const std::string text = ForScreen(Printable(Say(english, values)) + "\n", STDERR_FILENO);
   std::fflush(stdout);
   std::fwrite(text.data(), 1, text.size(), stderr);
 }
@@ -160,7 +166,7 @@ void Note(std::string_view english) {
     const size_t indent = std::min(line.find_first_not_of(' '), line.size());
     std::string text = std::string(indent, ' ') +
                        Printable(Translate(line.substr(indent), ReaderLanguage())) + "\n";
-    if (UseColor(STDERR_FILENO)) text = Coloured(text);
+    text = ForScreen(text, STDERR_FILENO);
     std::fwrite(text.data(), 1, text.size(), stderr);
   }
 }
@@ -172,10 +178,10 @@ void PrintError(const Status& status) {
   std::string text = one_line("error: ", status.message());
   if (!status.hint().empty()) {
     const std::string hint = one_line("hint: ", status.hint());
-    text += isatty(STDERR_FILENO) != 0 ? "\n" + hint : " (" + hint + ")";
+    text += ColumnsOf(STDERR_FILENO) != 0 ? "\n" + hint : " (" + hint + ")";
   }
   std::fflush(stdout);
-  std::fprintf(stderr, "%s\n", text.c_str());
+  std::fprintf(stderr, "%s\n", FoldText(text, ColumnsOf(STDERR_FILENO)).c_str());
 }
 
 }  // namespace kembar::ctl

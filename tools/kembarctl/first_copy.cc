@@ -85,18 +85,19 @@ double ShareCopied(const CopyAmount& amount, const CopyState& state) {
 std::string CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
                              int64_t elapsed_ms) {
   const double share = ShareCopied(amount, state);
-  std::string text = "First copy: " + std::to_string(static_cast<int>(share * 100)) + " %";
+  std::string text = Say("First copy: {} %", {std::to_string(static_cast<int>(share * 100))});
   if (amount.rows > 0) {
-    text += state.rows_finished ? ", all rows" : ", " + FormatCount(state.rows) + " rows";
+    text +=
+        ", " + (state.rows_finished ? Say("all rows") : Say("{} rows", {FormatCount(state.rows)}));
   }
   if (amount.files > 0) {
-    text += ", " + FormatCount(state.files) + " of " +
-            FormatCount(std::max(amount.files, state.files)) + " files";
+    text += ", " + Say("{} of {} files", {FormatCount(state.files),
+                                          FormatCount(std::max(amount.files, state.files))});
   }
   if (state.finished() || share <= first_share) return text;
   const double left_ms = static_cast<double>(elapsed_ms) * (1 - share) / (share - first_share);
   const auto at_most_ms = static_cast<int64_t>(std::min(left_ms, 1e12));
-  return text + ", about " + DurationText(at_most_ms + 999, Language::kEnglish) + " left";
+  return text + ", " + Say("about {} left", {DurationText(at_most_ms + 999, ReaderLanguage())});
 }
 
 Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amount) {
@@ -118,7 +119,7 @@ Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amou
       if (terminal) {
         std::fprintf(stderr, "\r%s\x1b[K", line.c_str());  // \x1b[K deletes the rest of the line
       } else if (MonoMs() >= next_line_ms) {
-        Note(line);
+        Note("{}", {line});
         next_line_ms += kCopyLineEveryMs;
       }
     }

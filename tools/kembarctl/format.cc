@@ -13,15 +13,19 @@
 #include <sstream>
 
 #include "node/service/clock.h"
+#include "node/service/fold_text.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/conditions.h"
+#include "tools/kembarctl/screen.h"
 
 namespace kembar {
 namespace {
 
 constexpr size_t kColumnWidthMin = 8;
+constexpr size_t kColumnsMin = 40;
+constexpr size_t kNameWidthMax = 24;  // the first column names the row, and is cut last
 constexpr std::string_view kGap = "  ";
 constexpr int64_t kRedrawMs = 100;
 
@@ -46,6 +50,7 @@ std::string CutToWidth(const std::string& text, size_t width) {
   return text.substr(0, at) + "…";
 }
 
+// Empty: the table cannot fit.
 std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
                               const std::set<size_t>& numbers) {
   std::vector<size_t> widths(rows.front().size());
@@ -57,14 +62,32 @@ std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
   for (; width_max > 0 && total > width_max; --total) {
     size_t* widest = nullptr;
     for (size_t c = 0; c < widths.size(); ++c) {
-      if (!numbers.contains(c) && widths[c] > (widest ? *widest : kColumnWidthMin)) {
+      const bool is_name = c == 0 && widths.size() > 1 && widths[c] <= kNameWidthMax;
+      if (!numbers.contains(c) && !is_name && widths[c] > (widest ? *widest : kColumnWidthMin)) {
         widest = &widths[c];
       }
     }
-    if (widest == nullptr) break;  // numbers are never cut; long lines wrap instead
+    if (widest == nullptr) return {};  // names and numbers are never cut
     --*widest;
   }
   return widths;
+}
+
+// A table that is too wide: each row as a paragraph, with a line for each cell.
+std::string RowsAsParagraphs(const std::vector<Cells>& rows) {
+  const Cells& headers = rows.front();
+  size_t widest = 0;
+  for (const std::string& header : headers) widest = std::max(widest, DisplayWidth(header));
+  std::string out;
+  for (size_t r = 1; r < rows.size(); ++r) {
+    for (size_t c = 0; c < headers.size(); ++c) {
+      if (rows[r][c].empty()) continue;
+      out.append(headers[c]).append(widest - DisplayWidth(headers[c]), ' ').append(kGap);
+      out.append(rows[r][c]).append("\n");
+    }
+    out += "\n";
+  }
+  return out;
 }
 
 // The line that DrawProgress has drawn.
@@ -137,12 +160,21 @@ size_t DisplayWidth(std::string_view text) {
 
 std::string Printable(std::string_view text) { return PlainLine(text); }
 
-size_t TerminalWidth() {
+size_t ColumnsOf(int fd) {
   winsize size{};
-  if (isatty(STDOUT_FILENO) == 0) return 0;
-  if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col == 0) return 80;
-  return size.ws_col;
+  if (isatty(fd) != 0)
+    return ioctl(fd, TIOCGWINSZ, &size) != 0 || size.ws_col == 0 ? 80 : size.ws_col;
+  const char* const asked = std::getenv("COLUMNS");
+  size_t columns = 0;
+  return asked != nullptr && ReadNumber(asked, &columns) && columns >= kColumnsMin ? columns : 0;
 }
+
+std::string ForScreen(const std::string& text, int fd) {
+  const std::string folded = FoldText(text, ColumnsOf(fd));
+  return UseColor(fd) ? Coloured(folded) : folded;
+}
+
+size_t TerminalWidth() { return ColumnsOf(STDOUT_FILENO); }
 
 bool UseColor(int fd) {
   const char* off = std::getenv("NO_COLOR");
@@ -176,6 +208,7 @@ std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size
   if (rows.empty()) return {};
   for (Cells& row : rows) std::ranges::transform(row, row.begin(), Printable);
   const std::vector<size_t> widths = FitWidths(rows, width, numbers);
+  if (widths.empty()) return RowsAsParagraphs(rows);
   std::string out;
   for (const Cells& row : rows) {
     std::string line;

@@ -10,6 +10,8 @@ namespace {
 
 bool HearsSite(const v1::StatusResponse& here, const std::string& name) {
   return std::ranges::any_of(here.logs(), [&name](const v1::LogStatus& log) {
+    const bool follows = log.role() == v1::ROLE_MIRROR && log.state() != v1::LOG_STATE_NO_PRIMARY;
+    if (follows && log.primary() == name) return true;
     return std::ranges::any_of(log.peers(), [&name](const v1::PeerStatus& peer) {
       return peer.name() == name && peer.connected();
     });

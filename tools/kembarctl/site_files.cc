@@ -79,8 +79,8 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
                      "[node]\nname = " +
                          Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
                          "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
-"\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" + logs +
-                         "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
+                         "\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" +
+                         logs + "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
                          "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
                          Quoted("node-" + site.site + ".pem") +
                          "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");

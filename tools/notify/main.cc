@@ -29,16 +29,22 @@ constexpr int kDelivered = 0, kNotAllDelivered = 1, kWrongSetUp = 2;
 
 constexpr char kNotifyHelp[] = R"(Usage: kembar-notify [--config FILE] [--state FILE] [--test]
 
-Tells people by e-mail and by webhook that something is wrong, once, and when it is over.
+Tells people by e-mail and by webhook that something is wrong, once,
+and when it is over.
 
 Options:
   --config FILE  who is told (default: /etc/kembar/notify.toml)
-  --state FILE   what each receiver knows already (default: /var/lib/kembar/notify.json)
-  --test         check the configuration, and send a message to every receiver now
+  --state FILE   what each receiver knows already
+                 (default: /var/lib/kembar/notify.json)
+  --test         check the configuration, and send each receiver a message now
   -h, --help     show this text
   --version      show the version
 
-Exit status: 0, everything was delivered; 1, something was not; 2, the configuration is wrong.
+Exit status: 0, everything was delivered; 1, something was not;
+2, the configuration is wrong.
+
+Example:
+  runuser -u kembar -- kembar-notify --test
 )";
 
 struct NotifyOptions {

@@ -58,6 +58,8 @@ std::string SourceText() {
       }
       for (size_t at = text.find("\\\""); at != text.npos; at = text.find("\\\"", at))
         text.erase(at, 1);
+      for (size_t at = text.find("\\n"); at != text.npos; at = text.find("\\n", at))
+        text.replace(at, 2, "\n");
       all += text;
     }
   }

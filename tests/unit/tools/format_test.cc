@@ -109,10 +109,10 @@ TEST(TableTest, CutsTheWidestTextToTheTerminal) {
   }
 }
 
-TEST(TableTest, NeverCutsNumbers) {
+TEST(TableTest, NeverCutsNamesOrNumbers) {
   std::string text = Packages(10);
   EXPECT_NE(text.find("Rp 4,500,000"), std::string::npos);
-  EXPECT_NE(text.find("rup/352…  Gedung é"), std::string::npos) << text;
+  EXPECT_NE(text.find("PACKAGE  rup/352749\nTITLE    Gedung é\n"), std::string::npos) << text;
 }
 
 TEST(TableTest, CutsWideCharactersWhole) {

@@ -188,7 +188,7 @@ class TakeoverRun {
                {site, FormatMoment(journal_.safe_until_us)}));
     }
     if (!doubts_.empty()) Note(Say("Warning: you accept that data may be lost. This is known:"));
-    for (const std::string& line : doubts_) Note("- " + line);
+    for (const std::string& line : doubts_) Note("  {}", {line});
     Note(choices_);
   }
 
@@ -356,7 +356,7 @@ class TakeoverRun {
     if (facts.switches) {
       RETURN_IF_ERROR(PreviewSwitch());
       Note(Say("Make {} the primary site.", {SiteName(options().to)}));
-      for (const std::string& line : doubts_) Note("- " + line);
+      for (const std::string& line : doubts_) Note("  {}", {line});
       RETURN_IF_ERROR(context_->Confirm(Say("Type {} to continue:", {options().to}), options().to));
       RETURN_IF_ERROR(Switch());
       results[kFailoverStep] = kStepDone;

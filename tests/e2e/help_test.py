@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""What people read: each command has help with its options and an example, and the commands of the runbook speak both
+languages within 80 columns."""
+import re
+import shlex
+
+from cluster import ClusterTest, main, program, run, wait_for
+
+NARROW = {"COLUMNS": "80"}
+# No Indonesian sentence has these words. Commands and options are English in both languages.
+ENGLISH = re.compile(r"(?<![-\w/])(the|is|are|was|not|has|have|and|with|does|no|from|that|this)(?![-\w])", re.I)
+PROTOCOL = re.compile(r"\b(epoch|durable|committed|fenced?)\b", re.I)
+
+
+def help_of(*words, language="en"):
+    done = run(program("kembarctl"), *words, "--help", env={"KEMBAR_LANG": language})
+    assert (done.code, done.err) == (0, ""), str(done)
+    return done.out
+
+
+def section(text, heading):
+    found = re.search(rf"^{heading}:\n((?: .*\n)*)", text, re.M)
+    return found.group(1) if found else ""
+
+
+def all_commands(*words):
+    """Each command with its help, and whether it is a group."""
+    text = help_of(*words)
+    below = re.findall(r"^  (\S+)", section(text, "Subcommands"), re.M)
+    yield words, text, bool(below)
+    for word in below:
+        yield from all_commands(*words, word)
+
+
+class HelpTest(ClusterTest):
+    def assert_narrow(self, text):
+        self.assertEqual([line for line in text.split("\n") if len(line) > 80], [])
+
+    def test_each_command_has_options_and_an_example(self):
+        manual = run(program("kembarctl"), "--manual").out.replace("\\-", "-")
+        for words, text, is_group in all_commands():
+            with self.subTest(" ".join(words)):
+                self.assert_narrow(text + help_of(*words, language="id"))
+                options = section(text, "Options") + section(text, "Positionals")
+                self.assertNotRegex(options, r"(?m)^  \S(?:\S| (?=\S))* *\n(?! {30}\S)", "an option has no text")
+                examples = section(text, "Example").replace("\\\n", "").splitlines()
+                self.assertTrue(examples, "add one to tools/kembarctl/examples.cc")
+                if is_group:
+                    continue
+                page = manual.split(f'.SS "kembarctl {" ".join(words)}"\n')[1].split(".SS")[0]
+                for needed in ("Example:", *re.findall(r"(?m)^  (--[\w-]+)", options)):
+                    self.assertIn(needed, page)
+                # The command line is read whole, but a missing certificate ends the command before it does anything.
+                for example in examples if words != ("support",) else []:
+                    done = run(program("kembarctl"), *shlex.split(example)[1:], "--tls-cert", self.path("none.pem"))
+                    self.assertIn("none.pem cannot be read", done.out + done.err, example)
+
+    def test_the_other_programs(self):
+        for name in ("kembard", "kembar-agent", "kembar-notify"):
+            text = run(program(name), "--help").out
+            self.assert_narrow(text)
+            self.assertIn(name, section(text, "Example"))
+
+    def test_the_runbook_in_both_languages(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        cluster.ctl("append", "--package", "paket/10074391000", "--item", "a", "--file", self.path("a", "a"), "--value",
+                    "49999995334.78", "--title", "Pembangunan Jembatan Sungai Batanghari Tahap Kedua " * 2, "--unit",
+                    "Dinas Pekerjaan Umum dan Penataan Ruang Kabupaten Tebo")
+
+        def read(line, language):
+            done = run(program("kembarctl"), "--node", cluster.addresses, *line.split(),
+                       env={**NARROW, "KEMBAR_LANG": language})
+            text = done.out + done.err
+            with self.subTest(line, language=language):
+                self.assert_narrow(text)
+                self.assertNotRegex(text, ENGLISH if language == "id" else PROTOCOL)
+            return text
+
+        for line in ("package list", "package find sungai", "package show 10074391000", "package history 10074391000",
+                     "verify", "quarantine list", "quarantine resubmit", "acknowledge tebo", "drill list",
+                     "source list", "source retire lain", "approve jambi", "repair --node jambi", "member remove jambi",
+                     "switchover --to jambi", "failover --to jambi --without tebo", "failover --to padang"):
+            for language in ("en", "id"):
+                read(line, language)
+        self.assertIn("10074391000", read("package list", "id"), "a code is never cut")
+        cluster.wait_level()
+        cluster["tebo"].kill9()
+        wait_for("jambi to miss tebo", lambda: cluster.status()["state"] != "protected")
+        for language in ("en", "id"):
+            for line in ("status", "switchover --to jambi", "failover --to jambi --without tebo"):
+                read(line, language)
+        self.assertIn("Jambi akan SENDIRIAN", read("--yes failover --to jambi --without tebo", "id"))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+// failover_words.h — what is known before a failover, in the operator's words and language. The log
+// keeps the exact account of replicator/failover/plan.h, with its epochs and indices.
+//
+// Thread-safety: as in format.h.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "replicator/failover/plan.h"
+
+namespace kembar::ctl {
+
+std::vector<std::string> FailoverWords(const std::vector<failover::NodeFact>& nodes,
+                                       const failover::Request& request,
+                                       const failover::Plan& plan);
+
+}  // namespace kembar::ctl

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+// screen.h — makes lines for people fit the terminal that shows them. format.cc implements it.
+//
+// Thread-safety: as in format.h.
+#pragma once
+
+#include <string>
+
+namespace kembar {
+
+// The width of the terminal on this stream. For a pipe or a file it is that of the variable
+// COLUMNS, or else 0: scripts get each sentence on one line.
+size_t ColumnsOf(int fd);
+// Folds the lines to that width, and colours them if the stream shows colours. Each line of `text`
+// must end with a line break.
+std::string ForScreen(const std::string& text, int fd);
+
+}  // namespace kembar
