@@ -9,6 +9,9 @@ constexpr Words kPackageFlawTexts[] = {
     {"unproven", "belum terbukti"},
     {"Unproven: {}", "Belum terbukti: {}"},
     {"{} unproven", "{} belum terbukti"},
+    {"Warning: {} files that rows lead to are not in the log, or differ from their rows.",
+     "Peringatan: {} berkas yang ditunjuk oleh baris tidak ada di log, atau berbeda dari "
+     "barisnya."},
     {"Without --package, all files count.", "Tanpa --package, semua berkas diikutkan."},
     {"rows complete, files not assigned", "baris lengkap, berkas belum dikaitkan"},
     {"The mapping has no rule for documents, so nobody can tell whether the files of this package "

@@ -73,20 +73,21 @@ class AttachmentsCase(CaptureTest, DocumentsCase):
         self.sql("INSERT INTO dok_penawaran (dok_id, psr_id, dok_id_attachment) VALUES " +
                  ", ".join(f"({number * 100 + package}, {package}, {number})" for package in packages))
 
-    def wait_states(self, states):
+    def wait_states(self, states, seconds=60, poll_s=0.2):
         """`states` are those of the packages 1, 2, 3… Both sites must say them, and count them."""
         seen = {}
 
         def reached():
             for node in self.cluster:
                 seen[node.name] = [package["state"] for package in self.cluster.packages(node.name)]
-                if seen[node.name] != states or any(node.labelled("kembar_log_packages", state=state) != states.count(state)
-                                                    for state in ("complete", "incomplete", "unproven")):
+                counted = all(node.labelled("kembar_log_packages", state=state) == states.count(state)
+                              for state in ("complete", "incomplete", "unproven"))
+                if seen[node.name] != states or not counted:
                     return False
             return True
 
         try:
-            wait_for(f"the states {states}", reached, 60)
+            wait_for(f"the states {states}", reached, seconds, poll_s)
         except AssertionError as error:
             raise AssertionError(f"{error}: {seen}") from error
 
@@ -94,5 +95,7 @@ class AttachmentsCase(CaptureTest, DocumentsCase):
         return self.cluster.ctl_json("package", "show", f"paket/{package}")
 
     def text(self, package, language="en"):
-        return run(program("kembarctl"), "--node", self.cluster.addresses, "package", "show", f"paket/{package}",
-                   env={"KEMBAR_LANG": language}).out
+        """What `package show` prints, as one line."""
+        done = run(program("kembarctl"), "--node", self.cluster.addresses, "package", "show", f"paket/{package}",
+                   env={"KEMBAR_LANG": language})
+        return " ".join(done.out.split())

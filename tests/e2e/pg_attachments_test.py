@@ -49,7 +49,7 @@ class AttachmentsTest(AttachmentsCase):
                 (4, "hash-differs", "The hash of the file 2019/diubah.pdf differs", "Hash berkas"),
                 (5, "no-row", "The attachment 15 has no row in the table public.content", "Lampiran 15 tidak punya")):
             self.assertEqual([one["flaw"] for one in self.show(package)["flaws"]], [flaw])
-            self.assertRegex(self.text(package), f"^Incomplete: [^\n]*\n[^\n]*{english}")
+            self.assertRegex(self.text(package), f"^Incomplete: .*{english}")
             self.assertIn(indonesian, self.text(package, "id"))
         self.assertRegex(self.text(1), "^Whole: 3 of 3 documents")
 
@@ -62,6 +62,10 @@ class AttachmentsTest(AttachmentsCase):
             self.assertEqual([(one["package"], one["path"]) for one in report["dangling"]],
                              [("paket/2", "2019/hilang.pdf"), ("paket/5", "attachment/public.content/15")])
             self.assertEqual(sorted(one["package"] for one in report["differing"]), ["paket/3", "paket/4"])
+        os.chmod(self.folder, 0o755)  # the server of a drill runs as postgres where we are root
+        os.mkdir(self.path("scratch"))
+        drilled = self.cluster.try_ctl("drill", "run", "--dir", self.path("scratch"), seconds=240)
+        self.assertIn("4 files that rows lead to are not in the log", " ".join(drilled.err.split()), drilled)
         os.remove(self.path("flawed0/2019/bersama.pdf"))
         compared = self.compare_documents(self.cluster, "--dir", self.path("flawed0")).json()
         self.assertEqual(sorted(one["package"] for one in compared["missing"] + compared["differing"]),
@@ -105,8 +109,8 @@ class AttachmentsTest(AttachmentsCase):
         self.assertRegex(self.text(1), "^Unproven: rows complete, files not assigned")
         self.assertRegex(self.text(1, "id"), "^Belum terbukti: baris lengkap, berkas belum dikaitkan")
         self.assertEqual(len(self.cluster.ctl_json("package", "list", "--state", "unproven")), 2)
-        self.assertIn("files not assigned",
-                      self.cluster.ctl("restore", "documents", "--to", self.path("none"), "--package", "1").err)
+        restored = self.cluster.ctl("restore", "documents", "--to", self.path("none"), "--package", "1")
+        self.assertIn("files not assigned", " ".join(restored.err.split()))
         before, rows = self.living(), self.server.checksum(DATABASE)
         first = {record["item"]: record["time"] for record in self.cluster.records()
                  if record["item"].startswith("document/")}

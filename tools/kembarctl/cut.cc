@@ -227,6 +227,12 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context) {
                                                                packages, &found.documents));
   found.documents.insert(found.documents.end(), found.referenced.documents.begin(),
                          found.referenced.documents.end());
+  // The log may never have had them, so this is no fault of a restore, a comparison or a drill.
+  const size_t in_vain = found.referenced.dangling.size() + found.referenced.differing.size();
+  if (in_vain > 0) {
+    Note("Warning: {} files that rows lead to are not in the log, or differ from their rows.",
+         {FormatCount(in_vain)});
+  }
   RETURN_IF_ERROR(WarnOfUnassigned(found.node.get(), log, as_of, packages));
   return found;
 }
