@@ -14,6 +14,10 @@
 namespace kembar {
 namespace {
 
+// To count half a million files takes many seconds. The alarms must not be outdated for a quarter
+// of an hour after that, so a pause of more than this grows only by the smaller factor.
+constexpr int64_t kRestLongUs = 30'000'000;
+constexpr int64_t kLongRestFactor = 4;
 constexpr int64_t kLoosePauseFactor = 200;
 // Alarms report rows and documents that belong to no package. Counting them stops at this multiple
 // of the others, because the exact number no longer matters.
@@ -89,7 +93,10 @@ void PackageCounter::Run() {
     const int64_t begin_us = MonoUs();
     const Result<bool> counted = Count(name, std::move(next.mapped()), &log);
     if (stopping_) return;
-    if (!counted.ok() || *counted) rest_us = options_.pause_factor * (MonoUs() - begin_us);
+    if (!counted.ok() || *counted) {
+      const int64_t took_us = MonoUs() - begin_us;
+      rest_us = std::min(options_.pause_factor * took_us, kRestLongUs + kLongRestFactor * took_us);
+    }
     const std::string before = std::exchange(log.told, counted.status().message());
     if (counted.ok()) continue;
     if (log.told != before) {
