@@ -49,10 +49,11 @@ LAYERS = {
     "tools/postgres": [*TOOL, "tools/capture"],
     "tools/propose": [*TOOL, "tools/capture", "replicator/health"],
     "tools/restore": [*TOOL, "tools/client", "tools/capture", "tools/postgres", *WIRE],
+    "tools/incidents": [*TOOL, "replicator/health", "tools/client", "tools/capture", "tools/restore", *WIRE],
     "tools/agent": [*TOOL, "tools/client", "tools/capture", "tools/documents", "tools/postgres",
-                    "tools/restore", "replicator/health", *WIRE],
+                    "tools/restore", "tools/incidents", "replicator/health", *WIRE],
     "tools/kembarctl": [*TOOL, "replicator/failover", "replicator/health", "tools/client", "tools/import", "tools/capture",
-                        "tools/documents", "tools/postgres", "tools/propose", "tools/restore", *WIRE],
+                        "tools/documents", "tools/postgres", "tools/propose", "tools/restore", "tools/incidents", *WIRE],
     "tools/notify": [*TOOL, "replicator/health", "tools/client", "tools/kembarctl", *WIRE],
     "tests": ["replicator", "node", "tools", "tests", *WIRE],
 }

@@ -55,10 +55,16 @@ add_library(kembar_restore STATIC ${RESTORE_SOURCES}
 target_link_libraries(kembar_restore PUBLIC kembar_client kembar_postgres)
 target_precompile_headers(kembar_restore REUSE_FROM kembar_grpc_pch)
 
+# Whether a source has lost much: for the agent, and for a restore that must not take the damage.
+file(GLOB INCIDENTS_SOURCES CONFIGURE_DEPENDS incidents/*.cc)
+add_library(kembar_incidents STATIC ${INCIDENTS_SOURCES})
+target_link_libraries(kembar_incidents PUBLIC kembar_restore)
+target_precompile_headers(kembar_incidents REUSE_FROM kembar_grpc_pch)
+
 file(GLOB AGENT_SOURCES CONFIGURE_DEPENDS agent/*.cc agent/postgres/*.cc)
 list(REMOVE_ITEM AGENT_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/agent/main.cc)
 add_library(kembar_agent_core STATIC ${AGENT_SOURCES})
-target_link_libraries(kembar_agent_core PUBLIC kembar_documents kembar_restore
+target_link_libraries(kembar_agent_core PUBLIC kembar_documents kembar_incidents
   nlohmann_json::nlohmann_json spdlog::spdlog)
 target_precompile_headers(kembar_agent_core REUSE_FROM kembar_grpc_pch)
 add_executable(kembar-agent agent/main.cc)
@@ -68,7 +74,7 @@ target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc kembarctl/takeover/*.cc)
 list(REMOVE_ITEM CTL_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kembarctl/main.cc)
 add_library(kembar_ctl STATIC ${CTL_SOURCES})
-target_link_libraries(kembar_ctl PUBLIC kembar_client kembar_import kembar_documents kembar_restore kembar_propose CLI11::CLI11 nlohmann_json::nlohmann_json
+target_link_libraries(kembar_ctl PUBLIC kembar_client kembar_import kembar_documents kembar_incidents kembar_propose CLI11::CLI11 nlohmann_json::nlohmann_json
   PRIVATE OpenSSL::Crypto fmt::fmt)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)

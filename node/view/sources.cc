@@ -5,6 +5,7 @@
 #include <set>
 
 #include "node/service/clock.h"
+#include "replicator/health/incident_alarms.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
@@ -27,9 +28,9 @@ constexpr char kCanaryItem[] = "document/.kembar-canary";
 static_assert(std::string_view(kCanaryItem).ends_with(kCanaryFile));
 
 // The items that this fold reads.
-constexpr const char* kPrefixes[] = {kProgressPrefix,     kStandbyPrefix,  kTroublePrefix,
-                                     kRetiredPrefix,      kIdentityPrefix, kDrillPrefix,
-                                     kAcknowledgedPrefix, kCanaryItem,     kReadinessPrefix};
+constexpr const char* kPrefixes[] = {
+    kProgressPrefix, kStandbyPrefix,      kTroublePrefix, kRetiredPrefix,   kIdentityPrefix,
+    kDrillPrefix,    kAcknowledgedPrefix, kCanaryItem,    kReadinessPrefix, kIncidentItems};
 
 // The institution of the person who has appended as `source`. Empty: that is not a person.
 std::string InstitutionOfPerson(std::string_view source) {
@@ -121,6 +122,10 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
 }
 
 void Sources::Take(const Record& record, Log* state) const {
+  if (record.item.starts_with(kIncidentItems)) {
+    if (record.kind != RecordKind::kPut) return;
+    return state->incidents.Take(record.item, record.payload, record.index, record.time_us);
+  }
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
   if (record.item.starts_with(kReadinessPrefix)) return TakeReadiness(record, &state->drills);
   if (record.item.starts_with(kStandbyPrefix) ||
@@ -214,6 +219,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
 
 // An acknowledgement of a loss counts only if it was appended after that loss.
 Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const {
+  facts->incidents = IncidentAlarms(state.incidents);
   for (const auto& [key, index] : state.acknowledged) facts->acknowledged.insert(key);
   for (const EpochEntry& loss : facts->history.LatestLosses()) {
     const std::string key = LossKey(loss.epoch);

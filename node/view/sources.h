@@ -23,6 +23,7 @@
 #include "replicator/health/alarms.h"
 #include "replicator/log/fold.h"
 #include "replicator/log/store.h"
+#include "replicator/schema/incident.h"
 
 namespace kembar {
 
@@ -71,6 +72,7 @@ class Sources final : public Fold {
     std::map<std::string, Source> sources;
     std::map<std::string, Standby> standbys;
     DrillsSeen drills;
+    IncidentBook incidents;
     // By Alarm::key: the newest record in which one of our people has acknowledged it at this node.
     std::map<std::string, uint64_t> acknowledged;
     // By Alarm::key and person: the newest record that acknowledges it, at any node.

@@ -77,7 +77,13 @@ const ConditionInfo* FindCondition(std::string_view id, size_t places) {
 Severity SeverityOf(const Alarm& alarm) { return InfoOf(alarm.condition).severity; }
 
 std::string AlarmText(const Alarm& alarm, Language language) {
-  std::string text = Fill(InfoOf(alarm.condition).sentence.In(language), alarm.values);
+  std::vector<std::string> values = alarm.values;
+  for (std::string& value : values) {  // an amount is stored as English writes it
+    if (!value.starts_with("Rp ")) continue;
+    std::erase(value, ',');
+    value = RupiahText(value.substr(3), language);
+  }
+  std::string text = Fill(InfoOf(alarm.condition).sentence.In(language), values);
   if (!alarm.source.empty()) text = alarm.source + ": " + text;
   if (alarm.since_us == 0) return text;
   return text + " (" +

@@ -154,43 +154,43 @@ constexpr ConditionInfo kLogRows[] = {
          "orang kedua memeriksanya, lalu memakai kembarctl acknowledge"}),
     Row(kFilesLost, "files-lost", kCritical, 14,
         {"incident {}: {} files were overwritten or deleted. It concerns {} packages worth"
-         " Rp {}. The last good moment is {}, record {}",
-         "insiden {}: {} berkas ditimpa atau dihapus. Ini menyangkut {} paket senilai Rp "
+         " {}. The last good moment is {}, record {}",
+         "insiden {}: {} berkas ditimpa atau dihapus. Ini menyangkut {} paket senilai "
          "{}. Saat baik terakhir adalah {}, catatan {}"},
         {"restore with --as-of last-good; if it was intended: kembarctl incident close",
          "pulihkan dengan --as-of last-good; bila memang disengaja: kembarctl incident "
          "close"}),
     Row(kRowsLost, "rows-lost", kCritical, 14,
-        {"incident {}: {} rows were deleted. It concerns {} packages worth Rp {}. The last"
+        {"incident {}: {} rows were deleted. It concerns {} packages worth {}. The last"
          " good moment is {}, record {}",
-         "insiden {}: {} baris dihapus. Ini menyangkut {} paket senilai Rp {}. Saat baik "
+         "insiden {}: {} baris dihapus. Ini menyangkut {} paket senilai {}. Saat baik "
          "terakhir adalah {}, catatan {}"},
         {"restore with --as-of last-good; if it was intended: kembarctl incident close",
          "pulihkan dengan --as-of last-good; bila memang disengaja: kembarctl incident "
          "close"}),
     Row(kDirectoryHidden, "directory-hidden", kCritical, 14,
         {"incident {}: {} files are hidden, because a disk was mounted or is missing. It "
-         "concerns {} packages worth Rp {}. The last good moment is {}, record {}",
+         "concerns {} packages worth {}. The last good moment is {}, record {}",
          "insiden {}: {} berkas tersembunyi, karena sebuah disk dipasang atau tidak ada. "
-         "Ini menyangkut {} paket senilai Rp {}. Saat baik terakhir adalah {}, catatan {}"},
+         "Ini menyangkut {} paket senilai {}. Saat baik terakhir adalah {}, catatan {}"},
         {"mount the right disk; bring back what it hides with: kembarctl restore documents"
          " --as-of newest",
          "pasang disk yang benar; kembalikan yang tertutup olehnya dengan: kembarctl "
          "restore documents --as-of newest"}),
     Row(kDatabaseSetBack, "database-set-back", kCritical, 14,
         {"incident {}: the database was set back to an older state, and lacks {} rows. It "
-         "concerns {} packages worth Rp {}. The last good moment is {}, record {}",
+         "concerns {} packages worth {}. The last good moment is {}, record {}",
          "insiden {}: basis data dikembalikan ke keadaan lama, dan kekurangan {} baris. "
-         "Ini menyangkut {} paket senilai Rp {}. Saat baik terakhir adalah {}, catatan {}"},
+         "Ini menyangkut {} paket senilai {}. Saat baik terakhir adalah {}, catatan {}"},
         {"nothing is recorded until you restore with --as-of last-good, or keep this "
          "database with: kembarctl incident close",
          "tidak ada yang direkam sampai Anda memulihkan dengan --as-of last-good, atau "
          "memakai basis data ini dengan: kembarctl incident close"}),
     Row(kDatabaseMadeAnew, "database-made-anew", kCritical, 14,
         {"incident {}: the database was made anew, and lacks {} rows. It concerns {} "
-         "packages worth Rp {}. The last good moment is {}, record {}",
+         "packages worth {}. The last good moment is {}, record {}",
          "insiden {}: basis data dibuat ulang, dan kekurangan {} baris. Ini menyangkut {} "
-         "paket senilai Rp {}. Saat baik terakhir adalah {}, catatan {}"},
+         "paket senilai {}. Saat baik terakhir adalah {}, catatan {}"},
         {"nothing is recorded until you restore with --as-of last-good, or keep this "
          "database with: kembarctl incident close",
          "tidak ada yang direkam sampai Anda memulihkan dengan --as-of last-good, atau "

@@ -18,6 +18,7 @@ using Part = std::span<const Words>();
 Part DeletedTexts;
 Part CommandTexts;
 Part HelpTexts;
+Part IncidentTexts;
 Part LossTexts;
 Part PackageFlawTexts;
 Part ProposalTexts;
@@ -28,19 +29,17 @@ Part TakeoverTexts;
 Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
     CommandTexts, HelpTexts, DeletedTexts, LossTexts,     PackageFlawTexts, ProposalTexts,
-    SitesTexts,   PageTexts, StatusTexts,  TakeoverTexts, VerdictTexts,
+    SitesTexts,   PageTexts, StatusTexts,  TakeoverTexts, VerdictTexts,     IncidentTexts,
 };
 
 // Errors, hints and notes, which come with their values in them.
 Part CommandMessages;
 Part CommonMessages;
 Part FindingMessages;
+Part IncidentMessages;
 Part SitesMessages;
 inline constexpr Part* kMessageParts[] = {
-    FindingMessages,
-    CommonMessages,
-    SitesMessages,
-    CommandMessages,
+    FindingMessages, CommonMessages, IncidentMessages, SitesMessages, CommandMessages,
 };
 
 }  // namespace kembar::text_table

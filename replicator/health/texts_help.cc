@@ -28,7 +28,8 @@ constexpr Words kHelpTexts[] = {
      "Kode keluar: 0 selesai, 1 gagal, 2 salah pakai; `check`: 0 OK, 1 WARNING, 2 CRITICAL, 3 "
      "UNKNOWN. Data ditulis ke keluaran standar, yang lain ke galat standar."},
     {"Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the "
-     "newest\nmoment at which no document was missing",
+     "newest\nmoment at which no document was missing. last-good: the moment before an "
+     "incident.\nnewest: the newest state, also while an incident is open",
      "Baca keadaan pada catatan atau waktu ini, misalnya 2019-07-08T12:00:00+07:00. cut: saat "
      "terbaru tanpa dokumen yang hilang. last-good: saat sebelum insiden. newest: keadaan terbaru, "
      "juga selama ada insiden"},

@@ -27,7 +27,7 @@ class DocumentsSinkTest(DocumentsCase):
 
     def test_equals_the_source_after_many_kills(self):
         cluster = self.start_cluster("tebo", "jambi")
-        self.start_agent(cluster, "canary_every_s = 0\nmass_delete_min = 100000")
+        self.start_agent(cluster, "canary_every_s = 0\nmass_delete_min = 100000\nincident_min = 100000")
         for number in range(FILES):
             self.write(f"paket/{number % 20}/{number}.pdf", self.content(self.random.randrange(20_000)))
         self.make_sink(cluster, "mass_delete_min = 100000").start()

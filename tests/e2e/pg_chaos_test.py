@@ -20,6 +20,7 @@ class Chaos(CaptureTest):
         self.server.create_database(DATABASE)
         self.server.file(DATABASE, os.path.join(HERE, "spse_schema.sql"))
         self.cluster = self.start_cluster("tebo", "jambi")
+        self.cluster.ctl("incident", "expect", "--for", "1d")  # the workload truncates most rows of the first copy
         self.agent = self.make_agent(self.cluster, self.server)
         self.works = []
         self.play()

@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Changes between server and log were lost: somebody dropped the slot, a failover accepted loss, or the server
 was replaced by an old copy. The agent must notice this when it starts, report it, and make the log equal to
-the database again. The earlier history stays."""
+the database again. An old copy waits for a person first. The earlier history stays."""
 import os
 import shutil
 
 import pg_checksum
-from cluster import main, say
+from cluster import main, say, wait_for
 from pg_case import DATABASE, HERE, SLOT, CaptureTest
 from spse_workload import Workload
 
@@ -27,6 +27,7 @@ class Lost(CaptureTest):
         self.play(server)
         agent = self.start_agent(cluster, server)
         self.wait_captured(agent)
+        cluster.ctl("incident", "expect", "--for", "1h", "--reason", "CHANGES")
         self.before, self.index = server.checksum(DATABASE), cluster.status()["last_index"]
         return server, agent
 
@@ -92,6 +93,7 @@ class Lost(CaptureTest):
         self.play(server)
         server.sql(DATABASE, CHANGES)
         self.wait_captured(agent)
+        newest = server.checksum(DATABASE)
         agent.terminate()
         server.stop()
         server.wipe()
@@ -100,6 +102,11 @@ class Lost(CaptureTest):
         self.seed += 1
         go_on(server)
         agent.start()
+        incident = wait_for("an incident", lambda: cluster.ctl_json("incident", "list"), 60)[0]
+        self.assertEqual((incident["kind"], incident["open"]), ("database-set-back", True))
+        self.restore(cluster, "jambi", server, "terbaru", "--as-of", "newest")
+        self.assertEqual(pg_checksum.difference(newest, server.checksum("terbaru")), [], "the old copy was recorded")
+        cluster.ctl("--yes", "incident", "close", incident["id"], "--reason", "salinan lama dipakai")
         return server, agent
 
     def test_server_set_back(self):

@@ -70,6 +70,7 @@ class Roundtrip(CaptureTest):
         cluster = self.start_cluster("tebo", "jambi")
         agent = self.start_agent(cluster, server, mapping="")
         self.wait_captured(agent)
+        cluster.ctl("incident", "expect", "--for", "1h")  # it empties tables
         server.sql(DATABASE, STREAM)
         self.wait_captured(agent)
         wait_for("a new large object to be in the log",

@@ -36,6 +36,7 @@ class Schemas(CaptureTest):
         cluster = self.start_cluster("tebo", "jambi")
         agent = self.start_agent(cluster, server, mapping="")
         self.wait_captured(agent)
+        cluster.ctl("incident", "expect", "--for", "1h")  # it empties a table
         server.sql(DATABASE, CHANGES)
         self.wait_captured(agent)
         # PostgreSQL's stream does not tell of an index; the agent looks for it every second.

@@ -19,6 +19,7 @@ class StandbyObjectsTest(StandbyCase):
         self.change("ALTER TABLE scan ADD COLUMN name text; INSERT INTO scan VALUES (1, 'a')", "TABLE scan")
         self.assertEqual(standby.sql(STANDBY, LARGE_OBJECTS), self.source.sql(DATABASE, LARGE_OBJECTS))
         fillings = self.sink.fillings()
+        self.cluster.ctl("incident", "expect", "--for", "1h")
         self.change("SELECT lo_unlink(100001)", LARGE_OBJECTS)
         self.change("SELECT lo_unlink(oid) FROM pg_largeobject_metadata WHERE oid > 100300", LARGE_OBJECTS)
         self.assertEqual(self.sink.fillings(), fillings)

@@ -16,8 +16,10 @@
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
 #include "tools/agent/carried.h"
+#include "tools/agent/incident_watcher.h"
 #include "tools/agent/writer_watch.h"
 #include "tools/client/cluster.h"
+#include "tools/documents/deletions.h"
 
 namespace kembar::agent {
 namespace {
@@ -80,7 +82,9 @@ Report StandbyReport(const std::string& name, const auto& status, double lag_s,
   std::vector<Alarm> alarms;
   if (status.state == "stopped") alarms.push_back({Condition::kSinkStopped, {status.error}});
   if (status.state == "failing") alarms.push_back({Condition::kSinkFails, {status.error}});
-  if (std::isinf(lag_s)) {
+  if (status.last_good_index != 0) {
+    alarms.push_back({Condition::kStandbyAtLastGood, {std::to_string(status.last_good_index)}});
+  } else if (std::isinf(lag_s)) {
     const bool begins = status.state == "starting" || status.state == "filling";
     alarms.push_back({begins ? Condition::kStandbyFilling : Condition::kStandbyEmpty});
   } else if (lag_s >= static_cast<double>(config.lag_warn_s)) {
@@ -337,8 +341,11 @@ Component MakeDocuments(const AgentConfig& config, FirstStart first) {
   const auto writer =
       std::make_shared<WriterWatch>(config, options.Source(), first.accept_new_database);
   source->gate = writer;
-  return WriterWatch::Around(writer, {run, report, [source] { source->AskAudit(); }},
-                             [source] { source->Wake(); });
+  Component writing = WriterWatch::Around(writer, {run, report, [source] { source->AskAudit(); }},
+                                          [source] { source->Wake(); });
+  source->desk = std::make_shared<documents::DeletionDesk>();
+  return WithIncidents(std::move(writing), config, options.Source(), options.incidents,
+                       source->desk);
 }
 
 Component MakeSink(const AgentConfig& agent) {

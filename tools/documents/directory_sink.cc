@@ -16,6 +16,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/schema/percent.h"
+#include "tools/client/incident_book.h"
 #include "tools/client/reader.h"
 
 namespace kembar::documents {
@@ -229,10 +230,14 @@ class DirectorySink::Session {
     }
     v1::AsOf as_of;
     as_of.set_index(seen_);
+    ASSIGN_OR_RETURN(book_, client::ReadIncidentBook(found_.node.get(), found_.log, as_of));
+    RETURN_IF_ERROR(NoteIncidents(tree, applied));
+    if (last_good_ != 0) as_of.set_index(last_good_);
     ASSIGN_OR_RETURN(std::vector<PlacedDocument> documents,
                      ListDocuments(found_.node.get(), found_.log, as_of,
                                    {.source = found_.source, .stop = stop_}));
     for (PlacedDocument& placed : documents) Remember(std::move(placed));
+    if (last_good_ != 0) RETURN_IF_ERROR(TakeNewFiles());
     const auto clean = [](const std::string&, int fd) { RemoveUnfinished(fd); };
     const TreeScan scan = tree.Scan("", {.skip = IsOwnFile, .entered = clean});
     for (const auto& [path, facts] : scan.files) changed_.insert(path);
@@ -240,6 +245,38 @@ class DirectorySink::Session {
     facts_.source = found_.source;
     sink_->Publish();
     return {};
+  }
+
+  // Looks at the incidents that have begun or ended since the directory got record `applied`. A
+  // damaged file may have the size and time of the good one, so their contents are compared.
+  Status NoteIncidents(const Tree& tree, uint64_t applied) {
+    last_good_ = LastGoodIndex(book_.Open());
+    uint64_t trusted = applied;
+    for (const Incident& incident : book_.All()) {
+      if (!incident.end && incident.index > applied) goes_back_ = true;
+      if (!incident.end || incident.end->index <= applied) continue;
+      trusted = std::min(trusted, incident.last_good_index);
+      if (!incident.end->by.empty()) wanted_deletions_ = UINT64_MAX;
+    }
+    const Acceptance acceptance = book_.AcceptanceOf(found_.source);
+    if (acceptance.everywhere && acceptance.index + acceptance.deletions > applied) {
+      wanted_deletions_ = UINT64_MAX;
+    }
+    if (trusted == applied) return {};
+    ASSIGN_OR_RETURN(Claim claim, LockDirectory(tree));
+    return Stand(trusted, &claim);
+  }
+
+  // Reads the records after the last good moment.
+  Status TakeNewFiles() {
+    auto request = client::RequestFor<v1::ReadRequest>(found_.log);
+    request.set_from(last_good_);
+    request.set_to(seen_);
+    const auto take = [this](const v1::Record& record) {
+      if (record.index() > last_good_) TakeDocument(record);
+      return !stop_.stop_requested();
+    };
+    return client::ReadRecords(found_.node.get(), request, client::Deadline::Never(), take);
   }
 
   // Updates all changed files to match the log.
@@ -259,7 +296,8 @@ class DirectorySink::Session {
       refused_.erase(path);
       const auto wanted = documents_.find(path);
       const PlacedDocument* const document = wanted == documents_.end() ? nullptr : &wanted->second;
-      const Task task = TaskFor(document, there.ok() ? &*there : nullptr, claim.standing().index);
+      const uint64_t checked = damaged_.erase(path) > 0 ? 0 : claim.standing().index;
+      const Task task = TaskFor(document, there.ok() ? &*there : nullptr, checked);
       if (task == Task::kWrite) writes.push_back(wanted->second);
       if (task == Task::kDelete) gone.emplace(path, *there);
     }
@@ -267,6 +305,7 @@ class DirectorySink::Session {
     RETURN_IF_ERROR(Delete(tree, std::move(gone)));
     RETURN_IF_ERROR(Write(tree, std::move(writes), &claim));
     RETURN_IF_ERROR(Stand(seen_, &claim));
+    goes_back_ = false;
     TellApplied();
     return {};
   }
@@ -274,7 +313,11 @@ class DirectorySink::Session {
   // Deletes what the log has deleted, unless so many files are gone that an operator must confirm
   // it. Removes an unneeded confirmation, so that it does not confirm the next loss.
   Status Delete(const Tree& tree, std::map<std::string, FileFacts> gone) {
-    const bool confirmed = unlinkat(tree.root(), kConfirmFile, 0) == 0;
+    const bool wanted = !gone.empty() && gone.size() <= wanted_deletions_;
+    const bool confirmed = unlinkat(tree.root(), kConfirmFile, 0) == 0 || wanted;
+    wanted_deletions_ -= std::min<uint64_t>(wanted_deletions_, gone.size());
+    // What was wanted at the start of the session is done now.
+    if (wanted_deletions_ > UINT32_MAX) wanted_deletions_ = 0;
     if (gone.empty() && !confirmed) return {};
     const bool news = held_.empty();
     held_.merge(gone);
@@ -335,6 +378,7 @@ class DirectorySink::Session {
         refused_.empty() ? ""
                          : EncodePath(refused_.begin()->first) + ": " + refused_.begin()->second;
     facts_.applied_index = seen_;
+    facts_.last_good_index = last_good_;
     facts_.in_sync_us = asked_us_;
     sink_->PublishFollowing(sink_->options_.dir + " follows " + found_.source + " of log " +
                             found_.log + " from index " + std::to_string(seen_));
@@ -368,16 +412,37 @@ class DirectorySink::Session {
     const uint64_t before = std::exchange(epoch_, record.epoch());
     if (before != 0 && before != record.epoch()) list_again_ = true;
     seen_ = record.index();
+    if (record.kind() == v1::RECORD_KIND_PUT && record.package() == kNoPackage &&
+        record.item().starts_with(kIncidentItems)) {
+      book_.Take(record.item(), record.payload(), record.index(), record.time_us());
+      if (LastGoodIndex(book_.Open()) != last_good_) list_again_ = true;
+      const Acceptance acceptance = book_.AcceptanceOf(found_.source);
+      if (acceptance.index == seen_ && acceptance.everywhere) {
+        wanted_deletions_ += acceptance.deletions;
+      }
+    }
+    TakeDocument(record);
+  }
+
+  // While an incident is open, only new files are taken, and those that were unfinished.
+  void TakeDocument(const v1::Record& record) {
     const ItemName name = ParseItem(record.item());
     if (name.kind != ItemKind::kDocument) return;
     if (record.kind() == v1::RECORD_KIND_PUT) {
       // The capture raises an alarm when a record cannot be read.
       Result<Document> document = DecodeDocument(record.payload());
-      if (document.ok() && (document->source.empty() || document->source == found_.source)) {
+      if (!document.ok() || (!document->source.empty() && document->source != found_.source))
+        return;
+      const auto kept = last_good_ == 0 ? documents_.end() : documents_.find(document->path);
+      if (kept == documents_.end() ||
+          (kept->second.document.open && kept->second.index > last_good_)) {
         Remember({record.package(), record.index(), *std::move(document)});
+      } else if (goes_back_) {
+        damaged_.insert(kept->first);
       }
       return;
     }
+    if (last_good_ != 0) return;
     const std::optional<std::string> path = DecodePath(name.key);
     if (!path) list_again_ = true;  // the name contains only the hash of a long path
     const auto known = path ? documents_.find(*path) : documents_.end();
@@ -401,6 +466,11 @@ class DirectorySink::Session {
   uint64_t epoch_ = 0;    // the epoch of that record; 0: none was read yet
   int64_t asked_us_ = 0;  // at this time, the log ended at seen_ or before
   bool list_again_ = false;
+  IncidentBook book_;
+  uint64_t last_good_ = 0;         // of the open incidents; 0: none is open
+  bool goes_back_ = false;         // the directory may have versions after last_good_
+  std::set<std::string> damaged_;  // the files that may have such a version
+  uint64_t wanted_deletions_ = 0;  // so many deletions need no confirmation here
   std::set<std::string> changed_;  // paths that Apply must check
   // Files that cannot be written or deleted, with the reasons. They are retried regularly.
   std::map<std::string, std::string> refused_;

@@ -16,6 +16,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/documents/audit.h"
 #include "tools/documents/canary.h"
+#include "tools/documents/deletion_gate.h"
 #include "tools/documents/directory_writer.h"
 #include "tools/documents/horizon.h"
 #include "tools/documents/place_keeper.h"
@@ -138,6 +139,7 @@ class DocumentsSource::Capture {
     if (confirmed_ && confirmation->ctime_ns / 1'000 < facts_.started_us) {
       confirmed_ = faccessat(tree.root(), ".", W_OK, 0) == 0;
     }
+    if (deletions_.IsReleased(facts_.held_deletions)) confirmed_ = true;
     // If the directory contains the log's canary, it is the right one and was mounted late.
     other_root_ =
         root_ && root_ != tree.id() && LookAtCanary(tree, known_) != Canary::kSame && !confirmed_;
@@ -267,7 +269,7 @@ class DocumentsSource::Capture {
     const int64_t began_ns = MonoNs();
     scan_began_us_ = WallUs();
     if (vanished_.empty() && (!facts_.remote || began_ns >= count_anew_at_ns_)) {
-      lost_lately_ = 0;
+      deletions_.CountAnew();
       count_anew_at_ns_ = began_ns + options_.reconcile_every_s * kSecondNs;
     }
     const TreeScan scan = Scan(tree, "");
@@ -282,6 +284,7 @@ class DocumentsSource::Capture {
     facts_.reconciled_us = WallUs();
     facts_.symlinks = scan.symlinks;
     facts_.special = scan.special;
+    deletions_.NoteScan(tree, scan);
     return NoteMounts(scan);
   }
 
@@ -388,16 +391,15 @@ class DocumentsSource::Capture {
   Status DeleteVanished(const Tree& tree) {
     const std::vector<std::string> paths = SurelyVanished(tree);
     if (vanished_.empty()) {
-      too_many_.clear();
       NoteHeld(other_root_ ? WhyOtherTree(tree) : "", 0);
-      return {};
+      return deletions_.NoteNoneMissing();
     }
     // Record renamed files under their new names first, so that they do not count as lost. But do
     // not wait for ever: some files never settle.
     const bool late = std::ranges::any_of(paths, [this](const std::string& path) {
       return MonoNs() - vanished_.at(path) >= std::max(10 * options_.settle_ms * kMsNs, kLateNs);
     });
-    if (paths.empty() || (!candidates_.empty() && !late)) return {};
+    if (paths.empty() || (!candidates_.empty() && !late) || !deletions_.IsReady()) return {};
     return DeleteOrHold(tree, paths);
   }
 
@@ -424,21 +426,21 @@ class DocumentsSource::Capture {
   // wrong directory, they are held back only until the right one returns.
   Status DeleteOrHold(const Tree& tree, const std::vector<std::string>& paths) {
     std::string why = confirmed_ ? "" : WhyOtherTree(tree);
-    uint64_t lost = lost_lately_ + paths.size();
+    // A missing canary alone may have been cleaned away.
+    bool hidden =
+        !why.empty() && (other_root_ || !unmounted_.empty() || 2 * paths.size() > known_.size());
     if (why.empty() && !confirmed_) {
-      const bool many = too_many_.empty() && lost >= options_.mass_delete.min;
-      if (many) lost -= CountMoved(known_, paths);
-      why = too_many_.empty() ? WhyTooMany(paths.size(), lost) : too_many_;
-      // Keep this decision only if no candidate is left: one of them may be a renamed file.
-      if (candidates_.empty()) too_many_ = why;
+      why = deletions_.WhyCovered(paths);
+      hidden = !why.empty();
+      if (!hidden) why = deletions_.WhyTooMany(paths, candidates_.empty());
     }
     if (!why.empty()) {
       NoteHeld(why, paths.size());
+      deletions_.Hold(paths, hidden);
       return {};
     }
-    RETURN_IF_ERROR(recorder_.Delete(paths));
+    RETURN_IF_ERROR(deletions_.Delete(paths, confirmed_));
     facts_.deleted += paths.size();
-    lost_lately_ = confirmed_ ? 0 : lost;
     for (const std::string& path : paths) {
       vanished_.erase(path);
       auditor_.differing.erase(path);
@@ -446,7 +448,6 @@ class DocumentsSource::Capture {
     }
     NoteHeld("", 0);
     if (confirmed_) {
-      too_many_.clear();
       unmounted_.clear();
       SpendConfirmation(tree);
     }
@@ -469,17 +470,6 @@ class DocumentsSource::Capture {
       }
     }
     return {};
-  }
-
-  // Says why these deletions need a confirmation. Empty: they need none. `lost` counts the
-  // files that are gone by now, without those that were only moved.
-  std::string WhyTooMany(size_t deletions, uint64_t lost) const {
-    if (known_.size() > 1 && deletions >= known_.size()) {
-      return "everything in " + options_.dir + " is gone: is it mounted?";
-    }
-    if (!options_.mass_delete.IsExceeded(lost, known_.size())) return {};
-    return "more than " + std::to_string(options_.mass_delete.percent) +
-           " % of all files vanished at once";
   }
 
   // ---- Reporting --------------------------------------------------------------------------------
@@ -546,20 +536,18 @@ class DocumentsSource::Capture {
   std::set<std::string> rewritten_;  // they look as in the log, but have another content
   Hints hints_;
   std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
+  DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->desk.get()};
   std::set<std::string> unreadable_;
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
   std::optional<Tree::Id> last_root_;  // the last turn's directory; unset: scan again
   bool other_root_ = false;            // the path leads to a directory other than root_
   std::set<std::string> unmounted_;    // directories where a file system was mounted before
-  uint64_t lost_lately_ = 0;           // files deleted since a reconciliation, without moved ones
-  std::string too_many_;               // why deletions need an operator; empty: they do not
   std::optional<FileFacts> spent_;     // the confirmation file that was already used
   bool confirmed_ = false;             // an operator has created a new confirmation file
   Horizon horizon_;
   int64_t scan_began_us_ = 0;
-  int64_t reconcile_at_ns_ = 0;  // these three times are by the steady clock
-  int64_t count_anew_at_ns_ =
-      0;  // the frequent scans of a remote tree keep lost_lately_ until then
+  int64_t reconcile_at_ns_ = 0;   // these three times are by the steady clock
+  int64_t count_anew_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
   int64_t canary_at_ns_ = 0;
   std::string canary_trouble_;
 };

@@ -294,7 +294,8 @@ CommandLine& CommandLine::Shared(const std::vector<std::string>& names) {
       {"--as-of",
        {&selected_->as_of,
         "Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the newest\n"
-        "moment at which no document was missing"}},
+        "moment at which no document was missing. last-good: the moment before an incident.\n"
+        "newest: the newest state, also while an incident is open"}},
       {"--at", {&selected_->at, "The node to read from (default: the primary)"}},
       {"--package", {&selected_->packages, "Only these packages; - means what has no package"}},
       {"--reason", {&selected_->reason, "The reason, which is recorded in the log"}},
@@ -321,8 +322,8 @@ int Main(int argc, char** argv) {
   for (AddCommands* add :
        {AddInitCommands, AddLogCommands, AddStatusCommands, AddSourceMoveCommands,
         AddImportCommands, AddExportCommands, AddPackageCommands, AddRestoreCommands,
-        AddCompareCommands, AddAuditCommands, AddDrillCommands, AddFailoverCommands,
-        AddQuarantineCommands, AddMappingCommands}) {
+        AddIncidentCommands, AddCompareCommands, AddAuditCommands, AddDrillCommands,
+        AddFailoverCommands, AddQuarantineCommands, AddMappingCommands}) {
     add(&line);
   }
   line.Add("completion", "Completion for a shell");

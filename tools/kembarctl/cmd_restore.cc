@@ -13,6 +13,7 @@
 #include "tools/kembarctl/application.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/cut.h"
+#include "tools/kembarctl/incidents.h"
 #include "tools/kembarctl/package_past.h"
 #include "tools/restore/repair.h"
 #include "tools/restore/restore.h"
@@ -120,7 +121,9 @@ Json NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
   }
   if (context->globals.output != "json") {
     Note("documents of that moment: kembarctl restore documents --to DIR" +
-         (*index == 0 ? "" : " --as-of " + std::to_string(*index)));
+         (*index != 0                          ? " --as-of " + std::to_string(*index)
+          : context->selected.as_of == kNewest ? " --as-of newest"
+                                               : ""));
   }
   return OrNull(*index != 0, *index);
 }
@@ -270,6 +273,7 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
     return context->WrongUsage("--overwrite goes with --package or --table",
                                "a whole database can only be restored into an empty one");
   }
+  RETURN_IF_ERROR(RequireChoice(context));
   ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
   if (whole) return RestoreDatabase(context, options, as_of);
   return RepairDatabase(context, {.dsn = options.dsn,
@@ -402,6 +406,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
       .owner = owner,
       .owner_takes_all = !options.owner.empty(),
       .whole = context->selected.packages.empty() && options.paths.empty()};
+  RETURN_IF_ERROR(RequireChoice(context));
   ASSIGN_OR_RETURN(const DocumentsOfMoment found,
                    options.paths.empty()
                        ? ListDocumentsOfMoment(context)
@@ -446,9 +451,11 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
 
 Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
   LeftOut left_out(options);
   const restore::PromoteOptions rules{.dsn = options.dsn,
                                       .source = context->selected.source,
+                                      .as_of = as_of,
                                       .timeout = context->timeout(),
                                       .accept_behind = options.accept_behind,
                                       .trust_schema = options.trust_schema,
@@ -476,6 +483,7 @@ Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) {
     return context->WrongUsage("nothing to promote", "name the standby with --dsn, --dir or both");
   }
+  RETURN_IF_ERROR(CheckPromotion(context));
   Json directory;
   if (!options.dir.empty()) {
     ASSIGN_OR_RETURN(directory, PromoteDirectory(context, options).Prepend("promote"));
@@ -561,6 +569,9 @@ void AddRestoreCommands(CommandLine* line) {
               "Promote them even if they are not in sync with the log after --timeout")
       .Option("--trust-schema", &o->trust_schema, kTrustSchemaHelp)
       .Option("--left-out", &o->left_out, "The file for the SQL of what the server refuses")
+      .Option("--as-of", &line->selected()->as_of,
+              "last-good: promote them at the last good moment of an open incident",
+              {.choices = {kLastGood, kNewest}})
       .Shared({"--source", "--at"});
   line->Add("cut", "Moments to which rows and documents can be restored");
   const auto last = std::make_shared<uint64_t>();

@@ -12,6 +12,7 @@
 #include "replicator/base/escape.h"
 #include "tools/documents/staged.h"
 #include "tools/kembarctl/application.h"
+#include "tools/kembarctl/incidents.h"
 #include "tools/kembarctl/package_needs.h"
 #include "tools/kembarctl/package_past.h"
 #include "tools/postgres/local_login.h"
@@ -243,6 +244,7 @@ Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& 
   const Result<std::string> zone = CheckAsOf(context->selected.as_of, WallUs());
   if (!zone.ok()) return context->WrongUsage(zone.status().message(), zone.status().hint());
   Note(*zone);
+  RETURN_IF_ERROR(RequireChoice(context));
   PackageRestoreOptions options = given;
   ASSIGN_OR_RETURN(const Application found, CompleteApplication({given.dsn, given.dir}));
   options.dsn = found.dsn;

@@ -10,6 +10,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
+#include "tools/kembarctl/incidents.h"
 #include "tools/kembarctl/package_needs.h"
 #include "tools/kembarctl/package_past.h"
 
@@ -125,7 +126,7 @@ Result<std::vector<Cut>> NewestCuts(Context* context, uint64_t count) {
 
 Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us) {
   v1::AsOf as_of;
-  if (text.empty()) return as_of;
+  if (text.empty() || text == kNewest) return as_of;
   if (const std::string number = PlainNumber(text); IsDigits(number)) {
     uint64_t index = 0;
     if (!ReadNumber(number, &index) || index == 0) {
@@ -162,6 +163,11 @@ Result<std::string> CheckAsOf(const std::string& text, int64_t now_us) {
 }
 
 Result<v1::AsOf> AsOf(Context* context) {
+  if (context->selected.as_of == kLastGood) {
+    ASSIGN_OR_RETURN(const uint64_t index, FindLastGood(context));
+    Note("as of the last good moment, record {}", {std::to_string(index)});
+    context->selected.as_of = std::to_string(index);  // so a second call agrees
+  }
   if (context->selected.as_of != "cut") {
     Result<v1::AsOf> as_of = ParseAsOf(context->selected.as_of, WallUs());
     context->wrong_usage = !as_of.ok();

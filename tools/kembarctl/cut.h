@@ -38,7 +38,8 @@ Result<std::vector<Cut>> NewestCuts(Context* context, uint64_t count);
 // means the end of that day, and an empty text means now. A time without a date is on the day of
 // `now_us`.
 Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us);
-// Reads --as-of: an index, a time, "cut", or nothing. kNotFound: no cut is whole.
+// Reads --as-of: an index, a time, "cut", "last-good", "newest", or nothing. kNotFound: no cut is
+// whole.
 Result<v1::AsOf> AsOf(Context* context);
 
 // Refuses an --as-of in the future, which would restore the newest state. Returns a note that names

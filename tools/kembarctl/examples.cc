@@ -32,7 +32,7 @@ constexpr std::string_view kExamples[] = {
     "import manual pengadaan.xlsx",
     "import ocds ocds.json",
     "import rup rup.csv",
-    R"(incident close 1 --reason "the clean-up was intended")",
+    R"(incident close 4711 --reason "the clean-up was intended")",
     "incident expect --for 2h",
     "incident list",
     "init",

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include "replicator/schema/incident.h"
 
 #include "replicator/log/record.h"
 #include "replicator/schema/protocols.h"
@@ -70,6 +71,21 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
                 "the log holds no captured database" +
                     (source.empty() ? std::string() : " of source " + source) + " at that moment",
                 "kembar-agent must have captured it, and --as-of must not be earlier");
+}
+
+Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::string& source) {
+  IncidentBook book;
+  const ListQuery query{.package = kNoPackage, .item_prefix = kIncidentItems, .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&book](const Version& version) {
+    book.Take(version.item, version.payload, version.index, version.time_us);
+    return Status::Ok();
+  }));
+  const uint64_t last_good = LastGoodIndex(book.Open());
+  if (last_good == 0) return std::optional<Boundary>();
+  const Result<Boundary> boundary = FindBoundary(log, AtIndex(last_good), source);
+  if (boundary.status().code() == Code::kNotFound) return std::optional<Boundary>();
+  RETURN_IF_ERROR(boundary.status());
+  return std::optional<Boundary>(*boundary);
 }
 
 Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, capture::Lsn lsn) {

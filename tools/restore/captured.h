@@ -33,6 +33,10 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
 // Finds the newest boundary whose LSN is at or before `lsn`. kNotFound: there is none.
 Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, capture::Lsn lsn);
 
+// Finds the boundary at the last good moment of the open incidents. nullopt: none is open, or the
+// database was not captured yet at that moment.
+Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::string& source);
+
 // Decodes a boundary from its record. kCorrupt: the error names the record.
 Result<Boundary> DecodeBoundary(const Version& version);
 

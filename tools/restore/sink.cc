@@ -276,17 +276,25 @@ class Sink::Session {
     return result;
   }
 
+  // Returns the newest boundary that the database may reach: an incident holds it at an earlier
+  // one.
   Result<Boundary> AskNewest() {
     const int64_t asked_us = WallUs();
     ASSIGN_OR_RETURN(const Boundary newest,
                      MustBeValid(FindBoundary(log_.get(), v1::AsOf(), sink_->source_)));
+    ASSIGN_OR_RETURN(const auto last_good, FindLastGoodBoundary(log_.get(), newest.source));
     facts_.source = newest.source;
     facts_.newest_index = newest.index;
     facts_.newest_time_us = newest.time_us;
+    if (last_good || facts_.last_good_index != 0) held_until_ = newest.index;
+    facts_.last_good_index = last_good ? last_good->index : 0;
+    goal_ = last_good.value_or(newest).index;
     if (position_.index >= newest.index) facts_.in_sync_us = asked_us;
     sink_->Publish();
-    return newest;
+    return last_good.value_or(newest);
   }
+
+  bool IsPastLastGood() const { return facts_.last_good_index != 0 && position_.index > goal_; }
 
   // Starts on a database without a position. The database must be empty, and is then filled.
   Status Begin(const Boundary& newest) {
@@ -316,15 +324,21 @@ class Sink::Session {
 
   // After a failover that lost records, the log may hold other records at the database's position.
   Status Resume(const Boundary& newest) {
-    if (newest.index < position_.index) {
+    if (facts_.newest_index < position_.index) {
       return Status(Code::kUnavailable,
                     "the database is at index " + std::to_string(position_.index) +
-                        ", but this node holds the log only up to " + std::to_string(newest.index),
+                        ", but this node holds the log only up to " +
+                        std::to_string(facts_.newest_index),
                     "it may have to catch up; after a failover with accepted loss the database "
                     "holds more than the log");
     }
     ASSIGN_OR_RETURN(const std::optional<Boundary> here, FindPosition());
     ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), here.value_or(newest)));
+    if (IsPastLastGood()) {
+      sink_->on_note(false, "an incident is open: the database goes back to the last good moment");
+      ASSIGN_OR_RETURN(const Captured good, ReadCaptured(log_.get(), newest));
+      return Fill(good, &captured);
+    }
     if (here) return FollowFrom(captured);
     sink_->on_note(false, "the log does not hold index " + std::to_string(position_.index) + ", " +
                               position_.lsn + ", any more: the database is filled again");
@@ -409,17 +423,24 @@ class Sink::Session {
 
   // Applies records up to the newest known boundary. If that is reached, watches for a second.
   Status Follow() {
-    const auto longest =
-        client::Deadline::After(facts_.newest_index >= next_ ? kWatchLongest : kWatch);
+    const auto longest = client::Deadline::After(goal_ >= next_ ? kWatchLongest : kWatch);
     const auto enough = client::Deadline::After(kWatch);
     const auto take = [&](const Version& record) -> Result<bool> {
       RETURN_IF_ERROR(Take(record));
-      const bool reached = record.index == facts_.newest_index;
+      const bool reached = record.index == goal_;
       return !reached && !resume_ && !change_ && !stop_.stop_requested() && !enough.expired();
     };
-    RETURN_IF_ERROR(log_->Watch(next_, longest, take));
+    if (facts_.last_good_index != 0 && next_ > goal_) {
+      client::WaitUnlessStopped(stop_, enough.when());
+    } else {
+      RETURN_IF_ERROR(log_->Watch(next_, longest, take));
+    }
     if (resume_ || change_) RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
+    if (facts_.last_good_index != 0 && next_ > goal_ + 1) {  // it has read records of the damage
+      if (connection_->in_transaction()) RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
+      resume_ = true;
+    }
     if (std::exchange(resume_, false)) return Resume(newest);
     if (change_) return FillAnew(*change_);
     // The log has only periodic values of sequences. Raise them, so that an application that uses
@@ -490,12 +511,15 @@ class Sink::Session {
                                            change.why);
     do {
       ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
+      if (facts_.last_good_index != 0 && newest.index < change.index) return Resume(newest);
       if (newest.index < change.index) continue;
       ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
       const Captured& before = applier_->captured();
       const bool sql_came =
           captured.pre_data != before.pre_data || captured.post_data != before.post_data;
-      if (sql_came || !change.sql_to_come || patience.expired()) return Fill(captured, &before);
+      // After an incident, a restore may have undone the change, and then no other SQL comes.
+      const bool waits = change.sql_to_come && change.index > held_until_;
+      if (sql_came || !waits || patience.expired()) return Fill(captured, &before);
     } while (client::WaitUnlessStopped(stop_, std::chrono::steady_clock::now() + kWatch));
     return {};
   }
@@ -508,6 +532,8 @@ class Sink::Session {
   SinkPosition position_;  // the position that the database has committed
   std::optional<Applier> applier_;
   uint64_t next_ = 0;
+  uint64_t goal_ = 0;          // the index of the boundary that AskNewest has returned
+  uint64_t held_until_ = 0;    // the newest boundary when an incident last held the database
   uint64_t epoch_ = 0;         // the last record's epoch; 0: none was read since position_
   bool resume_ = false;        // read again from position_: earlier records may have changed
   bool numbers_came_ = false;  // something changed since sequences were raised

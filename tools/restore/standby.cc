@@ -45,14 +45,21 @@ Result<uint64_t> StandbyIndex(postgres::Connection* connection, const std::strin
                 "a sink of kembar-agent must have filled it; was it promoted already?");
 }
 
-Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest,
+Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest, bool held,
                        const PromoteOptions& options) {
   const client::Deadline deadline = client::Deadline::After(options.timeout);
   client::Backoff backoff{client::Millis(100), client::Millis(1'000)};
   uint64_t index = 0;
   do {
     ASSIGN_OR_RETURN(index, StandbyIndex(connection, newest.source));
-  } while (index < newest.index && backoff.Wait(deadline));
+  } while ((held ? index != newest.index : index < newest.index) && backoff.Wait(deadline));
+  if (held && index > newest.index) {
+    return Status(
+        Code::kPrecondition,
+        connection->where() + " is at record " + std::to_string(index) +
+            ", after the last good one, " + std::to_string(newest.index),
+        "is the sink running? Otherwise restore into a new database with --as-of last-good");
+  }
   if (index >= newest.index || options.accept_behind) return {};
   return Status(Code::kPrecondition,
                 connection->where() + " is at record " + std::to_string(index) +
@@ -192,10 +199,11 @@ Result<std::set<std::string>> FindExtraLargeObjects(postgres::Connection* connec
 }
 
 Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
-  ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, v1::AsOf(), options.source));
+  ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, options.as_of, options.source));
+  const bool held = options.as_of.at_case() != v1::AsOf::AT_NOT_SET;
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
   if (!options.trust_schema) RETURN_IF_ERROR(CheckRole(connection.get()));
-  RETURN_IF_ERROR(WaitUntilInSync(connection.get(), newest, options));
+  RETURN_IF_ERROR(WaitUntilInSync(connection.get(), newest, held, options));
   RETURN_IF_ERROR(FinishUnlinking(connection.get()));
   // The lock waits for the sink's current transaction, and keeps it from starting another.
   RETURN_IF_ERROR(connection->Execute("BEGIN; LOCK TABLE kembar.sink_position"));

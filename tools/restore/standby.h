@@ -57,7 +57,8 @@ Result<std::set<std::string>> FindExtraLargeObjects(postgres::Connection* connec
 
 struct PromoteOptions {
   std::string dsn;
-  std::string source;              // empty: the newest source
+  std::string source;   // empty: the newest source
+  v1::AsOf as_of = {};  // the last good moment, at which it must stand; unset: the newest
   client::Millis timeout{60'000};  // how long the standby may take to catch up
   bool accept_behind = false;      // promote it even if it is still behind after that time
   bool trust_schema = false;       // allows a role that CheckRole refuses

@@ -15,6 +15,7 @@
 #include "proto/wire/convert.h"
 #include "proto/wire/proof.h"
 #include "replicator/health/conditions.h"
+#include "replicator/health/incident_alarms.h"
 #include "replicator/schema/protocols.h"
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/component.h"
@@ -254,6 +255,20 @@ const std::map<Condition, NodeCause>& SilenceCauses() {
   return *causes;
 }
 
+const std::map<Condition, IncidentKind> kIncidentCauses = {
+    {Condition::kFilesLost, IncidentKind::kFilesLost},
+    {Condition::kRowsLost, IncidentKind::kRowsLost},
+    {Condition::kDirectoryHidden, IncidentKind::kHidden},
+    {Condition::kDatabaseSetBack, IncidentKind::kSetBack},
+    {Condition::kDatabaseMadeAnew, IncidentKind::kMadeAnew}};
+
+NodeCause IncidentCause(IncidentKind kind) {
+  return [kind](NodeFacts* node, ReplicaStatus*) {
+    node->logs[kLogId].incidents = {
+        IncidentAlarm({.id = "7", .source = "postgres/epns", .kind = kind, .value = "2500000"})};
+  };
+}
+
 // These are no alarms, but the log is not safe.
 void ExpectGap(const ConditionInfo& info) {
   NodeSnapshot node = WellNode();
@@ -446,6 +461,7 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kStandbyFilling, OfSink([](auto* s) { *s = {{.state = "filling"}}; })},
       {Condition::kStandbyEmpty, OfSink([](auto* s) { *s = {{.state = "following"}}; })},
       {Condition::kStandbyHeld, OfDocumentsSink([](auto* s) { s->held = 120; })},
+      {Condition::kStandbyAtLastGood, OfSink([](auto* s) { s->last_good_index = 7; })},
       {Condition::kStandbyIncomplete, OfDocumentsSink([](auto* s) {
          s->refused = 1;
          s->why_refused = "a.pdf: a directory has this name";
@@ -480,6 +496,8 @@ TEST(Outlets, ShowEachConditionWithTheSameSeverity) {
       ExpectFromNode(info, node->second);
     } else if (SilenceCauses().contains(info.condition)) {
       ExpectFromNode(info, SilenceCauses().at(info.condition));
+    } else if (kIncidentCauses.contains(info.condition)) {
+      ExpectFromNode(info, IncidentCause(kIncidentCauses.at(info.condition)));
     } else if (IsGap(info.condition)) {
       ExpectGap(info);
     } else if (const auto nodes = CausesAmongNodes().find(info.condition);

@@ -7,13 +7,14 @@
 //
 // All work is done on one thread, which never blocks for long: while it waits for the log it
 // answers the server. Files: session_start.cc, session.cc (the loop), session_snapshot.cc
-// (reconciliation and audit), session_periodic.cc, session_writer.cc.
+// (reconciliation and audit), session_periodic.cc, session_writer.cc, session_incident.cc.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <stop_token>
 
+#include "replicator/schema/incident.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/moment.h"
 #include "tools/agent/postgres/reconcile.h"
@@ -29,8 +30,10 @@ struct SessionContext {
   const AgentConfig config;
   FirstStart first;
   const std::shared_ptr<WriterWatch> writer;
-  bool discontinued = false;     // the server does not match the end of the log
-  bool may_be_reloaded = false;  // the publication or the slot was missing
+  bool discontinued = false;                   // the server does not match the end of the log
+  bool may_be_reloaded = false;                // the publication or the slot was missing
+  std::optional<IncidentKind> suspicion = {};  // the database may be older than the log
+  int64_t compare_at_ns = 0;  // when such a database is compared with the log again
   SourceStats stats;
 
   Wakeup wakeup;
@@ -103,6 +106,11 @@ class Session : private CaptureHost {
                                               const Marker& marker);
   Status CheckStillWriter() const;
   Status Flush();
+
+  // session_incident.cc
+  void Suspect(IncidentKind kind);
+  Status AwaitPerson();
+  Status NoticeNewServer(const postgres::SystemIdentity& server, const std::string& recorded);
 
   // session.cc
   Status Loop();

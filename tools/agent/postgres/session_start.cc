@@ -8,6 +8,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/schema/protocols.h"
+#include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/session.h"
 
@@ -38,6 +39,7 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     if (status.ok() || stop.stop_requested()) return {};
     if (stats.wrong_setup && context->first.may_refuse) return status;
     context->discontinued = status.code() == Code::kDiverged;
+    if (context->discontinued) context->suspicion = IncidentKind::kSetBack;
     if (stats.state != "starting") pause = kRetryFirst;
     // Another version or another writer lasts until somebody acts. One line is enough for that.
     const bool lasts = VersionsIn(status.message()) || context->writer->refusal();
@@ -78,8 +80,10 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
   const auto run = [context](const std::stop_token& stop) {
     return RunSessions(context.get(), stop);
   };
-  return WriterWatch::Around(context->writer, {run, report, ask_audit},
-                             [context] { context->wakeup.Wake(); });
+  Component writing = WriterWatch::Around(context->writer, {run, report, ask_audit},
+                                          [context] { context->wakeup.Wake(); });
+  return WithIncidents(std::move(writing), config, config.postgres->Source(),
+                       config.postgres->incidents, nullptr);
 }
 
 Status Session::Run() {
@@ -96,9 +100,10 @@ Status Session::Run() {
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
   ASSIGN_OR_RETURN(const LogStanding before, log_.Standing());
   ASSIGN_OR_RETURN(std::vector<v1::Draft> drafts, BecomeWriter(identity, recorded, before.marker));
-  if (recorded) RETURN_IF_ERROR(NoteWrongSetup(CheckIdentity(identity, *recorded)));
+  if (recorded) RETURN_IF_ERROR(NoticeNewServer(identity, *recorded));
   if (before.marker.lsn != 0) RETURN_IF_ERROR(AwaitReload());
   RETURN_IF_ERROR(CheckHistory(before.marker, identity.flushed));
+  RETURN_IF_ERROR(AwaitPerson());
   RETURN_IF_ERROR(NoteWrongSetup(CheckKeys()));
 
   if (recorded != EncodeIdentity(identity)) {
@@ -143,7 +148,7 @@ Status Session::CheckHistory(const Marker& marker, Lsn flushed) {
   if (marker.last && flushed < marker.lsn) {
     spdlog::error("source={} the server is at {} and the log at {}: it was set back", source_,
                   capture::FormatLsn(flushed), capture::FormatLsn(marker.lsn));
-    context_->discontinued = true;
+    Suspect(IncidentKind::kSetBack);
   }
   const std::array<std::string_view, 1> key = {postgres_.name};
   ASSIGN_OR_RETURN(const auto canary, log_.Get(kNoPackage, RowItem(kCanaryTable, key)));
@@ -155,7 +160,7 @@ Status Session::CheckHistory(const Marker& marker, Lsn flushed) {
   if (older) {
     spdlog::error("source={} the canary of {} is in the log but not in the server: it was set back",
                   source_, *at);
-    context_->discontinued = true;
+    Suspect(IncidentKind::kSetBack);
   }
   return {};
 }
@@ -174,7 +179,13 @@ Status Session::AwaitReload() {
   RETURN_IF_ERROR(NoteWrongSetup(slot.status()));
   if (publication == Database::Publication::kMissing || !*slot) context_->may_be_reloaded = true;
   if (!context_->may_be_reloaded) return {};
-  if (!context_->first.accept_new_database) RETURN_IF_ERROR(database_.CheckNotEmptied());
+  const Status filled = database_.CheckNotEmptied();
+  if (filled.code() != Code::kPrecondition) RETURN_IF_ERROR(filled);
+  if (!filled.ok() || (publication == Database::Publication::kMissing && !*slot)) {
+    Suspect(IncidentKind::kMadeAnew);
+  }
+  if (!filled.ok()) RETURN_IF_ERROR(AwaitPerson().Prepend(filled.message()));
+  if (!context_->first.accept_new_database) RETURN_IF_ERROR(filled);
   RETURN_IF_ERROR(database_.CheckNoReload());
   context_->may_be_reloaded = false;
   return {};

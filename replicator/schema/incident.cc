@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/schema/incident.h"
+
+#include <algorithm>
+#include <iterator>
+#include <nlohmann/json.hpp>
+
+#include "replicator/base/decimal.h"
+#include "replicator/base/time.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+using IncidentJson = nlohmann::ordered_json;
+
+constexpr std::string_view kIncidentKindNames[] = {"files-lost", "rows-lost", "directory-hidden",
+                                                   "database-set-back", "database-made-anew"};
+constexpr char kEverySource[] = "all";
+constexpr size_t kBookEntriesMax = 1'000;
+constexpr size_t kIncidentBytesMax = size_t{16} << 10;
+constexpr int64_t kExpectedSecondsMax = int64_t{366} * 86'400;
+
+std::string IncidentPayload(const IncidentJson& json) {
+  return json.dump(-1, ' ', false, IncidentJson::error_handler_t::replace);
+}
+
+// These return an empty value if the key is missing or has another type.
+std::string IncidentText(const IncidentJson& json, const char* key) {
+  const auto found = json.find(key);
+  return found != json.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+uint64_t IncidentNumber(const IncidentJson& json, const char* key) {
+  const auto found = json.find(key);
+  return found != json.end() && found->is_number_unsigned() ? found->get<uint64_t>() : 0;
+}
+bool IncidentFlag(const IncidentJson& json, const char* key) {
+  const auto found = json.find(key);
+  return found != json.end() && found->is_boolean() && found->get<bool>();
+}
+int64_t IncidentTime(const IncidentJson& json, const char* key, int64_t otherwise) {
+  const Result<int64_t> time_us = ParseTime(IncidentText(json, key));
+  return time_us.ok() ? *time_us : otherwise;
+}
+
+// An incident that cannot be read still counts. Its name gives the last good record.
+Incident DecodeIncident(const std::string& name, const IncidentJson& json, int64_t time_us) {
+  const size_t slash = name.find('/');
+  Incident incident{.id = name.substr(0, slash),
+                    .source = name.substr(slash + 1),
+                    .time_us = IncidentTime(json, "time", time_us),
+                    .last_good_index = IncidentNumber(json, "last_good_index"),
+                    .last_good_time_us = IncidentTime(json, "last_good_time", time_us),
+                    .lost = IncidentNumber(json, "lost"),
+                    .packages = IncidentNumber(json, "packages"),
+                    .held = IncidentNumber(json, "held")};
+  if (uint64_t first = 0; incident.last_good_index == 0) {
+    incident.last_good_index = ReadNumber(incident.id, &first) && first > 1 ? first - 1 : 1;
+  }
+  if (incident.source.starts_with(kDocumentsSources)) incident.kind = IncidentKind::kFilesLost;
+  for (size_t i = 0; i < std::size(kIncidentKindNames); ++i) {
+    if (kIncidentKindNames[i] == IncidentText(json, "kind")) {
+      incident.kind = static_cast<IncidentKind>(i);
+    }
+  }
+  if (const std::string value = IncidentText(json, "value"); IsDecimal(value)) {
+    incident.value = value;
+  }
+  if (const auto examples = json.find("examples"); examples != json.end()) {
+    for (const IncidentJson& example : *examples) {
+      if (example.is_string()) incident.examples.push_back(example.get<std::string>());
+    }
+  }
+  return incident;
+}
+
+}  // namespace
+
+std::string_view IncidentKindName(IncidentKind kind) {
+  return kIncidentKindNames[static_cast<size_t>(kind)];
+}
+
+std::string IncidentItem(const Incident& incident) {
+  return kIncidentPrefix + incident.id + "/" + incident.source;
+}
+
+std::string EncodeIncident(const Incident& incident) {
+  return IncidentPayload({{"kind", IncidentKindName(incident.kind)},
+                          {"time", JsonTime(incident.time_us)},
+                          {"last_good_index", incident.last_good_index},
+                          {"last_good_time", JsonTime(incident.last_good_time_us)},
+                          {"lost", incident.lost},
+                          {"packages", incident.packages},
+                          {"value", incident.value},
+                          {"examples", incident.examples},
+                          {"held", incident.held}});
+}
+
+std::string IncidentEndItem(const Incident& incident) {
+  return kIncidentEndPrefix + incident.id + "/" + incident.source;
+}
+
+std::string EncodeIncidentEnd(const IncidentEnd& end) {
+  return IncidentPayload({{"by", end.by}, {"reason", end.reason}});
+}
+
+std::string ExpectationItem(const std::string& source) {
+  return kIncidentExpectPrefix + (source.empty() ? kEverySource : source);
+}
+
+std::string EncodeExpectation(int64_t for_s, const std::string& by, const std::string& reason) {
+  return IncidentPayload({{"for_s", for_s}, {"by", by}, {"reason", reason}});
+}
+
+std::string EncodeAcceptance(const Acceptance& acceptance) {
+  return IncidentPayload(
+      {{"deletions", acceptance.deletions}, {"everywhere", acceptance.everywhere}});
+}
+
+std::string EncodeWatchNote(const WatchNote& note) {
+  return IncidentPayload(
+      {{"percent", note.rules.percent}, {"min", note.rules.min}, {"since", note.since}});
+}
+
+void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_t index,
+                        int64_t time_us) {
+  const std::string name(item.substr(item.find('/') + 1));
+  payload = payload.substr(0, kIncidentBytesMax);
+  const IncidentJson json = IncidentJson::parse(payload.begin(), payload.end(), nullptr, false);
+  if (item.starts_with(kIncidentPrefix)) {
+    (incidents_[name] = DecodeIncident(name, json, time_us)).index = index;
+  } else if (item.starts_with(kIncidentEndPrefix)) {
+    ends_[name] = {IncidentText(json, "by"), IncidentText(json, "reason"), index, time_us};
+  } else if (item.starts_with(kIncidentExpectPrefix)) {
+    const auto for_s = static_cast<int64_t>(
+        std::min(IncidentNumber(json, "for_s"), static_cast<uint64_t>(kExpectedSecondsMax)));
+    expected_[name] = {time_us, time_us + for_s * 1'000'000};
+  } else if (item.starts_with(kIncidentAcceptPrefix)) {
+    accepted_[name] = {IncidentNumber(json, "deletions"), IncidentFlag(json, "everywhere"), index};
+  } else if (item.starts_with(kIncidentWatchPrefix)) {
+    watched_[name] = {{std::clamp<uint64_t>(IncidentNumber(json, "percent"), 1, 100),
+                       std::max<uint64_t>(IncidentNumber(json, "min"), 1)},
+                      IncidentNumber(json, "since")};
+  }
+  KeepFew();
+}
+
+void IncidentBook::KeepFew() {
+  if (incidents_.size() > kBookEntriesMax) {
+    const auto rank = [this](const auto& entry) {  // ended ones go first, then the newest
+      return std::pair(ends_.contains(entry.first), entry.second.index);
+    };
+    const auto dropped = std::ranges::max_element(incidents_, {}, rank);
+    ends_.erase(dropped->first);
+    incidents_.erase(dropped);
+  }
+  if (ends_.size() > 2 * kBookEntriesMax) {
+    std::erase_if(ends_, [this](const auto& end) { return !incidents_.contains(end.first); });
+  }
+  if (expected_.size() > kBookEntriesMax) expected_.erase(expected_.begin());
+  if (accepted_.size() > kBookEntriesMax) accepted_.erase(accepted_.begin());
+  if (watched_.size() > kBookEntriesMax) watched_.erase(watched_.begin());
+}
+
+std::vector<Incident> IncidentBook::All(const std::string& source) const {
+  std::vector<Incident> all;
+  for (const auto& [name, incident] : incidents_) {
+    if (!source.empty() && incident.source != source) continue;
+    all.push_back(incident);
+    if (const auto end = ends_.find(name); end != ends_.end()) all.back().end = end->second;
+  }
+  std::ranges::stable_sort(all, {}, &Incident::last_good_index);
+  return all;
+}
+
+std::vector<Incident> IncidentBook::Open(const std::string& source) const {
+  std::vector<Incident> open = All(source);
+  std::erase_if(open, [](const Incident& incident) { return incident.end.has_value(); });
+  return open;
+}
+
+bool IncidentBook::Expects(const std::string& source, int64_t time_us) const {
+  const auto covers = [&](const std::string& name) {
+    const auto span = expected_.find(name);
+    return span != expected_.end() && span->second.from_us <= time_us &&
+           time_us < span->second.until_us;
+  };
+  return !expected_.empty() && (covers(source) || covers(kEverySource));
+}
+
+Acceptance IncidentBook::AcceptanceOf(const std::string& source) const {
+  const auto found = accepted_.find(source);
+  return found == accepted_.end() ? Acceptance() : found->second;
+}
+
+const Incident* EarliestIncident(const std::vector<Incident>& incidents) {
+  if (incidents.empty()) return nullptr;
+  return &*std::ranges::min_element(incidents, {}, &Incident::last_good_index);
+}
+
+uint64_t LastGoodIndex(const std::vector<Incident>& open) {
+  const Incident* const earliest = EarliestIncident(open);
+  return earliest == nullptr ? 0 : earliest->last_good_index;
+}
+
+}  // namespace kembar

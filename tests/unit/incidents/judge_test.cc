@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+// When the records of a log are an incident, when it ends, and what the log's items say about it.
+#include "tools/incidents/judge.h"
+
+#include <gtest/gtest.h>
+
+#include "replicator/health/incident_alarms.h"
+#include "replicator/schema/items.h"
+#include "tools/capture/facts.h"
+
+namespace kembar::incidents {
+namespace {
+
+constexpr int64_t kJudgedSecond = 1'000'000;
+constexpr char kJudgedSource[] = "postgres/epns";
+
+class JudgeTest : public testing::Test {
+ protected:
+  JudgeTest() {
+    Rows(0, 600, "old");
+    Commit();
+    Pass(10);
+  }
+  void Append(const std::string& item, const std::string& payload, bool put = true,
+              bool ends = true) {
+    v1::Record record;
+    record.set_index(++index_);
+    record.set_time_us(time_us_);
+    record.set_kind(put ? v1::RECORD_KIND_PUT : v1::RECORD_KIND_DELETE);
+    record.set_source(kJudgedSource);
+    record.set_package(item.starts_with(kRowPrefix) ? "paket/1" : "-");
+    record.set_item(item);
+    record.set_payload(payload);
+    record.set_batch_end(ends);
+    judge_.Take(record);
+  }
+  // An empty `content` deletes the rows.
+  void Rows(int from, int count, const std::string& content) {
+    for (int n = from; n < from + count; ++n) {
+      const std::string key = std::to_string(n);
+      Append("row/public.bids/" + key, content + key, !content.empty(), false);
+    }
+  }
+  void Commit(int64_t seconds_ago = 0) {
+    Append(TransactionItem(kJudgedSource, true),
+           capture::EncodeMarker(
+               {.lsn = index_, .committed_us = time_us_ - seconds_ago * kJudgedSecond}));
+  }
+  void Pass(int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      time_us_ += kJudgedSecond;
+      judge_.Wait(kJudgedSecond);
+    }
+  }
+  // Empties the table, and writes the incident as the agent does.
+  Incident Damage() {
+    Rows(0, 600, "");
+    Commit();
+    Pass(3);
+    const Incident incident = judge_.finding().value_or(Finding()).incident;
+    Append(IncidentItem(incident), EncodeIncident(incident));
+    return incident;
+  }
+  bool Restored() const { return judge_.finding().value_or(Finding()).restored; }
+
+  uint64_t index_ = 1;
+  int64_t time_us_ = 1'800'000'000 * kJudgedSecond;
+  Judge judge_{kJudgedSource, {}, {.moment = {index_, time_us_}}};
+};
+
+TEST_F(JudgeTest, ALossThatLastsIsAnIncident) {
+  const uint64_t good = index_;
+  const Incident incident = Damage();
+  EXPECT_EQ(incident.last_good_index, good);
+  EXPECT_EQ(incident.id, std::to_string(good + 1));
+  EXPECT_EQ(incident.kind, IncidentKind::kRowsLost);
+  EXPECT_EQ(judge_.finding().value_or(Finding()).loss.lost, 600U);
+}
+
+TEST_F(JudgeTest, ATableThatIsFilledAgainAtOnceIsNone) {
+  Rows(0, 600, "");
+  Commit();
+  Pass(1);
+  Rows(0, 600, "with a new column");
+  Commit();
+  Pass(100);
+  EXPECT_FALSE(judge_.finding());
+}
+
+TEST_F(JudgeTest, NewRowsDoNotHideALossWhileTheAgentWasAway) {
+  Pass(90'000);
+  Rows(0, 600, "");
+  Commit(80'000);
+  Rows(1'000, 700, "new");
+  Commit(60'000);
+  ASSERT_TRUE(judge_.finding());
+  EXPECT_LT(judge_.finding().value_or(Finding()).incident.last_good_time_us,
+            time_us_ - 80'000 * kJudgedSecond);
+}
+
+TEST_F(JudgeTest, TheLastGoodMomentIsBeforeTheSchemaLostTheTable) {
+  const uint64_t good = index_;
+  const TableName table{"public", "bids"};
+  Append(
+      TableItem(table),
+      capture::EncodeTable({.name = table, .root = table, .columns = {{"id", "int"}}, .key = {}}));
+  Append(kPreDataItem, "no tables");
+  Commit();
+  Rows(0, 600, "");
+  Append(TableItem(table), "", false);
+  Commit();
+  Pass(3);
+  EXPECT_EQ(judge_.finding().value_or(Finding()).incident.last_good_index, good);
+}
+
+TEST_F(JudgeTest, AnAnnouncementCoversItsTimeOnly) {
+  Append(ExpectationItem(""), EncodeExpectation(60, "siti", ""));
+  Rows(0, 300, "");
+  Commit();
+  Pass(61);
+  EXPECT_FALSE(judge_.finding());
+  Rows(300, 300, "");
+  Commit();
+  Pass(3);
+  EXPECT_EQ(judge_.finding().value_or(Finding()).loss.lost, 300U);
+}
+
+TEST_F(JudgeTest, OnlyTheLostRowsThemselvesEndIt) {
+  Damage();
+  Rows(0, 600, "other bids with the same keys");
+  Commit();
+  Pass(3);
+  EXPECT_FALSE(Restored());
+  Rows(0, 600, "old");
+  Commit();
+  Pass(3);
+  EXPECT_TRUE(Restored());
+}
+
+TEST_F(JudgeTest, ARestoredDatabaseThatWasAcceptedEndsIt) {
+  Damage();
+  Append(std::string(kIncidentAcceptPrefix) + kJudgedSource, EncodeAcceptance({}));
+  Rows(0, 600, "old");
+  Commit();
+  Pass(3);
+  EXPECT_TRUE(Restored());
+}
+
+TEST_F(JudgeTest, AClosedIncidentStaysClosedAfterALateUpdate) {
+  const Incident incident = Damage();
+  Append(IncidentEndItem(incident), EncodeIncidentEnd({.by = "siti", .reason = "intended"}));
+  Append(IncidentItem(incident), EncodeIncident(incident));
+  Pass(100);
+  EXPECT_FALSE(judge_.finding());
+  EXPECT_TRUE(judge_.book().Open().empty());
+}
+
+TEST(IncidentBook, AnIncidentThatCannotBeReadStillRaisesItsAlarm) {
+  for (const char* payload :
+       {"", "[1]", "{\"kind\":7,\"value\":\"x\",\"examples\":3,\"lost\":-1}"}) {
+    IncidentBook book;
+    book.Take("incident/42/documents/berkas", payload, 50, 7);
+    EXPECT_EQ(LastGoodIndex(book.Open()), 41U);
+    ASSERT_EQ(IncidentAlarms(book).size(), 1U);
+    EXPECT_EQ(IncidentAlarms(book)[0].condition, Condition::kFilesLost);
+  }
+}
+
+TEST(IncidentBook, TheAlarmNamesPackagesAndRupiahInBothLanguages) {
+  const Incident incident{
+      .id = "9", .source = kJudgedSource, .packages = 12, .value = "1500000.50"};
+  IncidentBook book;
+  book.Take(IncidentItem(incident), EncodeIncident(incident), 50, 7);
+  const Alarm alarm = IncidentAlarms(book).at(0);
+  EXPECT_EQ(SeverityOf(alarm), Severity::kCritical);
+  EXPECT_NE(AlarmText(alarm).find("12 packages worth Rp 1,500,000.50."), std::string::npos);
+  EXPECT_NE(AlarmText(alarm, Language::kIndonesian).find("12 paket senilai Rp 1.500.000,50."),
+            std::string::npos);
+}
+
+}  // namespace
+}  // namespace kembar::incidents

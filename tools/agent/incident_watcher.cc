@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/incident_watcher.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <deque>
+#include <mutex>
+#include <thread>
+
+#include "node/service/clock.h"
+#include "replicator/health/incident_alarms.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "tools/client/follower.h"
+#include "tools/client/incident_book.h"
+#include "tools/documents/deletions.h"
+#include "tools/incidents/inquiry.h"
+
+namespace kembar::agent {
+namespace {
+
+constexpr client::Millis kWatcherTick{250};
+constexpr client::Millis kWatcherRetry{1'000};
+constexpr client::Millis kWatcherTimeout{3'000};  // short, so that a stop is noticed
+constexpr int64_t kIncidentRewriteNs = 2 * kSecondNs;
+constexpr size_t kPassedMomentsMax = 14'400;  // those of an hour
+
+class IncidentWatcher {
+ public:
+  IncidentWatcher(const AgentConfig& config, std::string source, const IncidentRules& rules,
+                  std::shared_ptr<documents::DeletionDesk> desk)
+      : source_(std::move(source)),
+        writer_(IncidentsWriter(config, source_)),
+        rules_(rules),
+        desk_(std::move(desk)),
+        cluster_(config.nodes),
+        follower_(&cluster_, config.log) {}
+
+  // `look` returns the capture's report. It names the source only while this agent is its writer.
+  void Run(const std::stop_token& stop, const std::function<Report()>& look) {
+    do {
+      const Status ended = Follow(stop, look);
+      if (ended.ok() || stop.stop_requested()) continue;
+      follower_.Failed();
+      // The capture raises the alarm when the nodes cannot be reached.
+      const bool lasts = !IsRetryable(ended.code()) && ended.code() != Code::kGap &&
+                         ended.code() != Code::kCancelled && !look().source.empty();
+      NoteTrouble(lasts ? "incidents are not noticed: " + ended.ToString() : "");
+      spdlog::debug("source={} the watcher of incidents starts again: {}", source_,
+                    ended.ToString());
+    } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherRetry));
+  }
+
+  std::string trouble() const {
+    const std::lock_guard lock(trouble_mutex_);
+    return trouble_;
+  }
+
+ private:
+  void NoteTrouble(const std::string& text) {
+    const std::lock_guard lock(trouble_mutex_);
+    if (std::exchange(trouble_, text) == text || text.empty()) return;
+    spdlog::error("source={} {}", source_, text);
+  }
+
+  // One thread reads the log. This one lets time pass, and writes what the judge has found.
+  Status Follow(const std::stop_token& stop, const std::function<Report()>& look) {
+    RETURN_IF_ERROR(Connect(stop));
+    ended_.reset();
+    const std::jthread reader([this](const std::stop_token& ends) {
+      const Status status = Read(ends);
+      const std::lock_guard lock(mutex_);
+      ended_ = status.ok() ? Status(Code::kUnavailable, "the node has ended the watch") : status;
+    });
+    int64_t ticked_ns = MonoNs();
+    while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherTick)) {
+      const int64_t passed_ns = MonoNs() - ticked_ns;
+      ticked_ns += passed_ns;
+      ASSIGN_OR_RETURN(const std::optional<incidents::Finding> finding, Tick(passed_ns));
+      if (!noted_ || finding) {
+        const Report report = look();
+        if (report.source.empty()) continue;
+        // An agent that is about to refuse its start leaves nothing in the log.
+        if (!noted_ && report.state != "starting" && report.state != "waiting") {
+          RETURN_IF_ERROR(Append(kIncidentWatchPrefix + source_, EncodeWatchNote(note_)));
+          noted_ = true;
+        }
+        if (finding) RETURN_IF_ERROR(Write(*finding));
+      }
+      NoteTrouble("");
+    }
+    return {};
+  }
+
+  // Keeps the judge if the log still has the last record that it took.
+  Status Connect(const std::stop_token& stop) {
+    RETURN_IF_ERROR(follower_.FindLog());
+    const std::string log = follower_.log();
+    cluster_.LookOnlyFor(log);
+    const client::NodeView* const node = cluster_.BestReader(log);
+    newest_ = node == nullptr ? 0 : node->Log(log)->commit_index();
+    if (newest_ == 0) return {Code::kUnavailable, "no node has committed a record of log " + log};
+    inquiry_ = {cluster_.Stubs(node->address), log};
+    if (judge_) {
+      ASSIGN_OR_RETURN(const v1::Record last,
+                       inquiry_.RecordAt(std::min(newest_, judge_->moment().index)));
+      if (judge_->moment() == LogMoment{last.index(), last.time_us()}) return {};
+      judge_.reset();
+    }
+    ASSIGN_OR_RETURN(const v1::Record last, inquiry_.RecordAt(newest_));
+    const LogMoment newest{newest_, last.time_us()};
+    ASSIGN_OR_RETURN(const IncidentBook book,
+                     client::ReadIncidentBook(inquiry_.node.get(), log, restore::AtIndex(newest_)));
+    const auto known = book.watched().find(source_);
+    noted_ = known != book.watched().end() && known->second.rules == rules_;
+    note_ = noted_ ? known->second : WatchNote{rules_, newest_};
+    passed_ = {{MonoNs(), newest}};
+    news_ = 0;
+    written_ = {};
+    GiveLeave(book, newest.time_us);
+    ASSIGN_OR_RETURN(judge_, inquiry_.Prepare(source_, note_, book, newest, stop));
+    return {};
+  }
+
+  Status Read(const std::stop_token& ends) {
+    grpc::ClientContext context;
+    const std::stop_callback cancel(ends, [&context] { context.TryCancel(); });
+    auto request = client::RequestFor<v1::ReadRequest>(inquiry_.log);
+    {
+      const std::lock_guard lock(mutex_);
+      request.set_from(judge_->moment().index + 1);
+    }
+    const auto stream = inquiry_.node->log->Watch(&context, request);
+    for (v1::ReadResponse response; stream->Read(&response);) {
+      const std::lock_guard lock(mutex_);
+      for (const v1::Record& record : response.records()) judge_->Take(record);
+    }
+    context.TryCancel();  // a message that cannot be decoded leaves the call open
+    return FromGrpc(stream->Finish(), context);
+  }
+
+  // Returns the finding, once the judge has reached the end of the log.
+  Result<std::optional<incidents::Finding>> Tick(int64_t passed_ns) {
+    const std::lock_guard lock(mutex_);
+    if (ended_) return *ended_;
+    if (judge_->moment().index < newest_) return std::optional<incidents::Finding>();
+    if (passed_.back().second == judge_->moment()) {
+      judge_->Wait(passed_ns / 1'000);
+    } else {
+      passed_.emplace_back(MonoNs(), judge_->moment());
+      if (passed_.size() > kPassedMomentsMax) passed_.pop_front();
+    }
+    GiveLeave(judge_->book(), judge_->log_time_us());
+    if (const auto held = desk_ ? desk_->News(&news_) : std::nullopt) TakeHeld(*held);
+    return judge_->finding();
+  }
+
+  void GiveLeave(const IncidentBook& book, int64_t now_us) const {
+    if (!desk_) return;
+    documents::DeletionDesk::Leave leave{.expected = book.Expects(source_, now_us)};
+    for (const Incident& incident : book.All(source_)) {
+      const std::optional<IncidentEnd>& end = incident.end;
+      if (!end && incident.kind == IncidentKind::kHidden) leave.hidden = true;
+      if (!end) leave.expected = false;  // an announcement does not excuse an earlier loss
+      // The capture writes an acceptance when it has used the release.
+      const bool closed = end && !end->by.empty() && end->index > book.AcceptanceOf(source_).index;
+      leave.released = closed ? incident.held : 0;
+    }
+    desk_->Give(leave);
+  }
+
+  // The last good moment is the last one that had passed when the files vanished. It must not be
+  // that of an earlier incident, because it gives the incident its id.
+  void TakeHeld(const documents::HeldDeletions& held) {
+    LogMoment before = passed_.front().second;
+    for (const auto& [seen_ns, moment] : passed_) {
+      if (seen_ns <= held.noticed_ns) before = moment;
+    }
+    for (const Incident& incident : judge_->book().All(source_)) {
+      if (incident.end && incident.end->index > before.index) {
+        before = {incident.end->index, incident.end->time_us};
+      }
+    }
+    std::vector<std::string> items;
+    items.reserve(held.paths.size());
+    for (const std::string& path : held.paths) items.push_back(DocumentItem(EncodePath(path)));
+    judge_->Hold(items, before, held.hidden);
+  }
+
+  // Writes a new incident, a loss that has grown, or the end.
+  Status Write(const incidents::Finding& finding) {
+    Incident incident = written_.id == finding.incident.id ? written_ : finding.incident;
+    const bool is_new = finding.incident.index == 0 && written_.id != incident.id;
+    if (incident.end) return {};
+    if (finding.restored) {
+      incident.end = IncidentEnd{.reason = "nothing is missing any more"};
+      RETURN_IF_ERROR(Append(IncidentEndItem(incident), EncodeIncidentEnd(*incident.end)));
+      spdlog::info("source={} incident {} has ended: {}", source_, incident.id,
+                   incident.end->reason);
+      written_ = std::move(incident);
+      return {};
+    }
+    // A disk that comes back brings files, and may hide others.
+    const bool hides = incident.kind == IncidentKind::kHidden && finding.loss.held > 0;
+    const bool differs =
+        (hides ? finding.loss.lost != incident.lost : finding.loss.lost > incident.lost) ||
+        finding.incident.held > incident.held;
+    if (!is_new && (!differs || MonoNs() < written_ns_ + kIncidentRewriteNs)) return {};
+    incident.lost = finding.loss.lost;
+    incident.held = std::max(incident.held, finding.incident.held);
+    const Status described =
+        appraiser_.Describe(inquiry_, finding.loss.packages, finding.loss.files, &incident);
+    if (IsRetryable(described.code())) return described;
+    if (!described.ok()) {  // the alarm matters more than its numbers
+      spdlog::error("source={} the value of a loss is not known: {}", source_,
+                    described.ToString());
+      incident.packages = finding.loss.packages.size();
+    }
+    RETURN_IF_ERROR(Append(IncidentItem(incident), EncodeIncident(incident)));
+    if (is_new) spdlog::error("{}", AlarmText(IncidentAlarm(incident)));
+    written_ = std::move(incident);
+    written_ns_ = MonoNs();
+    return {};
+  }
+
+  Status Append(const std::string& item, std::string payload) {
+    const v1::Draft draft =
+        client::MakeDraft(v1::RECORD_KIND_PUT, kNoPackage, item, std::move(payload));
+    return client::AppendNext(&follower_, writer_, {draft}, &position_, kWatcherTimeout).status();
+  }
+
+  const std::string source_, writer_;
+  const IncidentRules rules_;
+  const std::shared_ptr<documents::DeletionDesk> desk_;
+  client::Cluster cluster_;
+  client::PrimaryFollower follower_;
+  uint64_t position_ = 0;
+  incidents::Inquiry inquiry_;
+  incidents::Appraiser appraiser_;
+  uint64_t newest_ = 0;  // the end of the log when the watcher connected
+  WatchNote note_;
+  bool noted_ = false;                                // the log has note_
+  std::deque<std::pair<int64_t, LogMoment>> passed_;  // each with the steady clock's time
+  uint64_t news_ = 0;
+  Incident written_;  // the last one that this watcher appended
+  int64_t written_ns_ = 0;
+
+  std::mutex mutex_;  // guards these two while the reading thread runs
+  std::unique_ptr<incidents::Judge> judge_;
+  std::optional<Status> ended_;
+  mutable std::mutex trouble_mutex_;
+  std::string trouble_;
+};
+
+}  // namespace
+
+Component WithIncidents(Component capture, const AgentConfig& config, const std::string& source,
+                        const IncidentRules& rules, std::shared_ptr<documents::DeletionDesk> desk) {
+  const auto watcher = std::make_shared<IncidentWatcher>(config, source, rules, std::move(desk));
+  const auto look = [report = capture.report] {
+    MetricsPage unused;
+    return report(&unused);
+  };
+  capture.run = [watcher, look, run = capture.run](const std::stop_token& stop) {
+    const std::jthread thread([&](const std::stop_token& ends) { watcher->Run(ends, look); });
+    return run(stop);
+  };
+  capture.report = [watcher, report = capture.report](MetricsPage* page) {
+    Report answer = report(page);
+    if (const std::string trouble = watcher->trouble(); !trouble.empty()) {
+      answer.alarms.push_back({Condition::kCaptureFails, {trouble}});
+    }
+    return answer;
+  };
+  return capture;
+}
+
+}  // namespace kembar::agent

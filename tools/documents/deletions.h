@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// deletions.h — where the capture of a directory meets the watcher of incidents
+// (docs/incidents.md). The log does not show deletions that are held back, so the capture tells of
+// them here. The watcher says what people have allowed.
+//
+// Thread-safety: any thread may call any method.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace kembar::documents {
+
+struct HeldDeletions {
+  std::vector<std::string> paths = {};
+  int64_t noticed_ns = 0;  // when the first of them vanished, by the steady clock
+  bool hidden = false;     // a mount is the cause
+  bool operator==(const HeldDeletions&) const = default;
+};
+
+class DeletionDesk {
+ public:
+  struct Leave {
+    bool hidden = false;    // an incident about hidden files is open
+    bool expected = false;  // a person has announced a clean-up
+    uint64_t released = 0;  // a person has closed the incident about so many held deletions
+  };
+
+  // ---- For the capture ----
+  void Tell(HeldDeletions held) {
+    const std::lock_guard lock(mutex_);
+    if (held_ == held) return;
+    held_ = std::move(held);
+    ++news_;
+  }
+  // Nothing: the watcher has not read the log yet.
+  std::optional<Leave> leave() const {
+    const std::lock_guard lock(mutex_);
+    return leave_;
+  }
+
+  // ---- For the watcher ----
+  void Give(const Leave& leave) {
+    const std::lock_guard lock(mutex_);
+    leave_ = leave;
+  }
+  // Returns what is held, if that has changed since the call that has set `seen`.
+  std::optional<HeldDeletions> News(uint64_t* seen) const {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(*seen, news_) == news_ ? std::nullopt : held_;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::optional<HeldDeletions> held_;
+  uint64_t news_ = 0;
+  std::optional<Leave> leave_;
+};
+
+}  // namespace kembar::documents

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/incidents/inquiry.h"
+
+#include <algorithm>
+
+#include "replicator/base/decimal.h"
+#include "replicator/base/time.h"
+#include "replicator/log/record.h"
+#include "tools/client/incident_book.h"
+#include "tools/client/needs.h"
+#include "tools/restore/log_reader.h"
+
+namespace kembar::incidents {
+namespace {
+
+constexpr client::Millis kInquiryTimeout{60'000};
+
+// Returns the newest version of an item without a package. Its index is 0 if there is none.
+Result<LogMoment> LastVersion(const Inquiry& inquiry, const std::string& item,
+                              const v1::AsOf& as_of) {
+  restore::LogReader reader(inquiry.node, inquiry.log);
+  ASSIGN_OR_RETURN(const std::optional<restore::Version> found,
+                   reader.Get(kNoPackage, item, as_of));
+  return found ? LogMoment{found->index, found->time_us} : LogMoment{};
+}
+
+// The agent writes signs of life while the source works. The newest ones may be from a restart.
+Result<uint64_t> IndexOfDayBefore(const Inquiry& inquiry, const std::string& source,
+                                  int64_t time_us) {
+  constexpr int64_t kRestartUs = 120'000'000;
+  LogMoment sign{.time_us = time_us};
+  for (const int64_t back_us : {kRestartUs, kDayUs}) {
+    v1::AsOf as_of;
+    as_of.set_time_us(sign.time_us - back_us);
+    ASSIGN_OR_RETURN(sign, LastVersion(inquiry, kProgressPrefix + source, as_of));
+    if (sign.index == 0) break;
+  }
+  return sign.index;
+}
+
+// Counts the last records of each source that may have lost something: deletions and files.
+Result<std::map<std::string, uint64_t>> CountLastChanges(const Inquiry& inquiry, uint64_t newest) {
+  constexpr uint64_t kLastRecords = 3'000;
+  auto request = client::RequestFor<v1::ReadRequest>(inquiry.log);
+  request.set_from(newest > kLastRecords ? newest - kLastRecords : 1);
+  request.set_to(newest);
+  std::map<std::string, uint64_t> counts;
+  const auto count = [&counts](const v1::Record& record) {
+    const bool deletes = record.kind() == v1::RECORD_KIND_DELETE;
+    if (deletes || IsDocument(record.item())) ++counts[record.source()];
+    return true;
+  };
+  RETURN_IF_ERROR(
+      client::ReadRecords(inquiry.node.get(), request, client::Deadline::Never(), count));
+  return counts;
+}
+
+}  // namespace
+
+Result<v1::Record> Inquiry::RecordAt(uint64_t index) const {
+  auto request = client::RequestFor<v1::ReadRequest>(log);
+  request.set_from(index);
+  request.set_to(index);
+  v1::Record record;
+  const auto take = [&record](const v1::Record& found) {
+    record = found;
+    return true;
+  };
+  RETURN_IF_ERROR(
+      client::ReadRecords(node.get(), request, client::Deadline::After(kInquiryTimeout), take));
+  if (record.index() == index && index != 0) return record;
+  return Status(Code::kUnavailable,
+                node->address + " has not committed record " + std::to_string(index));
+}
+
+Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const WatchNote& note,
+                                                const IncidentBook& book, const LogMoment& newest,
+                                                const std::stop_token& stop) const {
+  ASSIGN_OR_RETURN(uint64_t from, IndexOfDayBefore(*this, source, newest.time_us));
+  from = std::clamp<uint64_t>(std::max(from, note.since), 1, newest.index);
+  Judge::Start start;
+  for (const Incident& incident : book.All(source)) {
+    if (StopsCapture(incident.kind)) continue;
+    const uint64_t last = std::max(incident.index, incident.end ? incident.end->index : 0);
+    start.quiet_until = std::max(start.quiet_until, last);
+    if (!incident.end || last > from) from = std::min(from, incident.last_good_index);
+  }
+  const v1::AsOf as_of = restore::AtIndex(from);
+  ASSIGN_OR_RETURN(const v1::Record first, RecordAt(from));
+  start.moment = {from, first.time_us()};
+  ASSIGN_OR_RETURN(start.book, client::ReadIncidentBook(node.get(), log, as_of));
+  ASSIGN_OR_RETURN(const LogMoment boundary,
+                   LastVersion(*this, TransactionItem(source, true), as_of));
+  start.copied = boundary.index > start.book.AcceptanceOf(source).index;
+
+  auto judge = std::make_unique<Judge>(source, note.rules, std::move(start));
+  for (const std::string& prefix : judge->Prefixes()) {
+    auto request = client::ItemsRequest(log, as_of, "", prefix);
+    request.set_with_payload(prefix == kTablePrefix || prefix == kDocumentPrefix);
+    const auto know = [&](const v1::ItemVersion& version) {
+      judge->Know(version);
+      return !stop.stop_requested();
+    };
+    RETURN_IF_ERROR(client::ListItems(node.get(), request, know));
+  }
+  if (stop.stop_requested()) return Status(Code::kCancelled, "stopping");
+  return judge;
+}
+
+Result<std::vector<Incident>> Inquiry::FindUnwritten(const IncidentBook& book,
+                                                     uint64_t newest) const {
+  constexpr uint64_t kAlwaysMuch = 1'000;
+  std::vector<Incident> found;
+  if (book.watched().empty()) return found;
+  ASSIGN_OR_RETURN(auto counts, CountLastChanges(*this, newest));
+  for (const auto& [source, note] : book.watched()) {
+    if (counts[source] < std::min(note.rules.min, kAlwaysMuch)) continue;
+    if (!book.Open(source).empty()) continue;
+    ASSIGN_OR_RETURN(const v1::Record last, RecordAt(newest));
+    ASSIGN_OR_RETURN(const std::unique_ptr<Judge> judge,
+                     Prepare(source, note, book, {newest, last.time_us()}, {}));
+    auto request = client::RequestFor<v1::ReadRequest>(log);
+    request.set_from(judge->moment().index);
+    request.set_to(newest);
+    const auto take = [&judge](const v1::Record& record) {
+      if (record.index() > judge->moment().index) judge->Take(record);
+      return true;
+    };
+    RETURN_IF_ERROR(client::ReadRecords(node.get(), request, client::Deadline::Never(), take));
+    judge->Conclude();
+    const std::optional<Finding>& finding = judge->finding();
+    if (!finding) continue;
+    Incident& incident = found.emplace_back(finding->incident);
+    incident.lost = finding->loss.lost;
+    RETURN_IF_ERROR(
+        Appraiser().Describe(*this, finding->loss.packages, finding->loss.files, &incident));
+  }
+  return found;
+}
+
+Status Appraiser::Describe(const Inquiry& inquiry, std::set<std::string> packages,
+                           const std::vector<uint64_t>& files, Incident* incident) {
+  constexpr size_t kExamples = 10;
+  if (index_ != incident->last_good_index) {
+    *this = {};
+    const v1::AsOf as_of = restore::AtIndex(incident->last_good_index);
+    ASSIGN_OR_RETURN(const std::vector<v1::Package> all,
+                     restore::LogReader(inquiry.node, inquiry.log).Packages(as_of));
+    for (const v1::Package& package : all) {
+      if (IsDecimal(package.value())) values_[package.package()] = package.value();
+    }
+    if (incident->source.starts_with(kDocumentsSources)) {
+      ASSIGN_OR_RETURN(const client::Needs needs,
+                       client::FindNeeds(inquiry.node.get(), inquiry.log, as_of, {}));
+      for (const auto& [item, need] : needs.documents) needs_[LossId(item)] = need.package;
+    }
+    index_ = incident->last_good_index;
+  }
+  for (const uint64_t file : files) {
+    if (const auto need = needs_.find(file); need != needs_.end()) packages.insert(need->second);
+  }
+  packages.erase(kNoPackage);
+  incident->packages = packages.size();
+  incident->value = "0";
+  for (const std::string& package : packages) {
+    incident->value = AddDecimals(incident->value, values_.try_emplace(package, "0").first->second);
+  }
+  incident->examples.assign(packages.begin(), packages.end());
+  std::ranges::stable_sort(incident->examples, [this](const std::string& a, const std::string& b) {
+    return CompareDecimals(values_.at(a), values_.at(b)) > 0;
+  });
+  incident->examples.resize(std::min(packages.size(), kExamples));
+  return {};
+}
+
+}  // namespace kembar::incidents

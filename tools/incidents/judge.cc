@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/incidents/judge.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "replicator/base/digest.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/document.h"
+#include "replicator/schema/items.h"
+#include "tools/capture/facts.h"
+
+namespace kembar::incidents {
+namespace {
+
+constexpr int64_t kJudgeSecondUs = 1'000'000;
+// A migration may empty a table in one transaction and fill it in the next.
+constexpr int64_t kRefillUs = 2 * kJudgeSecondUs;
+// The missing rows may be in a table that the agent has not read yet.
+constexpr int64_t kUnreadUs = 60 * kJudgeSecondUs;
+// A table that loses rows was last good before the agent saw it change, unless that is long ago.
+constexpr int64_t kTableChangedUs = 600 * kJudgeSecondUs;
+constexpr std::string_view kKembarRows = "row/kembar.";
+constexpr std::string_view kKembarFiles = "document/.kembar-";
+
+uint32_t ContentNumber(std::string_view digest) {
+  uint32_t content = 0;
+  for (const char byte : digest.substr(0, 4)) content = content << 8 | static_cast<uint8_t>(byte);
+  return content;
+}
+
+// Returns "S.T" for a row. A large object counts as one row of a table of its own. Empty: the item
+// is neither.
+std::string_view TableOfItem(std::string_view item) {
+  if (item.starts_with(kLargeObjectPrefix)) return item.ends_with("/0") ? "large objects" : "";
+  if (!item.starts_with(kRowPrefix) || item.starts_with(kKembarRows)) return {};
+  item.remove_prefix(sizeof kRowPrefix - 1);
+  return item.substr(0, item.find('/'));
+}
+
+bool IsOfficeFile(std::string_view item) {
+  return item.starts_with(kDocumentPrefix) && !item.starts_with(kKembarFiles);
+}
+
+std::set<std::string> SetOfColumns(const capture::TableShape& shape) {
+  std::set<std::string> names;
+  for (const capture::Column& column : shape.columns) names.insert(column.name);
+  return names;
+}
+
+}  // namespace
+
+Judge::Judge(std::string source, IncidentRules rules, Start start)
+    : source_(std::move(source)),
+      rules_(rules),
+      files_(source_.starts_with(kDocumentsSources)),
+      quiet_until_(start.quiet_until),
+      ledger_(files_ ? LossLedger::Of::kFiles : LossLedger::Of::kRows, rules),
+      book_(std::move(start.book)),
+      moment_(start.moment),
+      log_time_us_(start.moment.time_us),
+      accepts_step_(!start.copied) {}
+
+std::vector<std::string> Judge::Prefixes() const {
+  if (files_) return {kDocumentPrefix};
+  return {kTablePrefix, kRowPrefix, kLargeObjectPrefix};
+}
+
+void Judge::Know(const v1::ItemVersion& version) {
+  const std::string& item = version.item();
+  if (version.kind() != v1::RECORD_KIND_PUT) return;
+  if (const std::string_view table = TableOfItem(item); !table.empty()) {
+    ledger_.Know({item, version.package(), table, ContentNumber(version.payload_sha256())});
+  } else if (item.starts_with(kTablePrefix)) {
+    const Result<capture::TableShape> shape = capture::DecodeTable(version.payload());
+    if (shape.ok()) ledger_.NameColumns(item.substr(sizeof kTablePrefix - 1), SetOfColumns(*shape));
+  } else if (IsOfficeFile(item)) {
+    // The capture raises an alarm when a record cannot be read.
+    const Result<Document> document = DecodeDocument(version.payload());
+    if (!document.ok() || (!document->source.empty() && document->source != source_)) return;
+    ledger_.Know({item, version.package(), {}, ContentNumber(AsBytes(document->sha256))});
+  }
+}
+
+void Judge::Take(const v1::Record& record) {
+  log_time_us_ = std::max(log_time_us_, record.time_us());
+  const bool is_item =
+      record.kind() == v1::RECORD_KIND_PUT || record.kind() == v1::RECORD_KIND_DELETE;
+  if (is_item && record.item().starts_with(kIncidentItems)) {
+    TakeOwnItem(record);
+  } else if (is_item && record.source() == source_) {
+    if (step_began_us_ == 0) step_began_us_ = record.time_us();
+    files_ ? TakeOfDirectory(record) : TakeOfDatabase(record);
+  }
+  moment_ = {record.index(), record.time_us()};
+  if (record.batch_end()) LookIfDue(Now());
+}
+
+void Judge::Forgive() {
+  ledger_.Forgive();
+  finding_.reset();
+  hidden_.reset();
+  much_since_us_.reset();
+  lost_most_ = deleted_most_ = 0;
+}
+
+void Judge::TakeOwnItem(const v1::Record& record) {
+  if (record.kind() != v1::RECORD_KIND_PUT || record.package() != kNoPackage) return;
+  book_.Take(record.item(), record.payload(), record.index(), record.time_us());
+  if (const Acceptance acceptance = book_.AcceptanceOf(source_);
+      acceptance.index == record.index()) {
+    accepts_step_ = true;
+    accepted_deletions_ = acceptance.deletions;
+    if (!files_ || acceptance.deletions == 0) return;
+    ledger_.ForgiveDeletions();
+    hidden_.reset();
+    deleted_most_ = 0;
+    changed_ = true;
+  }
+  for (const Incident& incident : book_.All(source_)) {
+    if (StopsCapture(incident.kind)) continue;
+    if (incident.end && incident.end->index == record.index()) {
+      Forgive();
+    } else if (!incident.end && incident.index == record.index()) {
+      finding_ = Finding{.incident = incident, .loss = {}};
+      much_since_us_.reset();
+      Update();
+    }
+  }
+}
+
+void Judge::TakeTable(const v1::Record& record, const std::string& table) {
+  const Result<capture::TableShape> shape = capture::DecodeTable(record.payload());
+  if (shape.ok()) ledger_.NameColumns(table, SetOfColumns(*shape));
+  if (shape.ok() && shape->storage.empty()) {
+    unread_.try_emplace(table, moment_);
+  } else {
+    unread_.erase(table);
+  }
+}
+
+void Judge::TakeOfDatabase(const v1::Record& record) {
+  const std::string& item = record.item();
+  if (const std::string_view table = TableOfItem(item); !table.empty()) {
+    if (record.kind() == v1::RECORD_KIND_PUT) {
+      const uint32_t content = ContentNumber(AsBytes(Sha256({record.payload()})));
+      return ledger_.Put({item, record.package(), table, content}, moment_);
+    }
+    // The schema may lose a dropped table before the log loses its rows.
+    const auto unread = unread_.empty() ? unread_.end() : unread_.find(std::string(table));
+    const bool changed =
+        unread != unread_.end() && log_time_us_ - unread->second.time_us < kTableChangedUs;
+    return ledger_.Delete({item, record.package(), table}, changed ? unread->second : moment_);
+  }
+  if (item.starts_with(kTablePrefix))
+    return TakeTable(record, item.substr(sizeof kTablePrefix - 1));
+  if (!item.starts_with(kTransactionPrefix)) return;
+  const Result<capture::Marker> marker = capture::DecodeMarker(record.payload());
+  const bool timed = marker.ok() && marker->committed_us != 0;
+  EndStep(timed ? std::min(marker->committed_us, record.time_us()) : record.time_us(),
+          record.time_us(), std::exchange(accepts_step_, false));
+}
+
+void Judge::TakeOfDirectory(const v1::Record& record) {
+  const std::string& item = record.item();
+  const bool deletes = record.kind() == v1::RECORD_KIND_DELETE;
+  if (deletes) ++step_deletions_;
+  if (IsOfficeFile(item) && deletes) {
+    ledger_.Delete({item, record.package(), {}}, moment_);
+  } else if (IsOfficeFile(item)) {
+    const Result<Document> document = DecodeDocument(record.payload());
+    if (document.ok()) {
+      ledger_.Put({item, record.package(), {}, ContentNumber(AsBytes(document->sha256))}, moment_);
+    }
+  }
+  if (!record.batch_end()) return;
+  const uint64_t deletions = std::exchange(step_deletions_, 0);
+  const bool accepted = deletions > 0 && deletions <= accepted_deletions_;
+  accepted_deletions_ = accepted ? accepted_deletions_ - deletions : 0;
+  EndStep(record.time_us(), record.time_us(), accepted);
+}
+
+// The clocks of the source and of the log may differ, so an announcement counts by either.
+void Judge::EndStep(int64_t source_us, int64_t logged_us, bool accepted) {
+  const int64_t began_us = std::exchange(step_began_us_, 0);
+  // A marker that only repeats the last one says nothing about the clock of the source.
+  if (source_us > step_us_) {
+    step_us_ = source_us;
+    step_logged_us_ = logged_us;
+  }
+  LookIfDue(step_us_);  // a loss that has lasted must not be hidden by this step's new rows
+  const bool intended =
+      accepted || book_.Expects(source_, source_us) || book_.Expects(source_, began_us);
+  const uint64_t lost = ledger_.EndStep(step_us_, intended);
+  unjudged_ += lost;
+  if (lost > 0) lost_us_ = Now();
+  changed_ = changed_ || lost > 0 || finding_.has_value();
+}
+
+void Judge::Wait(int64_t us) {
+  log_time_us_ += us;
+  LookIfDue(Now());
+}
+
+void Judge::Hold(const std::vector<std::string>& items, const LogMoment& before, bool hidden) {
+  held_ = items.size();
+  changed_ = true;
+  lost_us_ = Now();
+  ledger_.Hold(items, before, lost_us_);
+  hidden_.reset();
+  if (hidden && std::ranges::any_of(items, IsOfficeFile)) hidden_ = before;
+}
+
+void Judge::Conclude() { Look(INT64_MAX); }
+
+// A look reads all steps of a day, so there is a pause after it that grows with their number.
+void Judge::LookIfDue(int64_t now_us) {
+  const int64_t pause_us =
+      std::clamp<int64_t>(static_cast<int64_t>(ledger_.steps()) / 1'000, 1, 60) * kJudgeSecondUs;
+  const bool paused = std::abs(now_us - looked_us_) >= (much_since_us_ ? kJudgeSecondUs : pause_us);
+  const bool urgent = unjudged_ >= rules_.min && !much_since_us_ && !finding_;
+  if (urgent || (paused && (changed_ || much_since_us_))) Look(now_us);
+}
+
+void Judge::Look(int64_t now_us) {
+  const bool concludes = now_us == INT64_MAX;
+  if (!concludes) looked_us_ = now_us;
+  changed_ = false;
+  unjudged_ = 0;
+  if (finding_) return Update();
+  const std::optional<Loss> loss = ledger_.Judge();
+  if (!loss && !hidden_) return much_since_us_.reset();
+  if (!much_since_us_) much_since_us_ = lost_us_;
+  const bool unread = std::ranges::any_of(unread_, [this](const auto& table) {
+    return log_time_us_ - table.second.time_us < kUnreadUs;
+  });
+  if (now_us < *much_since_us_ + (unread ? kUnreadUs : kRefillUs)) return;
+  if (moment_.index < quiet_until_) return;
+  much_since_us_.reset();
+  const LogMoment last_good = loss ? loss->last_good : hidden_.value_or(moment_);
+  const IncidentKind of_files = hidden_ ? IncidentKind::kHidden : IncidentKind::kFilesLost;
+  finding_ = Finding{.incident = {.id = std::to_string(last_good.index + 1),
+                                  .source = source_,
+                                  .kind = files_ ? of_files : IncidentKind::kRowsLost,
+                                  .time_us = log_time_us_,
+                                  .last_good_index = last_good.index,
+                                  .last_good_time_us = last_good.time_us},
+                     .loss = {}};
+  Update();
+}
+
+// New rows may fill a table again, so most of the lost rows themselves must be back. If a directory
+// has only had deletions held back, its ordinary changes since then do not keep the incident open.
+void Judge::Update() {
+  if (!finding_) return;
+  Incident& incident = finding_->incident;
+  finding_->loss = ledger_.Since({incident.last_good_index, incident.last_good_time_us});
+  const Loss& loss = finding_->loss;
+  if (loss.held > 0) incident.held = std::max(incident.held, held_.value_or(0));
+  lost_most_ = std::max(lost_most_, loss.lost);
+  deleted_most_ = std::max(deleted_most_, loss.lost - loss.held);
+  if (files_) {
+    const bool only_held = incident.held > 0 && deleted_most_ < rules_.min;
+    finding_->restored = held_ && loss.held == 0 && (loss.lost == 0 || only_held);
+  } else {
+    finding_->restored =
+        loss.lost == 0 && 2 * ledger_.CountBack(incident.last_good_index) >= lost_most_;
+  }
+  if (finding_->restored && incident.index == 0) Forgive();  // the log never had it
+}
+
+}  // namespace kembar::incidents

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+// judge.h — reads the records of a log in their order, and says whether one source has an incident
+// (docs/incidents.md). It gives the changes to a LossLedger, and chooses when to ask it.
+//
+// The log is its whole memory: the same records lead to the same incident after a restart.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kembar/v1/record.pb.h"
+#include "kembar/v1/tender.pb.h"
+#include "replicator/health/losses.h"
+#include "replicator/schema/incident.h"
+
+namespace kembar::incidents {
+
+struct Finding {
+  Incident incident;  // as the log has it, or a new one
+  Loss loss;
+  bool restored = false;  // nothing is missing any more
+};
+
+class Judge {
+ public:
+  struct Start {
+    LogMoment moment = {};     // the records after this one will be taken
+    IncidentBook book = {};    // as of that moment
+    bool copied = false;       // false: the database's next transaction is a copy that is wanted
+    uint64_t quiet_until = 0;  // up to this record, the log itself says which incidents there were
+  };
+  Judge(std::string source, IncidentRules rules, Start start);
+
+  // The prefixes of the items that Know must get. It needs the payloads of tables and documents.
+  std::vector<std::string> Prefixes() const;
+  // Takes an item that exists at the start.
+  void Know(const v1::ItemVersion& version);
+
+  void Take(const v1::Record& record);
+  // Says that this much time has passed without a record.
+  void Wait(int64_t us);
+  // Replaces the deletions that the capture of a directory holds back. They were noticed after
+  // `before`. `hidden`: a mount is the cause.
+  void Hold(const std::vector<std::string>& items, const LogMoment& before, bool hidden);
+  // Judges now, without waiting for further records.
+  void Conclude();
+
+  const std::optional<Finding>& finding() const { return finding_; }
+  const IncidentBook& book() const { return book_; }
+  const LogMoment& moment() const { return moment_; }
+  // The present time by the clock of the log.
+  int64_t log_time_us() const { return log_time_us_; }
+
+ private:
+  // The present time by the clock of the source.
+  int64_t Now() const { return step_us_ + (log_time_us_ - step_logged_us_); }
+  void TakeOwnItem(const v1::Record& record);
+  void TakeOfDatabase(const v1::Record& record);
+  void TakeOfDirectory(const v1::Record& record);
+  void TakeTable(const v1::Record& record, const std::string& table);
+  void EndStep(int64_t source_us, int64_t logged_us, bool accepted);
+  void LookIfDue(int64_t now_us);
+  void Look(int64_t now_us);
+  void Update();
+  void Forgive();
+
+  const std::string source_;
+  const IncidentRules rules_;
+  const bool files_;
+  const uint64_t quiet_until_;
+  LossLedger ledger_;
+  IncidentBook book_;
+  std::optional<Finding> finding_;
+  uint64_t lost_most_ = 0;     // the largest loss of this finding
+  uint64_t deleted_most_ = 0;  // the same, without the deletions that are held back
+
+  LogMoment moment_;  // the last record that was taken
+  int64_t log_time_us_;
+  int64_t step_us_ = 0, step_logged_us_ = 0;  // the last step's time at the source, and in the log
+  int64_t step_began_us_ = 0;                 // in the log; 0: no step is open
+  bool accepts_step_;                         // the losses of the database's next step are wanted
+  uint64_t accepted_deletions_ = 0;           // so many deletions of files that follow are wanted
+  uint64_t step_deletions_ = 0;
+  std::map<std::string, LogMoment>
+      unread_;  // tables that the agent must read again, and since when
+
+  std::optional<uint64_t> held_;     // how many deletions are held back; nothing: not known yet
+  std::optional<LogMoment> hidden_;  // files are hidden since this moment
+  bool changed_ = false;             // since the last look
+  uint64_t unjudged_ = 0;
+  int64_t lost_us_ = 0, looked_us_ = 0;
+  std::optional<int64_t> much_since_us_;
+};
+
+}  // namespace kembar::incidents

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_incident.cc — `incident list`, `incident close` and `incident expect` (docs/incidents.md).
+#include <algorithm>
+
+#include "replicator/base/decimal.h"
+#include "replicator/health/incident_alarms.h"
+#include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/incidents.h"
+
+namespace kembar::ctl {
+namespace {
+
+struct IncidentOptions {
+  std::string id, duration;
+};
+
+Json JsonOfIncident(const Incident& incident) {
+  const IncidentEnd end = incident.end.value_or(IncidentEnd());
+  return {{"id", incident.id},
+          {"source", incident.source},
+          {"kind", IncidentKindName(incident.kind)},
+          {"time", JsonTime(incident.time_us)},
+          {"last_good_index", incident.last_good_index},
+          {"last_good_time", JsonTime(incident.last_good_time_us)},
+          {"packages", incident.packages},
+          {"value", incident.value},
+          {"open", !incident.end},
+          {"lost", incident.lost},
+          {"examples", incident.examples},
+          {"closed_time", TimeOrNull(end.time_us)},
+          {"closed_by", OrNull(!end.by.empty(), end.by)},
+          {"reason", OrNull(incident.end.has_value(), end.reason)}};
+}
+
+std::string TextOfIncident(const Incident& incident) {
+  std::string text = Printable(AlarmText(IncidentAlarm(incident), ReaderLanguage())) + "\n";
+  if (!incident.examples.empty()) {
+    std::string names;
+    for (const std::string& name : incident.examples) names += (names.empty() ? "" : ", ") + name;
+    text += "  " + Say("The packages with the highest values: {}", {Printable(names)}) + "\n";
+  }
+  if (!incident.end) return text + "  " + Say("It is open.") + "\n";
+  const IncidentEnd& end = *incident.end;
+  const std::string when = FormatMoment(end.time_us);
+  return text + "  " +
+         (end.by.empty() ? Say("It ended at {}, because nothing was missing any more.", {when})
+                         : Say("It was closed at {} by {}: {}",
+                               {when, Printable(end.by), Printable(end.reason)})) +
+         "\n";
+}
+
+// An agent waits a moment before it writes an incident, because a migration may fill its tables
+// again. So a loss without an incident is listed only if no agent can have written one in time.
+Result<Answer> RunIncidentList(Context* context) {
+  constexpr int64_t kAgentNeedsUs = 90'000'000;
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(context));
+  const bool has_primary = context->cluster()->Primary(context->log()) != nullptr;
+  std::erase_if(all, [has_primary](const Incident& incident) {
+    return incident.index == 0 && has_primary &&
+           WallUs() - incident.last_good_time_us < kAgentNeedsUs;
+  });
+  std::string text = all.empty() ? Say("This log has had no incident.") + "\n" : "";
+  for (const Incident& incident : all) text += TextOfIncident(incident);
+  if (std::ranges::any_of(all, [](const Incident& incident) { return !incident.end; })) {
+    text += NextText(Say("restore with --as-of last-good, or: kembarctl incident close ID"));
+  }
+  return Answer{ListOf(all, JsonOfIncident), Fixed(text)};
+}
+
+Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options) {
+  const std::string& reason = context->selected.reason;
+  if (reason.find_first_not_of(" \t") == std::string::npos) {
+    return context->WrongUsage("an incident is closed only with a reason",
+                               "say why the loss was intended: --reason TEXT");
+  }
+  ASSIGN_OR_RETURN(std::vector<Incident> found, AllIncidents(context));
+  std::erase_if(found, [&](const Incident& incident) { return incident.id != options.id; });
+  if (found.empty()) {
+    return Status(Code::kNotFound, "there is no incident " + options.id, "kembarctl incident list");
+  }
+  std::erase_if(found, [](const Incident& incident) { return incident.end.has_value(); });
+  const Json answer = {{"id", options.id}, {"open", false}, {"closed_now", !found.empty()}};
+  if (found.empty()) return Answer{answer, Line("Incident {id} was closed already.")};
+  for (const Incident& incident : found) Note(AlarmText(IncidentAlarm(incident), ReaderLanguage()));
+  RETURN_IF_ERROR(context->Confirm(
+      Say("The warm copies will then lose the same data. Type the id {} to go on:", {options.id}),
+      options.id));
+  for (const Incident& incident : found) RETURN_IF_ERROR(EndIncident(context, incident, reason));
+  return Answer{answer, Line("Incident {id} is closed. The log keeps its history.")};
+}
+
+// Reads "90", "90s", "30m", "30 min", "2h" or "1d". Nothing: the text has another form.
+std::optional<int64_t> ParseExpectedSeconds(std::string text) {
+  constexpr std::pair<std::string_view, int64_t> kUnits[] = {
+      {"", 1}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3'600}, {"d", 86'400}};
+  std::erase(text, ' ');
+  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  int32_t number = 0;
+  if (!ReadNumber(std::string_view(text).substr(0, digits), &number)) return std::nullopt;
+  for (const auto& [unit, seconds] : kUnits) {
+    if (text.substr(digits) == unit) return number * seconds;
+  }
+  return std::nullopt;
+}
+
+Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& options) {
+  constexpr int64_t kLongestS = int64_t{7} * 86'400;
+  const std::optional<int64_t> for_s = ParseExpectedSeconds(options.duration);
+  if (!for_s || *for_s > kLongestS) {
+    return context->WrongUsage("--for " + options.duration + " is not a duration of at most 7 days",
+                               "write for example --for 30m, --for 2h or --for 1d");
+  }
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
+  const std::string& source = context->selected.source;
+  const auto& sources = node->Log(context->log())->sources();
+  const auto is_named = [&source](const v1::SourceStatus& one) { return one.source() == source; };
+  if (!source.empty() && std::none_of(sources.begin(), sources.end(), is_named)) {
+    return Status(Code::kNotFound, "log " + context->log() + " has no source " + source,
+                  "kembarctl source list");
+  }
+  const std::string payload = EncodeExpectation(*for_s, Context::Actor(), context->selected.reason);
+  RETURN_IF_ERROR(context->Put("-", ExpectationItem(source), payload).status());
+  const Json answer = {{"source", OrNull(!source.empty(), source)},
+                       {"seconds", *for_s},
+                       {"until", JsonTime(WallUs() + *for_s * 1'000'000)}};
+  return Answer{answer, Line(*for_s == 0 ? "No loss is expected any more."
+                                         : "Losses until {until:time} raise no incident.")};
+}
+
+}  // namespace
+
+void AddIncidentCommands(CommandLine* line) {
+  const auto o = std::make_shared<IncidentOptions>();
+  line->Add("incident", "A source has lost much at once")
+      .Footer("While an incident is open, the warm copies stay at its last good moment.");
+  line->Add("incident list", "List the incidents: what was lost, and the last good moment",
+            RunIncidentList)
+      .Shared({"--at"});
+  line->Add("incident close", "Say that a loss was intended, so that the warm copies follow again",
+            RunIncidentClose, o)
+      .Option("id", &o->id, "The incident, as `incident list` names it", kRequired)
+      .Shared({"--reason"});
+  line->Add("incident expect", "Announce a clean-up, so that it raises no incident",
+            RunIncidentExpect, o)
+      .Option("--for", &o->duration, "How long it takes: 30m, 2h or 1d; 0 ends the announcement",
+              kRequired)
+      .Shared({"--source", "--reason"});
+}
+
+}  // namespace kembar::ctl
