@@ -52,7 +52,7 @@ target_link_libraries(kembar_daemon PUBLIC kembar_service
 kembar_floor(kembar_rpc rpc kembar_view kembar_wire)
 target_precompile_headers(kembar_rpc REUSE_FROM kembar_grpc_pch)
 
-add_library(kembar_node STATIC checks.cc config.cc node.cc web.cc)
+add_library(kembar_node STATIC checks.cc config.cc facts.cc node.cc web.cc)
 target_link_libraries(kembar_node PUBLIC kembar_rpc kembar_http PRIVATE grpc++_reflection)
 target_precompile_headers(kembar_node REUSE_FROM kembar_grpc_pch)
 

@@ -45,6 +45,8 @@ std::vector<ConfigKey> NodeKeys(NodeConfig* c) {
       {"data", &c->data, {.text = "a directory"}, "holds the store", "/var/lib/kembar"},
       {"disk_reserve", &c->disk_reserve_bytes, BytesBetween(kMiB, 1024 * kTiB),
        "with less free space than this, appends are refused"},
+      {"scrub_every_s", &c->scrub_every_s, Between(1, 31'536'000),
+       "all data is read from the disk again within this time"},
       {"log_level", &c->log_level, kLogLevel, "of the log on standard error"},
   };
 }
@@ -300,8 +302,8 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config) {
 std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) {
   NodeConfig before = running;
   return KeepFixed(NodeTables(&before), NodeTables(next),
-                   {"node.disk_reserve", "node.log_level", "limits.source_silence_s",
-                    "limits.stop_ms", "mirror.accept_logs", "page"});
+                   {"node.disk_reserve", "node.log_level", "node.scrub_every_s",
+                    "limits.source_silence_s", "limits.stop_ms", "mirror.accept_logs", "page"});
 }
 
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer) {

@@ -10,20 +10,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "node/rpc/services.h"
-#include "node/service/clock.h"
-#include "node/service/http_server.h"
-#include "node/service/listener.h"
-#include "node/store/rocks_store.h"
-#include "node/view/data_directory.h"
-#include "node/view/follower.h"
-#include "node/view/moments.h"
-#include "node/view/notified.h"
-#include "node/view/package_counts.h"
-#include "node/view/refused_writers.h"
-#include "node/view/sources.h"
-#include "node/view/watch.h"
-#include "node/web.h"
+#include "node/parts.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/config_text.h"
@@ -45,83 +32,7 @@ uint64_t BlobRate(const std::vector<LinkLimit>& limits) {
   return limit == nullptr ? 0 : limit->blob_bytes_per_s;
 }
 
-// The parts of a running node.
-struct Parts {
-  Parts(NodeConfig config_in, std::function<void()> on_failure_in)
-      : config(std::move(config_in)), on_failure(std::move(on_failure_in)) {}
-  ~Parts() { Stop().IgnoreError(); }
-
-  Status Start();
-  // If a failure forced the node to stop, the first call returns that failure.
-  Status Stop();
-  void Reload(const NodeConfig& next);
-
-  Status OpenPorts();
-  Status OpenStore();
-  Status MakeLinks();
-  Status StartEngine();
-  Status StartServer();
-  std::shared_ptr<const NodeConfig> Current() const {
-    const MutexLock lock(&mutex);
-    return current;
-  }
-  bool IsServing() const {
-    const MutexLock lock(&mutex);
-    return !stopping && broken.empty();
-  }
-  void Watch();
-  void CheckDisk();
-  void CheckQuotas(const NodeConfig& at);
-  void SettleEnds();
-  LogFacts FactsOf(const std::string& log, ReplicaStatus status, std::string* unreadable) const;
-  // Collects the facts that decide the alarms of these logs and of the node itself.
-  NodeFacts Facts(Engine::Statuses logs) const;
-  void AddProofs(NodeFacts* facts) const;
-  NodeSnapshot Snapshot() const;
-  Result<std::map<std::string, uint64_t>> LogBytes() const;
-
-  const NodeConfig config;  // as it was at the start; Current() gives what may have changed since
-  const std::function<void()> on_failure;
-  std::string address;  // where others reach this node
-  bool salvage = false;
-  const int64_t started_ms = MonoMs();
-
-  mutable Mutex mutex;
-  std::shared_ptr<const NodeConfig> current GUARDED_BY(mutex) =
-      std::make_shared<NodeConfig>(config);
-  bool stopping GUARDED_BY(mutex) = false;
-  std::string broken GUARDED_BY(mutex);  // why the node must stop
-
-  // In the order of their creation. They are destroyed in reverse order.
-  std::optional<ListeningSocket> http_socket;
-  std::shared_ptr<Access> access;  // null without TLS
-  Quotas quotas;
-  std::optional<Quotas::Bytes> taken_before;  // at the last watch; all of it is written by now
-  DataDirectory directory{config.data, config.name};
-  std::unique_ptr<RocksStore> store;
-  RpcServer server;
-  std::unique_ptr<Engine> engine;
-  std::optional<Gate> gate;
-  std::unique_ptr<BlobStore> blobs;
-  std::unique_ptr<DiskWatch> disk;
-  std::unique_ptr<DelayHistory> delays;
-  std::unique_ptr<Ledgers> ledgers;
-  std::unique_ptr<BlobRunner> runner;
-  std::unique_ptr<SpotChecks> spot_checks;
-  std::unique_ptr<Sources> sources;
-  std::unique_ptr<Moments> moments;
-  std::unique_ptr<RefusedWriters> refused_writers;
-  std::unique_ptr<PackageCounter> package_counter;
-  std::unique_ptr<Follower> follower;
-  std::unique_ptr<Links> links;
-  std::unique_ptr<Web> web;
-  std::unique_ptr<Hooks> hooks;
-  std::vector<std::unique_ptr<grpc::Service>> services;
-  std::unique_ptr<Listener> listener;
-  std::unique_ptr<HttpServer> http;
-  uint64_t watches = 0;  // how often Watch has run
-  EventLoop watch{"kembar-watch"};
-};
+}  // namespace
 
 Status Parts::Start() {
   RETURN_IF_ERROR(UseTls(config.tls));
@@ -189,6 +100,9 @@ Status Parts::MakeLinks() {
   options.on_link = [this](const std::string& peer, bool up) {
     up ? runner->PeerConnected(peer) : runner->PeerDisconnected(peer);
     up ? ledgers->PeerConnected(peer) : ledgers->PeerDisconnected(peer);
+    const std::optional<Release> release = up ? links->Peers().at(peer).release : std::nullopt;
+    release ? repairs->PeerConnected(peer, release->newest_protocol >= kRepairsProtocol)
+            : repairs->PeerDisconnected(peer);
   };
   options.on_documents = [this](const std::string& peer, const std::string& log,
                                 LinkPayload payload) {
@@ -198,10 +112,25 @@ Status Parts::MakeLinks() {
       ledgers->Receive(peer, log, std::move(*holding));
     } else if (auto* check = std::get_if<SpotCheck>(&payload)) {
       spot_checks->Receive(peer, log, std::move(*check));
+    } else if (auto* repair = std::get_if<RepairMessage>(&payload)) {
+      repairs->Receive(peer, log, std::move(*repair));
     }
   };
   links = std::make_unique<Links>(&server, std::move(options), engine.get());
   return {};
+}
+
+void Parts::MakeRepairs() {
+  RepairsOptions options{.dir = config.data};
+  options.send = [this](const std::string& peer, const std::string& log, RepairMessage message) {
+    links->Send(peer, log, std::move(message));
+  };
+  options.reread = std::bind_front(&Follower::Reread, follower.get());
+  repairs = std::make_unique<Repairs>(std::move(options), engine.get(), store.get(), blobs.get(),
+                                      ledgers.get());
+  scrub = std::make_unique<Scrub>(
+      ScrubOptions{config.data, [this] { return Current()->scrub_every_s; }}, engine.get(),
+      store.get(), blobs.get(), repairs.get());
 }
 
 Status Parts::StartEngine() {
@@ -220,6 +149,7 @@ Status Parts::StartEngine() {
   engine_options.accept_log = [this](const std::string& log, const std::string& peer) {
     return AcceptsLog(*Current(), log, peer);
   };
+  engine_options.is_lost = [this](const auto&... record) { return repairs->IsLost(record...); };
   engine = std::make_unique<Engine>(std::move(engine_options), store.get(), send);
   LedgersOptions ledgers_options{.send = send};
   ledgers_options.early_logs_max = std::max(ledgers_options.early_logs_max, config.logs_per_peer);
@@ -248,9 +178,12 @@ Status Parts::StartEngine() {
     runner->Stored(log, digests);
   });
   blobs->OnDamage(std::bind_front(&Ledgers::OnDamage, ledgers.get()));
+  MakeRepairs();
   RETURN_IF_ERROR(MakeLinks());
   RETURN_IF_ERROR(engine->Start());
   RETURN_IF_ERROR(ledgers->Start());
+  repairs->Start();
+  scrub->Start();
   runner->Start();
   spot_checks->Start();
   follower->Start();
@@ -272,12 +205,13 @@ Status Parts::StartServer() {
                            .blobs = blobs.get(),
                            .runner = runner.get(),
                            .ledgers = ledgers.get(),
+                           .repairs = repairs.get(),
                            .node = config.name,
                            .address = address,
                            .peers = std::bind_front(&Links::Peers, links.get()),
                            .facts = std::bind_front(&Parts::Facts, this),
                            .raise = std::bind_front(&Sources::RaiseFor, sources.get()),
-                           .check_files = [this] { return store->CheckFiles(); },
+                           .check_files = [this] { return repairs->CheckFiles(); },
                            .statement = std::bind_front(&Web::WriteStatement, web.get()),
                            .serving = std::bind_front(&Parts::IsServing, this),
                            .wait_ms = config.append_wait_ms};
@@ -387,6 +321,8 @@ Status Parts::Stop() {
   if (http) http->Stop();
   if (listener) listener->Stop();
   // These parts ask the engine, so they stop first. The runner answers every waiting Ensure.
+  if (scrub) scrub->Stop();
+  if (repairs) repairs->Stop();
   if (follower) follower->Stop();
   if (package_counter) package_counter->Stop();
   if (ledgers) ledgers->Stop();
@@ -400,119 +336,7 @@ Status Parts::Stop() {
   return broken.empty() ? Status() : Status(Code::kIo, broken);
 }
 
-// The size of each log's records and documents.
-Result<std::map<std::string, uint64_t>> Parts::LogBytes() const {
-  ASSIGN_OR_RETURN(auto bytes, store->LogBytes());
-  for (const auto& [log, chunks] : blobs->Stats().logs) bytes[log] += chunks.bytes;
-  return bytes;
-}
-
-// If some facts cannot be read, `unreadable` receives the reason.
-LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
-                        std::string* unreadable) const {
-  LogFacts facts{std::move(status)};
-  if (const auto quarantines = store->Quarantines(log); quarantines.ok()) {
-    facts.quarantines = quarantines->size();
-  } else {
-    *unreadable = quarantines.status().ToString();
-  }
-  facts.lost_end = store->lost_ends()->Of(log);
-  if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;
-  if (directory.ReplacesAnother(*store, log, facts.history)) facts.began_empty = config.data;
-  facts.refused_writers = refused_writers->Of(log, WallUs());
-  Status followed = sources->Describe(log, &facts);
-  if (followed.ok()) followed = follower->status(log);
-  facts.followed = followed.ok();
-  if (!followed.ok()) {
-    facts.sources.clear();  // they would seem to be silent
-    facts.drills = {};
-    *unreadable = followed.ToString();
-  }
-  return facts;
-}
-
-// A log whose proof cannot be read has none, and so is not safe.
-void Parts::AddProofs(NodeFacts* facts) const {
-  MomentFacts known{.node = facts->node,
-                    .now_us = facts->wall_us,
-                    .source_silence_ms = facts->source_silence_ms,
-                    .clocks_apart_ms = facts->clocks_apart_ms,
-                    .uptime_ms = MonoMs() - started_ms};
-  for (auto& [log, one] : facts->logs) {
-    known.here = ledgers->Documents(log);
-    known.told = ledgers->Others(log);
-    const Status proven = one.followed ? moments->Prove(log, known, &one) : Status::Ok();
-    if (!proven.ok() || !one.followed) one.proof = {};
-    // kNotFound: the log has just been removed.
-    if (!proven.ok() && proven.code() != Code::kNotFound) facts->unreadable = proven.ToString();
-  }
-}
-
-NodeFacts Parts::Facts(Engine::Statuses logs) const {
-  NodeFacts facts;
-  facts.node = config.name;
-  facts.node_uuid = store->node_uuid();
-  facts.wall_us = WallUs();
-  spot_checks->AddTroubles(&logs);
-  const std::map<std::string, PackageCounts> counts = package_counter->Counts();
-  const DiskUse space = disk->Space();
-  for (auto& [log, status] : logs) {
-    LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
-    if (counts.contains(log)) known.packages = counts.at(log);
-    if (space.logs.contains(log)) known.space = space.logs.at(log);
-  }
-  const std::shared_ptr<const NodeConfig> at = Current();
-  facts.source_silence_ms = at->source_silence_s * 1000;
-  for (const auto& [name, peer] : links->Peers()) {
-    if (!peer.refused.empty()) facts.refused_links[name] = peer.refused;
-    if (peer.linked) facts.clocks_apart_ms[name] = peer.clocks_apart_ms;
-  }
-  facts.failed_hooks = hooks->Failures();
-  facts.undelivered = ReadUndelivered(config.data);
-  DescribeNotify(config.file, config.data, MonoMs() - started_ms, &facts);
-  AddProofs(&facts);
-  facts.certificate_s = OwnSecondsValid();
-  if (access) facts.access_unreadable = access->trouble().message();
-  if (access) facts.access_mistake = access->mistake().message();
-  facts.page_fault = web->fault();
-  facts.config_mistake = at->mistake.message();
-  facts.not_mounted = directory.not_mounted();
-  facts.disk_free_bytes = space.free_bytes;
-  facts.disk_reserve_bytes = at->disk_reserve_bytes;
-  facts.documents_refused = blobs->Stats().disk_full;
-  facts.disk_full = space.full;
-  facts.disk_full_us = space.full_us;
-  const ProcessUse use = ReadProcessUse();
-  facts.no_connections = listener->full() || use.no_descriptors;
-  // The node's own threads count too, so the alarm comes a little before the first refusal.
-  facts.no_threads = use.threads >= uint64_t{kCallThreadsMax};
-  facts.store_error = engine->stats().store_error;
-  const MutexLock lock(&mutex);
-  if (facts.store_error.empty()) facts.store_error = broken;
-  facts.stopping = stopping;
-  return facts;
-}
-
-NodeSnapshot Parts::Snapshot() const {
-  auto logs = engine->ReadStatus({});
-  NodeSnapshot snapshot{Facts(logs.ok() ? *logs : Engine::Statuses())};
-  if (!logs.ok()) snapshot.unreadable = logs.status().ToString();
-  snapshot.version = KEMBAR_VERSION;
-  snapshot.uptime_ms = MonoMs() - started_ms;
-  for (const PeerConfig& peer : Current()->peers) {
-    // A peer has an entry about its clock only while it is linked.
-    snapshot.peers[peer.name] = snapshot.clocks_apart_ms.contains(peer.name);
-  }
-  snapshot.stats = engine->stats();
-  snapshot.process = ReadProcessUse();
-  snapshot.store_bytes = store->DiskBytes();
-  snapshot.blobs = blobs->Stats();
-  snapshot.blob_disk_bytes = blobs->DiskBytes();
-  snapshot.exchange = runner->counters();
-  for (const auto& [log, facts] : snapshot.logs) snapshot.documents[log] = ledgers->Documents(log);
-  snapshot.delays = delays.get();
-  return snapshot;
-}
+namespace {
 
 class Node final : public Daemon {
  public:

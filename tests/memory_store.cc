@@ -333,6 +333,18 @@ Status MemoryStore::VisitStored(const std::string& log, uint64_t from, uint64_t 
   return {};
 }
 
+Result<std::map<uint64_t, std::string>> MemoryStore::ControlFrames(const std::string& log,
+                                                                   uint64_t from,
+                                                                   uint64_t to) const {
+  std::lock_guard lock(mutex_);
+  const LogData& data = FindLog(log);
+  std::map<uint64_t, std::string> frames;
+  for (const uint64_t index : data.controls) {
+    if (from <= index && index <= to) frames[index] = data.At(index).frame;
+  }
+  return frames;
+}
+
 Result<uint64_t> MemoryStore::FindPosition(const std::string& log, const std::string& source,
                                            uint64_t position) const {
   std::lock_guard lock(mutex_);

@@ -37,6 +37,8 @@ class MemoryStore : public Store {
   Result<Digest> TreeNode(const std::string& log, uint8_t level, uint64_t offset) const override;
   Status VisitStored(const std::string& log, uint64_t from, uint64_t to,
                      const StoredVisitor& each) const override;
+  Result<std::map<uint64_t, std::string>> ControlFrames(const std::string& log, uint64_t from,
+                                                        uint64_t to) const override;
   Result<std::vector<QuarantineInfo>> Quarantines(const std::string& log) const override;
   Result<std::vector<std::string>> QuarantinedFrames(const std::string& log, uint64_t id,
                                                      uint64_t from,

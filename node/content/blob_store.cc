@@ -5,15 +5,15 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <utility>
 
 #include "node/service/clock.h"
-#include "node/service/fd.h"
 #include "node/service/quotas.h"
+#include "node/store/damaged_files.h"
 #include "node/store/format.h"
 #include "node/store/lost_ends.h"
+#include "node/store/rescue.h"
 #include "node/store/rocks_database.h"
 #include "replicator/base/time.h"
 
@@ -26,6 +26,7 @@ constexpr char kDamagedHint[] =
     "if another node holds these documents, move this directory away and start: the chunks are "
     "fetched again; if this is the only copy, keep it and restore it from a backup";
 constexpr size_t kDamagesMax = 65'536;
+constexpr size_t kSeekBytes = 16'384;  // a smaller chunk takes as long to read
 constexpr int64_t kUnnamedUs = 7 * kDayUs;
 constexpr char kUnnamedPrefix[] = "unnamed/";
 // After its log, a ledger's key holds a chunk's name and the index of a record that refers to it.
@@ -82,33 +83,10 @@ std::map<std::string, rocksdb::BlobMetaData> BlobFilesOf(const RocksDatabase& db
   return files;
 }
 
-// RocksDB never rewrites a blob file, so deleted contents would stay in it until all its contents
-// are deleted. This function cuts them out of the file, which becomes sparse. A blob file begins
-// with a header of 30 bytes. Each blob has a header of 32 bytes, which begins with the sizes of key
-// and content; the key and the content follow. Blobs after a damaged header cannot be found.
-Status EraseBlobs(const std::string& file, const std::string& prefix) {
-  constexpr off_t kFileHeader = 30;
-  constexpr size_t kBlobHeader = 32;
-  const auto failed = [&file] {
-    return FileError("erase documents in " + file, {errno, std::generic_category()});
-  };
-  const Fd fd(open(file.c_str(), O_RDWR | O_CLOEXEC));
-  if (!fd.ok()) return failed();
-  std::string head(kBlobHeader + prefix.size(), '\0');
-  for (off_t at = kFileHeader;
-       pread(fd.get(), head.data(), head.size(), at) == static_cast<ssize_t>(head.size());) {
-    ByteReader reader(head);
-    const auto key = static_cast<off_t>(reader.U64());
-    const auto content = static_cast<off_t>(reader.U64());
-    if (key <= 0 || content <= 0 || content > static_cast<off_t>(kChunkBytesMax)) break;
-    at += static_cast<off_t>(kBlobHeader) + key;
-    if (head.ends_with(prefix) &&
-        fallocate(fd.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, at, content) != 0) {
-      return failed();
-    }
-    at += content;
-  }
-  return fdatasync(fd.get()) == 0 ? Status() : failed();
+bool IsShort(const std::pair<const std::string, rocksdb::BlobMetaData>& file) {
+  std::error_code error;
+  const uintmax_t bytes = std::filesystem::file_size(file.first, error);
+  return error || bytes < file.second.blob_file_size;
 }
 
 }  // namespace
@@ -128,6 +106,7 @@ std::shared_ptr<void> BlobStore::Reserve(std::set<ChunkId> ids) {
           }};
 }
 
+BlobStore::BlobStore() = default;
 BlobStore::~BlobStore() = default;
 
 Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& options) {
@@ -144,25 +123,56 @@ Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& optio
     RETURN_IF_ERROR(KeepWals(options.dir, WallUs()));
   std::unique_ptr<BlobStore> store(new BlobStore());
   store->quotas_ = options.quotas;
-  ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(database));
-  RETURN_IF_ERROR(store->db_->CheckFormat(Family::kUnnamed, "format", kChunksFormat));
-  // Missing and truncated blob files are reported at once, before `verify` finds them.
-  for (const auto& [path, file] : BlobFilesOf(*store->db_)) {
-    std::error_code error;
-    const uintmax_t bytes = std::filesystem::file_size(path, error);
-    if (!error && bytes >= file.blob_file_size) continue;
-    store->doubtful_ = true;
-    spdlog::warn(
-        "blob file {} is {}: its chunks are fetched again; kembarctl verify names the documents",
-        path, error ? "missing" : "cut short");
-  }
-  RETURN_IF_ERROR(store->CountAll().Prepend("open " + options.dir));
+  const auto may_lose = [self = store.get()](RocksDatabase*, Family family, bool) {
+    ++self->doubts_;
+    self->rescued_ = true;
+    if (family == Family::kChunkSizes || family == Family::kLedger) self->ledgers_rescued_ = true;
+    return Status();
+  };
+  ASSIGN_OR_RETURN(store->db_, Rescue::Open(database, may_lose));
+  store->files_ = std::make_unique<Rescue>(store->db_.get(), may_lose);
+  // A rescue before a crash may have concerned any family.
+  if (store->files_->has_lost()) RETURN_IF_ERROR(may_lose(nullptr, Family::kLedger, false));
+  // Missing and truncated blob files are found at once, before the scrub comes to them.
+  if (std::ranges::any_of(BlobFilesOf(*store->db_), IsShort)) store->files_->CheckBlobFiles();
+  Status loaded;
+  do {
+    store->files_->Run();
+    loaded = store->Load(store->ledgers_rescued_);
+  } while (loaded.code() == Code::kCorrupt && store->files_->Run());
+  store->rescued_ = store->ledgers_rescued_ = false;
+  RETURN_IF_ERROR(loaded.Prepend("open " + options.dir));
   return store;
+}
+
+Status BlobStore::Load(bool drop_ledgers) {
+  if (rescued_) {
+    rocksdb::WriteBatch batch;
+    ASSIGN_OR_RETURN(const auto format, db_->Get(Family::kUnnamed, "format"));
+    if (!format) batch.Put(db_->family(Family::kUnnamed), "format", kChunksFormat);
+    if (drop_ledgers) batch.DeleteRange(db_->family(Family::kLedger), "", "\xff");
+    if (batch.Count() > 0) RETURN_IF_ERROR(Write(&batch));
+  }
+  RETURN_IF_ERROR(db_->CheckFormat(Family::kUnnamed, "format", kChunksFormat));
+  return CountAll();
+}
+
+Result<bool> BlobStore::RescueFiles() {
+  files_->Run();
+  if (rescued_) {
+    ++doubts_;  // a check that began during the rescue does not count
+    RETURN_IF_ERROR(Load(/*drop_ledgers=*/false));
+    rescued_ = false;
+  }
+  if (!doubtful() && files_->has_lost()) RETURN_IF_ERROR(files_->Surveyed());
+  return ledgers_rescued_.exchange(false);
 }
 
 // The index is small: some 50 bytes for each chunk.
 Status BlobStore::CountAll() {
   const MutexLock lock(&mutex_);
+  stats_.logs.clear();
+  stats_.aside = 0;
   PrefixScan sizes(*db_, Family::kChunkSizes, "");
   for (sizes.SeekToFirst(); sizes.Valid(); sizes.Next()) {
     ASSIGN_OR_RETURN(const auto entry, ParseEntry(sizes));
@@ -172,7 +182,13 @@ Status BlobStore::CountAll() {
   }
   RETURN_IF_ERROR(sizes.status());
   PrefixScan aside(*db_, Family::kAside, "");
-  for (aside.SeekToFirst(); aside.Valid(); aside.Next()) ++stats_.aside;
+  for (aside.SeekToFirst(); aside.Valid(); aside.Next()) {
+    ++stats_.aside;
+    const std::string log = keys::Parser(aside.key()).Log();
+    ASSIGN_OR_RETURN(const auto size, db_->Get(Family::kChunkSizes, std::string(aside.key())));
+    if (size || aside.key().size() != 1 + log.size() + sizeof(Digest)) continue;
+    damaged_.insert({log, DigestFromBytes(aside.key().substr(1 + log.size()))});
+  }
   // The node keeps damaged chunks only for people to examine. It can start without reading them.
   if (aside.status().code() == Code::kCorrupt) return {};
   return aside.status();
@@ -244,6 +260,7 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
   MutexLock lock(&mutex_);
   stats_.duplicates += digests.size() - missing.size();
   if (missing.empty()) return digests;
+  for (const Digest& digest : missing) damaged_.erase({log, digest});
   stats_.put_chunks += missing.size();
   stats_.put_bytes += bytes;
   stats_.logs[log].chunks += missing.size();
@@ -298,10 +315,22 @@ Status BlobStore::Read(const std::string& log, const Digest& digest, std::string
   return {Code::kCorrupt, name + " is " + KindOfDamage(error.message()) + ": " + error.message()};
 }
 
+// The chunk itself may be sound, while the way to it is not: a table, or an end of its blob file.
+void BlobStore::RescueFor(const Status& damage) {
+  if (TableNamedIn(damage.message()).empty() && MonoMs() > blob_files_checked_ms_ + 1'000) {
+    files_->CheckBlobFiles();
+    blob_files_checked_ms_ = MonoMs();
+  }
+  files_->Run();
+}
+
 Result<std::string> BlobStore::Get(const std::string& log, const Digest& digest) {
   std::string chunk;
   Status status = Read(log, digest, &chunk);
-  if (status.code() == Code::kCorrupt) status = SetAside(log, digest, &chunk);
+  if (status.code() == Code::kCorrupt) {
+    RescueFor(status);
+    status = SetAside(log, digest, &chunk);
+  }
   if (!status.ok()) return status;
   return chunk;
 }
@@ -324,7 +353,8 @@ Status BlobStore::SetAside(const std::string& log, const Digest& digest, std::st
   const auto reserved = Reserve({{log, digest}});
   RETURN_IF_ERROR(failure());
   Status status = Read(log, digest, chunk);
-  if (status.code() != Code::kCorrupt) return status;
+  // Behind a table that is still damaged, the chunk may be sound, and the last copy.
+  if (status.code() != Code::kCorrupt || !TableNamedIn(status.message()).empty()) return status;
   if (chunk->empty()) *chunk = status.message();  // there is nothing else to keep
   const std::string key = Key(log, digest);
   const auto before = db_->Get(Family::kAside, key);  // the first evidence stays, if it is readable
@@ -335,6 +365,7 @@ Status BlobStore::SetAside(const std::string& log, const Digest& digest, std::st
     MutexLock lock(&mutex_);
     if (before.ok() && !*before) ++stats_.aside;
     ++stats_.failed_checks;
+    damaged_.insert({log, digest});
     if (damages_.size() < kDamagesMax) damages_[{log, digest}] = status.message();
   }
   spdlog::warn("log {}: {}; it is fetched again", log, status.message());
@@ -350,6 +381,7 @@ std::string BlobStore::TakeDamage(const std::string& log, const Digest& digest) 
 
 Status BlobStore::CheckAll(const std::function<bool()>& go_on) {
   Status trouble;
+  uint64_t doubts = doubts_;
   PrefixScan sizes(*db_, Family::kChunkSizes, "");
   for (sizes.SeekToFirst(); sizes.Valid(); sizes.Next()) {
     ASSIGN_OR_RETURN(const auto entry, ParseEntry(sizes));
@@ -359,8 +391,35 @@ Status BlobStore::CheckAll(const std::function<bool()>& go_on) {
     if (!go_on()) return {Code::kCancelled, "not all chunks were checked"};
   }
   RETURN_IF_ERROR(sizes.status());
-  if (trouble.ok()) doubtful_ = false;
+  if (trouble.ok()) doubts_.compare_exchange_strong(doubts, 0);
   return trouble;
+}
+
+Result<size_t> BlobStore::CheckSome(std::string* after, size_t bytes_max) {
+  size_t bytes = 0;
+  PrefixScan sizes(*db_, Family::kChunkSizes, "");
+  for (sizes.Seek(*after + '\0'); sizes.Valid(); sizes.Next()) {
+    if (bytes >= bytes_max) return bytes;
+    ASSIGN_OR_RETURN(const auto entry, ParseEntry(sizes));
+    const Status status = Get(entry.first.log, entry.first.digest).status();
+    if (status.code() != Code::kCorrupt && status.code() != Code::kNotFound)
+      RETURN_IF_ERROR(status);
+    bytes += std::max<size_t>(entry.second, kSeekBytes);
+    *after = sizes.key();
+  }
+  RETURN_IF_ERROR(sizes.status());
+  after->clear();
+  return bytes;
+}
+
+uint64_t BlobStore::FailedChecks() const {
+  const MutexLock lock(&mutex_);
+  return stats_.failed_checks;
+}
+
+std::set<ChunkId> BlobStore::Damaged() const {
+  const MutexLock lock(&mutex_);
+  return damaged_;
 }
 
 // ---- Chunks that no record names ----------------------------------------------------------------
@@ -420,6 +479,7 @@ Status BlobStore::Remove(const std::string& log) {
   }
   const MutexLock lock(&mutex_);
   stats_.logs.erase(log);
+  std::erase_if(damaged_, [&log](const ChunkId& id) { return id.log == log; });
   return {};
 }
 

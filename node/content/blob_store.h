@@ -15,8 +15,8 @@
 // Damage: every chunk can be checked against its name, and other nodes hold copies. So the store
 // opens even when blob files are missing. Get hashes what it reads. A chunk that does not match its
 // name counts as missing from then on, so that it is fetched again. What could still be read of it
-// is kept as evidence. If the index or the write-ahead log is damaged, Open refuses the store,
-// because chunks could be lost unnoticed.
+// is kept as evidence. A damaged table is rescued (node/store/rescue.h); then all chunks are
+// read, and the ledgers are made again. Open refuses a damaged write-ahead log or manifest.
 //
 // Thread-safety: every method from any thread. Puts of several threads share their fsyncs.
 #pragma once
@@ -46,6 +46,7 @@ namespace kembar {
 
 class Quotas;
 class RocksDatabase;
+class Rescue;
 
 struct BlobStoreOptions {
   std::string dir;
@@ -118,12 +119,22 @@ class BlobStore {
   // Returns the damage that Get or CheckAll has found in a chunk since the start, even if the chunk
   // was repaired since. Empty: there was none, or an earlier call has returned it.
   std::string TakeDamage(const std::string& log, const Digest& digest);
-  // True when Open found damaged files, so that chunks may be missing that count as held. It stays
+  // True when damaged files were found, so that chunks may be missing that count as held. It stays
   // true until CheckAll has read them all.
-  bool doubtful() const { return doubtful_; }
+  bool doubtful() const { return doubts_ != 0; }
   // Reads every chunk. kCancelled: `go_on` returned false. Any other error is the first one that
   // does not concern a single chunk; all other chunks are read nevertheless.
   Status CheckAll(const std::function<bool()>& go_on);
+  // Reads the chunks after the place `*after`, about `bytes_max` of them, and moves the place on.
+  // The place is empty at the beginning and at the end. Returns the bytes that were read.
+  Result<size_t> CheckSome(std::string* after, size_t bytes_max);
+  // The chunks that were set aside as damaged, and have not come again. This survives a restart.
+  std::set<blob::ChunkId> Damaged() const;
+  uint64_t FailedChecks() const;  // as in Stats, which costs more
+  Rescue& files() const { return *files_; }
+  // Rescues damaged files, and ends the doubts about them when all chunks were read. True: the
+  // saved ledgers may have lost entries.
+  Result<bool> RescueFiles();
 
   // SaveLedger makes one step of a log's ledger durable. LoadLedger returns all saved steps as one
   // step, which lists only the documents and chunks that are missing here.
@@ -146,7 +157,9 @@ class BlobStore {
   uint64_t DiskBytes() const;
 
  private:
-  BlobStore() = default;
+  BlobStore();
+  Status Load(bool drop_ledgers);
+  void RescueFor(const Status& damage);
   // Waits until no other thread writes these chunks. They stay reserved while the result lives.
   [[nodiscard]] std::shared_ptr<void> Reserve(std::set<blob::ChunkId> ids);
   Result<bool> HasRoom(uint64_t bytes) const;
@@ -161,7 +174,10 @@ class BlobStore {
   std::unique_ptr<RocksDatabase> db_;
   Quotas* quotas_ = nullptr;
   std::atomic<uint64_t> reserve_bytes_ = 0;
-  std::atomic<bool> doubtful_ = false;
+  std::unique_ptr<Rescue> files_;
+  std::atomic<uint64_t> doubts_ = 0;  // how often a file was rescued since CheckAll has ended
+  std::atomic<bool> rescued_ = false, ledgers_rescued_ = false;  // since RescueFiles last ran
+  std::atomic<int64_t> blob_files_checked_ms_ = -1'000'000;
   OnStoredFn on_stored_;
   OnDamageFn on_damage_;
 
@@ -171,6 +187,7 @@ class BlobStore {
   Status failed_ GUARDED_BY(mutex_);
   std::map<std::string, std::string> refused_ GUARDED_BY(mutex_);
   std::map<blob::ChunkId, std::string> damages_ GUARDED_BY(mutex_);  // kept until TakeDamage
+  std::set<blob::ChunkId> damaged_ GUARDED_BY(mutex_);
   BlobStats stats_ GUARDED_BY(mutex_);  // without the sums and disk_full; see Stats()
 };
 

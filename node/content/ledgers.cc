@@ -21,7 +21,12 @@ constexpr std::chrono::hours kCollectEvery{1};
 
 Status Ledgers::Start() {
   for (const std::string& log : engine_->Logs()) {
-    ASSIGN_OR_RETURN(const LedgerStep saved, blobs_->LoadLedger(log));
+    Result<LedgerStep> loaded = blobs_->LoadLedger(log);
+    if (loaded.status().code() == Code::kCorrupt) {
+      spdlog::error("ledger_unreadable log={} error=\"{}\"", log, loaded.status().ToString());
+      loaded = LedgerStep();  // the log is read again from its beginning
+    }
+    ASSIGN_OR_RETURN(const LedgerStep saved, std::move(loaded));
     MutexLock lock(&mutex_);
     logs_[log].ledger.Apply(saved, saved.Chunks());
     logs_[log].saved_to = saved.position.index;
@@ -52,6 +57,7 @@ void Ledgers::SayWhatIsDue() {
 void Ledgers::CollectUnnamed() {
   for (const auto& [log, held] : blobs_->Stats().logs) {
     if (blobs_->doubtful() || applied(log).index != engine_->CommitIndex(log)) continue;
+    if (FirstUnreadable(log) != 0) continue;  // that record may name chunks
     const Status done = blobs_->CollectUnnamed(log, WallUs());
     if (!done.ok()) spdlog::error("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
@@ -81,10 +87,34 @@ Status Ledgers::Apply(const std::string& log, std::span<const RecordView> record
 
 Status Ledgers::Rewind(const std::string& log, const Applied& /*committed*/) {
   MutexLock lock(&mutex_);
-  const LedgerPosition at = logs_[log].ledger.position();
+  const bool doubted = logs_[log].doubted;
+  const LedgerPosition at = doubted ? LedgerPosition() : logs_[log].ledger.position();
   lock.Unlock();
+  // Records were mended, but the ledger had read them before the disk damaged them.
+  const Result<Digest> root = engine_->store()->RootAt(log, at.index);
+  if (at.unreadable == 0 && root.ok() && *root == at.root) return {};
   ASSIGN_OR_RETURN(const LedgerStep step, StepBack(*engine_->store(), log, at));
-  return Take(log, step);
+  RETURN_IF_ERROR(Take(log, step));
+  lock.Lock();
+  if (doubted) logs_[log].doubted = false;
+  return {};
+}
+
+void Ledgers::Doubt() {
+  const MutexLock lock(&mutex_);
+  for (auto& [log, own] : logs_) own.doubted = true;
+}
+
+void Ledgers::SetDamaged(const std::string& log,
+                         std::shared_ptr<const std::set<std::string>> packages) {
+  const MutexLock lock(&mutex_);
+  if (packages != nullptr || logs_.contains(log)) logs_[log].damaged = std::move(packages);
+}
+
+uint64_t Ledgers::FirstUnreadable(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  const auto own = logs_.find(log);
+  return own == logs_.end() ? 0 : own->second.ledger.position().unreadable;
 }
 
 Status Ledgers::Forget(const std::string& log) {
@@ -96,8 +126,11 @@ Status Ledgers::Forget(const std::string& log) {
 }
 
 Status Ledgers::Take(const std::string& log, const LedgerStep& step) {
+  uint64_t told = 0;
   for (const DocumentChunks& document : step.documents) {
+    // One line is enough for a whole gap.
     if (document.chunks != std::vector{kUnreadableRecord}) continue;
+    if (std::exchange(told, document.index + 1) == document.index) continue;
     spdlog::error("document_unreadable log={} index={} hint=\"see kembarctl verify\"", log,
                   document.index);
   }
@@ -171,7 +204,7 @@ void Ledgers::Say(const std::string& log, size_t logs_lacking) {
     const auto known = logs_.find(log);
     if (known == logs_.end()) return;  // the log has just been removed
     Log& own = known->second;
-    Holding holding = blobs_->doubtful() ? Holding() : own.ledger.Statement();
+    Holding holding = blobs_->doubtful() || own.doubted ? Holding() : own.ledger.Statement();
     own.say_ms = MonoMs() + options_.pause_ms;
     if (own.said == nullptr || holding != *own.said) {
       const size_t listed = holding.missing.size() * std::max<size_t>(logs_lacking, 1);
@@ -225,7 +258,8 @@ DocumentsHere Ledgers::Documents(const std::string& log) const {
   MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   DocumentsHere here = own == logs_.end() ? Ledger().Documents() : own->second.ledger.Documents();
-  if (blobs_->doubtful()) here.checked_to = 0;
+  if (blobs_->doubtful() || (own != logs_.end() && own->second.doubted)) here.checked_to = 0;
+  if (own != logs_.end()) here.damaged = own->second.damaged;
   return here;
 }
 

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <span>
 #include <string>
@@ -63,6 +64,12 @@ class Ledgers final : public Fold {
   // The store of chunks calls these.
   void OnStored(const std::string& log, std::span<const Digest> digests);
   void OnDamage(const std::string& log, const Digest& digest);
+  // The saved ledgers may lack entries. The next Rewind of each log goes back to its beginning.
+  void Doubt();
+  // Sets DocumentsHere::damaged.
+  void SetDamaged(const std::string& log, std::shared_ptr<const std::set<std::string>> packages);
+  // The first record of the log that the ledger could not read; 0: none.
+  uint64_t FirstUnreadable(const std::string& log) const;
   // The links call these.
   void PeerConnected(const std::string& peer);
   void PeerDisconnected(const std::string& peer);
@@ -84,6 +91,8 @@ class Ledgers final : public Fold {
     SharedHolding said;             // the last statement
     std::set<std::string> said_to;  // linked peers that have `said`, or do not need it
     int64_t say_ms = 0;             // when the next statement may be made
+    bool doubted = false;
+    std::shared_ptr<const std::set<std::string>> damaged;
   };
 
   void SayWhatIsDue();

@@ -29,15 +29,17 @@ void BlobRunner::Start() {
   loop_.Run([this] { Tick(); });
   planner_.Every(milliseconds(options_.refresh_ms), [this] { Refresh(); });
   planner_.Every(milliseconds(options_.fetch_ms), [this] { FetchMissing(); });
-  if (blobs_->doubtful()) checker_.Run([this] { CheckStore(); });
+  checker_.Run([this] { CheckStore(); });
 }
 
 // The ledgers say nothing until this has succeeded, so it is repeated after an error.
 void BlobRunner::CheckStore() {
-  const Status checked = blobs_->CheckAll([this] { return !stopping_; });
-  if (checked.ok() || checked.code() == Code::kCancelled) return;
-  spdlog::error("chunks_unverified error=\"{}\"", checked.ToString());
-  checker_.After(milliseconds(options_.recheck_ms), [this] { CheckStore(); });
+  const Status checked =
+      blobs_->doubtful() ? blobs_->CheckAll([this] { return !stopping_; }) : Status();
+  if (checked.code() == Code::kCancelled) return;
+  if (!checked.ok()) spdlog::error("chunks_unverified error=\"{}\"", checked.ToString());
+  const milliseconds pause(checked.ok() ? options_.refresh_ms : options_.recheck_ms);
+  checker_.After(pause, [this] { CheckStore(); });
 }
 
 void BlobRunner::Stop() {

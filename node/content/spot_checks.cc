@@ -55,7 +55,7 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
   if (question.index == 0 || question.index > held) question = Choose(log, mirror, held);
   question.nonce = RandomBytes(kNonceBytes);
   Result<std::string> proof = ProofOf(log, question);
-  if (!proof.ok()) return;  // This node's own damage is found by `verify`.
+  if (!proof.ok()) return;  // the store has noted its own damage, and Repairs raises the alarm
   {
     const MutexLock lock(&mutex_);
     Asked& asked = asked_[{log, mirror}];

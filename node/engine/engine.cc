@@ -92,9 +92,12 @@ Engine::Engine(EngineOptions options, Store* store, SendToPeer send)
                   pump_.Written(std::move(results), now);
                 });
               }),
-      reader_(store, send_, [this](const std::string& log, const ReadDone& done) {
-        Post([this, log, done](Now now) { pump_.Step(log, done, now); });
-      }) {}
+      reader_(
+          store, send_,
+          [this](const std::string& log, const ReadDone& done) {
+            Post([this, log, done](Now now) { pump_.Step(log, done, now); });
+          },
+          options_.is_lost) {}
 
 Status Engine::Start() {
   ASSIGN_OR_RETURN(const auto logs, store_->Logs().Prepend("list the logs of the store"));

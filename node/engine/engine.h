@@ -40,7 +40,8 @@ struct EngineOptions {
   // The loop on which the engine runs; null: it starts its own. The owner must stop this loop after
   // the engine, and before the engine is destroyed.
   EventLoop* loop = nullptr;
-  Quotas* quotas = nullptr;  // null: what a log writes is not counted
+  Quotas* quotas = nullptr;                   // null: what a log writes is not counted
+  CatchUpReader::IsLostFn is_lost = nullptr;  // null: no peer is told to leave a gap
 };
 
 class Engine final : public Commits, private PumpOwner {

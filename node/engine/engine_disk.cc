@@ -7,6 +7,8 @@
 #include <set>
 #include <string_view>
 
+#include "replicator/core/damage.h"
+
 namespace kembar {
 
 // ---- Recent batches ----------------------------------------------------------------------------
@@ -103,7 +105,9 @@ Status GroupWriter::WriteGroup(const std::vector<LogWrite>& group) {
       spdlog::warn("records_quarantined log={} from={} why=\"{}\"", write.log,
                    write.truncate->after + 1, write.truncate->origin);
     }
-    if (status.ok() && write.batch != nullptr) recent_.Add(write.log, write.batch);
+    // A gap may be mended, so its readers must ask the store.
+    const bool has_records = write.batch != nullptr && write.batch->lost_edge.empty();
+    if (status.ok() && has_records) recent_.Add(write.log, write.batch);
   }
   return status;
 }
@@ -126,10 +130,11 @@ struct CatchUpReader::Room {
   std::map<std::string, Peer> peers GUARDED_BY(mutex);
 };
 
-CatchUpReader::CatchUpReader(Store* store, SendToPeer send, DoneFn done)
+CatchUpReader::CatchUpReader(Store* store, SendToPeer send, DoneFn done, IsLostFn is_lost)
     : store_(store),
       send_(std::move(send)),
       done_(std::move(done)),
+      is_lost_(std::move(is_lost)),
       room_(std::make_shared<Room>()) {}
 
 void CatchUpReader::Stop() { room_->worker.Stop(); }
@@ -145,9 +150,10 @@ void CatchUpReader::Serve(const std::string& name, const std::string& log) {
   Room::Peer& peer = room_->peers[name];  // peers are never erased
   if (peer.held >= kPeerBytesMax)
     return peer.waiting.push_back([this, name, log] { Serve(name, log); });
-  ReadAndSend order = std::move(peer.orders.extract(log).mapped());
+  const ReadAndSend order = std::move(peer.orders.extract(log).mapped());
   lock.Unlock();
-  PeerRead read = ReadForPeer(*store_, log, std::move(order));
+  PeerRead read = ReadForPeerPastDamage(
+      *store_, log, order, [&](uint64_t index) { return is_lost_ && is_lost_(name, log, index); });
   if (read.entries.batch != nullptr) {
     const size_t bytes = read.entries.batch->bytes;
     bytes_ += bytes;

@@ -93,9 +93,12 @@ class GroupWriter {
 class CatchUpReader {
  public:
   using DoneFn = std::function<void(const std::string& log, ReadDone)>;
+  // Whether this node has given up reading a record, and the peer can leave a gap for it.
+  using IsLostFn =
+      std::function<bool(const std::string& peer, const std::string& log, uint64_t index)>;
   static constexpr size_t kPeerBytesMax = size_t{16} << 20;
 
-  CatchUpReader(Store* store, SendToPeer send, DoneFn done);
+  CatchUpReader(Store* store, SendToPeer send, DoneFn done, IsLostFn is_lost = nullptr);
   ~CatchUpReader() { Stop(); }
   void Submit(const std::string& log, const ReadAndSend& order);
   void Stop();
@@ -110,6 +113,7 @@ class CatchUpReader {
   Store* const store_;
   const SendToPeer send_;
   const DoneFn done_;
+  const IsLostFn is_lost_;
   const std::shared_ptr<Room> room_;
   std::atomic<uint64_t> bytes_{0};
 };

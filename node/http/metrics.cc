@@ -49,6 +49,9 @@ void AddNode(const MetricGroup& m, const NodeSnapshot& s) {
   m.Gauge("disk_free_bytes", "Free space where the store is.", s.disk_free_bytes);
   m.Gauge("disk_reserve_bytes", "Appends are refused when less is free.", s.disk_reserve_bytes);
   m.Gauge("disk_full", "Whether appends are refused because the disk is nearly full.", s.disk_full);
+  m.Gauge("scrubbed_timestamp_seconds", "All data was read from the disk since this time.",
+          static_cast<double>(s.disk_health.scrubbed_us) / 1e6);
+  m.Gauge("disk_repairs", "How often this data directory had damage.", s.disk_health.repairs);
   m.Gauge("threads", "Threads of the process, with those that calls hold.", s.process.threads);
   m.Gauge("resident_bytes", "Memory of the process, with its buffers.", s.process.resident_bytes);
   for (const auto& [what, count] : CountRefusals()) {
@@ -158,6 +161,7 @@ void AddPeer(const MetricGroup& m, const ReplicaStatus& s, const PeerStatus& pee
 
 void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
   m.Gauge("quarantines", "Sets of divergent records in quarantine.", log.quarantines);
+  m.Gauge("damaged_records", "Records that cannot be read here.", log.damage.here.records);
   if (const auto& counts = log.packages) {
     const char* const help = "Packages by state, as this node knows them.";
     m.With("state", "complete").Gauge("packages", help, counts->complete);

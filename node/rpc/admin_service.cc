@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "kembar/v1/admin.grpc.pb.h"
+#include "node/rpc/lost_records.h"
 #include "node/rpc/services.h"
 #include "node/service/mutex.h"
 #include "node/service/random.h"
@@ -153,6 +154,7 @@ class AdminService final : public v1::Admin::Service {
     ToProto(ThisRelease(), response->mutable_release());
     response->set_address(parts_.address);
     response->set_wall_us(facts.wall_us);
+    response->set_scrubbed_us(facts.disk_health.scrubbed_us);
     response->set_disk_full_us(facts.disk_full_us);
     for (const Alarm& alarm : NodeAlarms(facts)) {
       ToProto(alarm, parts_.node, response->add_alarms());
@@ -164,6 +166,7 @@ class AdminService final : public v1::Admin::Service {
       ToProto(known.proof, to->mutable_proof());
       to->mutable_proof()->set_notified_us(facts.notified_us);
       FillDocuments(log, to->mutable_documents());
+      if (!DescribeDamage(parts_, log, to->mutable_damage())) to->clear_damage();
       for (v1::PeerStatus& peer : *to->mutable_peers()) {
         const auto now = peers.find(peer.name());
         if (now == peers.end()) continue;
@@ -211,6 +214,7 @@ class AdminService final : public v1::Admin::Service {
       const FenceRequest order{.epoch = request->epoch(), .candidate = request->candidate()};
       ASSIGN_OR_RETURN(const Reply reply, Order(*call, log, order));
       FillDocuments(log, response->mutable_documents());
+      if (!DescribeDamage(parts_, log, response->mutable_damage())) response->clear_damage();
       if (!reply.fence) return reply.status;
       ASSIGN_OR_RETURN(const bool end_lost, LacksEnd(log));
       response->set_end_lost(end_lost);

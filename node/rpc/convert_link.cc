@@ -51,6 +51,15 @@ void WriteEntries(const Entries& in, size_t compress_from, v1::Entries* out) {
   out->set_first_index(batch.first_index);
   out->set_prev_root(BytesOf(batch.prev_root));
   out->set_root(BytesOf(batch.root));
+  if (!batch.lost_edge.empty()) {
+    v1::LostFrames* lost = out->mutable_lost();
+    lost->set_count(batch.frames.size());
+    for (const Digest& node : batch.lost_edge) lost->mutable_edge()->append(AsBytes(node));
+    for (const std::string& frame : batch.frames) {
+      if (!frame.empty()) lost->add_controls(frame);
+    }
+    return;
+  }
   if (compress_from != 0 && batch.bytes >= compress_from) {
     std::string plain;
     plain.reserve(batch.bytes + batch.frames.size() * 5);
@@ -81,6 +90,26 @@ Status DecompressFrames(const v1::Entries& in, FrameBatch* out) {
   return {};
 }
 
+Status ReadGap(const v1::LostFrames& in, FrameBatch* out) {
+  const std::string_view edge = in.edge();
+  if (in.count() == 0 || in.count() > kLostRecordsMax || !out->frames.empty() || edge.empty() ||
+      edge.size() % sizeof(Digest) != 0 || edge.size() > 64 * sizeof(Digest)) {
+    return {Code::kInvalid, "lost: the count or the edge is wrong, or frames come with it"};
+  }
+  for (size_t at = 0; at < edge.size(); at += sizeof(Digest)) {
+    out->lost_edge.push_back(DigestFromBytes(edge.substr(at, sizeof(Digest))));
+  }
+  out->frames.resize(in.count());
+  for (const std::string& frame : in.controls()) {
+    const Result<RecordView> record = ViewRecord(frame);
+    if (!record.ok() || record->index - out->first_index >= in.count()) {
+      return {Code::kInvalid, "lost: a control record is malformed, or is not one of them"};
+    }
+    out->frames[record->index - out->first_index] = frame;
+  }
+  return {};
+}
+
 Status Read(v1::Entries* in, Entries* out) {
   out->epoch = in->epoch();
   out->primary = in->primary();
@@ -95,8 +124,10 @@ Status Read(v1::Entries* in, Entries* out) {
   batch->frames.reserve(static_cast<size_t>(in->frames_size()));
   for (std::string& frame : *in->mutable_frames()) batch->frames.push_back(std::move(frame));
   if (!in->frames_zstd().empty()) RETURN_IF_ERROR(DecompressFrames(*in, batch.get()));
+  if (in->has_lost()) RETURN_IF_ERROR(ReadGap(in->lost(), batch.get()));
   if (batch->frames.empty()) return {Code::kInvalid, "frames: none"};
   for (const std::string& frame : batch->frames) {
+    if (frame.empty() && in->has_lost()) continue;
     if (frame.size() < kFrameBytesMin) return {Code::kInvalid, "frames: one is too short"};
     batch->bytes += frame.size();
   }
@@ -239,6 +270,60 @@ Status Read(v1::SpotCheck* in, SpotCheck* out) {
   return {Code::kInvalid, "chunk: not a digest"};
 }
 
+// ---- Repairs -----------------------------------------------------------------------------------
+
+void WriteRepair(RepairMessage* in, v1::LinkMessage* out) {
+  if (const auto* report = std::get_if<DamageReport>(in)) {
+    v1::DamageReport* to = out->mutable_damage_report();
+    to->set_records(report->records);
+    to->set_documents(report->documents);
+    to->mutable_packages()->Assign(report->packages.begin(), report->packages.end());
+    to->set_unnamed(report->unnamed);
+    to->set_files(report->files);
+  } else if (const auto* request = std::get_if<MendRequest>(in)) {
+    v1::MendRequest* to = out->mutable_mend_request();
+    to->set_log_uuid(request->log_uuid);
+    to->set_first_index(request->first_index);
+    to->set_last_index(request->last_index);
+  } else {
+    auto& answer = std::get<MendAnswer>(*in);
+    v1::MendAnswer* to = out->mutable_mend_answer();
+    to->set_first_index(answer.first_index);
+    for (std::string& frame : answer.frames) to->add_frames(std::move(frame));
+  }
+}
+
+Status Read(v1::DamageReport* in, DamageReport* out) {
+  if (static_cast<size_t>(in->packages_size()) > kReportedPackagesMax) {
+    return {Code::kInvalid, "packages: too many"};
+  }
+  *out = {.records = in->records(),
+          .documents = in->documents(),
+          .unnamed = in->unnamed(),
+          .files = ReadableText(in->files().substr(0, kNameBytesMax))};
+  for (const std::string& package : in->packages()) {
+    out->packages.push_back(ReadableText(package.substr(0, kNameBytesMax)));
+  }
+  return {};
+}
+
+Status Read(v1::MendRequest* in, MendRequest* out) {
+  *out = {in->log_uuid(), in->first_index(), in->last_index()};
+  if (out->first_index == 0 || out->first_index > out->last_index || out->last_index > INT64_MAX) {
+    return {Code::kInvalid, "first_index and last_index: not a range of records"};
+  }
+  return CheckNames({&out->log_uuid});
+}
+
+Status Read(v1::MendAnswer* in, MendAnswer* out) {
+  out->first_index = in->first_index();
+  if (static_cast<uint64_t>(in->frames_size()) > kMendAnswerBytes / kFrameBytesMin + 1) {
+    return {Code::kInvalid, "frames: too many"};
+  }
+  for (std::string& frame : *in->mutable_frames()) out->frames.push_back(std::move(frame));
+  return {};
+}
+
 template <class Kind, class Wire>
 Result<LinkPayload> ReadAs(Wire* in) {
   Kind out;
@@ -311,6 +396,7 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
   std::visit(Overloaded{
                  [&](Message& m) { std::visit(write, m); },
                  [&](blob::Message& m) { std::visit(write, m); },
+                 [&](RepairMessage& m) { WriteRepair(&m, out); },
                  [&](auto& m) { write(m); },
              },
              payload);
@@ -343,6 +429,9 @@ Result<LinkPayload> FromProto(v1::LinkMessage* in) {
     case Body::kBlobDiskFull: return LinkPayload(blob::DiskFull{});
     case Body::kBlobHolding: return ReadAs<Holding>(in->mutable_blob_holding());
     case Body::kSpotCheck: return ReadAs<SpotCheck>(in->mutable_spot_check());
+    case Body::kDamageReport: return ReadAs<DamageReport>(in->mutable_damage_report());
+    case Body::kMendRequest: return ReadAs<MendRequest>(in->mutable_mend_request());
+    case Body::kMendAnswer: return ReadAs<MendAnswer>(in->mutable_mend_answer());
     default: return Status(Code::kUnimplemented, "body: this node does not know its kind");
   }
 }

@@ -13,6 +13,7 @@
 #include <string>
 #include <variant>
 
+#include "node/content/repairs.h"
 #include "node/content/spot_checks.h"
 #include "replicator/content/ledger.h"
 #include "replicator/content/message.h"
@@ -31,8 +32,8 @@ struct Ping {
 };
 
 // Everything that two linked nodes send to each other: messages about a log's records, messages
-// about chunks, the documents that are whole at the sender, spot checks and pings.
-using LinkPayload = std::variant<Message, blob::Message, Holding, SpotCheck, Ping>;
+// about chunks, the documents that are whole at the sender, spot checks, pings and repairs.
+using LinkPayload = std::variant<Message, blob::Message, Holding, SpotCheck, Ping, RepairMessage>;
 
 // Entries of at least `compress_from` bytes are compressed if that helps; 0: never. A message that
 // names chunks carries its own log, which replaces `log`.

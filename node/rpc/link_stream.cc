@@ -151,6 +151,10 @@ void LinkStream::Send(const std::string& log, LinkPayload payload) {
                          std::holds_alternative<blob::Offer>(*chunks);
     item.kind = content ? SendKind::kChunkContent : SendKind::kChunkAnswer;
     item.bytes = content ? 0 : AnswerBytes(*chunks);
+  } else if (std::get_if<MendAnswer>(std::get_if<RepairMessage>(&payload)) != nullptr) {
+    // Only a few may wait, because one frame may be very large. The peer asks again.
+    item.kind = SendKind::kChunkAnswer;
+    item.bytes = SendLimits().answer_bytes / 8;
   }
   item.what = std::move(payload);
   if (queue_.entries_bytes() == 0) told_full_ = false;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kembar/v1/log.grpc.pb.h"
+#include "node/rpc/lost_records.h"
 #include "node/rpc/services.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/limits.h"
@@ -294,9 +295,16 @@ class ReadCall final : public Call {
   }
 
   Status Fill(uint64_t limit, uint64_t commit) {
-    ASSIGN_OR_RETURN(const auto batch, engine_->store()->Read(log_, next_, limit, batch_bytes_));
     response_.Clear();
     response_.set_commit_index(commit);
+    // A reader needs no roots, so a gap never costs it the records that follow.
+    const Store& store = *engine_->store();
+    ASSIGN_OR_RETURN(const auto batch, ReadRecordsOrGap(store, log_, next_, limit, batch_bytes_));
+    if (batch.frames.empty()) {
+      if (!request_.past_damage()) return store.Read(log_, next_, next_, 1).status();
+      const uint64_t first = std::exchange(next_, batch.last + 1);
+      return DescribeGap(service_->parts, log_, first, batch.last, response_.add_lost());
+    }
     for (const std::string& frame : batch.frames) {
       Status status = FrameToProto(frame, request_.with_frames(), response_.add_records());
       if (!status.ok()) return status.Prepend("log " + log_ + " index " + std::to_string(next_));

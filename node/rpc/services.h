@@ -36,6 +36,7 @@ struct ServiceParts {
   BlobStore* blobs = nullptr;  // null: Verify does not check documents
   BlobRunner* runner = nullptr;
   const Ledgers* ledgers = nullptr;  // null: nothing is known about documents
+  const Repairs* repairs = nullptr;  // null: nothing is known about damage
 
   std::string node;     // this node's name
   std::string address;  // where tools and clients reach this node

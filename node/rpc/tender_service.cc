@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kembar/v1/tender.grpc.pb.h"
+#include "node/rpc/lost_records.h"
 #include "node/rpc/services.h"
 #include "node/view/bulk_read.h"
 #include "proto/wire/convert.h"
@@ -60,6 +61,11 @@ void ToProto(const ItemVersion& in, v1::ItemVersion* out) {
   for (const std::string& document : in.documents) out->add_documents(ReadableText(document));
   out->set_payload_bytes(in.payload_bytes);
   out->set_payload_sha256(std::string(AsBytes(in.payload_sha256)));
+}
+
+ItemVersion VersionOfStandIn(const Record& record) {
+  const std::string frame = EncodeRecord(record);
+  return MakeItemVersion(*ViewRecord(frame));
 }
 
 // Collects entries into answers and writes each answer when it is full, while the next one is
@@ -188,19 +194,22 @@ class TenderService final : public v1::Tender::Service {
                             .item_prefix = request->item_prefix(),
                             .as_of = scope.as_of,
                             .versions_max = std::max<uint64_t>(request->versions_max(), 1)};
-      if (request->as_records()) {
-        return ReadMany(store_, scope.log, query, [&](std::string_view frame, uint64_t found) {
-          answers.current()->add_records(frame.data(), frame.size());
-          answers.current()->set_records_found(found);
-          return answers.Added(frame.size());
-        });
-      }
+      RETURN_IF_ERROR(AddUnindexed(parts_, scope.log, scope.as_of, *request, answers.current()));
+      if (request->as_records()) return ListRecords(scope.log, query, *request, &answers);
       return ForEachVersion(store_, scope.log, query, [&](const ItemVersion& version) {
         if (request->referring() && version.documents.empty()) return true;
+        Result<Record> record = Record();
+        if (request->with_payload()) record = ReadRecord(store_, scope.log, version.index);
+        const bool lost = record.status().code() == Code::kCorrupt && request->past_damage();
+        if (lost) {
+          record = ReadStandIn(store_, scope.log, version, answers.current()->add_lost_items());
+          const bool none = record.status().code() == Code::kNotFound;
+          if (none || (record.ok() && query.versions_max > 1)) return answers.Added(kNameBytesMax);
+        }
         v1::ItemVersion* out = answers.current()->add_items();
-        ToProto(version, out);
+        ToProto(lost && record.ok() ? VersionOfStandIn(*record) : version, out);
         if (!request->with_payload()) return answers.Added(out->ByteSizeLong());
-        return answers.AddedWith(ReadRecord(store_, scope.log, version.index), out);
+        return answers.AddedWith(std::move(record), out);
       });
     });
   }
@@ -211,14 +220,33 @@ class TenderService final : public v1::Tender::Service {
       ASSIGN_OR_RETURN(const InventoryScope scope, Scope(log, request->as_of()));
       ASSIGN_OR_RETURN(const ItemVersion version,
                        FindItem(store_, log, scope.as_of, request->package(), request->item()));
-      ASSIGN_OR_RETURN(Record record, ReadRecord(store_, log, version.index));
-      ToProto(version, response->mutable_item());
-      response->mutable_item()->set_payload(std::move(record.payload));
+      Result<Record> record = ReadRecord(store_, log, version.index);
+      const bool lost = record.status().code() == Code::kCorrupt && request->past_damage();
+      if (lost) record = ReadStandIn(store_, log, version, response->add_lost_items());
+      if (lost && record.status().code() == Code::kNotFound) return Status();
+      RETURN_IF_ERROR(record.status());
+      ToProto(lost ? VersionOfStandIn(*record) : version, response->mutable_item());
+      response->mutable_item()->set_payload(std::move(record->payload));
       return Status();
     });
   }
 
  private:
+  Status ListRecords(const std::string& log, const ItemQuery& query,
+                     const v1::ListItemsRequest& request,
+                     Answers<v1::ListItemsResponse>* answers) const {
+    const auto add = [answers](std::string_view frame, uint64_t found) {
+      answers->current()->add_records(frame.data(), frame.size());
+      answers->current()->set_records_found(found);
+      return answers->Added(frame.size());
+    };
+    if (!request.past_damage()) return ReadMany(store_, log, query, add);
+    return ReadManyPastDamage(store_, log, query, add, [answers](const v1::LostItem& lost) {
+      *answers->current()->add_lost_items() = lost;
+      return answers->Added(lost.ByteSizeLong());
+    });
+  }
+
   // Answers with what `list` finds in the log that the request names.
   template <class Request, class Response, class List>
   grpc::Status Stream(grpc::ServerContext* call, const Request& request,

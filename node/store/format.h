@@ -49,6 +49,7 @@ inline std::string HardStateKey(std::string_view log) { return LogPrefix(log) + 
 // After these prefixes comes a number: the index of the record, or the id of the quarantine.
 inline std::string ControlPrefix(std::string_view log) { return LogPrefix(log) + 'c'; }
 inline std::string QuarantineInfoPrefix(std::string_view log) { return LogPrefix(log) + 'q'; }
+inline std::string SparePrefix(std::string_view log) { return LogPrefix(log) + 't'; }  // index too
 inline std::string LogKey(std::string_view log, uint64_t index) {
   return WithNumber(LogPrefix(log), index);
 }
@@ -60,6 +61,7 @@ inline std::string QuarantineKey(std::string_view log, uint64_t id, uint64_t ind
 
 inline std::string AppliedKey(std::string_view log) { return LogPrefix(log) + 'a'; }
 inline std::string PositionsPrefix(std::string_view log) { return LogPrefix(log) + 'p'; }
+inline std::string UnindexedPrefix(std::string_view log) { return LogPrefix(log) + 'u'; }
 inline std::string ItemsPrefix(std::string_view log) { return LogPrefix(log) + 'i'; }
 inline std::string PositionKey(std::string_view log, std::string_view source, uint64_t position) {
   return WithNumber(WithText(PositionsPrefix(log), source), position);

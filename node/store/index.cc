@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// index.cc — see index.h. Also the methods of RocksStore that open and read the index.
+// index.cc — see index.h. Also the methods of RocksStore that read the index.
 #include "node/store/index.h"
 
 #include <rocksdb/sst_file_writer.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <optional>
@@ -19,12 +18,6 @@ constexpr size_t kUnstoredBytesMax = size_t{8} << 20;
 // With at least this many entries, a file costs less than single writes.
 constexpr size_t kFileEntriesMin = 10'000;
 constexpr size_t kNewestBytes = 8 + kBriefVersionBytes;
-constexpr size_t kRebuildBytes = size_t{4} << 20;  // how many bytes of records are read at once
-constexpr uint64_t kRecordsBetweenReports = 1'000'000;
-// If this changes, the index is rebuilt from the log.
-constexpr char kIndexFormat[] = "5";
-// The index gets 1/kIndexPart of the memory for writes.
-constexpr size_t kIndexPart = 4;
 
 using IndexEntry = std::pair<std::string_view, std::string_view>;  // key, value
 
@@ -82,7 +75,8 @@ class ItemScan {
     Choose();
   }
 
-  bool Valid() const { return at_->Valid(); }
+  // If one family has failed, the other one alone would give outdated versions.
+  bool Valid() const { return at_->Valid() && !some_.failed() && !many_.failed(); }
   std::string_view key() const { return at_->key(); }
   std::string_view value() const { return at_->value(); }
   Status status() const { return some_.status().ok() ? many_.status() : some_.status(); }
@@ -152,8 +146,25 @@ Status StoreEntries(const IndexEntries& entries, RocksDatabase* db) {
   return db->Write(&batch);
 }
 
-// Removes the entries of `record`, for a truncation after record `after`. `versions` is a scan of
-// all versions in the log.
+// Removes the version of an item in record `index`, for a truncation after record `after`. `item`
+// is the item's key, and `versions` is a scan of all versions in the log.
+void RemoveVersion(const RocksDatabase& db, const std::string& item, uint64_t index, uint64_t after,
+                   ItemScan* versions, rocksdb::WriteBatch* changes) {
+  for (const Family family : {Family::kItems, Family::kManyItems}) {
+    changes->Delete(db.family(family), keys::VersionKey(item, index));
+  }
+  changes->Delete(db.family(Family::kManyNewest), item);
+  versions->Seek(keys::VersionKey(item, after));
+  if (versions->Valid() && versions->key().starts_with(item)) {
+    std::string newest;
+    AppendNewest(versions->key(), versions->value(), &newest);
+    changes->Put(db.family(Family::kNewest), item, newest);
+  } else {
+    changes->Delete(db.family(Family::kNewest), item);
+  }
+}
+
+// Removes the entries of `record`.
 Status RemoveEntries(const RocksDatabase& db, const std::string& log, const RecordView& record,
                      uint64_t after, ItemScan* versions, rocksdb::WriteBatch* changes) {
   if (!record.source.empty()) {
@@ -163,20 +174,36 @@ Status RemoveEntries(const RocksDatabase& db, const std::string& log, const Reco
   if (!IsItem(record.kind)) return {};
   ForIndexedNames(record, [&](std::string_view name) {
     const std::string item = keys::ItemKey(log, record.package, name);
-    for (const Family family : {Family::kItems, Family::kManyItems}) {
-      changes->Delete(db.family(family), keys::VersionKey(item, record.index));
-    }
-    changes->Delete(db.family(Family::kManyNewest), item);
-    versions->Seek(keys::VersionKey(item, after));
-    if (versions->Valid() && versions->key().starts_with(item)) {
-      std::string newest;
-      AppendNewest(versions->key(), versions->value(), &newest);
-      changes->Put(db.family(Family::kNewest), item, newest);
-    } else {
-      changes->Delete(db.family(Family::kNewest), item);
-    }
+    RemoveVersion(db, item, record.index, after, versions, changes);
   });
   return versions->status();
+}
+
+// Removes the entries of all records after `after` without these records. It reads the whole index.
+Status RemoveAllAfter(const View& view, const std::string& log, uint64_t after, ItemScan* versions,
+                      rocksdb::WriteBatch* changes) {
+  ItemScan all(view, Family::kItems, Family::kManyItems, keys::ItemsPrefix(log));
+  for (; all.Valid() && versions->status().ok(); all.Next()) {
+    const uint64_t index = VersionIndex(all.key());
+    if (index <= after) continue;
+    RemoveVersion(view.db(), std::string(ItemKeyOf(all.key())), index, after, versions, changes);
+  }
+  RETURN_IF_ERROR(all.status());
+  RETURN_IF_ERROR(versions->status());
+  rocksdb::ColumnFamilyHandle* const family = view.db().family(Family::kPositions);
+  const std::string end = keys::WithNumber({}, after);
+  PrefixScan positions(view, Family::kPositions, keys::PositionsPrefix(log));
+  for (positions.SeekToFirst(); positions.Valid(); positions.Next()) {
+    if (positions.value() > end) changes->Delete(family, positions.key());
+  }
+  RETURN_IF_ERROR(positions.status());
+  PrefixScan gaps(view, Family::kPositions, keys::UnindexedPrefix(log));
+  for (gaps.SeekToFirst(); gaps.Valid(); gaps.Next()) {
+    if (gaps.value() <= end) continue;
+    gaps.Number() > after ? changes->Delete(family, gaps.key())
+                          : changes->Put(family, gaps.key(), end);
+  }
+  return gaps.status();
 }
 
 Status Malformed(const std::string& log, std::string_view what) {
@@ -208,6 +235,7 @@ Result<Visit> VisitVersions(const std::string& log, const std::string& item, uin
     const Visit next = each(*version);
     if (next != Visit::kNext) return next;
   }
+  RETURN_IF_ERROR(versions->status());
   return Visit::kNextItem;
 }
 
@@ -241,6 +269,16 @@ void IndexEntries::Add(const std::string& log, std::span<const RecordView> recor
   ends[log] = end;
 }
 
+void IndexEntries::AddSpare(const std::string& log, uint64_t index, std::string_view hashes) {
+  bytes += AddEntry(keys::WithNumber(keys::SparePrefix(log), index),
+                    hashes.substr(hashes.size() - sizeof(Digest)), &positions);
+}
+
+void IndexEntries::AddGap(const std::string& log, uint64_t first, uint64_t last) {
+  bytes += AddEntry(keys::WithNumber(keys::UnindexedPrefix(log), first), keys::WithNumber({}, last),
+                    &positions);
+}
+
 Status IndexWriter::Add(const IndexEntries& entries) {
   MutexLock lock(&mutex_);
   RETURN_IF_ERROR(failed_);
@@ -265,10 +303,57 @@ Status IndexWriter::Store() {
 
 Status IndexWriter::StoreWaiting() {
   MutexLock lock(&mutex_);
-  if (!failed_.ok() || waiting_.ends.empty()) return failed_;
+  if (!failed_.ok() || (waiting_.ends.empty() && waiting_.bytes == 0)) return failed_;
   const IndexEntries entries = std::exchange(waiting_, {});
   lock.Unlock();
-  return Remember(StoreEntries(entries, db_.get()));
+  const Status stored = StoreEntries(entries, db_.get());
+  if (stored.code() != Code::kCorrupt) return Remember(stored);
+  // A damaged file was in the way. The log goes on, and the index is made again. Without its format
+  // number, that happens after a crash too.
+  Lose();
+  rocksdb::WriteBatch changes;
+  changes.Delete(db_->family(Family::kPositions), keys::NodeKey("format"));
+  return Remember(db_->Write(&changes));
+}
+
+Status IndexWriter::Read(const std::function<Status()>& reader) {
+  RETURN_IF_ERROR(Store());
+  const uint64_t before = losses();
+  if (whole()) {
+    RETURN_IF_ERROR(reader());
+    if (before == losses()) return {};
+  }
+  return {Code::kUnavailable, "the index of the log is made again, because the disk has damaged it",
+          "try again later, or ask another site"};
+}
+
+Status IndexWriter::Insert(const std::string& log, std::span<const RecordView> records,
+                           const std::map<uint64_t, uint64_t>& gaps) {
+  RETURN_IF_ERROR(Store());
+  rocksdb::WriteBatch changes;
+  rocksdb::ColumnFamilyHandle* const positions = db_->family(Family::kPositions);
+  IndexEntries entries;
+  entries.Add(log, records, {});
+  for (const auto& [size, list] : entries.versions) {
+    for (const auto& [key, value] : EntriesOf(list)) {  // the oldest first
+      changes.Put(db_->family(Family::kItems), key, value);
+      const std::string item(ItemKeyOf(key));
+      std::string newest;
+      AppendNewest(key, value, &newest);
+      ASSIGN_OR_RETURN(const auto known, db_->Get(Family::kNewest, item));
+      if (!known || newest < *known) changes.Put(db_->family(Family::kNewest), item, newest);
+    }
+  }
+  for (const auto& [key, value] : EntriesOf(entries.positions)) {
+    ASSIGN_OR_RETURN(const auto known, db_->Get(Family::kPositions, std::string(key)));
+    if (!known || value > *known) changes.Put(positions, key, value);
+  }
+  const std::string prefix = keys::UnindexedPrefix(log);
+  changes.DeleteRange(positions, prefix, keys::PrefixEnd(prefix));
+  for (const auto& [first, last] : gaps) {
+    changes.Put(positions, keys::WithNumber(prefix, first), keys::WithNumber({}, last));
+  }
+  return db_->Write(&changes);
 }
 
 Status IndexWriter::Remember(const Status& status) {
@@ -302,71 +387,36 @@ Status IndexWriter::Truncate(const View& records, const std::string& log, const 
   const uint64_t after = end.last_index;
   for (uint64_t index = after + 1; index <= last_index; ++index) {
     scan.Seek(index);
-    ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
-    RETURN_IF_ERROR(RemoveEntries(*db_, log, record, after, &versions, &changes));
+    const Result<RecordView> record = scan.Decode(index);
+    if (record.status().code() == Code::kCorrupt) {
+      RETURN_IF_ERROR(RemoveAllAfter(view, log, after, &versions, &changes));
+      break;
+    }
+    RETURN_IF_ERROR(record.status());
+    RETURN_IF_ERROR(RemoveEntries(*db_, log, *record, after, &versions, &changes));
   }
   if (after > 0) {
     // The truncation may cut a source's batch in two. What remains of it ends here.
     scan.Seek(after);
-    ASSIGN_OR_RETURN(const RecordView last, scan.Decode(after));
-    if (!last.source.empty()) {
+    const Result<RecordView> last = scan.Decode(after);
+    if (last.status().code() != Code::kCorrupt) RETURN_IF_ERROR(last.status());
+    if (last.ok() && !last->source.empty()) {
       changes.Put(db_->family(Family::kPositions),
-                  keys::PositionKey(log, last.source, last.position), keys::WithNumber({}, after));
+                  keys::PositionKey(log, last->source, last->position),
+                  keys::WithNumber({}, after));
     }
   }
+  changes.DeleteRange(db_->family(Family::kPositions),
+                      keys::WithNumber(keys::SparePrefix(log), after + 1),
+                      keys::PrefixEnd(keys::SparePrefix(log)));
   changes.Put(db_->family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
   return Change(&changes);
 }
 
-// ---- Opening and reading -----------------------------------------------------------------------
-
-Status RocksStore::OpenIndex(RocksDatabaseOptions options) {
-  options.dir += "/index";
-  options.families = kIndexFamilies;
-  options.write_buffer_bytes /= kIndexPart;
-  options.logged = false;
-  ASSIGN_OR_RETURN(std::unique_ptr<RocksDatabase> db, RocksDatabase::Open(std::move(options)));
-  RETURN_IF_ERROR(db->CheckFormat(Family::kPositions, keys::NodeKey("format"), kIndexFormat));
-  index_ = std::make_unique<IndexWriter>(std::move(db));
-  ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
-  for (const std::string& log : logs) RETURN_IF_ERROR(BringIndexUp(log));
-  return index_->Store();
-}
-
-// Continues from the record that the index has reached, if that record is still a part of this log.
-// Otherwise it starts from the beginning.
-Status RocksStore::BringIndexUp(const std::string& log) {
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
-  ASSIGN_OR_RETURN(LogEnd applied,
-                   ReadEnd(View(index_->db()), Family::kPositions, keys::AppliedKey(log)));
-  // A replica can't start without these. They are read now, while the index can still be rebuilt.
-  RETURN_IF_ERROR(LastPositions(log).status());
-  if (applied == end) return {};
-  const Result<Digest> root = RootAt(log, applied.last_index);
-  if (!root.ok() || *root != applied.root) {
-    applied = {.last_index = 0, .root = merkle::EmptyRoot()};
-    RETURN_IF_ERROR(index_->Remove(log));
-  }
-  uint64_t reported = 0;
-  while (applied.last_index < end.last_index) {
-    ASSIGN_OR_RETURN(const FrameBatch frames,
-                     Read(log, applied.last_index + 1, end.last_index, kRebuildBytes));
-    ASSIGN_OR_RETURN(const auto records, ViewRecords(frames).Prepend("log " + log));
-    applied = {.last_index = frames.last_index(), .root = frames.root};
-    IndexEntries entries;
-    entries.Add(log, records, applied);
-    RETURN_IF_ERROR(index_->Add(entries));
-    const bool done = applied.last_index == end.last_index;
-    if (!done && applied.last_index < reported + kRecordsBetweenReports) continue;
-    reported = applied.last_index;
-    spdlog::info("index_rebuild log={} records={} of={}", log, reported, end.last_index);
-  }
-  return {};
-}
+// ---- Reading -----------------------------------------------------------------------------------
 
 // Two seeks for each source: to its last position, then past it.
 Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) const {
-  RETURN_IF_ERROR(index_->Store());
   Positions positions;
   PrefixScan scan(index_->db(), Family::kPositions, keys::PositionsPrefix(log));
   // The end is read after the scan was opened, because the log may grow.
@@ -398,44 +448,56 @@ Status RocksStore::MarkStale() {
 }
 
 Status RocksStore::VisitPositions(const std::string& log, const PositionVisitor& each) const {
-  RETURN_IF_ERROR(index_->Store());
-  PrefixScan scan(index_->db(), Family::kPositions, keys::PositionsPrefix(log));
-  for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
-    keys::Parser key(scan.rest());
-    const std::string source = key.Str();
-    const uint64_t position = key.Number();
-    if (!key.AtEnd()) return Malformed(log, "a malformed position");
-    ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
-    each(source, {position, index});
-  }
-  return scan.status().Prepend("log " + log);
+  return index_->Read([&]() -> Status {
+    PrefixScan scan(index_->db(), Family::kPositions, keys::PositionsPrefix(log));
+    for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
+      keys::Parser key(scan.rest());
+      const std::string source = key.Str();
+      const uint64_t position = key.Number();
+      if (!key.AtEnd()) return Malformed(log, "a malformed position");
+      ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
+      each(source, {position, index});
+    }
+    return scan.status().Prepend("log " + log);
+  });
 }
 
 Result<uint64_t> RocksStore::FindPosition(const std::string& log, const std::string& source,
                                           uint64_t position) const {
-  RETURN_IF_ERROR(index_->Store());
-  const std::string key = keys::PositionKey(log, source, position);
-  ASSIGN_OR_RETURN(const auto value, index_->db().Get(Family::kPositions, key));
+  std::optional<std::string> value;
+  RETURN_IF_ERROR(index_->Read([&]() -> Status {
+    const std::string key = keys::PositionKey(log, source, position);
+    ASSIGN_OR_RETURN(value, index_->db().Get(Family::kPositions, key));
+    return {};
+  }));
   return value ? LastIndexIn(log, *value) : uint64_t{0};
 }
 
 // Sources append often, so the wanted batch is usually near the last one.
 Result<SourcePosition> RocksStore::LastPosition(const std::string& log, const std::string& source,
                                                 uint64_t as_of) const {
-  RETURN_IF_ERROR(index_->Store());
-  PrefixScan scan(index_->db(), Family::kPositions,
-                  keys::WithText(keys::PositionsPrefix(log), source));
-  for (scan.SeekToLast(); scan.Valid(); scan.Prev()) {
-    ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
-    if (index <= as_of) return SourcePosition{scan.Number(), index};
-  }
-  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
-  return SourcePosition();
+  SourcePosition found;
+  RETURN_IF_ERROR(index_->Read([&]() -> Status {
+    PrefixScan scan(index_->db(), Family::kPositions,
+                    keys::WithText(keys::PositionsPrefix(log), source));
+    for (scan.SeekToLast(); scan.Valid(); scan.Prev()) {
+      ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
+      if (index > as_of) continue;
+      found = {scan.Number(), index};
+      break;
+    }
+    return scan.status().Prepend("log " + log);
+  }));
+  return found;
 }
 
 Status RocksStore::VisitItems(const std::string& log, const ItemRange& range,
                               const ItemVisitor& each) const {
-  RETURN_IF_ERROR(index_->Store());
+  return index_->Read([&] { return VisitStoredItems(log, range, each); });
+}
+
+Status RocksStore::VisitStoredItems(const std::string& log, const ItemRange& range,
+                                    const ItemVisitor& each) const {
   const View view(index_->db());
   const std::string& wanted = range.item_prefix;
   const std::string all = keys::ItemsPrefix(log);

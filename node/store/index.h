@@ -10,6 +10,8 @@
 // only the newest versions does not have to scan the older ones.
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -30,6 +32,10 @@ inline const Families kIndexFamilies = {Family::kItems, Family::kManyItems, Fami
 struct IndexEntries {
   // `records` must be consecutive, and the last ones of the log.
   void Add(const std::string& log, std::span<const RecordView> records, const LogEnd& end);
+  // Adds a spare tree node (log_scan.h): the last of `hashes`, which this record completes.
+  void AddSpare(const std::string& log, uint64_t index, std::string_view hashes);
+  // Notes that these records cannot be read, so that the index knows nothing about them.
+  void AddGap(const std::string& log, uint64_t first, uint64_t last);
 
   // Entries are concatenated in a string: key and value, each preceded by its length.
   std::map<size_t, std::string> versions;  // sorted by key length; each key occurs only once
@@ -49,8 +55,19 @@ class IndexWriter {
   // Adds the entries of records that are durable in the log. If many entries are waiting, another
   // thread stores them. The caller waits only if that thread does not keep up.
   Status Add(const IndexEntries& entries) EXCLUDES(mutex_);
-  // Stores the waiting entries. Every reader of the index must call this first.
+  // Stores the waiting entries.
   Status Store() EXCLUDES(mutex_);
+  // Every reader of the index must run inside this. kUnavailable: the index has lost entries.
+  Status Read(const std::function<Status()>& reader) EXCLUDES(mutex_);
+  // The index lacks entries from Lose until Regain. Regain does not count if Lose was called
+  // again since `losses()` returned this number.
+  void Lose() { ++losses_; }
+  uint64_t losses() const { return losses_; }
+  bool whole() const { return regained_ == losses_; }
+  void Regain(uint64_t losses) { regained_ = losses; }
+  // Adds the entries of older records, which it has left out. `gaps` replaces what AddGap noted.
+  Status Insert(const std::string& log, std::span<const RecordView> records,
+                const std::map<uint64_t, uint64_t>& gaps);
   // These two are durable when they return. They must be called before the log loses its records,
   // so that the index is never ahead of it. Truncate reads these records, up to `last_index`, from
   // `records`, and leaves the index at `end`.
@@ -69,6 +86,7 @@ class IndexWriter {
   Mutex mutex_;
   IndexEntries waiting_ GUARDED_BY(mutex_);
   Status failed_ GUARDED_BY(mutex_);
+  std::atomic<uint64_t> losses_ = 0, regained_ = 0;
   Workers worker_{"kembar-index", 1};
 };
 

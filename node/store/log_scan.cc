@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 #include <memory>
+#include <utility>
 
 #include "node/service/compression.h"
 #include "node/store/rocks_store.h"
@@ -87,6 +88,7 @@ void LogScan::SeekToLast() {
 void LogScan::Load() {
   records_.clear();
   at_ = 0;
+  damaged_ = {};
   if (!scan_.Valid()) return;
   const uint64_t last = scan_.Number();
   if (const Status read = ReadBlock(last, scan_.value()); !read.ok()) {
@@ -129,9 +131,11 @@ Result<RecordView> LogScan::Decode(uint64_t wanted) const {
   return CheckFrame(log_, wanted, frame());
 }
 
-merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index) {
+merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index,
+                              SpareReader spare) {
   const auto scan = std::make_shared<LogScan>(view, log, /*with_frames=*/false);
-  return [scan, &log, last_index](uint8_t level, uint64_t offset) -> Result<Digest> {
+  return [scan, &log, last_index, spare = std::move(spare)](uint8_t level,
+                                                            uint64_t offset) -> Result<Digest> {
     const std::string place = "log " + log + " tree node at level " + std::to_string(level) +
                               " offset " + std::to_string(offset);
     if (level > 63 || offset >= (last_index >> level)) {
@@ -139,7 +143,12 @@ merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t
     }
     const uint64_t last_leaf = (offset + 1) << level;
     scan->Seek(last_leaf);
-    RETURN_IF_ERROR(scan->Expect(last_leaf).Prepend(place));
+    if (const Status found = scan->Expect(last_leaf); !found.ok()) {
+      const bool is_highest = level + size_t{1} == HashesOf(last_leaf);
+      const std::optional<Digest> copy = is_highest ? spare(last_leaf) : std::nullopt;
+      if (copy) return *copy;
+      return found.Prepend(place);
+    }
     return DigestFromBytes(scan->hashes().substr(level * sizeof(Digest), sizeof(Digest)));
   };
 }

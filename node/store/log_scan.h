@@ -8,8 +8,14 @@
 //     for each level
 //   - the size that the frames have before they are compressed, or 0 if they are not, as a varint
 //   - the frames, each preceded by its length as a varint
+//
+// If a disk loses a block, the tree nodes in it are lost too. Later records need only a few of
+// them: those on the tree's right edge at the end of the block. So the index keeps a *spare* copy
+// of these. Each is the highest node that its record completes, and is stored under that index.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -58,6 +64,8 @@ class LogScan {
   void SeekToLast();
   bool Valid() const { return at_ < records_.size(); }
   uint64_t index() const { return first_ + at_; }
+  uint64_t block_first() const { return first_; }
+  uint64_t block_last() const { return first_ + records_.size() - 1; }
   // Both views are valid until the scan moves.
   std::string_view hashes() const { return records_[at_].hashes; }
   std::string_view frame() const { return records_[at_].frame; }
@@ -89,6 +97,13 @@ class LogScan {
 
 // Returns a reader of the Merkle tree of a log that ends at `last_index`. It fails with kNotFound
 // beyond that end, and kCorrupt for a missing or damaged node. `view` and `log` must outlive it.
-merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index);
+// `spare` is asked for the highest node of a record that cannot be read.
+using SpareReader = std::function<std::optional<Digest>(uint64_t index)>;
+merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index,
+                              SpareReader spare);
+// Whether the highest node of record `index` is on the tree's right edge after record `last`.
+inline bool IsOnEdge(uint64_t index, uint64_t last) {
+  return last - index < (index & (~index + 1));
+}
 
 }  // namespace kembar

@@ -13,6 +13,7 @@
 #include <cstdarg>
 #include <cstdio>
 #include <filesystem>
+#include <utility>
 
 #include "node/service/fd.h"
 #include "node/service/mutex.h"
@@ -77,7 +78,7 @@ rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   db.env = options.env;
   db.create_if_missing = options.use == DatabaseUse::kWrite;
   db.create_missing_column_families = db.create_if_missing;  // a creation may have been interrupted
-  db.paranoid_checks = true;
+  db.paranoid_checks = options.use != DatabaseUse::kRescue;
   db.track_and_verify_wals_in_manifest = !options.salvage;
   // Recycled files do not allow a strict recovery: after the new writes they contain old ones.
   db.recycle_log_file_num = 0;
@@ -93,10 +94,13 @@ rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.max_open_files = options.open_files_max;
-  if (!options.logged) {
-    db.atomic_flush = true;  // so that the index's saved progress is never ahead of its entries
-    db.verify_sst_unique_id_in_manifest = false;  // files of many items have none
-  }
+  // Files of many items have no such id, and a file that stands in for a lost one has another.
+  db.verify_sst_unique_id_in_manifest = false;
+  // Without a write-ahead log, the index's saved progress must never be ahead of its entries.
+  db.atomic_flush = !options.logged;
+  // Each flush then writes a new manifest, which is the only way to replace a damaged one.
+  if (options.logged) db.max_manifest_file_size = 1;
+  db.manifest_preallocation_size = size_t{64} << 10;
   return db;
 }
 
@@ -150,15 +154,42 @@ rocksdb::ColumnFamilyOptions OptionsOf(Family which, const RocksDatabaseOptions&
 }
 
 Code CodeOfRocks(const rocksdb::Status& status) {
-  const bool file_is_gone =
-      status.IsIOError() && status.ToString().find("No such file") != std::string::npos;
   if (status.IsNoSpace()) return Code::kFull;
-  if (status.IsCorruption() || status.IsPathNotFound() || file_is_gone) return Code::kCorrupt;
+  if (IsDamage(status)) return Code::kCorrupt;
   if (status.IsBusy() || status.IsTryAgain()) return Code::kUnavailable;
   if (status.IsNotFound()) return Code::kNotFound;
   if (status.IsInvalidArgument() || status.IsNotSupported()) return Code::kInternal;
   return Code::kIo;
 }
+
+// Applies the changes that a batch makes in one family to a copy of that family.
+class FamilyCopier : public rocksdb::WriteBatch::Handler {
+ public:
+  FamilyCopier(uint32_t family, std::map<std::string, std::string>* copy)
+      : family_(family), copy_(copy) {}
+  rocksdb::Status PutCF(uint32_t in, const rocksdb::Slice& key,
+                        const rocksdb::Slice& value) override {
+    if (in == family_) (*copy_)[key.ToString()] = value.ToStringView();
+    return {};
+  }
+  rocksdb::Status DeleteCF(uint32_t in, const rocksdb::Slice& key) override {
+    if (in == family_) copy_->erase(key.ToString());
+    return {};
+  }
+  rocksdb::Status DeleteRangeCF(uint32_t in, const rocksdb::Slice& begin,
+                                const rocksdb::Slice& end) override {
+    if (in != family_) return {};
+    copy_->erase(copy_->lower_bound(begin.ToString()), copy_->lower_bound(end.ToString()));
+    return {};
+  }
+
+ private:
+  const uint32_t family_;
+  std::map<std::string, std::string>* const copy_;
+};
+
+// All keys of all databases come before this one.
+constexpr char kAfterAllKeys[] = "\xff\xff";
 
 }  // namespace
 
@@ -236,15 +267,39 @@ uint64_t DiskBytesAt(const std::string& dir) {
   return sum;
 }
 
+std::string TableNamedIn(std::string_view error) {
+  const size_t end = error.rfind(".sst");
+  if (end == error.npos) return {};
+  const size_t begin = error.substr(0, end).find_last_not_of("0123456789") + 1;
+  return begin == end ? "" : std::string(error.substr(begin, end + 4 - begin));
+}
+
+bool IsDamage(const rocksdb::Status& status) {
+  if (status.IsCorruption() || status.IsPathNotFound()) return true;
+  if (!status.IsIOError()) return false;
+  const std::string text = status.ToString();
+  const auto has = [&text](const char* words) { return text.find(words) != text.npos; };
+  return has("No such file") || (has("While pread") && has("Input/output error"));
+}
+
 // ---- RocksDatabase -----------------------------------------------------------------------------
 
 struct RocksDatabase::Errors : rocksdb::EventListener {
-  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
+  // A compaction that meets a damaged table has changed nothing. So the database goes on, and tries
+  // again until the table is rescued (rescue.h).
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    const std::string table = IsDamage(*error) ? TableNamedIn(error->ToString()) : "";
     const MutexLock lock(&mutex);
-    if (first.ok()) first = *error;
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction && !table.empty()) {
+      suspects.insert(table);
+      *error = rocksdb::Status::OK();
+    } else if (first.ok()) {
+      first = *error;
+    }
   }
   Mutex mutex;
   rocksdb::Status first GUARDED_BY(mutex);
+  std::set<std::string> suspects GUARDED_BY(mutex);
 };
 
 Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions options) {
@@ -252,11 +307,12 @@ Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions 
     RETURN_IF_ERROR(PrepareDirectory(options.dir, options.damage_hint));
   }
   std::unique_ptr<RocksDatabase> db(new RocksDatabase(std::move(options)));
-  RETURN_IF_ERROR(db->OpenFiles());
+  RETURN_IF_ERROR(db->OpenRocks());
+  RETURN_IF_ERROR(db->CopyMeta());
   return db;
 }
 
-Status RocksDatabase::OpenFiles() {
+Status RocksDatabase::OpenRocks() {
   const std::string doing = "open data directory";
   const bool peeks = options_.use == DatabaseUse::kPeek;
   const Result<rocksdb::WALRecoveryMode> mode = peeks || options_.salvage
@@ -268,6 +324,9 @@ Status RocksDatabase::OpenFiles() {
   rocksdb::DBOptions options = OptionsOf(options_);
   ASSIGN_OR_RETURN(options.wal_recovery_mode, mode);
   if (!peeks) options.wal_filter = &continuity_;
+  open_files_ = std::make_shared<OpenFiles>(options_.env->GetFileSystem());
+  env_ = rocksdb::NewCompositeEnv(open_files_);
+  options.env = env_.get();
   errors_ = std::make_shared<Errors>();
   options.listeners.push_back(errors_);
 
@@ -328,13 +387,50 @@ Status RocksDatabase::CheckFormat(Family in, const std::string& key, const std::
 Status RocksDatabase::Map(const rocksdb::Status& status, std::string_view doing) const {
   if (status.ok()) return {};
   const Code code = CodeOfRocks(status);
+  if (code == Code::kCorrupt) {
+    const MutexLock lock(&errors_->mutex);
+    errors_->suspects.insert(TableNamedIn(status.ToString()));
+  }
   return {code, std::string(doing) + " " + dir() + ": " + status.ToString(),
           code == Code::kCorrupt ? options_.damage_hint : ""};
 }
 
 Status RocksDatabase::BackgroundError() const {
+  MutexLock lock(&errors_->mutex);
+  const rocksdb::Status first = errors_->first;
+  lock.Unlock();
+  return Map(first, "RocksDB in the background of");
+}
+
+std::set<std::string> RocksDatabase::TakeSuspects() {
   const MutexLock lock(&errors_->mutex);
-  return Map(errors_->first, "RocksDB in the background of");
+  return std::exchange(errors_->suspects, {});
+}
+
+// Without a write, there would be nothing to flush.
+Status RocksDatabase::RenewOpenFiles() {
+  rocksdb::WriteBatch nothing;
+  nothing.Delete(family(options_.families.front()), kAfterAllKeys);
+  RETURN_IF_ERROR(Write(&nothing));
+  return Flush();
+}
+
+Status RocksDatabase::CopyMeta() {
+  copies_meta_ = options_.use == DatabaseUse::kWrite && families_.contains(Family::kMeta);
+  if (!copies_meta_) return {};
+  const MutexLock lock(&meta_mutex_);
+  PrefixScan scan(*this, Family::kMeta, "");
+  for (scan.SeekToFirst(); scan.Valid(); scan.Next()) meta_.emplace(scan.key(), scan.value());
+  return scan.status();
+}
+
+Status RocksDatabase::RewriteMeta() {
+  if (!copies_meta_) return {Code::kPrecondition, "no other copy of this file exists"};
+  const MutexLock lock(&meta_mutex_);
+  rocksdb::WriteBatch batch;
+  batch.DeleteRange(family(Family::kMeta), "", kAfterAllKeys);
+  for (const auto& [key, value] : meta_) batch.Put(family(Family::kMeta), key, value);
+  return WriteAsItIs(&batch);
 }
 
 Result<std::optional<std::string>> RocksDatabase::Get(Family in, const std::string& key,
@@ -349,8 +445,16 @@ Result<std::optional<std::string>> RocksDatabase::Get(Family in, const std::stri
   return std::optional(std::move(value));
 }
 
-// Writes of several threads reach the write-ahead log as one write, so at most one can be torn.
 Status RocksDatabase::Write(rocksdb::WriteBatch* batch) {
+  if (!copies_meta_) return WriteAsItIs(batch);
+  const MutexLock lock(&meta_mutex_);
+  RETURN_IF_ERROR(WriteAsItIs(batch));
+  FamilyCopier copier(family(Family::kMeta)->GetID(), &meta_);
+  return Map(batch->Iterate(&copier), "write");
+}
+
+// Writes of several threads reach the write-ahead log as one write, so at most one can be torn.
+Status RocksDatabase::WriteAsItIs(rocksdb::WriteBatch* batch) {
   // RocksDB counts each comparison of keys for a profile that nobody reads. The setting is this
   // thread's, and costs nothing.
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);

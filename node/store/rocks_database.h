@@ -14,11 +14,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <vector>
 
+#include "node/service/mutex.h"
+#include "node/store/open_files.h"
 #include "node/store/wal.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/status.h"
@@ -51,6 +54,11 @@ Result<uint64_t> FreeBytesAt(const std::string& dir);
 // The size of all files in `dir`. It is approximate, because files come and go meanwhile.
 uint64_t DiskBytesAt(const std::string& dir);
 
+// The table file that an error of RocksDB names, such as "000012.sst"; empty: it names none.
+std::string TableNamedIn(std::string_view error);
+// Whether RocksDB has met damage: wrong bytes, a missing file, or a sector that cannot be read.
+bool IsDamage(const rocksdb::Status& status);
+
 // The column families of all three databases. docs/FORMAT.md lists their keys and values.
 enum class Family : uint8_t {
   kMeta,  // from here on: in the log's database
@@ -71,8 +79,9 @@ using Families = std::vector<Family>;
 
 enum class DatabaseUse : uint8_t {
   kWrite,
-  kRead,  // no file is changed, and no lock is taken
-  kPeek,  // as kRead, but the newest writes may be missing; so another process may be writing
+  kRead,    // no file is changed, and no lock is taken
+  kPeek,    // as kRead, but the newest writes may be missing; so another process may be writing
+  kRescue,  // as kRead, but table files may be missing or damaged
 };
 
 struct RocksDatabaseOptions {
@@ -124,14 +133,33 @@ class RocksDatabase {
   // Compares every file with its checksum.
   Status CheckFiles() const;
 
+  // The table files that errors of reading have named since the last call, such as "000012.sst".
+  // The empty name stands for damage of which RocksDB did not say where it is.
+  std::set<std::string> TakeSuspects();
+  // Checks the write-ahead log and the manifest: see open_files.h.
+  Status CheckOpenFiles(const Pace& pace) const { return open_files_->Check(pace); }
+  // Makes RocksDB replace these files by new ones.
+  Status RenewOpenFiles();
+  // No other site can replace family kMeta, so a copy of it is kept in memory. This writes all of
+  // it again. Then nothing in its older files counts any more.
+  Status RewriteMeta() EXCLUDES(meta_mutex_);
+  const std::map<Family, rocksdb::ColumnFamilyHandle*>& families() const { return families_; }
+
  private:
   struct Errors;
   explicit RocksDatabase(RocksDatabaseOptions options) : options_(std::move(options)) {}
-  Status OpenFiles();
+  Status OpenRocks();
+  Status CopyMeta() EXCLUDES(meta_mutex_);
+  Status WriteAsItIs(rocksdb::WriteBatch* batch);
 
   const RocksDatabaseOptions options_;
   std::shared_ptr<Errors> errors_;
   WalContinuity continuity_;  // outlives rocks_
+  std::shared_ptr<OpenFiles> open_files_;
+  std::unique_ptr<rocksdb::Env> env_;  // uses open_files_, and outlives rocks_
+  bool copies_meta_ = false;
+  Mutex meta_mutex_;  // held during each write, if copies_meta_
+  std::map<std::string, std::string> meta_ GUARDED_BY(meta_mutex_);
   std::unique_ptr<rocksdb::DB> rocks_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;  // includes families that are not used
   std::map<Family, rocksdb::ColumnFamilyHandle*> families_;
@@ -174,6 +202,7 @@ class PrefixScan {
   void Next() { iterator_->Next(); }
   void Prev() { iterator_->Prev(); }
   bool Valid() const { return iterator_->Valid(); }
+  bool failed() const { return !Valid() && !iterator_->status().ok(); }
   std::string_view key() const { return iterator_->key().ToStringView(); }
   // The key without the prefix.
   std::string_view rest() const { return key().substr(prefix_.size()); }

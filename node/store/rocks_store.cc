@@ -9,6 +9,7 @@
 #include "node/service/random.h"
 #include "node/store/index.h"
 #include "node/store/log_scan.h"
+#include "node/store/rescue.h"
 #include "replicator/base/decimal.h"
 
 namespace kembar {
@@ -34,33 +35,6 @@ Status SeekChecked(const std::string& log, uint64_t index, LogScan* scan) {
   RETURN_IF_ERROR(scan->Decode(index).status());
   if (scan->hashes().starts_with(AsBytes(merkle::HashLeaf(scan->frame())))) return {};
   return CorruptAt(log, index, "frame differs from its leaf hash");
-}
-
-// Finds the end of a log. Its last record, the stored end and the Merkle tree must agree.
-Status RecoverEnd(const View& view, const std::string& log, Recovered* out) {
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
-  LogScan scan(view, log);
-  scan.SeekToLast();
-  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
-  const uint64_t stored = scan.Valid() ? scan.index() : 0;
-  if (stored != end.last_index) {
-    return CorruptAt(log, stored,
-                     "this is the last stored record, but the log should end at index " +
-                         std::to_string(end.last_index));
-  }
-  out->last_index = stored;
-  // Goes back over the records of a last batch that is incomplete.
-  for (uint64_t index = stored; index > 0 && out->last_batch_end == 0; --index) {
-    scan.Seek(index);
-    ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
-    if (record.batch_end) out->last_batch_end = index;
-    if (index == stored) out->last_time_us = record.time_us;
-  }
-  ASSIGN_OR_RETURN(out->frontier, merkle::LoadFrontier(stored, TreeReader(view, log, stored)));
-  if (out->frontier.Root() != end.root) {
-    return CorruptAt(log, stored, "the Merkle root over the log is not the one that was stored");
-  }
-  return {};
 }
 
 Status RecoverControl(const View& view, const std::string& log, Recovered* out) {
@@ -91,6 +65,7 @@ Status RecoverControl(const View& view, const std::string& log, Recovered* out) 
 
 // ---- The directory -----------------------------------------------------------------------------
 
+RocksStore::RocksStore() = default;
 RocksStore::~RocksStore() = default;
 
 Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options) {
@@ -106,7 +81,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
   store->quarantine_chunk_bytes_ = options.quarantine_chunk_bytes;
   ASSIGN_OR_RETURN(store->lost_ends_,
                    LostEnds::BeforeRecovery(options.dir, options.salvage, options.now_us));
-  ASSIGN_OR_RETURN(store->db_, RocksDatabase::Open(std::move(of_log)));
+  RETURN_IF_ERROR(store->OpenLog(of_log));
   const bool lacks = store->lost_ends_->Lacks(store->db_->rocks()->GetLatestSequenceNumber());
   RETURN_IF_ERROR(store->CheckIdentity(options));
   if (lacks) RETURN_IF_ERROR(store->NoteLostEnds(options.now_us));
@@ -116,6 +91,9 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
       code == Code::kCorrupt || code == Code::kIo || code == Code::kInvalid) {
     // An index that is damaged, stale or in another format is rebuilt. If the log is damaged, this
     // fails again.
+    store->replaced_index_ =
+        code == Code::kCorrupt && indexed.message().find("no format number") == std::string::npos;
+    store->index_files_.reset();
     store->index_.reset();
     std::error_code error;
     fs::remove_all(options.dir + "/index", error);
@@ -240,9 +218,46 @@ Status RocksStore::FillQuarantine(const std::string& log, const QuarantineInfo& 
 
 // ---- Logs --------------------------------------------------------------------------------------
 
+// Finds the end of a log. The stored end and the Merkle tree must agree, and no record may follow.
+Status RocksStore::RecoverEnd(const View& view, const std::string& log, Recovered* out) const {
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
+  LogScan scan(view, log);
+  scan.SeekToLast();
+  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+  const uint64_t stored = scan.Valid() ? scan.index() : 0;
+  auto frontier = merkle::LoadFrontier(end.last_index, Tree(view, log, end.last_index));
+  if (stored > end.last_index || (stored < end.last_index && !frontier.ok())) {
+    return CorruptAt(log, stored,
+                     "this is the last stored record, but the log should end at index " +
+                         std::to_string(end.last_index));
+  }
+  ASSIGN_OR_RETURN(out->frontier, std::move(frontier));
+  if (out->frontier.Root() != end.root) {
+    return CorruptAt(log, stored, "the Merkle root over the log is not the one that was stored");
+  }
+  out->last_index = end.last_index;
+  // A lost record counts as the end of a batch, so that nothing acknowledged is ever cut off.
+  if (stored < end.last_index) out->last_batch_end = end.last_index;
+  // Goes back over the records of a last batch that is incomplete.
+  for (uint64_t index = stored; index > 0; --index) {
+    scan.Seek(index);
+    const Result<RecordView> record = scan.Decode(index);
+    if (Met(log, index, record.status()).code() != Code::kCorrupt) RETURN_IF_ERROR(record.status());
+    if (record.ok() && index == stored) out->last_time_us = record->time_us;
+    if (out->last_batch_end == 0 && (!record.ok() || record->batch_end)) {
+      out->last_batch_end = index;
+    }
+    if (out->last_batch_end != 0) break;
+  }
+  return {};
+}
+
 Result<Recovered> RocksStore::Recover(const std::string& log) const {
   Recovered out;
-  ASSIGN_OR_RETURN(out.positions, LastPositions(log));  // first, because the log may grow
+  RETURN_IF_ERROR(index_->Read([&]() -> Status {  // first, because the log may grow
+    ASSIGN_OR_RETURN(out.positions, LastPositions(log));
+    return {};
+  }));
   const View view(*db_);
   ASSIGN_OR_RETURN(const auto hard, view.Get(Family::kMeta, keys::HardStateKey(log)));
   if (hard) {
@@ -272,11 +287,11 @@ Result<FrameBatch> RocksStore::Read(const std::string& log, uint64_t from, uint6
   if (from == 0 || to < from) return Status(Code::kInvalid, "read of an empty range");
   const View view(*db_);
   ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, from));
-  ASSIGN_OR_RETURN(auto frontier, merkle::LoadFrontier(from - 1, TreeReader(view, log, last)));
+  ASSIGN_OR_RETURN(auto frontier, merkle::LoadFrontier(from - 1, Tree(view, log, last)));
   FrameBatch batch{.first_index = from, .prev_root = frontier.Root()};
   LogScan scan(view, log);
   for (uint64_t index = from; index <= std::min(to, last); ++index) {
-    RETURN_IF_ERROR(SeekChecked(log, index, &scan));
+    RETURN_IF_ERROR(Met(log, index, SeekChecked(log, index, &scan)));
     frontier.AppendKnown(
         DigestFromBytes(scan.hashes().substr(scan.hashes().size() - sizeof(Digest))));
     batch.frames.emplace_back(scan.frame());
@@ -295,7 +310,7 @@ Status RocksStore::Pick(const std::string& log, std::span<const uint64_t> indice
   RETURN_IF_ERROR(LastIndexFrom(view, log, indices.back()).status());
   LogScan scan(view, log);
   for (const uint64_t index : indices) {
-    RETURN_IF_ERROR(SeekChecked(log, index, &scan));
+    RETURN_IF_ERROR(Met(log, index, SeekChecked(log, index, &scan)));
     if (!each(index, scan.frame())) break;
   }
   return {};
@@ -304,13 +319,13 @@ Status RocksStore::Pick(const std::string& log, std::span<const uint64_t> indice
 Result<Digest> RocksStore::RootAt(const std::string& log, uint64_t size) const {
   const View view(*db_);
   ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, size));
-  return merkle::RootAt(size, TreeReader(view, log, last));
+  return merkle::RootAt(size, Tree(view, log, last));
 }
 
 Result<Digest> RocksStore::TreeNode(const std::string& log, uint8_t level, uint64_t offset) const {
   const View view(*db_);
   ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, 0));
-  return TreeReader(view, log, last)(level, offset);
+  return Tree(view, log, last)(level, offset);
 }
 
 Status RocksStore::VisitStored(const std::string& log, uint64_t from, uint64_t to,
@@ -319,7 +334,7 @@ Status RocksStore::VisitStored(const std::string& log, uint64_t from, uint64_t t
   LogScan scan(view, log);
   for (uint64_t index = from; index <= to; ++index) {
     scan.Seek(index);
-    RETURN_IF_ERROR(scan.Expect(index));
+    RETURN_IF_ERROR(Met(log, index, scan.Expect(index)));
     if (!each(scan.frame(), scan.hashes())) break;
   }
   return {};

@@ -5,19 +5,24 @@
 // refused. For thread-safety see store.h. A read sees the store at one moment, and never half a
 // Write.
 //
-// Open refuses a damaged write-ahead log, a missing file and a directory in a newer format. A torn
-// last write is not damage, because it was never reported as successful. Open rebuilds the index
-// from the log if necessary, which takes some seconds for a million records.
+// Open refuses a damaged write-ahead log, manifest or family `meta`, and a directory in a newer
+// format. A torn last write is not damage, because it was never reported as successful. Open
+// rebuilds the index from the log if necessary, which takes some seconds for a million records.
+//
+// Records that the disk has damaged leave a gap. Reading them fails, and everything else goes on.
 //
 // Within one Write a log may have many parts, but only the first may truncate (CHECKed). A Write
 // needs memory for its frames, and a truncation some 100 bytes for each record that it removes.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "node/service/mutex.h"
 #include "node/service/peer.h"
 #include "node/store/format.h"
 #include "node/store/lost_ends.h"
@@ -46,6 +51,8 @@ struct RocksOptions {
 class RocksDatabase;
 struct RocksDatabaseOptions;
 class IndexWriter;
+class Rescue;
+class View;
 
 class RocksStore final : public Store {
  public:
@@ -65,6 +72,8 @@ class RocksStore final : public Store {
   Result<Digest> TreeNode(const std::string& log, uint8_t level, uint64_t offset) const override;
   Status VisitStored(const std::string& log, uint64_t from, uint64_t to,
                      const StoredVisitor& each) const override;
+  Result<std::map<uint64_t, std::string>> ControlFrames(const std::string& log, uint64_t from,
+                                                        uint64_t to) const override;
   Result<std::vector<QuarantineInfo>> Quarantines(const std::string& log) const override;
   Result<std::vector<std::string>> QuarantinedFrames(const std::string& log, uint64_t id,
                                                      uint64_t from,
@@ -92,12 +101,30 @@ class RocksStore final : public Store {
   Status FillQuarantine(const std::string& log, const QuarantineInfo& info, uint64_t first_index,
                         const std::vector<std::string>& frames);
 
-  // Reads every file of the store from the disk and compares it with its checksum. This finds
-  // damage outside of records too. kCorrupt names the file.
+  // Reads every table of the store and compares it with its checksums. kCorrupt names the file.
   Status CheckFiles() const;
   // An error in RocksDB's background work (compaction, flush); empty: none. After an error, the
   // store accepts no more writes.
   std::string BackgroundError() const;
+
+  // These deal with damage (mend.cc). Any thread may call them, also during a Write.
+
+  // They look after the files of the log and of its index.
+  Rescue& log_files() const { return *log_files_; }
+  Rescue& index_files() const { return *index_files_; }
+  // Some of the records that readers could not read since the last call, by log.
+  std::map<std::string, std::set<uint64_t>> TakeUnreadable();
+  // Writes these records again, durably. kPrecondition: the log has another root after them.
+  Status Mend(const LogWrite& write) EXCLUDES(writing_);
+  // The records that could not be read when they were indexed: the first and last of each range.
+  Result<std::map<uint64_t, uint64_t>> Unindexed(const std::string& log) const;
+  // Indexes those of them that can be read now.
+  Status IndexMended(const std::string& log) EXCLUDES(writing_);
+  // Makes the index again after it has lost entries. Its readers get kUnavailable until this has
+  // succeeded. `go_on` returns false to stop.
+  Status RebuildIndex(const std::function<bool()>& go_on) EXCLUDES(writing_);
+  // Whether Open has replaced an index that was damaged. Only the first call says so.
+  bool TakeReplacedIndex() { return replaced_index_.exchange(false); }
 
   // Renames the data directory `dir` to `to`, which must not exist, durably. kUnavailable: in use.
   static Status MoveAside(const std::string& dir, const std::string& to);
@@ -115,21 +142,36 @@ class RocksStore final : public Store {
   class WriteGroup;
   using Positions = decltype(Recovered::positions);
 
-  RocksStore() = default;
+  RocksStore();
   Status CheckIdentity(const RocksOptions& options);
   Status NoteLostEnds(int64_t now_us);
   // `options` are those of the log's database.
   Status OpenIndex(RocksDatabaseOptions options);
   Status BringIndexUp(const std::string& log);
+  // Indexes some records after `*applied`, and moves that on. Returns false at the end of the log.
+  Result<bool> IndexMore(const std::string& log, LogEnd* applied);
+  Status VisitStoredItems(const std::string& log, const ItemRange& range,
+                          const ItemVisitor& each) const;
+  Status OpenLog(const RocksDatabaseOptions& options);
+  Status RecoverEnd(const View& view, const std::string& log, Recovered* out) const;
+  merkle::NodeReader Tree(const View& view, const std::string& log, uint64_t last_index) const;
+  // Returns `status`, and remembers the record if it is damaged.
+  Status Met(const std::string& log, uint64_t index, Status status) const;
   Result<Positions> LastPositions(const std::string& log) const;
 
   // Constant after Open.
   size_t quarantine_chunk_bytes_ = 0;
   std::unique_ptr<RocksDatabase> db_;
   std::unique_ptr<IndexWriter> index_;
+  std::unique_ptr<Rescue> log_files_, index_files_;
   std::unique_ptr<LostEnds> lost_ends_;
   std::string node_uuid_;
   int64_t created_us_ = 0;
+
+  std::atomic<bool> replaced_index_ = false;
+  mutable Mutex met_mutex_;
+  mutable std::map<std::string, std::set<uint64_t>> met_ GUARDED_BY(met_mutex_);
+  Mutex writing_;  // held during a Write, and while a repair needs a log that does not change
 
   // Only the thread that calls Write uses these.
   std::map<std::string, LogEnd> ends_;  // the end of each log written so far; saves a read

@@ -2,6 +2,7 @@
 // writer.cc — RocksStore::Write: turns LogWrites into one batch of RocksDB, and writes it.
 #include <set>
 
+#include "node/store/blocks.h"
 #include "node/store/index.h"
 #include "node/store/log_scan.h"
 #include "node/store/rocks_store.h"
@@ -74,33 +75,32 @@ class RocksStore::WriteGroup {
     CHECK_MSG(batch.first_index == end->last_index + 1, "a batch continues its log");
     CHECK_MSG(batch.prev_root == end->root, "a batch continues its log's history");
     ASSIGN_OR_RETURN(const std::vector<RecordView> records, ViewRecords(batch));
-    auto node = nodes.begin();
-    std::string hashes;
-    BlockWriter block;
+    *end = {.last_index = batch.last_index(), .root = batch.root};
     for (size_t i = 0; i < records.size(); ++i) {
-      const RecordView& record = records[i];
-      const std::string& frame = batch.frames[i];
-      ++end->last_index;
-      CHECK_MSG(record.index == end->last_index, "a frame carries the index it is stored under");
-      hashes.clear();
-      for (size_t level = 0; level < HashesOf(record.index); ++level, ++node) {
-        CHECK_MSG(node != nodes.end() && node->level == level &&
-                      (node->offset + 1) << level == record.index,
-                  "a batch comes with the tree nodes that it completes");
-        hashes += AsBytes(node->hash);
-      }
-      block.Add(hashes, frame);
-      if (block.full() || i + 1 == records.size()) {
-        batch_.Put(db_->family(Family::kLog), keys::LogKey(log, record.index), block.Take());
-      }
-      if (IsControl(record.kind)) {
-        batch_.Put(db_->family(Family::kMeta),
-                   keys::WithNumber(keys::ControlPrefix(log), record.index), frame);
-      }
+      const uint64_t index = records[i].index;
+      CHECK_MSG(index == batch.first_index + i || (index == 0 && !batch.lost_edge.empty()),
+                "a frame carries the index it is stored under");
+      if (!IsControl(records[i].kind)) continue;
+      batch_.Put(db_->family(Family::kMeta), keys::WithNumber(keys::ControlPrefix(log), index),
+                 batch.frames[i]);
     }
-    CHECK_MSG(node == nodes.end(), "a batch comes with no other tree nodes");
-    end->root = batch.root;
+    if (!batch.lost_edge.empty()) return LeaveGap(log, batch);
+    PutBlocks(*db_, log, batch, nodes, &batch_, &index_entries_);
     index_entries_.Add(log, records, *end);
+    return {};
+  }
+
+  // The tree cannot be computed from a gap, so its spare nodes are written with the log itself.
+  Status LeaveGap(const std::string& log, const FrameBatch& batch) {
+    uint64_t index = batch.last_index();
+    for (auto node = batch.lost_edge.rbegin(); index >= batch.first_index; ++node) {
+      CHECK_MSG(node != batch.lost_edge.rend(), "a gap comes with the whole edge of the tree");
+      batch_.Put(db_->family(Family::kMeta), keys::WithNumber(keys::SparePrefix(log), index),
+                 AsBytes(*node));
+      index &= index - 1;
+    }
+    index_entries_.AddGap(log, batch.first_index, batch.last_index());
+    index_entries_.ends[log] = {.last_index = batch.last_index(), .root = batch.root};
     return {};
   }
 
@@ -111,7 +111,7 @@ class RocksStore::WriteGroup {
     if (after == last) return {};
     const View view(*db_);
     // Before anything is removed, this checks that the remaining history is whole.
-    ASSIGN_OR_RETURN(const Digest root, merkle::RootAt(after, TreeReader(view, log, last)));
+    ASSIGN_OR_RETURN(const Digest root, merkle::RootAt(after, store_->Tree(view, log, last)));
     ASSIGN_OR_RETURN(const std::vector<QuarantineInfo> earlier, store_->Quarantines(log));
     RETURN_IF_ERROR(Quarantine(view, log,
                                {.id = earlier.empty() ? 1 : earlier.back().id + 1,
@@ -122,13 +122,12 @@ class RocksStore::WriteGroup {
                                 .acknowledged_to = truncation.acknowledged_to}));
     batch_.DeleteRange(db_->family(Family::kLog), keys::LogKey(log, after + 1),
                        keys::LogKey(log, last + 1));
-    if (after > 0) {
-      // The truncation may cut a block in two. What remains of it ends here.
-      LogScan scan(view, log);
-      scan.Seek(after);
-      RETURN_IF_ERROR(scan.Expect(after));
-      batch_.Put(db_->family(Family::kLog), keys::LogKey(log, after), scan.BlockToHere());
+    for (const std::string& prefix : {keys::ControlPrefix(log), keys::SparePrefix(log)}) {
+      batch_.DeleteRange(db_->family(Family::kMeta), keys::WithNumber(prefix, after + 1),
+                         keys::WithNumber(prefix, last + 1));
     }
+    // The truncation may cut a block in two.
+    if (after > 0) RETURN_IF_ERROR(EndBlockAt(view, log, after, &batch_, &index_entries_));
     *end = {.last_index = after, .root = root};
     return store_->index_->Truncate(view, log, *end, last);
   }
@@ -141,13 +140,12 @@ class RocksStore::WriteGroup {
     LogScan scan(view, log);
     for (uint64_t index = info.first_index; index <= info.last_index; ++index) {
       scan.Seek(index);
-      ASSIGN_OR_RETURN(const RecordView record, scan.Decode(index));
-      if (IsControl(record.kind)) {
-        batch_.Delete(db_->family(Family::kMeta),
-                      keys::WithNumber(keys::ControlPrefix(log), index));
-      }
-      copies.Put(db_->family(Family::kQuarantine), keys::QuarantineKey(log, info.id, index),
-                 scan.frame());
+      const Status found = scan.Decode(index).status();
+      if (found.code() != Code::kCorrupt) RETURN_IF_ERROR(found);
+      // A record that the disk has lost is missing from the quarantine too.
+      const std::string key = keys::QuarantineKey(log, info.id, index);
+      found.ok() ? copies.Put(db_->family(Family::kQuarantine), key, scan.frame())
+                 : copies.Delete(db_->family(Family::kQuarantine), key);
       if (index == info.last_index || copies.GetDataSize() > store_->quarantine_chunk_bytes_) {
         RETURN_IF_ERROR(db_->Write(&copies));
         copies.Clear();
@@ -167,6 +165,7 @@ class RocksStore::WriteGroup {
 };
 
 Status RocksStore::Write(std::span<const LogWrite> writes) {
+  const MutexLock lock(&writing_);
   if (failed_.ok()) failed_ = WriteGroup(this).Write(writes);
   if (failed_.ok()) failed_ = lost_ends_->NoteWritten(db_->rocks()->GetLatestSequenceNumber());
   return failed_;

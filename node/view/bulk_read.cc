@@ -4,20 +4,31 @@
 #include <atomic>
 #include <chrono>
 #include <future>
+#include <span>
 #include <utility>
 
 namespace kembar {
 
 Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
-                const ManyVisitor& each) {
+                const ManyVisitor& each, IndexRanges* unreadable) {
   constexpr uint64_t kWorthReading = 10'000;
   std::atomic<uint64_t> all{0};
   std::atomic<bool> going{true};
-  const auto read = [&](IndexSet records) {
-    return ForEachFrame(store, log, std::move(records), [&](uint64_t, std::string_view frame) {
-      going = each(frame, all);
-      return going.load();
-    });
+  const auto read = [&](IndexSet records) -> Status {
+    for (auto some = records.TakeSome(); going && !some.empty(); some = records.TakeSome()) {
+      for (std::span<const uint64_t> left(some); going && !left.empty();) {
+        const Status picked = store.Pick(log, left, [&](uint64_t, std::string_view frame) {
+          left = left.subspan(1);
+          going = each(frame, all);
+          return going.load();
+        });
+        if (picked.ok()) break;
+        if (picked.code() != Code::kCorrupt || unreadable == nullptr) return picked;
+        unreadable->Add(left.front(), left.front());
+        left = left.subspan(1);
+      }
+    }
+    return {};
   };
   std::future<Status> reading;  // the read of the previous part
   Status status;

@@ -14,14 +14,16 @@
 #include <string>
 #include <string_view>
 
+#include "replicator/core/damage.h"
 #include "replicator/log/items.h"
 
 namespace kembar {
 
 // Calls `each` for the frame of each version that ForEachVersion would give. `found` is how many
 // there are, and 0 as long as that is not known. Memory: two bits for each record of the log.
+// If `unreadable` is set, it gets the records that the disk has damaged, and the read goes on.
 using ManyVisitor = std::function<bool(std::string_view frame, uint64_t found)>;
 Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
-                const ManyVisitor& each);
+                const ManyVisitor& each, IndexRanges* unreadable = nullptr);
 
 }  // namespace kembar

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/core/damage.h"
 
 namespace kembar {
 
@@ -27,6 +28,11 @@ Status Follower::status(const std::string& log) const {
   return failed == failed_.end() ? Status() : failed->second;
 }
 
+void Follower::Reread(const std::string& log) {
+  const MutexLock lock(&mutex_);
+  reread_.insert(log);
+}
+
 void Follower::Run() {
   bool more = false;
   std::map<std::string, Status> failed;
@@ -37,6 +43,14 @@ void Follower::Run() {
   };
   if (const Status removed = BeginRemovals(); !removed.ok()) fail("-", removed);
   for (const std::string& log : engine_->LogsSince(&seen_)) due_.try_emplace(log, false);
+  MutexLock taking(&mutex_);
+  const std::set<std::string> reread = std::exchange(reread_, {});
+  taking.Unlock();
+  for (const std::string& log : reread) {
+    if (!engine_->Holds(log)) continue;
+    due_.try_emplace(log, false);
+    for (Fold* fold : folds_) to_rewind_.emplace(log, fold);
+  }
   if (MonoMs() >= compare_at_ms_) {
     compare_at_ms_ = MonoMs() + options_.compare_ms;
     for (const std::string& log : engine_->Logs()) due_[log] = true;
@@ -86,13 +100,14 @@ Status Follower::FinishRemovals(const std::vector<std::string>& logs) {
 Result<bool> Follower::Turn(const std::string& log, bool compare) {
   const uint64_t commit = engine_->CommitIndex(log);
   std::map<uint64_t, std::vector<Fold*>> places;
+  Status failed;  // the error of one fold; the others go on
   for (Fold* fold : folds_) {
-    ASSIGN_OR_RETURN(const uint64_t place, PlaceOf(fold, log, commit, compare));
-    places[place].push_back(fold);
+    const Result<uint64_t> place = PlaceOf(fold, log, commit, compare);
+    if (place.ok()) places[*place].push_back(fold);
+    if (!place.ok()) failed = place.status();
   }
   bool more = false;
   bool waits = false;
-  Status failed;  // the error of one fold; the others go on
   for (const auto& [place, folds] : places) {
     if (place >= commit) continue;
     const Result<std::vector<SharedBatch>> batches = Read(log, place + 1, commit);
@@ -134,13 +149,17 @@ Result<uint64_t> Follower::PlaceOf(Fold* fold, const std::string& log, uint64_t 
                                    bool compare) {
   const Applied applied = fold->applied(log);
   // After a start the commit index may be too low for a while, although the fold is right.
-  if (!compare && applied.index <= commit) return applied.index;
+  const bool mended = to_rewind_.contains({log, fold});
+  if (!mended && !compare && applied.index <= commit) return applied.index;
   const LogStore& store = *engine_->store();
   const Result<Digest> root = store.RootAt(log, applied.index);
-  if (root.ok() && *root == applied.root) return applied.index;
-  if (!root.ok() && root.status().code() != Code::kNotFound) return root.status();
+  if (!mended && root.ok() && *root == applied.root) return applied.index;
+  // If the disk has lost that root, the fold goes back to a place where the log can be read.
+  const Code code = root.status().code();
+  if (!root.ok() && code != Code::kNotFound && code != Code::kCorrupt) return root.status();
   ASSIGN_OR_RETURN(const Digest committed, store.RootAt(log, commit));
   RETURN_IF_ERROR(fold->Rewind(log, {commit, committed}));
+  to_rewind_.erase({log, fold});
   return fold->applied(log).index;
 }
 
@@ -151,15 +170,7 @@ Result<std::vector<SharedBatch>> Follower::Read(const std::string& log, uint64_t
   if (!batches.empty()) return batches;
   // This read ends where a batch in memory begins, so that the next one needs no store.
   const uint64_t to = std::min(commit, recent.NextBegin(log, from) - 1);
-  const LogStore& store = *engine_->store();
-  Result<FrameBatch> batch = store.Read(log, from, to, options_.read_bytes);
-  // If one of these records is damaged, the others can be read one by one.
-  if (batch.status().code() == Code::kCorrupt) batch = store.Read(log, from, from, 1);
-  if (batch.status().code() == Code::kCorrupt) {
-    batch = FrameBatch{.first_index = from, .frames = {std::string()}};
-    ASSIGN_OR_RETURN(batch->prev_root, store.RootAt(log, from - 1));
-    ASSIGN_OR_RETURN(batch->root, store.RootAt(log, from));
-  }
+  Result<FrameBatch> batch = ReadPastDamage(*engine_->store(), log, from, to, options_.read_bytes);
   RETURN_IF_ERROR(batch.status());
   batches.push_back(std::make_shared<const FrameBatch>(*std::move(batch)));
   return batches;

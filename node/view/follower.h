@@ -4,16 +4,18 @@
 //
 // Folds that have reached the same record share one read. A fold that is further behind is served
 // separately until it has caught up. When a log was truncated, its folds are rewound. A damaged
-// record is given as an empty frame, so that it does not hide the records after it. When a log was
+// record is given as an empty frame, so that it does not hide the records after it; the store notes
+// the damage, which raises the alarm. When a log was
 // removed from this node, all folds forget it, on a thread of its own.
 //
-// Thread-safety: Start and Stop are for one thread, status for any. Folds are called on the
+// Thread-safety: Start and Stop are for one thread, the others for any. Folds are called on the
 // follower's thread, except for Forget.
 #pragma once
 
 #include <cstdint>
 #include <future>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,6 +44,9 @@ class Follower {
   void Start();
   void Stop();  // the destructor calls this, too
 
+  // Rewinds the folds of this log at the next turn, because records were mended.
+  void Reread(const std::string& log);
+
   // Returns why the folds of this log make no progress, or OK.
   Status status(const std::string& log) const;
 
@@ -60,12 +65,14 @@ class Follower {
   // Used by the follower's thread only.
   std::map<std::string, bool> due_;  // logs for the next turn; true: their roots are compared, too
   uint64_t seen_ = 0;                // the cursor for LogsSince
-  int64_t compare_at_ms_ = 0;        // when roots are compared next; monotonic clock
+  std::set<std::pair<std::string, Fold*>> to_rewind_;
+  int64_t compare_at_ms_ = 0;     // when roots are compared next; monotonic clock
   std::future<Status> removing_;  // FinishRemovals runs on its own thread, because it may take long
   Status removal_;                // the last result of FinishRemovals
 
   mutable Mutex mutex_;
   std::map<std::string, Status> failed_ GUARDED_BY(mutex_);  // by log
+  std::set<std::string> reread_ GUARDED_BY(mutex_);
   EventLoop thread_{"kembar-follower"};
 };
 

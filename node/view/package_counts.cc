@@ -135,7 +135,7 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   for (const auto& [package, known] : log->packages) {
     counts.rows += known.items;
     counts.documents += known.documents;
-    switch (Judge(scope, known.last_index, known.needed)) {
+    switch (WithDamage(scope, package, Judge(scope, known.last_index, known.needed))) {
       case PackageState::kComplete: ++counts.complete; break;
       case PackageState::kIncomplete: ++counts.incomplete; break;
       case PackageState::kAtRisk: ++counts.at_risk; break;

@@ -292,8 +292,10 @@ Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const
   Log state;
   // They come in the order of the log, so progress after a retirement ends the retirement.
   for (const uint64_t index : records) {
-    ASSIGN_OR_RETURN(const Record record, ReadRecord(*store_, log, index));
-    Take(record, &state);
+    const Result<Record> record = ReadRecord(*store_, log, index);
+    if (record.status().code() == Code::kCorrupt) continue;  // that is an alarm of its own
+    RETURN_IF_ERROR(record.status());
+    Take(*record, &state);
   }
   // If the first record is damaged, no alarm reports a missing first drill. `verify` finds it.
   const Result<Record> first = ReadRecord(*store_, log, 1);

@@ -169,7 +169,8 @@ class InventoryReader {
       if (end.flaw == Flaw::kUnchecked) ++package->unchecked_documents;
     }
     if (package->assignment == Assignment::kNone) needed.unproven = true;
-    package->state = Judge(scope_, package->last_index, needed);
+    package->state =
+        WithDamage(scope_, package->package, Judge(scope_, package->last_index, needed));
     return {};
   }
 
@@ -253,6 +254,14 @@ PackageState Judge(const InventoryScope& scope, uint64_t last_index,
   const bool enough = std::cmp_greater_equal(holding, scope.others.needed);
   if (!checked || !enough) return PackageState::kAtRisk;
   return needed.unproven ? PackageState::kUnproven : PackageState::kComplete;
+}
+
+PackageState WithDamage(const InventoryScope& scope, const std::string& package,
+                        PackageState state) {
+  const auto& damaged = scope.documents.damaged;
+  if (damaged == nullptr || state == PackageState::kIncomplete) return state;
+  if (damaged->contains(package)) return PackageState::kIncomplete;
+  return damaged->contains("") ? PackageState::kAtRisk : state;
 }
 
 Status ForEachPackage(const Store& store, const InventoryScope& scope, const PackageVisitor& each) {

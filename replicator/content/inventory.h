@@ -109,6 +109,10 @@ OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told);
 // Judges a package whose newest record is `last_index`. This depends only on the scope's sites and
 // documents, so a package need not be read again when only these have changed.
 PackageState Judge(const InventoryScope& scope, uint64_t last_index, const NeededDocuments& needed);
+// A package of which this node cannot read a record is incomplete here. If the packages of lost
+// records are not known, each package is at risk.
+PackageState WithDamage(const InventoryScope& scope, const std::string& package,
+                        PackageState state);
 
 // Visits the packages in the order of their names. `each` returns false to stop.
 using PackageVisitor = std::function<bool(const PackageInfo&)>;

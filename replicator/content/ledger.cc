@@ -83,8 +83,10 @@ Result<LedgerStep> StepBack(const Store& store, const std::string& log, const Le
   ASSIGN_OR_RETURN(const Recovered now, store.Recover(log));
   uint64_t to = EpochHistory::CommonIndex(at.epochs, at.index, now.history, now.last_index);
   // The epochs are the same but the records differ: start again from the beginning.
-  if (to >= at.index) to = 0;
-  // A damaged record is repaired by truncating the log before it, so it must be read again.
+  const Result<Digest> root = store.RootAt(log, at.index);
+  const bool only_mended = at.unreadable != 0 && root.ok() && *root == at.root;
+  if (to >= at.index && !only_mended) to = 0;
+  // A damaged record may have been mended, so it must be read again.
   if (at.unreadable != 0) to = std::min(to, at.unreadable - 1);
   LedgerStep back{.cut = true, .position = {.index = to, .root = merkle::EmptyRoot()}};
   if (to == 0) return back;

@@ -4,6 +4,7 @@
 // A mirror never repairs, skips or truncates by guess. It answers records that do not continue its
 // log with its position. A record that contradicts a committed one stops the log with an alarm.
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "replicator/base/check.h"
@@ -32,10 +33,45 @@ SharedBatch Behind(const merkle::Frontier& held, const SharedBatch& batch) {
   const Digest root = held.Root();
   if (batch->first_index == held.size() + 1 && batch->prev_root == root) return batch;
   FrameBatch rest{.first_index = held.size() + 1, .prev_root = root, .root = batch->root};
+  rest.lost_edge = batch->lost_edge;
   const auto skip = static_cast<ptrdiff_t>(rest.first_index - batch->first_index);
   rest.frames.assign(batch->frames.begin() + skip, batch->frames.end());
   for (const std::string& frame : rest.frames) rest.bytes += frame.size();
   return std::make_shared<const FrameBatch>(std::move(rest));
+}
+
+// The tree's edge after a gap that begins at the end of `held`. The nodes of that edge which cover
+// only records before the gap must be those of `held`.
+Result<merkle::Frontier> FrontierAfterGap(const merkle::Frontier& held, const FrameBatch& gap) {
+  const Status other(Code::kDiverged, "the gap does not continue this log");
+  size_t at = 0;
+  const auto read = [&](uint8_t level, uint64_t offset) -> Result<Digest> {
+    if (at == gap.lost_edge.size()) return other;
+    const bool is_older = (offset + 1) << level <= held.size();
+    if (is_older && gap.lost_edge[at] != held.edge()[at]) return other;
+    return gap.lost_edge[at++];
+  };
+  ASSIGN_OR_RETURN(merkle::Frontier after, merkle::LoadFrontier(gap.last_index(), read));
+  if (at != gap.lost_edge.size() || after.Root() != gap.root) return other;
+  return after;
+}
+
+// A gap has only control records, and a log begins with one.
+bool ControlsMayFollow(uint64_t index, std::span<const RecordView> records, uint64_t epoch,
+                       int64_t time_us, uint64_t epoch_max) {
+  for (const RecordView& record : records) {
+    if (record.index != 0) {
+      if (record.index != index || !IsControl(record.kind) || record.epoch > epoch_max ||
+          !MayFollow(record, epoch, time_us)) {
+        return false;
+      }
+      epoch = record.epoch;
+      time_us = record.time_us;
+    }
+    if (epoch == 0) return false;
+    ++index;
+  }
+  return true;
 }
 
 }  // namespace
@@ -122,6 +158,10 @@ void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat) {
   }
   Position position = MakePosition(heartbeat.seq);
   position.probe_index = recovering_ ? 0 : heartbeat.probe_index;
+  // A root that the disk has lost says nothing about a difference.
+  if (!match && position.probe_index <= durable_index_ && !OwnRoot(position.probe_index)) {
+    position.probe_index = 0;
+  }
   position.probe_match = match;
   Tell(from, std::move(position));
 }
@@ -194,6 +234,7 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
 // comparison proves that everything before is equal too.
 void Replica::AppendEntries(const std::string& from, const Entries& entries) {
   const FrameBatch& batch = *entries.batch;
+  if (!batch.lost_edge.empty()) return AppendLost(from, entries);
   SharedBatch fresh = Behind(frontier_, entries.batch);
   std::vector<RecordView> records;
   records.reserve(fresh->frames.size());
@@ -231,6 +272,40 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries) {
                     .ack_epoch = following_.epoch,
                     .claim = entries.claim};
   PersistWrite(LogWrite{.batch = std::move(fresh), .nodes = std::move(nodes)}, std::move(then));
+}
+
+// The sender's disk has lost these records. This node leaves a gap for them, so that it can take
+// the records after them. Its mender fills the gap if any node has them.
+void Replica::AppendLost(const std::string& from, const Entries& entries) {
+  // This node may hold the first of these records, and keeps them.
+  const SharedBatch rest = Behind(frontier_, entries.batch);
+  const FrameBatch& batch = *rest;
+  Result<merkle::Frontier> after = FrontierAfterGap(frontier_, batch);
+  const std::optional<Digest> before = OwnRoot(entries.batch->first_index - 1);
+  if (!after.ok() || (before && *before != entries.batch->prev_root)) {
+    if (!asking_) Tell(from, MakePosition(0));
+    return;
+  }
+  const Result<std::vector<RecordView>> records = ViewRecords(batch);
+  if (!records.ok() || !ControlsMayFollow(batch.first_index, *records, history_.LastEpoch(),
+                                          last_time_us_, entries.epoch)) {
+    trouble_ = "node " + from + " sent a malformed gap at record " +
+               std::to_string(batch.first_index) + "; not taken";
+    return;
+  }
+  trouble_.clear();
+  frontier_ = *std::move(after);
+  for (size_t i = 0; i < records->size(); ++i) {
+    if ((*records)[i].index == 0) {
+      ++last_index_;
+    } else {
+      ApplyRecord(batch.frames[i], (*records)[i]);
+    }
+  }
+  last_batch_end_ = last_index_;  // as after a restart: see RocksStore::RecoverEnd
+  following_.verified_index = last_index_;
+  PersistWrite(LogWrite{.batch = rest},
+               {.last_index = last_index_, .root = batch.root, .ack_epoch = following_.epoch});
 }
 
 void Replica::Truncate(uint64_t after, const std::string& origin, PendingWrite then) {

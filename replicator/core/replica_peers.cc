@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/core/damage.h"
 #include "replicator/core/replica.h"
 
 namespace kembar {
@@ -102,8 +103,11 @@ void Replica::OnProbeAnswer(Peer* peer, const Position& position) {
     if (progress.Narrow(position)) SearchOn(peer);
     return;
   }
-  const uint64_t common = CommonWith(position, durable_index_, position.durable_index);
-  const std::optional<Digest> own = OwnRoot(common);
+  uint64_t common = CommonWith(position, durable_index_, position.durable_index);
+  // If the peer's log ends in a block that our disk has lost, the logs are compared before it.
+  std::optional<Digest> own = OwnRoot(common);
+  const bool is_lost_here = !own;
+  for (uint64_t back = 0; !own && back < kGapRecordsMax; ++back) own = OwnRoot(--common);
   if (!own) {
     peer->trouble = "cannot read the tree node for record " + std::to_string(common) + " here";
     return;
@@ -117,7 +121,10 @@ void Replica::OnProbeAnswer(Peer* peer, const Position& position) {
   const bool asked = progress.probe_index() == common;
   const bool answered =
       fresh && asked && position.probe_index == common && position.durable_index >= common;
-  if (answered && position.probe_match) {
+  if (is_lost_here && fresh && asked && position.probe_index == 0) {
+    // The peer has lost that root. So only the epochs can show that the logs are equal.
+    BeginReplicating(peer, common);
+  } else if (answered && position.probe_match) {
     BeginReplicating(peer, common);
   } else if (answered || common == position.durable_index) {
     // The histories agree up to `common`, but the records differ.

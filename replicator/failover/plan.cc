@@ -36,6 +36,21 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
   result->doubts.push_back(std::move(doubt));
 }
 
+// Damage that another node can still mend is a doubt too, because nothing proves that it can.
+void JudgeDamage(const NodeFact& candidate, Completeness* result) {
+  const DocumentsHeld& held = candidate.documents;
+  if (held.damaged_records > 0) {
+    std::string doubt = "the disk of " + candidate.name + " has damaged " +
+                        std::to_string(held.damaged_records) + " record(s)";
+    if (!held.damaged_packages.empty()) doubt += ", of " + Join(held.damaged_packages, ", ");
+    result->doubts.push_back(std::move(doubt));
+  }
+  if (!held.damaged_files.empty()) {
+    result->doubts.push_back("the disk of " + candidate.name +
+                             " has damaged files: " + held.damaged_files);
+  }
+}
+
 // A node that has lost its end cannot vouch for anything. The others must be enough without it.
 void JudgeEnds(const std::vector<NodeFact>& promises, Completeness* result) {
   const NodeFact* const best = MostAdvanced(promises);
@@ -188,6 +203,9 @@ std::string NodeLine(const NodeFact& node) {
   if (node.documents.missing > 0) {
     line += "; " + std::to_string(node.documents.missing) + " document(s) are missing";
   }
+  if (node.documents.damaged_records > 0) {
+    line += "; " + std::to_string(node.documents.damaged_records) + " record(s) are damaged";
+  }
   if (node.end_lost) line += "; its disk has lost its newest writes";
   if (!node.held.alarm.empty()) line += "; STOPPED: " + node.held.alarm;
   return line;
@@ -232,10 +250,10 @@ Completeness JudgeCompleteness(const std::string& candidate,
                  [](const NodeFact& node) { return node.held; });
   Completeness result{Enough(witnesses, candidate, /*own=*/false)};
   JudgeEnds(promises, &result);
+  const NodeFact* const self = FindNode(promises, candidate);
+  if (self != nullptr) JudgeDamage(*self, &result);
   result.records_proven = result.doubts.empty();
-  if (const NodeFact* self = FindNode(promises, candidate)) {
-    JudgeDocuments(*self, promises, &result);
-  }
+  if (self != nullptr) JudgeDocuments(*self, promises, &result);
   return result;
 }
 

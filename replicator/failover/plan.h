@@ -21,6 +21,10 @@ struct DocumentsHeld {
   uint64_t checked_to = 0;            // the node has checked the documents up to this record
   uint64_t missing = 0;               // documents that are not whole at the node
   std::vector<std::string> packages;  // some of the packages that these documents belong to
+  // What its disk has damaged, and is not mended yet.
+  uint64_t damaged_records = 0;
+  std::vector<std::string> damaged_packages = {};  // some of the packages of all its damage
+  std::string damaged_files = {};
 };
 
 // What one node reports about the log, in its status or in its promise. If it does not answer, only

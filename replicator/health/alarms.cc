@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replicator/base/time.h"
+#include "replicator/health/damage_alarms.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/protocols.h"
 
@@ -67,6 +68,7 @@ class AlarmJudge {
       Raise(Condition::kDocumentsRefused, {free});
     }
     RaiseAll(CertificateAlarms(facts_.certificate_s));
+    RaiseAll(DiskHealthAlarms(facts_));
     if (!facts_.access_unreadable.empty()) {
       Raise(Condition::kAccessUnreadable, {facts_.access_unreadable});
     }
@@ -150,6 +152,7 @@ class AlarmJudge {
     if (!log.began_empty.empty() && facts_.not_mounted.empty()) {
       RaiseUntilAcknowledged(log, Condition::kBeganEmpty, log.began_empty, facts_.node_uuid);
     }
+    RaiseAll(DamageAlarms(facts_, log));
     JudgeQuota(log.space);
     if (!log.followed) return;
     if (log.packages) JudgeCoverage(log, *log.packages);

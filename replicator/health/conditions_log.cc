@@ -45,8 +45,8 @@ constexpr ConditionInfo kLogRows[] = {
          "biarkan situs ini tetap berjalan, karena mungkin hanya di sini ada salinan yang utuh; "
          "telepon situs itu"}),
     Row(kDiskRepaired, "disk-repaired", kWarning, 9,
-        {"the disk has damaged data {} times, and it was repaired",
-         "disk merusak data {} kali, dan data itu sudah diperbaiki"},
+        {"the disk had damaged data, which was repaired (repairs so far: {})",
+         "disk pernah merusak data, dan data itu sudah diperbaiki (jumlah perbaikan: {})"},
         {"check the disk with smartctl, and plan to replace it; then use kembarctl acknowledge",
          "periksa disk dengan smartctl, dan rencanakan penggantiannya; lalu pakai kembarctl "
          "acknowledge"}),

@@ -122,11 +122,15 @@ Status ForEachRecord(const Store& store, const std::string& log, const ItemQuery
 Result<Record> ReadRecord(const LogStore& store, const std::string& log, uint64_t index) {
   Result<Record> record = Status(Code::kInternal, "the store gave no record");
   const uint64_t indices[] = {index};
-  RETURN_IF_ERROR(store.Pick(log, indices, [&record](uint64_t /*index*/, std::string_view frame) {
-    record = DecodeRecord(frame);
-    return true;
-  }));
-  return record;
+  const Status read =
+      store.Pick(log, indices, [&record](uint64_t /*index*/, std::string_view frame) {
+        record = DecodeRecord(frame);
+        return true;
+      });
+  if (read.ok()) return record;
+  if (read.code() != Code::kCorrupt) return read;
+  const auto copy = store.ControlFrames(log, index, index);
+  return copy.ok() && !copy->empty() ? DecodeRecord(copy->begin()->second) : read;
 }
 
 Result<uint64_t> FindBatch(const Store& store, const std::string& log, const std::string& source,
@@ -160,8 +164,15 @@ Result<uint64_t> IndexAtTime(const LogStore& store, const std::string& log, uint
   const auto find = [&](uint64_t yes, const auto& holds) -> Result<uint64_t> {
     for (uint64_t no = last + 1; yes + 1 < no;) {
       const uint64_t middle = yes + (no - yes) / 2;
-      ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, middle));
-      (holds(record) ? yes : no) = middle;
+      // For records that the disk has damaged, the next one decides.
+      uint64_t next = middle;
+      Result<Record> record = ReadRecord(store, log, next);
+      while (record.status().code() == Code::kCorrupt && ++next < no) {
+        record = ReadRecord(store, log, next);
+      }
+      if (next < no) RETURN_IF_ERROR(record.status());
+      const bool is_before = next < no && holds(*record);
+      (is_before ? yes : no) = is_before ? next : middle;
     }
     return yes;
   };
@@ -172,7 +183,10 @@ Result<uint64_t> IndexAtTime(const LogStore& store, const std::string& log, uint
                      return true;
                    }));
   if (by_time == last) return by_time;
-  ASSIGN_OR_RETURN(const Record newest, ReadRecord(store, log, last));
+  const Result<Record> read = ReadRecord(store, log, last);
+  if (read.status().code() == Code::kCorrupt) return by_time;
+  RETURN_IF_ERROR(read.status());
+  const Record& newest = *read;
   if (newest.clock_us == 0) return by_time;
   // The primary's clock was ahead, and was set back. Until it reaches that time again, all records
   // have the same time_us, and only clock_us distinguishes them.

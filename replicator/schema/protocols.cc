@@ -15,6 +15,8 @@ constexpr Feature kFeatures[] = {
     {"kept-keys", 2},
     // A link waits for a record as long as its bytes arrive. Protocol 1 waits for 5 seconds.
     {"slow-records", 2},
+    // Nodes tell each other of damage and mend it. A mirror can leave a gap for lost records.
+    {"repairs", 2},
 };
 
 std::string NameWithVersion(const std::string& name, const Release& release) {

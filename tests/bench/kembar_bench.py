@@ -98,6 +98,10 @@ def parse():
           size=(1000, "bytes of a record"), seconds=(3.0, "how long each number of logs is measured in each round"),
           rounds=(3, "how often each is measured; medians are shown")
           ).add_argument("--logs", type=int, nargs="+", default=[1, 10, 100, 1000], help="(1 10 100 1000)")
+    local("scrub", "what appends lose while the scrub reads at its default rate",
+          bytes=(500_000_000, "bytes of the log's records"), size=(1000, "bytes of a record"),
+          seconds=(2.0, "how long each load is measured in each round"),
+          rounds=(7, "how often each is measured; medians are shown"))
     local("length", "how a node with a long log starts and answers, beside a log with a hundredth of the records",
           records=(10_000_000, "records of the long log"))
     local("site-failover",
@@ -142,7 +146,7 @@ def main():
         os.environ["KEMBAR_BIN"] = args.kembar_bin
     # import the harness only here, because that takes time
     modules = {"compare": "compare", "hub": "compare", "length": "compare", "catch-up": "transfer",
-               "documents": "transfer", "certificates": "compare", "attack": "attack"}
+               "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
     module = __import__(modules.get(args.command, "measure"))
     try:
         result = getattr(module, args.command.replace("-", "_"))(args)

@@ -16,6 +16,7 @@ set(short_pg_chaos_test KEMBAR_ROUNDS=6)  # each kind of fault once
 set(short_pg_compare_test KEMBAR_PACKAGES=400)
 set(short_pg_roundtrip_test KEMBAR_PACKAGES=120)
 set(short_pg_snapshot_test KEMBAR_ROUNDS=2)
+set(short_rot_random_test KEMBAR_DAMAGES=8)
 
 # The tests wait more than they compute, so two run at a time: one of the lane "postgres", and one of the others.
 # The lanes have their own ports. Further arguments are more environment.

@@ -69,6 +69,11 @@ class Bench(ClusterTest):
             self.assertLess(figure["memory_mib"], 512, figure)
         say("attack: each honest append was acknowledged, and the node's memory stayed bounded")
 
+    def test_scrub(self):
+        figures = self.bench("scrub", "--bytes", "40000000", "--seconds", "0.2", "--rounds", "1")
+        self.assertEqual([(row["calls"], row["ratio"] > 0) for row in figures],
+                         [("unary", True), ("unary", True), ("stream", True)])
+
     def test_length(self):
         short, long = self.bench("length", "--records", "400000")
         self.assertEqual((short["records"], long["records"]), (4000, 400_000))

@@ -40,8 +40,9 @@ if(KEMBAR_SANITIZE)
 endif()
 add_test(NAME sim_determinism COMMAND kembar-sim --determinism ${seeds_told_twice})
 add_test(NAME sim_documents COMMAND kembar-sim --documents 200)
+add_test(NAME sim_rot COMMAND kembar-sim --rot 200)
 add_test(NAME sim_documents_mutants COMMAND kembar-sim --documents-mutants 200)
-set_tests_properties(sim_seeds sim_scenarios sim_determinism sim_documents
+set_tests_properties(sim_seeds sim_scenarios sim_determinism sim_documents sim_rot
                      sim_documents_mutants
                      PROPERTIES LABELS sim TIMEOUT 600)
 kembar_long(sim_documents_mutants)

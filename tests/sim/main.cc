@@ -10,6 +10,7 @@
 
 #include "tests/sim/chaos.h"
 #include "tests/sim/documents.h"
+#include "tests/sim/rot.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/trace.h"
 
@@ -24,6 +25,7 @@ constexpr char kUsage[] =
     "                                            if it fails, all with --all)\n"
     "       kembar-sim --determinism N           seeds 1..N twice: the traces must be the same\n"
     "       kembar-sim --scenarios FILE… [--rewrite]\n"
+    "       kembar-sim --rot N [BASE]            the simulation of disks that rot: see rot.h\n"
     "       kembar-sim --documents …             the simulation of documents: see documents.h\n";
 
 struct Options {
@@ -172,6 +174,7 @@ bool Parse(const std::vector<std::string>& args, Options* options) {
 
 int Main(const std::vector<std::string>& args) {
   if (!args.empty() && args[0].starts_with("--documents")) return DocumentsMain(args);
+  if (!args.empty() && args[0].starts_with("--rot")) return RotMain(args);
   Options options;
   if (Parse(args, &options)) {
     if (!options.scenarios.empty()) return RunScenarios(options);

@@ -45,6 +45,10 @@ void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
   fact->documents = {.checked_to = documents.checked_to(),
                      .missing = documents.missing(),
                      .packages = {documents.packages().begin(), documents.packages().end()}};
+  const v1::DamageHeld& damage = answer.damage();
+  fact->documents.damaged_records = damage.records();
+  fact->documents.damaged_packages = {damage.packages().begin(), damage.packages().end()};
+  fact->documents.damaged_files = damage.files();
   Witness& held = fact->held;
   held = {.name = fact->name,
           .directory = answer.directory(),

@@ -386,21 +386,24 @@ TEST_F(BlobStoreTest, ATruncatedOrMissingBlobFileIsToldOfAndRepaired) {
     gone ? static_cast<void>(fs::remove(file)) : fs::resize_file(file, 500'000);
     auto store = Open();
     ASSERT_NE(store, nullptr);
-    EXPECT_FALSE(logged_.With(gone ? "is missing" : "is cut short").empty());
+    EXPECT_FALSE(logged_.With(gone ? "is missing" : "has a wrong size").empty());
     EXPECT_TRUE(store->doubtful());
     EXPECT_EQ(store->CheckAll([] { return false; }).code(), Code::kCancelled);
     EXPECT_TRUE(store->doubtful());
     ASSERT_FINE(store->CheckAll([] { return true; }));
     EXPECT_FALSE(store->doubtful());
-    // RocksDB reads nothing of a blob file without its end.
-    EXPECT_THAT(*store->Missing("log", digests), UnorderedElementsAreArray(digests));
-    for (const Digest& digest : digests) {
-      EXPECT_THAT(store->TakeDamage("log", digest), HasSubstr(gone ? "missing" : "truncated"));
-    }
+    // The two chunks before the cut are not lost.
+    const std::vector<Digest> missing = *store->Missing("log", digests);
+    EXPECT_EQ(missing.size(), gone ? 4u : 2u);
+    for (const Digest& digest : missing) EXPECT_NE(store->TakeDamage("log", digest), "");
+    store.reset();
+    store = Open();
+    EXPECT_EQ(store->Damaged().size(), missing.size());
     for (uint64_t i = 0; i < 4; ++i) {
       ASSERT_FINE(PutOne(*store, Noise(i + (gone ? 100 : 0), 200'000)).status());
     }
     for (const Digest& digest : digests) EXPECT_TRUE(store->Get("log", digest).ok());
+    EXPECT_THAT(store->Damaged(), IsEmpty());
     store.reset();
     EXPECT_THAT(*Open()->Missing("log", digests), IsEmpty());
   }
@@ -452,13 +455,23 @@ TEST_F(BlobStoreTest, ADirectoryWithoutItsManifestIsRefused) {
   EXPECT_FALSE(status.hint().empty());
 }
 
-TEST_F(BlobStoreTest, AMissingTableIsRefused) {
-  Fill(0, 3);
-  ASSERT_FALSE(Files(".sst").empty());
-  fs::remove(Files(".sst").front());
-  const Status status = BlobStore::Open(Options(dir())).status();
-  EXPECT_EQ(status.code(), Code::kCorrupt) << status.ToString();
-  EXPECT_FALSE(status.hint().empty());
+TEST_F(BlobStoreTest, AMissingTableRaisesDoubtsUnlessItSaysWhereTheChunksAre) {
+  const std::vector<Digest> digests = Fill(0, 3);
+  size_t refused = 0;
+  for (const std::string& table : Files(".sst")) {
+    const TempDir copy;
+    fs::copy(dir(), copy.path());
+    fs::remove(copy.path() / fs::path(table).filename());
+    const auto store = BlobStore::Open(Options(copy.path()));
+    if (!store.ok()) {
+      EXPECT_EQ(store.status().code(), Code::kCorrupt) << store.status().ToString();
+      ++refused;
+      continue;
+    }
+    EXPECT_TRUE((*store)->doubtful());
+    for (const Digest& digest : digests) EXPECT_TRUE((*store)->Get("log", digest).ok());
+  }
+  EXPECT_EQ(refused, 1u);
 }
 
 // ---- Crashes ----

@@ -93,6 +93,22 @@ NodeCause RefuseWriter(Condition why) {
   };
 }
 
+std::map<Condition, NodeCause> DamageCauses() {
+  const DamageReport damage{.records = 3, .packages = {"paket/<1>"}};
+  return {
+      {Condition::kFilesDamaged, [](auto* node, auto*) { node->disk_health.files = "7.sst"; }},
+      {Condition::kScrubOverdue,
+       [](NodeFacts* node, ReplicaStatus*) {
+         node->disk_health = {.scrubbed_us = kNow - 2 * kDayUs, .scrub_every_s = 86'400};
+       }},
+      {Condition::kDataDamaged,
+       [damage](auto* node, auto*) { node->logs[kLogId].damage.here = damage; }},
+      {Condition::kPeerDamaged,
+       [damage](auto* node, auto*) { node->logs[kLogId].damage.peers["jambi"] = damage; }},
+      {Condition::kDiskRepaired, [](auto* node, auto*) { node->disk_health.repairs = 1; }},
+  };
+}
+
 const std::map<Condition, NodeCause>& NodeCauses() {
   static const auto* const causes = new std::map<Condition, NodeCause>{
       {Condition::kStoreClosed, [](auto* node, auto*) { node->store_error = "fsync failed"; }},
@@ -494,6 +510,8 @@ TEST(Outlets, ShowEachConditionWithTheSameSeverity) {
     SCOPED_TRACE(info.id);
     if (const auto node = NodeCauses().find(info.condition); node != NodeCauses().end()) {
       ExpectFromNode(info, node->second);
+    } else if (DamageCauses().contains(info.condition)) {
+      ExpectFromNode(info, DamageCauses().at(info.condition));
     } else if (SilenceCauses().contains(info.condition)) {
       ExpectFromNode(info, SilenceCauses().at(info.condition));
     } else if (kIncidentCauses.contains(info.condition)) {

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <map>
 
+#include "node/store/rescue.h"
 #include "node/store/rocks_database.h"
 #include "node/store/rocks_store.h"
 #include "tests/unit/blob/noise.h"
@@ -20,8 +21,6 @@ namespace {
 
 using ::testing::HasSubstr;
 namespace fs = std::filesystem;
-
-constexpr size_t kFooterBytes = 53;
 
 RocksOptions DamageOptions(const std::string& dir) {
   return {.dir = dir, .block_cache_bytes = size_t{1} << 20};
@@ -100,26 +99,14 @@ TEST_F(DamagedTable, AReadNamesLogAndIndexAndSkipsNothing) {
   }
 }
 
-TEST_F(DamagedTable, ADamagedIndexOrFooterIsRefusedAtOpenOrAtTheFirstRead) {
-  const size_t size = SizeOf(largest_);
-  // Index, filter and properties lie before the footer; its magic number ends the file.
-  for (const size_t offset : {size - kFooterBytes - 40, size - kFooterBytes, size - 4, size - 1}) {
-    auto store = OpenDamaged(largest_, offset);
-    if (store.ok()) {
-      Status status = (*store)->Read("tebo", 1, 200, SIZE_MAX).status();
-      if (status.ok()) status = (*store)->CheckFiles();
-      ExpectCorrupt(status);
-    } else {
-      ExpectCorrupt(store.status());
-    }
-  }
-}
-
 TEST_F(DamagedTable, TheCheckOfAllFilesFindsABitWhereverItIs) {
   tables_.push_back(IndexTable(/*largest=*/true));
   for (const std::string& table : tables_) {
     for (size_t offset = 3; offset < SizeOf(table); offset += SizeOf(table) / 5 + 1) {
       auto store = OpenDamaged(table, offset);
+      // What would keep the store from opening is dealt with at once.
+      if (store.ok() && ((*store)->log_files().has_lost() || (*store)->TakeReplacedIndex()))
+        continue;
       const Status status = store.ok() ? (*store)->CheckFiles() : store.status();
       ExpectCorrupt(status);
       if (store.ok()) {
@@ -143,7 +130,7 @@ TEST_F(DamagedTable, AnIndexThatCannotBeOpenedIsRebuilt) {
   }
 }
 
-TEST_F(DamagedTable, ACompactionThatMeetsItStopsTheStore) {
+TEST_F(DamagedTable, ACompactionThatMeetsItReportsItAndTheStoreGoesOn) {
   // Keys of items are spread over all tables, so that these are merged. (Tables of frames follow
   // each other and are moved down unread: there, readers and the check of all files notice.)
   const std::string table = IndexTable(/*largest=*/true);
@@ -155,18 +142,19 @@ TEST_F(DamagedTable, ACompactionThatMeetsItStopsTheStore) {
   auto store = RocksStore::Open(options);
   ASSERT_TRUE(store.ok()) << store.status().ToString();
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  Status status;
-  while (status.ok() && std::chrono::steady_clock::now() < until) {
-    status = WriteOne(**store, log_.Append({Put("tender/0", "row", Noise(7, 1000)),
-                                            Put("tender/8", "row", Noise(8, 1000))}));
+  while (!(*store)->index_files().Run() && std::chrono::steady_clock::now() < until) {
+    ASSERT_OK(WriteOne(**store, log_.Append({Put("tender/0", "row", Noise(7, 1000)),
+                                             Put("tender/8", "row", Noise(8, 1000))})));
     // Whoever reads the index makes the store write it.
-    if (status.ok()) status = (*store)->FindPosition("tebo", "pg", 1).status();
+    ASSERT_OK((*store)->FindPosition("tebo", "pg", 1).status());
   }
-  ExpectCorrupt(status);
-  EXPECT_THAT((*store)->BackgroundError(), HasSubstr("last copy"));
-  // Fail-stop: it stays closed.
-  TestLog other("other");
-  ExpectCorrupt(WriteOne(**store, other.Append(Puts(1))));
+  EXPECT_THAT((*store)->index_files().TakeFinding(), HasSubstr(table));
+  EXPECT_EQ((*store)->BackgroundError(), "");
+  EXPECT_EQ((*store)->FindPosition("tebo", "pg", 1).status().code(), Code::kUnavailable);
+  ASSERT_OK(WriteOne(**store, log_.Append(Puts(1))));
+  ASSERT_OK((*store)->RebuildIndex([] { return true; }));
+  EXPECT_EQ(Items(**store, "tebo", "").size(), log_.last());
+  ASSERT_OK((*store)->CheckFiles());
 }
 
 TEST_F(DamagedTable, ADamagedDirectoryIsMovedAsideWhole) {

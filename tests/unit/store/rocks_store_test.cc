@@ -332,19 +332,28 @@ TEST_F(TamperedStore, AFalsifiedRecordIsFound) {
   ExpectCorrupt(store_->Read("tebo", 1, 9, SIZE_MAX).status(), "log tebo index 3");
 }
 
-TEST_F(TamperedStore, AMissingRecordIsFoundAndNotTruncatedAway) {
+TEST_F(TamperedStore, AMissingRecordIsFoundAndLeavesNothingBehindWhenItIsCutOff) {
   Set("log", keys::LogKey("tebo", 3), nullptr);
   ExpectCorrupt(store_->Read("tebo", 2, 9, SIZE_MAX).status(), "log tebo index 3");
   ExpectCorrupt(store_->Read("tebo", 3, 3, SIZE_MAX).status(), "log tebo index 3");
-  const Status failed = WriteOne(*store_, log_.Truncate(1));
-  ExpectCorrupt(failed, "log tebo index 3");
-  // And a store that failed stays closed for writing, with the same words.
-  EXPECT_EQ(WriteOne(*store_, HardWrite("other", {})).ToString(), failed.ToString());
-  EXPECT_EQ(store_->Recover("tebo")->last_index, 7u);
+  EXPECT_TRUE(store_->TakeUnreadable()["tebo"].contains(3));
+  ASSERT_OK(WriteOne(*store_, log_.Truncate(1)));
+  EXPECT_EQ(store_->Recover("tebo")->last_index, 1u);
+  EXPECT_TRUE(Items(*store_, "tebo", "").empty());
+  EXPECT_EQ(*store_->FindPosition("tebo", "pg", 7), 0u);
+  ExpectCorrupt(store_->QuarantinedFrames("tebo", 1, 3, 1).status(), "log tebo index 3");
+  EXPECT_EQ(store_->QuarantinedFrames("tebo", 1, 4, SIZE_MAX)->size(), 4u);
 }
 
-TEST_F(TamperedStore, ALogCutShortIsFoundOnRecovery) {
+TEST_F(TamperedStore, ALogWithoutItsLastRecordKeepsItsLength) {
   Set("log", keys::LogKey("tebo", 7), nullptr);
+  const Result<Recovered> recovered = store_->Recover("tebo");
+  ASSERT_OK(recovered.status());
+  EXPECT_EQ(recovered->last_batch_end, 7u);
+  EXPECT_EQ(recovered->frontier.Root(), log_.Root(7));
+  EXPECT_TRUE(store_->TakeUnreadable()["tebo"].contains(7));
+  store_.reset();
+  Set("positions", keys::WithNumber(keys::SparePrefix("tebo"), 7), nullptr, "/data/index");
   ExpectCorrupt(store_->Recover("tebo").status(), "log tebo index 6");
 }
 
@@ -364,6 +373,9 @@ TEST_F(TamperedStore, AWrongTreeNodeIsFoundOnRecovery) {
 
 TEST_F(TamperedStore, AMissingTreeNodeIsFound) {
   Set("log", keys::LogKey("tebo", 4), nullptr);
+  EXPECT_EQ(*store_->RootAt("tebo", 7), log_.Root(7));  // by the spare node
+  store_.reset();
+  Set("positions", keys::WithNumber(keys::SparePrefix("tebo"), 4), nullptr, "/data/index");
   ExpectCorrupt(store_->Recover("tebo").status(), "log tebo tree node at level 2 offset 0");
   ExpectCorrupt(store_->TreeNode("tebo", 2, 0).status(), "log tebo");
 }

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+// facts.cc — what a node says about itself: the methods of Parts that collect it from all parts.
+#include "node/parts.h"
+#include "node/view/notified.h"
+#include "proto/wire/connection.h"
+#include "proto/wire/limits.h"
+#include "replicator/health/disk_space.h"
+
+namespace kembar {
+
+// The size of each log's records and documents.
+Result<std::map<std::string, uint64_t>> Parts::LogBytes() const {
+  ASSIGN_OR_RETURN(auto bytes, store->LogBytes());
+  for (const auto& [log, chunks] : blobs->Stats().logs) bytes[log] += chunks.bytes;
+  return bytes;
+}
+
+// If some facts cannot be read, `unreadable` receives the reason.
+LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
+                        std::string* unreadable) const {
+  LogFacts facts{std::move(status)};
+  if (const auto quarantines = store->Quarantines(log); quarantines.ok()) {
+    facts.quarantines = quarantines->size();
+  } else {
+    *unreadable = quarantines.status().ToString();
+  }
+  facts.damage = repairs->DamageOf(log);
+  facts.lost_end = store->lost_ends()->Of(log);
+  if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;
+  if (directory.ReplacesAnother(*store, log, facts.history)) facts.began_empty = config.data;
+  facts.refused_writers = refused_writers->Of(log, WallUs());
+  Status followed = sources->Describe(log, &facts);
+  if (followed.ok()) followed = follower->status(log);
+  facts.followed = followed.ok();
+  if (!followed.ok()) {
+    facts.sources.clear();  // they would seem to be silent
+    facts.drills = {};
+    *unreadable = followed.ToString();
+  }
+  return facts;
+}
+
+// A log whose proof cannot be read has none, and so is not safe.
+void Parts::AddProofs(NodeFacts* facts) const {
+  MomentFacts known{.node = facts->node,
+                    .now_us = facts->wall_us,
+                    .source_silence_ms = facts->source_silence_ms,
+                    .clocks_apart_ms = facts->clocks_apart_ms,
+                    .uptime_ms = MonoMs() - started_ms};
+  for (auto& [log, one] : facts->logs) {
+    known.here = ledgers->Documents(log);
+    known.told = ledgers->Others(log);
+    const Status proven = one.followed ? moments->Prove(log, known, &one) : Status::Ok();
+    if (!proven.ok() || !one.followed) one.proof = {};
+    // kNotFound: the log has just been removed.
+    if (!proven.ok() && proven.code() != Code::kNotFound) facts->unreadable = proven.ToString();
+  }
+}
+
+NodeFacts Parts::Facts(Engine::Statuses logs) const {
+  NodeFacts facts;
+  facts.node = config.name;
+  facts.node_uuid = store->node_uuid();
+  facts.wall_us = WallUs();
+  spot_checks->AddTroubles(&logs);
+  const std::map<std::string, PackageCounts> counts = package_counter->Counts();
+  const DiskUse space = disk->Space();
+  for (auto& [log, status] : logs) {
+    LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
+    if (counts.contains(log)) known.packages = counts.at(log);
+    if (space.logs.contains(log)) known.space = space.logs.at(log);
+  }
+  const std::shared_ptr<const NodeConfig> at = Current();
+  facts.source_silence_ms = at->source_silence_s * 1000;
+  for (const auto& [name, peer] : links->Peers()) {
+    if (!peer.refused.empty()) facts.refused_links[name] = peer.refused;
+    if (peer.linked) facts.clocks_apart_ms[name] = peer.clocks_apart_ms;
+  }
+  facts.failed_hooks = hooks->Failures();
+  facts.undelivered = ReadUndelivered(config.data);
+  DescribeNotify(config.file, config.data, MonoMs() - started_ms, &facts);
+  AddProofs(&facts);
+  facts.certificate_s = OwnSecondsValid();
+  if (access) facts.access_unreadable = access->trouble().message();
+  if (access) facts.access_mistake = access->mistake().message();
+  facts.page_fault = web->fault();
+  facts.config_mistake = at->mistake.message();
+  facts.not_mounted = directory.not_mounted();
+  facts.disk_free_bytes = space.free_bytes;
+  facts.disk_reserve_bytes = at->disk_reserve_bytes;
+  facts.documents_refused = blobs->Stats().disk_full;
+  facts.disk_full = space.full;
+  facts.disk_health = {repairs->files(), repairs->count(), scrub->scrubbed_us(), at->scrub_every_s};
+  facts.disk_full_us = space.full_us;
+  const ProcessUse use = ReadProcessUse();
+  facts.no_connections = listener->full() || use.no_descriptors;
+  // The node's own threads count too, so the alarm comes a little before the first refusal.
+  facts.no_threads = use.threads >= uint64_t{kCallThreadsMax};
+  facts.store_error = engine->stats().store_error;
+  const MutexLock lock(&mutex);
+  if (facts.store_error.empty()) facts.store_error = broken;
+  facts.stopping = stopping;
+  return facts;
+}
+
+NodeSnapshot Parts::Snapshot() const {
+  auto logs = engine->ReadStatus({});
+  NodeSnapshot snapshot{Facts(logs.ok() ? *logs : Engine::Statuses())};
+  if (!logs.ok()) snapshot.unreadable = logs.status().ToString();
+  snapshot.version = KEMBAR_VERSION;
+  snapshot.uptime_ms = MonoMs() - started_ms;
+  for (const PeerConfig& peer : Current()->peers) {
+    // A peer has an entry about its clock only while it is linked.
+    snapshot.peers[peer.name] = snapshot.clocks_apart_ms.contains(peer.name);
+  }
+  snapshot.stats = engine->stats();
+  snapshot.process = ReadProcessUse();
+  snapshot.store_bytes = store->DiskBytes();
+  snapshot.blobs = blobs->Stats();
+  snapshot.blob_disk_bytes = blobs->DiskBytes();
+  snapshot.exchange = runner->counters();
+  for (const auto& [log, facts] : snapshot.logs) snapshot.documents[log] = ledgers->Documents(log);
+  snapshot.delays = delays.get();
+  return snapshot;
+}
+
+}  // namespace kembar

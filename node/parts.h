@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+// parts.h — the parts of a running node. node.cc starts and stops them, and facts.cc asks them.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/config.h"
+#include "node/content/scrub.h"
+#include "node/rpc/services.h"
+#include "node/service/clock.h"
+#include "node/service/http_server.h"
+#include "node/service/listener.h"
+#include "node/store/rocks_store.h"
+#include "node/view/data_directory.h"
+#include "node/view/follower.h"
+#include "node/view/moments.h"
+#include "node/view/package_counts.h"
+#include "node/view/refused_writers.h"
+#include "node/view/sources.h"
+#include "node/view/watch.h"
+#include "node/web.h"
+
+namespace kembar {
+
+struct Parts {
+  Parts(NodeConfig config_in, std::function<void()> on_failure_in)
+      : config(std::move(config_in)), on_failure(std::move(on_failure_in)) {}
+  ~Parts() { Stop().IgnoreError(); }
+
+  Status Start();
+  // If a failure forced the node to stop, the first call returns that failure.
+  Status Stop();
+  void Reload(const NodeConfig& next);
+
+  Status OpenPorts();
+  Status OpenStore();
+  Status MakeLinks();
+  void MakeRepairs();
+  Status StartEngine();
+  Status StartServer();
+  std::shared_ptr<const NodeConfig> Current() const {
+    const MutexLock lock(&mutex);
+    return current;
+  }
+  bool IsServing() const {
+    const MutexLock lock(&mutex);
+    return !stopping && broken.empty();
+  }
+  void Watch();
+  void CheckDisk();
+  void CheckQuotas(const NodeConfig& at);
+  void SettleEnds();
+  LogFacts FactsOf(const std::string& log, ReplicaStatus status, std::string* unreadable) const;
+  // Collects the facts that decide the alarms of these logs and of the node itself.
+  NodeFacts Facts(Engine::Statuses logs) const;
+  void AddProofs(NodeFacts* facts) const;
+  NodeSnapshot Snapshot() const;
+  Result<std::map<std::string, uint64_t>> LogBytes() const;
+
+  const NodeConfig config;  // as it was at the start; Current() gives what may have changed since
+  const std::function<void()> on_failure;
+  std::string address;  // where others reach this node
+  bool salvage = false;
+  const int64_t started_ms = MonoMs();
+
+  mutable Mutex mutex;
+  std::shared_ptr<const NodeConfig> current GUARDED_BY(mutex) =
+      std::make_shared<NodeConfig>(config);
+  bool stopping GUARDED_BY(mutex) = false;
+  std::string broken GUARDED_BY(mutex);  // why the node must stop
+
+  // In the order of their creation. They are destroyed in reverse order.
+  std::optional<ListeningSocket> http_socket;
+  std::shared_ptr<Access> access;  // null without TLS
+  Quotas quotas;
+  std::optional<Quotas::Bytes> taken_before;  // at the last watch; all of it is written by now
+  DataDirectory directory{config.data, config.name};
+  std::unique_ptr<RocksStore> store;
+  RpcServer server;
+  std::unique_ptr<Engine> engine;
+  std::optional<Gate> gate;
+  std::unique_ptr<BlobStore> blobs;
+  std::unique_ptr<DiskWatch> disk;
+  std::unique_ptr<DelayHistory> delays;
+  std::unique_ptr<Ledgers> ledgers;
+  std::unique_ptr<BlobRunner> runner;
+  std::unique_ptr<SpotChecks> spot_checks;
+  std::unique_ptr<Sources> sources;
+  std::unique_ptr<Moments> moments;
+  std::unique_ptr<RefusedWriters> refused_writers;
+  std::unique_ptr<PackageCounter> package_counter;
+  std::unique_ptr<Follower> follower;
+  std::unique_ptr<Repairs> repairs;
+  std::unique_ptr<Scrub> scrub;
+  std::unique_ptr<Links> links;
+  std::unique_ptr<Web> web;
+  std::unique_ptr<Hooks> hooks;
+  std::vector<std::unique_ptr<grpc::Service>> services;
+  std::unique_ptr<Listener> listener;
+  std::unique_ptr<HttpServer> http;
+  uint64_t watches = 0;  // how often Watch has run
+  EventLoop watch{"kembar-watch"};
+};
+
+}  // namespace kembar

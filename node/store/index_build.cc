@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+// index_build.cc — the methods of RocksStore that open the index, and fill it from the log.
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+#include <vector>
+
+#include "node/store/index.h"
+#include "node/store/log_scan.h"
+#include "node/store/rescue.h"
+#include "node/store/rocks_store.h"
+
+namespace kembar {
+namespace {
+
+constexpr size_t kRebuildBytes = size_t{4} << 20;  // how many bytes of records are read at once
+constexpr uint64_t kRecordsBetweenReports = 1'000'000;
+// If this changes, the index is rebuilt from the log.
+constexpr char kIndexFormat[] = "6";
+// The index gets 1/kIndexPart of the memory for writes.
+constexpr size_t kIndexPart = 4;
+
+// Some consecutive records that can be read, or some that cannot.
+struct Stretch {
+  std::deque<std::string> frames;
+  std::vector<RecordView> records;  // they point into `frames`; none: the stretch is a gap
+  uint64_t last = 0;
+};
+
+// Adds the spare tree nodes of the records to `entries`.
+Result<Stretch> ReadStretch(const View& view, const std::string& log, uint64_t from, uint64_t to,
+                            IndexEntries* entries) {
+  Stretch stretch{.last = from - 1};
+  LogScan scan(view, log);
+  size_t bytes = 0;
+  for (uint64_t index = from; index <= to && bytes < kRebuildBytes; ++index) {
+    scan.Seek(index);
+    const Status found = scan.Decode(index).status();
+    if (found.code() != Code::kCorrupt) RETURN_IF_ERROR(found);
+    const bool readable =
+        found.ok() && scan.hashes().starts_with(AsBytes(merkle::HashLeaf(scan.frame())));
+    if (index > from && readable == stretch.records.empty()) break;
+    stretch.last = index;
+    if (!readable) continue;
+    bytes += scan.frame().size();
+    stretch.records.push_back(*ViewRecord(stretch.frames.emplace_back(scan.frame())));
+    if (IsOnEdge(index, scan.block_last())) entries->AddSpare(log, index, scan.hashes());
+  }
+  return stretch;
+}
+
+}  // namespace
+
+Status RocksStore::OpenIndex(RocksDatabaseOptions options) {
+  options.dir += "/index";
+  options.families = kIndexFamilies;
+  options.write_buffer_bytes /= kIndexPart;
+  options.logged = false;
+  ASSIGN_OR_RETURN(std::unique_ptr<RocksDatabase> db, RocksDatabase::Open(std::move(options)));
+  RETURN_IF_ERROR(db->CheckFormat(Family::kPositions, keys::NodeKey("format"), kIndexFormat));
+  index_ = std::make_unique<IndexWriter>(std::move(db));
+  index_files_ = std::make_unique<Rescue>(&index_->db(), [this](RocksDatabase*, Family, bool) {
+    index_->Lose();
+    return Status();
+  });
+  if (index_files_->has_lost()) index_->Lose();
+  ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
+  for (const std::string& log : logs) {
+    if (index_->whole()) RETURN_IF_ERROR(BringIndexUp(log));
+  }
+  RETURN_IF_ERROR(index_->Store());
+  RETURN_IF_ERROR(RebuildIndex([] { return true; }));
+  // A damaged table may hide the end of a log, although the end is in another table.
+  for (const std::string& log : logs) {
+    while (Recover(log).status().code() == Code::kCorrupt && log_files_->Run()) continue;
+  }
+  return {};
+}
+
+// Continues from the record that the index has reached, if that record is still a part of this log.
+// Otherwise it starts from the beginning.
+Status RocksStore::BringIndexUp(const std::string& log) {
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+  ASSIGN_OR_RETURN(LogEnd applied,
+                   ReadEnd(View(index_->db()), Family::kPositions, keys::AppliedKey(log)));
+  // A replica can't start without these. They are read now, while the index can still be rebuilt.
+  RETURN_IF_ERROR(index_->Store());
+  RETURN_IF_ERROR(LastPositions(log).status());
+  if (applied == end) return {};
+  Result<Digest> root = RootAt(log, applied.last_index);
+  if (!root.ok() && log_files_->Run()) root = RootAt(log, applied.last_index);
+  if (!root.ok() || *root != applied.root) {
+    applied = {.last_index = 0, .root = merkle::EmptyRoot()};
+    RETURN_IF_ERROR(index_->Remove(log));
+  }
+  uint64_t reported = 0;
+  for (bool more = applied.last_index < end.last_index; more;) {
+    ASSIGN_OR_RETURN(more, IndexMore(log, &applied));
+    if (more && applied.last_index < reported + kRecordsBetweenReports) continue;
+    reported = applied.last_index;
+    spdlog::info("index_rebuild log={} records={} of={}", log, reported, end.last_index);
+  }
+  return {};
+}
+
+Result<bool> RocksStore::IndexMore(const std::string& log, LogEnd* applied) {
+  const View view(*db_);
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
+  const uint64_t from = applied->last_index + 1;
+  IndexEntries entries;
+  if (from > end.last_index) return false;
+  ASSIGN_OR_RETURN(const Stretch stretch, ReadStretch(view, log, from, end.last_index, &entries));
+  // A damaged table may hide records that are in other tables.
+  if (stretch.records.empty() && log_files_->Run()) return true;
+  if (stretch.records.empty()) entries.AddGap(log, from, stretch.last);
+  // With an unknown root, a crash at this moment makes the next start begin again.
+  const Result<Digest> root = stretch.last == end.last_index ? end.root : RootAt(log, stretch.last);
+  *applied = {.last_index = stretch.last, .root = root.ok() ? *root : Digest{}};
+  entries.Add(log, stretch.records, *applied);
+  RETURN_IF_ERROR(index_->Add(entries));
+  return stretch.last < end.last_index;
+}
+
+// Appends add their entries meanwhile. An older version may replace such an entry as the newest
+// one, but only until the rebuild reaches the end of that log.
+Status RocksStore::RebuildIndex(const std::function<bool()>& go_on) {
+  const uint64_t losses = index_->losses();
+  if (index_->whole()) return {};
+  RETURN_IF_ERROR(index_files_->NoteLoss());
+  ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
+  RocksDatabase& db = index_->db();
+  for (const std::string& log : logs) {
+    // The spare tree nodes stay, because the log cannot give those of its gaps again.
+    rocksdb::WriteBatch changes;
+    for (const Family family : kIndexFamilies) {
+      for (const std::string& prefix :
+           {keys::ItemsPrefix(log), keys::PositionsPrefix(log), keys::UnindexedPrefix(log)}) {
+        changes.DeleteRange(db.family(family), prefix, keys::PrefixEnd(prefix));
+      }
+    }
+    RETURN_IF_ERROR(index_->Change(&changes));
+    LogEnd applied;
+    for (bool more = true; more;) {
+      if (!go_on()) return {Code::kCancelled, "the node is stopping"};
+      const MutexLock lock(&writing_);
+      ASSIGN_OR_RETURN(more, IndexMore(log, &applied));
+    }
+  }
+  rocksdb::WriteBatch format;
+  format.Put(db.family(Family::kPositions), keys::NodeKey("format"), kIndexFormat);
+  RETURN_IF_ERROR(index_->Change(&format));
+  index_->Regain(losses);
+  spdlog::warn("index_rebuilt dir=\"{}\"", db.dir());
+  return index_->whole() ? index_files_->Surveyed() : Status();
+}
+
+Result<std::map<uint64_t, uint64_t>> RocksStore::Unindexed(const std::string& log) const {
+  std::map<uint64_t, uint64_t> gaps;
+  RETURN_IF_ERROR(index_->Read([&] {
+    PrefixScan scan(index_->db(), Family::kPositions, keys::UnindexedPrefix(log));
+    for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
+      gaps[scan.Number()] = keys::Parser(scan.value()).Number();
+    }
+    return scan.status();
+  }));
+  return gaps;
+}
+
+Status RocksStore::IndexMended(const std::string& log) {
+  for (uint64_t from = 1;;) {
+    const MutexLock lock(&writing_);
+    ASSIGN_OR_RETURN(auto gaps, Unindexed(log));
+    auto gap = gaps.begin();
+    while (gap != gaps.end() && gap->second < from) ++gap;
+    if (gap == gaps.end()) return {};
+    from = std::max(from, gap->first);
+    const uint64_t last = gap->second;
+    IndexEntries spares;
+    ASSIGN_OR_RETURN(const Stretch stretch, ReadStretch(View(*db_), log, from, last, &spares));
+    if (!stretch.records.empty()) {
+      gap->second = from - 1;
+      if (from == gap->first) gaps.erase(gap);
+      if (stretch.last < last) gaps[stretch.last + 1] = last;
+      RETURN_IF_ERROR(index_->Add(spares));
+      RETURN_IF_ERROR(index_->Insert(log, stretch.records, gaps));
+    }
+    from = stretch.last + 1;
+  }
+}
+
+}  // namespace kembar

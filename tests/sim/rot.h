@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// rot.h — the simulation of disks that rot. Two or three nodes run the real Pump and Mender
+// (replicator/core/mender.h) while a source appends. Blocks rot at any node at any time. Nodes
+// crash, one gets new disks, messages are lost, repeated and reordered, and one node may send wrong
+// frames whenever it is asked for a repair. Then the faults end.
+//
+//   R1  a repair writes exactly the true records and tree nodes, and a gap has the true edge
+//   R2  a node calls no sound record damaged, and a pass of its scrub misses no damaged one
+//   R3  whoever reads past damage gets every record that the disk gives, and no wrong one
+//   R4  appends go on, and every node reaches the end of the log, also past lost records
+//   R5  in the end each record is whole at each node. In the runs in which the last copy may rot,
+//       this excepts only records that no root separates from one that is lost everywhere
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/sim/trace.h"
+
+namespace kembar::sim {
+
+struct RotResult {
+  std::string failure = {};                             // empty: the run has passed
+  uint64_t rotted = 0, mended = 0, gaps = 0, lost = 0;  // these count records, at all nodes
+};
+RotResult RunRotSeed(uint64_t seed, Trace* trace);
+
+// `--rot N [BASE]` runs N seeds, and `--rot-seed S` shows one. Returns the exit code.
+int RotMain(const std::vector<std::string>& args);
+
+}  // namespace kembar::sim
