@@ -27,7 +27,7 @@ class RestorePackageTest(AttachmentsCase):
         self.sql("INSERT INTO kontrak (kontrak_id, lls_id) VALUES (1, 1);"
                  "INSERT INTO ekontrak.pembayaran VALUES (1, 1, 500), (1, 2, 700)")
         for folder, _, names in os.walk(self.uploads):
-            os.chmod(folder, 0o750)
+            os.chmod(folder, 0o700 if folder.endswith("/1") else 0o750)
             for path in [folder] + [os.path.join(folder, name) for name in names]:
                 if os.geteuid() == 0:
                     os.chown(path, APPLICATION, APPLICATION)

@@ -47,19 +47,21 @@ Result<Occupant> OccupantOf(const Tree& tree, const Document& document) {
   return there.sha256 == document.sha256 ? Occupant::kSame : Occupant::kOtherFile;
 }
 
-Result<Owner> OwnerAround(const Tree& tree, const std::string& path) {
+Result<Owner> Ownership::Of(const Tree& tree, const std::string& path, bool folder) const {
+  if (chosen) return *chosen;
+  const std::string logged = PlaceOf(places, path, folder).owner;
+  if (Result<Owner> known = ParseOwner(logged); known.ok() && known->Text() == logged) return known;
   ASSIGN_OR_RETURN(const auto nearest, NearestFolder(tree, path));
-  const int folder = nearest.second.get();
+  const int above = nearest.second.get();
   struct stat facts;
-  if (fstat(folder, &facts) != 0) return SystemError("look at a folder");
+  if (fstat(above, &facts) != 0) return SystemError("look at a folder");
   const Owner owner{facts.st_uid, facts.st_gid};
   if (owner.user != 0) return owner;
   std::vector<std::string> names;
-  if (!ListNames(folder, &names)) return SystemError("read a folder");
+  if (!ListNames(above, &names)) return SystemError("read a folder");
   std::ranges::sort(names);
   for (const std::string& name : names) {
-    if (IsOwnFile(name) || fstatat(folder, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0)
-      continue;
+    if (IsOwnFile(name) || fstatat(above, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) continue;
     if (facts.st_uid != 0) return Owner{facts.st_uid, facts.st_gid};
   }
   return owner;
@@ -89,7 +91,7 @@ void StagedFiles::CleanUp(const Entry& entry) const {
   }
 }
 
-Status StagedFiles::MakeFolders(const std::string& path, const Owner& owner) {
+Status StagedFiles::MakeFolders(const std::string& path) {
   while (true) {
     ASSIGN_OR_RETURN(const auto nearest, NearestFolder(tree_, path));
     const std::string next = StepTowards(nearest.first, path);
@@ -97,44 +99,45 @@ Status StagedFiles::MakeFolders(const std::string& path, const Owner& owner) {
     const int parent = nearest.second.get();
     struct stat facts;
     if (fstat(parent, &facts) != 0) return SystemError("look at a folder");
+    ASSIGN_OR_RETURN(const Owner owner, ownership_.Of(tree_, next, true));
+    const Place logged = PlaceOf(ownership_.places, next, true);
+    const uint32_t mode = logged.owner.empty() ? facts.st_mode : logged.mode;
     if (mkdirat(parent, FileName(next).c_str(), 0700) != 0) return SystemError("create " + next);
     made_.push_back(next);
     ASSIGN_OR_RETURN(const Fd made, tree_.OpenDirectory(next));
     RETURN_IF_ERROR(owner.Take(made.get()));
-    if (fchmod(made.get(), facts.st_mode & 02775) != 0) return SystemError("set the mode");
+    if (fchmod(made.get(), mode & 03777) != 0) return SystemError("set the mode");
     if (fsync(made.get()) != 0 || fsync(parent) != 0) return SystemError("sync a folder");
   }
 }
 
 Status StagedFiles::Fetch(Fetcher* fetcher, const std::vector<PlacedDocument>& documents,
                           const OnBytes& progress) {
-  // All files of one folder have one owner, so one call of RestoreEach writes them. A second call
-  // would take them for what a killed restore has left.
-  std::map<std::pair<uid_t, gid_t>, std::vector<PlacedDocument>> by_owner;
-  std::map<std::string, std::string> real_paths;
+  std::vector<PlacedDocument> renamed;
+  std::vector<Owner> owners;
   uint64_t done = 0, total = 0;
   for (const PlacedDocument& placed : documents) {
     const std::string& path = placed.document.path;
-    ASSIGN_OR_RETURN(const Owner owner, owner_ ? Result<Owner>(*owner_) : OwnerAround(tree_, path));
-    RETURN_IF_ERROR(MakeFolders(path, owner));
+    ASSIGN_OR_RETURN(owners.emplace_back(), ownership_.Of(tree_, path, false));
+    RETURN_IF_ERROR(MakeFolders(path));
     const std::string name =
         kUnfinished + std::to_string(getpid()) + "-" + std::to_string(entries_.size());
     entries_.push_back({.path = path, .staged = name + "-new", .replaced = name + "-old"});
-    Document& staged = by_owner[{owner.user, owner.group}].emplace_back(placed).document;
-    staged.path = path.substr(0, path.rfind('/') + 1) + entries_.back().staged;
-    real_paths[staged.path] = path;
-    total += staged.size;
+    renamed.emplace_back(placed).document.path =
+        path.substr(0, path.rfind('/') + 1) + entries_.back().staged;
+    total += placed.document.size;
   }
-  const auto each = [&](const PlacedDocument& placed, const Result<bool>& written) {
+  size_t next = 0;
+  const auto each = [&](const PlacedDocument& placed, const Result<bool>& written) -> Status {
+    const size_t at = next++;
+    RETURN_IF_ERROR(written.status().Prepend(documents[at].document.path));
+    ASSIGN_OR_RETURN(const Fd file, tree_.OpenFile(placed.document.path));
+    RETURN_IF_ERROR(owners[at].Take(file.get()));
     progress(done += placed.document.size, total);
-    return written.status().Prepend(real_paths.at(placed.document.path));
+    return fsync(file.get()) == 0 ? Status() : SystemError("sync");
   };
-  for (const auto& [owner, files] : by_owner) {
-    // A sync of the whole file system would hold up the application. Each file is synced alone.
-    const RestoreRules rules{.sync = false, .owner = Owner{owner.first, owner.second}};
-    RETURN_IF_ERROR(RestoreEach(fetcher, files, tree_, rules, each));
-  }
-  return {};
+  // A sync of the whole file system would hold up the application. Each file is synced alone.
+  return RestoreEach(fetcher, renamed, tree_, {.sync = false}, each);
 }
 
 Status StagedFiles::Place(bool overwrite) {

@@ -25,19 +25,26 @@ enum class Occupant : uint8_t {
 };
 Result<Occupant> OccupantOf(const Tree& tree, const Document& document);
 
-// Who owns the files around `path`: the owner of the nearest folder that exists. If that is root,
-// it is the first other owner in that folder, because the application may only write below it.
-Result<Owner> OwnerAround(const Tree& tree, const std::string& path);
+// Says who gets a new file or folder.
+struct Ownership {
+  std::optional<Owner> chosen = {};  // by the operator
+  Places places = {};                // what the log knows
+
+  // If the log names no account of this machine, it is the owner of the nearest folder that exists.
+  // If that is root, it is the first other owner in that folder, because the application may only
+  // write below it.
+  Result<Owner> Of(const Tree& tree, const std::string& path, bool folder) const;
+};
 
 class StagedFiles {
  public:
-  // `owner` gets the new files and folders. Unset: OwnerAround.
-  StagedFiles(const Tree& tree, const std::optional<Owner>& owner) : tree_(tree), owner_(owner) {}
+  StagedFiles(const Tree& tree, const Ownership& ownership) : tree_(tree), ownership_(ownership) {}
   ~StagedFiles();
   StagedFiles(const StagedFiles&) = delete;
   StagedFiles& operator=(const StagedFiles&) = delete;
 
-  // kNotFound: no node has the content of one of them. A new folder gets the mode of its parent.
+  // kNotFound: no node has the content of one of them. A new folder gets the mode that the log
+  // knows, or else that of its parent.
   Status Fetch(Fetcher* fetcher, const std::vector<PlacedDocument>& documents,
                const OnBytes& progress);
   // Returns when the names are on disk. kExists: a file is there, and `overwrite` is false.
@@ -51,11 +58,11 @@ class StagedFiles {
     std::string staged, replaced;  // names in the same folder
     bool placed = false, has_replaced = false;
   };
-  Status MakeFolders(const std::string& path, const Owner& owner);
+  Status MakeFolders(const std::string& path);
   void CleanUp(const Entry& entry) const;
 
   const Tree& tree_;
-  const std::optional<Owner> owner_;
+  const Ownership& ownership_;
   std::vector<Entry> entries_;
   std::vector<std::string> made_;  // folders, each after its parent
   bool kept_ = false;

@@ -54,7 +54,7 @@ class PackageRestorer {
     if (!options_.owner.empty()) {
       const Result<documents::Owner> owner = documents::ParseOwner(options_.owner);
       if (!owner.ok()) return context_->WrongUsage("--owner: " + owner.status().message(), "");
-      owner_ = *owner;
+      ownership_.chosen = *owner;
     }
     ASSIGN_OR_RETURN(log_, OpenLog(context_));
     ASSIGN_OR_RETURN(package_, CompletePackage(context_, options_.package));
@@ -75,15 +75,17 @@ class PackageRestorer {
     if (!wanted_.rows.empty() && connection_ == nullptr) {
       return context_->WrongUsage("--dsn is missing", Say("name SPSE's database"));
     }
+    ASSIGN_OR_RETURN(const auto node, context_->Reader());
     if (wanted_.documents.empty()) {
       // The mapping may assign no files. Then nobody must think that they are back.
-      ASSIGN_OR_RETURN(const auto node, context_->Reader());
       return WarnOfUnassigned(node.get(), context_->log(), as_of, {package_});
     }
     if (options_.dir.empty()) {
       return context_->WrongUsage("--dir is missing", Say("name the folder with SPSE's uploads"));
     }
     ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
+    ASSIGN_OR_RETURN(ownership_.places,
+                     documents::ListPlaces(node.get(), context_->log(), wanted_.before_files));
     return {};
   }
 
@@ -115,8 +117,7 @@ class PackageRestorer {
   }
 
   Result<documents::Owner> OwnerFor(const std::string& path) const {
-    Result<documents::Owner> owner =
-        owner_ ? Result<documents::Owner>(*owner_) : documents::OwnerAround(*tree_, path);
+    Result<documents::Owner> owner = ownership_.Of(*tree_, path, false);
     if (!owner.ok() || options_.dry_run || geteuid() == 0 || geteuid() == owner->user) return owner;
     return Status(Code::kDenied, Say("only root can give the files to {}", {owner->Text()}),
                   Say("run the command with sudo"));
@@ -142,7 +143,7 @@ class PackageRestorer {
     if (!files_.write.empty()) {
       ASSIGN_OR_RETURN(const auto node, context_->Reader());
       documents::Fetcher fetcher(context_->log(), NodesOf(context_, {.node = node}));
-      const Status fetched = staged.emplace(*tree_, owner_)
+      const Status fetched = staged.emplace(*tree_, ownership_)
                                  .Fetch(&fetcher, files_.write, ShowProgress("restore package"));
       RETURN_IF_ERROR(fetched.Prepend(Say("nothing was changed")));
     }
@@ -231,7 +232,7 @@ class PackageRestorer {
   const PackageRestoreOptions options_;
   const int64_t start_ns_ = MonoNs();
   std::string package_;
-  std::optional<documents::Owner> owner_;
+  documents::Ownership ownership_;
   std::unique_ptr<restore::LogReader> log_;
   std::unique_ptr<postgres::Connection> connection_;
   std::optional<documents::Tree> tree_;
@@ -267,7 +268,7 @@ void AddRestorePackageCommand(CommandLine* line) {
               "Bring back what is missing, and keep the rows and files that have changed",
               {.excludes = "--overwrite"})
       .Option("--owner", &o->owner,
-              "USER[:GROUP] who gets the files (default: the owner of their folder)")
+              "USER[:GROUP] who gets the files (default: the owner that they had)")
       .Shared({"--as-of", "--source", "--at"})
       .Footer(
           "Without --as-of, it brings back what was deleted last, and all else that SPSE lacks.\n"

@@ -270,6 +270,8 @@ class WantedFinder {
     if (with_deleted) RETURN_IF_ERROR(AddDeleted());
     if (wanted_.captured) RETURN_IF_ERROR(AddDependents(keys));
     for (const auto& [item, stated] : documents_) RETURN_IF_ERROR(AddDocument(item, stated));
+    const bool deleted = first_deleted_ != UINT64_MAX && as_of_.at_case() == v1::AsOf::AT_NOT_SET;
+    wanted_.before_files = deleted ? AtIndex(first_deleted_ - 1) : as_of_;
     return std::move(wanted_);
   }
 
@@ -391,6 +393,7 @@ class WantedFinder {
     } else if (const std::string& by = best->document.source;
                by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
       wanted_.documents.push_back(*std::move(best));
+      if (versions[0].deleted) first_deleted_ = std::min(first_deleted_, versions[0].index);
     }
     return {};
   }
@@ -402,6 +405,7 @@ class WantedFinder {
   std::map<std::string, Versions> own_;
   std::map<std::string, std::vector<StatedFile>> documents_;
   std::set<std::pair<std::string, std::string>> numbers_;
+  uint64_t first_deleted_ = UINT64_MAX;  // the oldest deletion of one of the documents
   WantedPackage wanted_;
 };
 

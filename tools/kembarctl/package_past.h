@@ -37,6 +37,7 @@ struct WantedPackage {
   restore::RowHistories rows;
   restore::RowRules rules;  // has `changed_later` and `earlier`
   std::vector<documents::PlacedDocument> documents;
+  v1::AsOf before_files;  // a moment at which the deleted documents and their folders were there
   std::vector<documents::Trouble> lost;  // what the package needs, and the log never had
 };
 // Finds the rows and documents of the package at `as_of`. Without --as-of, it takes the newest

@@ -206,6 +206,8 @@ Fit FitOf(const Field& field, const IdSet& targets) {
   }
   const auto first = static_cast<double>(targets.ids.front());
   const auto span = static_cast<double>(targets.ids.back() - targets.ids.front()) + 1;
+  // Numbers that begin far below the targets only pass through their range.
+  if (static_cast<double>(ids.front()) < first / 2) return fit;
   fit.place = std::max(0.0, std::log(fit.reach >= 0.5 ? first : first / span));
   // Amounts are round numbers, so a step counts only if the ids are no multiples of it.
   if (targets.ids.front() % targets.step != 0) {

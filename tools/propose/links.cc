@@ -2,6 +2,7 @@
 #include "tools/propose/links.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace kembar::propose {
@@ -124,18 +125,34 @@ std::vector<Linker::Candidate> Linker::Rank(const Field& field, const std::strin
   return ranked;
 }
 
+bool Linker::RunsThrough(const Field& field, const Candidate& candidate) const {
+  const Fit& fit = candidate.fit;
+  if (fit.distinct < 5 || fit.reach < 0.8 || field.order < 0.7) return false;
+  double rows_for_each = Ratio(field.held, candidate.target->ids->size());
+  if (field.column != nullptr) {
+    const SurveyedTable& own = fields_->table(field.table);
+    rows_for_each *= Ratio(own.rows, own.sampled());
+  }
+  if (rows_for_each > 1.2 || !field.MostlyUnique()) return true;
+  // Numbers that never repeat may only count the rows. So they must be all keys, or many of them
+  // with gaps in between.
+  return std::abs(rows_for_each - 1) < 0.02 ||
+         (rows_for_each >= 0.5 && rows_for_each < fit.reach * 0.9);
+}
+
 std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candidate>& ranked) const {
   if (ranked.empty()) return std::nullopt;
   const Candidate& best = ranked.front();
   const Fit& fit = best.fit;
   const Field& target = *best.target->field;
   const bool leads = ranked.size() == 1 || best.score - ranked[1].score >= kLead;
-  const bool unusual = fit.place >= 9 || (fit.distinct >= 2 && fit.place >= 6) ||
-                       (fit.distinct >= 3 && fit.place >= 3 && fit.reach >= 0.5);
-  // Numbers that never repeat may only count the rows. Then no key may be left out.
-  const bool runs = fit.distinct >= 5 && fit.reach >= 0.75 && field.order >= 0.7 &&
-                    (!field.MostlyUnique() || fit.reach == 1 || field.ids.step != 1 ||
-                     Ratio(fit.matched, best.target->ids->size()) < fit.reach * 0.9);
+  // Amounts are round numbers, and they may grow from row to row.
+  const int64_t step = field.ids.step;
+  const bool round =
+      fit.distinct >= 8 && step > best.target->ids->step && field.ids.ids.front() % step == 0;
+  const bool unusual = !round && (fit.place >= 9 || (fit.distinct >= 2 && fit.place >= 6) ||
+                                  (fit.distinct >= 3 && fit.place >= 3 && fit.reach >= 0.5));
+  const bool runs = !round && RunsThrough(field, best);
   std::string why;
   bool certain = true;
   if (fit.gaps >= kBeyondChance) {

@@ -81,8 +81,9 @@ Names::Names(const Fields& fields) : fields_(fields) {
   empty_words_.merge(of_tables);
 }
 
-std::vector<std::string> Names::Telling(std::string_view name) const {
-  WordList words = WordsOfName(name);
+const std::vector<std::string>& Names::Telling(std::string_view name) const {
+  if (const auto known = told_.find(name); known != told_.end()) return known->second;
+  WordList& words = told_[std::string(name)] = WordsOfName(name);
   std::erase_if(words, [this](const std::string& word) {
     return word.size() < 3 || empty_words_.contains(word);
   });
@@ -91,9 +92,9 @@ std::vector<std::string> Names::Telling(std::string_view name) const {
 
 Agreement Names::Between(std::string_view column, const SurveyedTable* own,
                          const Field& target) const {
-  const WordList words = Telling(column);
-  const WordList key = Telling(target.value);
-  const WordList table = Telling(fields_.table(target.table).name.table);
+  const WordList& words = Telling(column);
+  const WordList& key = Telling(target.value);
+  const WordList& table = Telling(fields_.table(target.table).name.table);
   const auto of_target = [&](const std::string& word) {
     return HasWord(key, word) || IsAmong(word, table);
   };
@@ -114,14 +115,15 @@ Agreement Names::Between(std::string_view column, const SurveyedTable* own,
 }
 
 bool Names::NamesOnly(std::string_view column, const TableName& table) const {
-  const WordList words = Telling(column), of_table = Telling(table.table);
+  const WordList& words = Telling(column);
+  const WordList& of_table = Telling(table.table);
   const auto named = [&of_table](const std::string& word) { return IsAmong(word, of_table); };
   return !words.empty() && std::ranges::all_of(words, named);
 }
 
 std::vector<std::string> Names::OwnWords(const Field& field) const {
   const SurveyedTable& table = fields_.table(field.table);
-  const WordList of_table = Telling(table.name.table);
+  const WordList& of_table = Telling(table.name.table);
   const WordList of_key = table.key.empty() ? WordList() : Telling(table.key[0]);
   WordList words = Telling(field.value);
   std::erase_if(words, [&](const std::string& word) {

@@ -5,10 +5,11 @@
 // nothing, such as "id" or "tbl", is learnt from the database itself. An agreement of names decides
 // only between explanations that the values allow.
 //
-// Thread-safety: a const Names may be read from many threads.
+// Thread-safety: a Names belongs to one thread.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -39,10 +40,11 @@ class Names {
   std::vector<std::string> OwnWords(const Field& field) const;
 
  private:
-  std::vector<std::string> Telling(std::string_view name) const;
+  const std::vector<std::string>& Telling(std::string_view name) const;
 
   const Fields& fields_;
   std::set<std::string> empty_words_;
+  mutable std::map<std::string, std::vector<std::string>, std::less<>> told_;  // by Telling
 };
 
 }  // namespace kembar::propose

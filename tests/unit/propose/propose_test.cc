@@ -71,11 +71,13 @@ TEST_F(ProposeTest, SmallNumbersAloneAreNoLink) {
   survey_.Add("t4", 300, {Serial("id"), Numbers("c1", [](int n) { return Scattered(n, 40); })});
   survey_.Add("t5", 31,
               {Serial("id"), Serial("c1"), Numbers("c2", [](int n) { return 1 + n / 9; })});
+  survey_.Add("t8", 8, {Serial("id"), Numbers("c1", [](int n) { return n * 5; })});
+  survey_.Add("t9", 9, {Serial("id"), Numbers("c1", [](int n) { return n * 4 + n % 3; })});
   survey_.Add("t6", 40, {Serial("id")}).key.clear();
   survey_.Add("t7", 90, {Serial("id"), Numbers("jumlah_paket", [](int n) { return n % 5 + 1; })});
   EXPECT_THAT(Rules(),
               testing::IsSupersetOf({"package s.paket paket/ c1 c2", "member s.t1 c1 s.paket"}));
-  for (const char* table : {"s.t2", "s.t3", "s.t4", "s.t5", "s.t7"}) {
+  for (const char* table : {"s.t2", "s.t3", "s.t4", "s.t5", "s.t7", "s.t8", "s.t9"}) {
     EXPECT_NE(WhyUnassigned(table), "it is assigned") << proposal_.text;
   }
   EXPECT_THAT(WhyUnassigned("s.t4"), HasSubstr("c1 may refer to s.paket"));
@@ -202,6 +204,26 @@ TEST_F(ProposeTest, ATableWithPathsMayBeAnOrdinaryMember) {
   EXPECT_THAT(Rules(),
               ElementsAre("package s.paket paket/ c1 c2", "member s.berkas paket_id s.paket",
                           "member s.nilai berkas_id s.berkas", "document_column s.berkas c1"));
+}
+
+TEST_F(ProposeTest, ThreePackagesWhoseNumbersAreAllAlike) {
+  AddPackages(3);
+  AddFiles(3, PlainPath, {Texts("c1", PlainPath), Texts("c2", [](int n) {
+                            return "sha256:" + ToHex(Sha256({Content(n)}));
+                          })});
+  survey_.Add("dok", 3, {Serial("dok_id"), Serial("paket_id"), Serial("dok_id_attachment")});
+  EXPECT_THAT(Rules(), ElementsAre("package s.paket paket/ c1 c2", "member s.dok paket_id s.paket",
+                                   "files s.berkas id c1 {c2:7..99} sha256",
+                                   "attachment s.dok dok_id_attachment s.berkas"));
+}
+
+TEST_F(ProposeTest, ThePhotoOfAnOfficialIsNoFileOfHisPackages) {
+  const auto photo = [](int n) { return "foto/" + std::to_string(n) + ".png"; };
+  AddFiles(6, photo, {Titles("c1"), Texts("c2", photo)});
+  survey_.Add("paket", 40,
+              {Serial("id"), Titles("c1"), Amounts("c2"),
+               Numbers("berkas_id", [](int n) { return Scattered(n, 6); })});
+  EXPECT_THAT(Rules(), ElementsAre("package s.paket paket/ c1 c2"));
 }
 
 TEST_F(ProposeTest, FoldersThatAreNamedAfterPackages) {
