@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""On a server that is set up, root types the commands without options. PostgreSQL knows its users by their names, and
+has no role for root. `protect` proposes the mapping, and the command that `package show` prints restores a package.
+"""
+import json
+import os
+import shutil
+
+from cluster import BIN, main, wait_for
+from machine import Machine
+from pg_case import PgTest
+from pg_server import bin_dir
+from proposal_schemas import Spse
+
+UPLOADS = "/home/file/file_prod"
+# A script stands in for systemd. It can only start the agent.
+SERVER = f"""
+id kembar || useradd --system kembar
+useradd appserv
+mkdir -p /etc/kembar /run/systemd/system /home/file /srv/pg /srv/kembar /run/postgresql
+cp -r /mnt/uploads {UPLOADS}; chown -R appserv: {UPLOADS}; chown postgres /srv/pg /run/postgresql
+cp /mnt/share/kembar/spse-mapping.toml /etc/kembar
+cat >/usr/bin/systemctl <<'END'
+#!/bin/sh
+[ "$1" != start ] || runuser -u kembar -- /mnt/bin/kembar-agent --config /etc/kembar/agent.toml >/srv/agent.log 2>&1 &
+END
+chmod +x /usr/bin/systemctl; ln -sf /mnt/bin/kembarctl /usr/bin/kembarctl
+cd /srv
+runuser -u postgres -- {bin_dir()}/initdb -D pg -A peer -E UTF8 --no-sync
+runuser -u postgres -- {bin_dir()}/pg_ctl -D pg -l pg/log -w start -o "-c wal_level=logical -k /run/postgresql"
+runuser -u postgres -- psql -c "CREATE ROLE appserv LOGIN" -c "CREATE DATABASE epns_prod OWNER appserv"
+runuser -u appserv -- psql -q -v ON_ERROR_STOP=1 epns_prod </mnt/spse.sql
+node() {{
+  printf '[node]\\nname="%s"\\nlisten="127.0.0.1:%s"\\nhttp=""\\ndata="kembar/%s"\\n' $1 $2 $1 >$1.toml
+  printf '[[peer]]\\nname="%s"\\naddress="127.0.0.1:%s"\\n' $3 $4 >>$1.toml
+  /mnt/bin/kembard --config $1.toml >$1.log 2>&1 &
+}}
+node tebo 7401 jambi 7402; node jambi 7402 tebo 7401
+printf '[sites]\\nnode = "127.0.0.1:7401,127.0.0.1:7402"\\n' >/etc/kembar/kembarctl.toml
+cat >/etc/kembar/agent.toml <<'END'
+[agent]
+name = "spse"
+nodes = ["127.0.0.1:7401", "127.0.0.1:7402"]
+http = "127.0.0.1:7490"
+[postgres]
+name = "epns_prod"
+dsn = "host=/var/run/postgresql dbname=epns_prod"
+mapping = "spse-mapping.toml"
+[documents]
+name = "file_prod"
+dir = "{UPLOADS}"
+settle_ms = 200
+canary_every_s = 0
+END
+"""
+STATE = f"""runuser -u appserv -- psql -At epns_prod -c 'TABLE paket ORDER BY 1' -c 'TABLE peserta ORDER BY 1'
+find {UPLOADS} -type f -printf '%p %u %g %m %s %T@\\n' | sort"""
+
+
+class ProtectMappingTest(PgTest):
+    def setUp(self):
+        super().setUp()
+        if os.geteuid() != 0:
+            self.skipTest("only root can make a machine")
+        shared = self.path("shared")
+        shutil.copytree(os.path.join(BIN, "../share"), os.path.join(shared, "share"))
+        os.mkdir(os.path.join(shared, "bin"))
+        for name in ("kembard", "kembarctl", "kembar-agent"):
+            shutil.copy(os.path.join(BIN, name), os.path.join(shared, "bin"))
+        self.application = Spse(os.path.join(shared, "uploads"))
+        with open(os.path.join(shared, "spse.sql"), "w", encoding="utf-8") as file:
+            file.write(self.application.sql())
+        self.machine = Machine("tebo", self.path("tebo"), shared)
+        self.addCleanup(self.machine.end)
+        self.machine.shell(SERVER)
+        wait_for("the log", lambda: self.machine.try_shell(
+            "kembarctl log create tebo --primary tebo=127.0.0.1:7401 --mirror jambi=127.0.0.1:7402").code == 0)
+
+    def wait_complete(self):
+        def states():
+            return [one["state"] for one in json.loads(self.machine.shell("kembarctl --output json package list"))]
+
+        wait_for("all packages to be complete", lambda: states() == ["complete"] * 8, 60, poll_s=0.3)
+
+    def test_protect_proposes_and_the_printed_command_restores(self):
+        told = self.machine.try_shell("kembarctl --yes protect")
+        self.assertIn("Kembar looks for the packages", told.err)
+        self.assertIn("41 of 51 files", told.err, str(told))
+        self.wait_complete()
+        self.assertIn("The mapping fits", self.machine.shell("kembarctl mapping check /etc/kembar/spse-mapping.toml"))
+        before = self.machine.shell(STATE)
+        self.machine.shell("runuser -u appserv -- psql epns_prod -c 'DELETE FROM peserta WHERE lls_id = 1509;"
+                           " DELETE FROM paket WHERE pkt_id = 1509';"
+                           f"rm '{UPLOADS}/{min(self.application.needs['paket/1509'])}'")
+        wait_for("the deletion", lambda: "package was deleted at" in self.machine.shell("kembarctl package show 1509"))
+        command = self.machine.shell("kembarctl package show 1509").split("Next: ")[1].strip()
+        self.assertEqual(command, "sudo kembarctl restore package paket/1509")
+        self.assertIn("got back 3 rows and 1 files", self.machine.shell(command.removeprefix("sudo ")))
+        self.assertEqual(self.machine.shell(STATE), before)
+        wait_for("database and log to be equal",
+                 lambda: self.machine.try_shell('kembarctl compare postgres --dsn "dbname=epns_prod"').code == 0)
+        self.wait_complete()
+
+
+if __name__ == "__main__":
+    main()
