@@ -15,6 +15,7 @@
 #include "tools/capture/path_pattern.h"
 #include "tools/client/needs.h"
 #include "tools/kembarctl/application.h"
+#include "tools/kembarctl/incidents.h"
 #include "tools/restore/deletion.h"
 #include "tools/restore/dependents.h"
 #include "tools/restore/sql.h"
@@ -485,7 +486,9 @@ Result<Json> DeletionJson(Context* context, const std::string& package, const v1
   std::ranges::sort(deletion.items, {}, &restore::ItemChange::index);
   const restore::ItemChange& first = deletion.items.front();
   std::string command = ApplicationCommand("restore package " + ShellWord(package));
-  if (!deletion.standing || as_of.at_case() != v1::AsOf::AT_NOT_SET) {
+  // While an incident is open, a restore must be told its moment.
+  ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(context));
+  if (!deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) {
     command += " --as-of " + std::to_string(first.index - 1) + " --keep-newer";
   }
   if (!context->globals.log.empty()) command += " --log " + ShellWord(context->log());
