@@ -19,7 +19,8 @@ class Quota(ClusterTest):
         return cluster
 
     def append(self, cluster, number, content):
-        return cluster.try_ctl("append", "--package", "paket/1", "--item", number, "--file", self.path("batch", content))
+        path = self.path("batch", content)
+        return cluster.try_ctl("append", "--package", "paket/1", "--item", number, "--file", path)
 
     def test_the_primary_refuses_the_batch_after_the_quota(self):
         cluster = self.start_with_quota_at("tebo")
