@@ -162,12 +162,11 @@ class FullDisk(ClusterTest):
         space = os.statvfs(self.mount)
         size = max(0, space.f_bavail * space.f_frsize - leave)
         path = os.path.join(self.mount, "filler")
-        with open(path, "wb") as out:
+        with open(path, "wb", buffering=0) as out:
             while size > 0:
                 piece = min(size, 1 << 20)
                 try:
                     out.write(b"\xff" * piece)
-                    out.flush()
                 except OSError:
                     break
                 size -= piece

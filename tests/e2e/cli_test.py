@@ -246,7 +246,8 @@ class Shapes(ClusterTest):
         unsure = cluster.try_ctl("failover", "--to", "Jambi", "--without", "Tebo")  # as `status` writes them
         self.assert_refused_without_answer(unsure)
         result = cluster.failover("jambi", "tebo")
-        self.assertEqual(set(result), {"epoch", "primary", "from_index", "lost", "assurance", "safe_until", "seconds"})
+        self.assertEqual(set(result), {"epoch", "primary", "from_index", "lost", "assurance", "safe_until", "seconds",
+                                       "not_waited_for"})
         self.assertEqual((result["primary"], result["lost"]), ("jambi", "none"))
         self.assertGreater(result["epoch"], 1)
         self.assertLess(result["seconds"], 5)
