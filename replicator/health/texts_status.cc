@@ -33,6 +33,7 @@ constexpr Words kStatusTexts[] = {
     {"call the server room in {}.", "telepon ruang server {}."},
     {"Only the line is cut:  wait. Nothing is lost.",
      "Hanya saluran yang putus:  tunggu. Tidak ada data yang hilang."},
+    {"The same without SPSE: {}", "Sama, tetapi tanpa SPSE:   {}"},
     {"The server is lost:    {}", "Server rusak:              {}"},
     {"call {}. Only the line? Wait; it catches up by itself.",
      "telepon {}. Hanya saluran yang putus? Tunggu; datanya menyusul sendiri."},

@@ -37,7 +37,7 @@ RIGHTS = """
 SELECT relname || ' ' || relowner::regrole || ' ' || has_table_privilege('pembaca', oid, 'SELECT') FROM pg_class
   WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'S')
 UNION ALL SELECT oid || ' ' || lomowner::regrole FROM pg_largeobject_metadata
-UNION ALL SELECT proname || ' ' || proowner::regrole FROM pg_proc WHERE pronamespace = 'public'::regnamespace
+UNION ALL SELECT proname || ' ' || proowner::regrole FROM pg_proc WHERE proname = 'cap'
 UNION ALL SELECT datdba::regrole || ' ' || encoding || ' ' || datcollate FROM pg_database
   WHERE datname = current_database()
 UNION ALL SELECT concat_ws(' ', rolname, rolcanlogin, rolsuper, rolconfig, pg_has_role(oid, 'pembaca', 'member'),
@@ -80,6 +80,7 @@ class Site:
 class TakeoverCase(PgTest):
     OFFICE = DATABASE
     CERTIFICATES = True
+    TEBO_PROGRAMS = None  # the installed PostgreSQL
 
     def setUp(self):
         super().setUp()
@@ -89,7 +90,8 @@ class TakeoverCase(PgTest):
         _, self.random = self.seeded()
         self.bids = 0
         self.cluster = self.start_cluster("tebo", "jambi")
-        self.tebo, self.jambi = Site(self, "tebo"), Site(self, "jambi", timezone="UTC")
+        self.tebo = Site(self, "tebo", programs=self.TEBO_PROGRAMS)
+        self.jambi = Site(self, "jambi", timezone="UTC")
         for site in (self.tebo, self.jambi):  # as `init` leaves it
             shutil.copy(os.path.join(self.cluster.folder, "agent-other.pem"), f"{site.config_dir}/agent-spse.pem")
         self.open_office(self.tebo)
@@ -125,7 +127,7 @@ class TakeoverCase(PgTest):
     def wait_recorded(self, site, level=True):
         for what in (["postgres", "--dsn", site.server.dsn(DATABASE)], ["documents", "--dir", site.dir]):
             wait_for(f"the {what[0]} of {site.name} to be recorded",
-                     lambda: self.cluster.try_ctl("compare", *what).code == 0, 60)
+                     lambda: self.cluster.try_ctl("compare", *what, "--as-of", "newest").code == 0, 60)
         if level:
             self.cluster.wait_level()
 

@@ -59,6 +59,9 @@ class TakeoverTest(TakeoverCase):
         self.assertNotIn("rahasia", json.dumps(self.cluster.records()))
         self.check_readiness()
         self.start_warm_copies(jambi, "epns_siaga")
+        # After a migration the sink fills its database again.
+        tebo.server.sql(DATABASE, "ALTER TABLE sesi ADD sejak timestamptz")
+        wait_for("a new filling", lambda: jambi.server.try_sql("epns_siaga", "SELECT sejak FROM sesi").code == 0)
         self.store_bid(tebo)
         self.wait_recorded(tebo)
         sums = tebo.sums()

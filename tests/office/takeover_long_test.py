@@ -8,7 +8,6 @@ joins in Tebo, and the office goes home. Once in English without warm copies, an
 import json
 import re
 import shlex
-import time
 
 from application import DATABASE, PASSWORD, ROLE, TENDER, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import main, wait_for
@@ -60,7 +59,8 @@ class TakeoverTest(OfficeTest):
         self.assertIn("could take over", self.jambi.shell("journalctl -u kembar-drill"))
         self.let_it_work()
         self.application.stop()
-        self.wait_safe(self.jambi)
+        self.application.sql("DROP TABLE IF EXISTS migrasi")  # the agent finds a new table only within a minute
+        self.wait_captured(self.tebo, UPLOADS)
         sums = self.sums(self.tebo, UPLOADS)
         self.tebo.power_off()
         self.step("the power is cut in Tebo")
@@ -70,17 +70,19 @@ class TakeoverTest(OfficeTest):
         self.assertIn(folder, self.shown[DISASTER, 2])
         self.assertEqual(self.sums(self.jambi, folder), sums)
         self.store_bid(self.jambi, folder, "di jambi")
+        self.wait_captured(self.jambi, folder)
         self.step("a bid of Jambi is captured")
 
         self.replace_tebo()
         self.join_tebo()
         self.follow(WAY_HOME, 3)
-        self.store_bid(self.jambi, folder, "terakhir", wait=False)
+        self.store_bid(self.jambi, folder, "terakhir")  # the takeover must wait for it
         sums = self.sums(self.jambi, folder)
         self.follow(WAY_HOME, 4, 5, 6)
         self.assertEqual(self.sums(self.tebo, UPLOADS), sums)
         self.store_bid(self.tebo, UPLOADS, "di rumah")
-        self.wait_safe(self.jambi)
+        self.wait_captured(self.tebo, UPLOADS)
+        wait_for("no alarm of the takeover", lambda: set(self.alarms(self.jambi)) <= {"loose-documents"}, 60, poll_s=1)
         self.step("the office is at home")
 
     def sums(self, server, folder):
@@ -92,20 +94,23 @@ class TakeoverTest(OfficeTest):
     def status(self, server):
         return json.loads(server.try_shell("kembarctl --output json status").out)
 
-    def wait_safe(self, server):
-        """Until the other site has everything that SPSE has accepted by now."""
-        now = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() + 1))
-        wait_for("everything to be safe", lambda: (self.status(server)["safe_until"] or "") > now, 90, poll_s=1)
+    def wait_captured(self, server, folder):
+        """Until Jambi's node has all rows and files of this server."""
+        comparisons = (f"kembarctl compare documents --at jambi --dir {folder}; kembarctl compare postgres --at jambi"
+                       f" --dsn 'host=127.0.0.1 dbname={DATABASE} user={ROLE} password={PASSWORD}'")
+        wait_for("everything to be captured", lambda: server.try_shell(comparisons).code == 0, 60, poll_s=1)
 
     def start_warm_copies(self):
         self.jambi.shell("psql -c 'ALTER SYSTEM SET wal_level = logical' -c 'CREATE ROLE kembar LOGIN'"
                          " -c 'CREATE DATABASE epns_siaga OWNER kembar'"
                          " -c 'GRANT SET ON PARAMETER session_replication_role TO kembar'", "postgres")
+        # Here only the application may log in with a password, so the takeover must let its own role in.
+        self.jambi.shell(f"sed -i -E 's/^(host +all +)all/\\1{ROLE}/' /etc/postgresql/15/main/pg_hba.conf")
         self.jambi.write("/etc/kembar/agent.toml", WARM_AGENT)
         self.jambi.shell(f"install -d -o kembar {WARM_DIR}; systemctl restart postgresql; systemctl start kembar-agent")
 
     def type(self, site, line):
-        return Terminal(self.servers[site], f"KEMBAR_LANG={self.language} {line}")
+        return Terminal(self.servers[site], f"stty cols 80; KEMBAR_LANG={self.language} {line}")
 
     def follow(self, number, *steps):
         for step, site, line in commands(self.language, number):
@@ -128,7 +133,7 @@ class TakeoverTest(OfficeTest):
             self.assertLessEqual(len(line), 80, line)
             self.assertFalse(self.language == "id" and ENGLISH.search(line), line)
 
-    def store_bid(self, server, folder, name, wait=True):
+    def store_bid(self, server, folder, name):
         """With the application's own user, role and password."""
         application = Application(server, DebianPostgres.programs)
         application.sql(TENDER)
@@ -136,11 +141,6 @@ class TakeoverTest(OfficeTest):
         server.shell(f"umask 077; cd {folder}; cat 1/* >/dev/null; mkdir '{name}';"
                      f" head -c 90000 /dev/urandom | tee 'baru/{name}.pdf' >'{name}/penawaran.pdf'", USER)
         self.assertNotEqual(server.try_shell(f"ls {folder}", "postgres").code, 0, "another user can see the bids")
-        comparisons = (f"kembarctl compare documents --dir {folder};"
-                       f"kembarctl compare postgres --dsn 'host=127.0.0.1 dbname={DATABASE} user={ROLE}"
-                       f" password={PASSWORD}'")
-        if wait:
-            wait_for("the bid to be captured", lambda: server.try_shell(comparisons).code == 0, 60, poll_s=1)
 
     def replace_tebo(self):
         """The new server has the address of the old one, and nothing of its disk."""

@@ -34,6 +34,8 @@ constexpr std::pair<std::string_view, KeyForm> kCarried[] = {
     {"lag_critical_s", KeyForm::kNumber},
     {"transaction_records_max", KeyForm::kNumber},
     {"transaction_bytes_max", KeyForm::kNumber},
+    {"incident_percent", KeyForm::kNumber},
+    {"incident_min", KeyForm::kNumber},
     {"settle_ms", KeyForm::kNumber},
     {"reconcile_every_s", KeyForm::kNumber},
     {"upload_limit", KeyForm::kNumber},

@@ -69,13 +69,17 @@ Summary ExplainTwoPrimaries(const LogView& view, const std::string& other) {
   return summary;
 }
 
-Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror) {
+// A log that captures nothing has no office to take over.
+Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror, bool captures) {
+  const std::string sites = " --to " + mirror.name + " --without " + primary.name;
+  const std::string failover = "kembarctl failover" + sites;
   Summary summary{
       .verdict = Silence(primary),
-      .next = Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
-              Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
-              Say("The server is lost:    {}",
-                  {"kembarctl failover --to " + mirror.name + " --without " + primary.name}),
+      .next =
+          Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
+          Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
+          Say("The server is lost:    {}", {captures ? "kembarctl takeover" + sites : failover}) +
+          (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : ""),
       .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);
@@ -137,7 +141,7 @@ Summary Summarise(const LogView& view) {
   const NodeRow* primary = FindRow(view, view.primary);
   const NodeRow* mirror = BestMirror(view);
   if (primary != nullptr && !primary->answers() && mirror != nullptr) {
-    return ExplainLostPrimary(*primary, *mirror);
+    return ExplainLostPrimary(*primary, *mirror, !view.sources.empty());
   }
   const bool critical = WorstOf(view) == Severity::kCritical;
   for (const NodeRow& row : view.nodes) {

@@ -92,8 +92,8 @@ Status GivePrivileges(postgres::Connection* connection, const Captured& captured
                       const MadeRoles& made, const OnRefused& on_refused) {
   std::vector<SchemaObject> again;
   const auto put_off = [&](const RefusedPart& refused) {
-    constexpr std::string_view kNoRight = "42501";
-    if (refused.object.type != "OWNER" || refused.sqlstate != kNoRight) return on_refused(refused);
+    // If a table keeps its owner, its sequences are refused, too.
+    if (refused.object.type != "OWNER") return on_refused(refused);
     again.push_back(refused.object);
     return Status::Ok();
   };

@@ -71,7 +71,8 @@ TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
   EXPECT_THAT(text,
               HasSubstr("\nNext: call the server room in Tebo.\n"
                         "  Only the line is cut:  wait. Nothing is lost.\n"
-                        "  The server is lost:    kembarctl failover --to jambi --without tebo\n"));
+                        "  The server is lost:    kembarctl takeover --to jambi --without tebo\n"
+                        "  The same without SPSE: kembarctl failover --to jambi --without tebo\n"));
   setenv("KEMBAR_LANG", "id", 1);
   EXPECT_THAT(Text(nodes), StartsWith("Kritis: Tebo tidak menjawab sejak "));
 }

@@ -11,6 +11,7 @@
 #include "replicator/base/escape.h"
 #include "tools/kembarctl/failover.h"
 #include "tools/kembarctl/handover.h"
+#include "tools/kembarctl/incidents.h"
 #include "tools/kembarctl/takeover/steps.h"
 #include "tools/kembarctl/takeover/takeover.h"
 #include "tools/kembarctl/this_server.h"
@@ -29,6 +30,14 @@ Status AsTakeoverError(const Status& status) {
     }
   }
   return status.WithHint(hint);
+}
+
+// The time of the last transaction, or else that of the newest file.
+int64_t TimeOfCopy(const OfficeCopy& copy) {
+  if (copy.database) return copy.database->captured.boundary.time_us;
+  int64_t time_us = 0;
+  for (const auto& placed : copy.files.found.documents) time_us = std::max(time_us, placed.time_us);
+  return time_us;
 }
 
 std::string PasswordCommand(const std::string& role) {
@@ -77,6 +86,7 @@ class TakeoverRun {
     if (!resumed) RETURN_IF_ERROR(ChooseMoment());
     ASSIGN_OR_RETURN(survey_, MakeSurvey(context_, setting_, journal_.index, resumed));
     if (!resumed && survey_.runs_here && journal_.newest) return KeepRunningHere();
+    survey_.facts.waits = journal_.newest && !journal_.site_lost;
     plan_ = PlanTakeover(survey_.facts);
     if (!resumed) RETURN_IF_ERROR(PreviewSwitch());
     RETURN_IF_ERROR(Agree(resumed));
@@ -130,6 +140,11 @@ class TakeoverRun {
   }
 
   Status ChooseMoment() {
+    RETURN_IF_ERROR(RequireChoice(context_));
+    ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(context_));
+    if (!open.empty()) {
+      ASSIGN_OR_RETURN(choices_, DescribeChoices(context_, open));
+    }
     ASSIGN_OR_RETURN(journal_.index, ChosenMoment(context_));
     journal_.newest = journal_.index == 0;
     if (journal_.newest) {
@@ -173,13 +188,13 @@ class TakeoverRun {
 
   void SayWhatCanBeLost() {
     const std::string site = SiteName(options().to);
-    if (!journal_.newest && survey_.copy.database) {
-      const int64_t until_us = survey_.copy.database->captured.boundary.time_us;
+    if (!journal_.newest) {
+      const int64_t until_us = TimeOfCopy(survey_.copy);
       if (journal_.safe_until_us == 0 || until_us < journal_.safe_until_us) {
         journal_.safe_until_us = until_us;
       }
     }
-    if (journal_.newest && !journal_.site_lost) {
+    if (survey_.facts.waits) {
       Note(Say("Stop SPSE at the other site before you go on. Then nothing is lost."));
     } else if (journal_.safe_until_us == 0) {
       Note(Say("It is not known up to which moment {} has all data.", {site}));
@@ -226,7 +241,7 @@ class TakeoverRun {
       if (options().accept_loss) continue;
       handed = {Code::kUnavailable, what, Say("start the agent there, or add --accept-loss")};
     }
-    if (handed.ok()) handed = Switch();
+    if (handed.ok() && !survey_.facts.leaving.empty()) handed = Switch();
     if (handed.ok()) return {};
     for (const AwaitedSource& one : sources) {
       if (Status resumed = ResumeSource(context_, one.source); !resumed.ok()) PrintError(resumed);
@@ -237,14 +252,10 @@ class TakeoverRun {
   // Afterwards no agent adds anything to the log, and the journal has the moment.
   Status StopAndSwitch() {
     RETURN_IF_ERROR(RemoveJournal(options().config_dir));
-    const bool waits = journal_.newest && !journal_.site_lost;
-    // Without a primary, an earlier run was killed while it switched. It had waited before that.
-    if (waits && (!survey_.facts.leaving.empty() || !survey_.facts.switches)) {
-      RETURN_IF_ERROR(HandOver());
-    } else {
-      RETURN_IF_ERROR(Switch());
-      RETURN_IF_ERROR(StopSources(context_, /*wait=*/false).status());
-    }
+    const bool waits = survey_.facts.waits;
+    // Only a primary can take the order to stop. If there is none, the switch comes first.
+    if (!waits || survey_.facts.leaving.empty()) RETURN_IF_ERROR(Switch());
+    RETURN_IF_ERROR(waits ? HandOver() : StopSources(context_, /*wait=*/false).status());
     if (journal_.newest) {
       RETURN_IF_ERROR(context_->cluster()->Refresh());
       ASSIGN_OR_RETURN(journal_.index, NewestIndexAt(context_, options().to));

@@ -171,6 +171,12 @@ Status DatabaseBuilder::TakeFromSink(const TargetServer::Standby& standby) {
         " spcname, $2::text) FROM pg_tablespace WHERE spcowner = $1::regrole",
         {work_, standby.owner}));
   }
+  // A sink that fills its database again makes this schema anew, as its own.
+  RETURN_IF_ERROR(
+      RunEachOf(inside.get(),
+                "SELECT format('ALTER SCHEMA public OWNER TO %I', $1::text) FROM pg_namespace"
+                " WHERE nspname = 'public' AND pg_get_userbyid(nspowner) !~ '^pg_'",
+                {roles_.owner}));
   return inside->Execute("ALTER DATABASE " + QuoteIdent(standby.database) + " OWNER TO " +
                          QuoteIdent(roles_.owner) + "; COMMIT");
 }

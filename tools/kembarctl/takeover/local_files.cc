@@ -55,7 +55,8 @@ void TakeAgentFile(const std::filesystem::path& path, const std::string& log, Lo
     if (!other_log) local->dir = file->One("documents").Texts()["dir"];
   }
   if (other_log) return;
-  const std::string standby = kStandbyPrefix + agent["name"];
+  const std::string institution = OwnIdentity() == nullptr ? "" : OwnIdentity()->institution + "/";
+  const std::string standby = kStandbyPrefix + institution + agent["name"];
   if (file->Has("sink")) local->standbys.push_back(standby + "/database");
   if (!file->Has("documents_sink")) return;
   local->standbys.push_back(standby + "/documents");

@@ -153,7 +153,7 @@ void JudgeDirectory(const DirectoryFacts& directory, TakeoverPlan* plan) {
 std::string FailoverStepText(const TakeoverFacts& facts) {
   const std::string site = SiteName(facts.site);
   if (!facts.switches) return Say("Stop the agent that has recorded SPSE so far.");
-  if (!facts.leaving.empty()) {
+  if (facts.waits && !facts.leaving.empty()) {
     return Say(
         "Wait for the last row and file of {}, stop its agent, and make {} the primary site.",
         {SiteName(facts.leaving), site});

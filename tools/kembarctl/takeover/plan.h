@@ -60,6 +60,7 @@ struct TakeoverFacts {
   std::vector<std::string> lost = {};  // the sites that are left out
   std::string leaving = {};            // the primary site that hands over; empty: none does
   bool switches = false;               // the primary site changes, or a site is left out
+  bool waits = false;                  // for the last row and file of the old agent
   bool starts_agent = false;
   bool no_start = false;  // the operator has said that no service is to be started
   bool accept_loss = false;

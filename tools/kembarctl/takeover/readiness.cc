@@ -7,6 +7,7 @@
 #include "node/service/host.h"
 #include "replicator/base/config_text.h"
 #include "replicator/log/record.h"
+#include "tools/kembarctl/incidents.h"
 #include "tools/kembarctl/local_postgres.h"
 #include "tools/kembarctl/log_copy.h"
 #include "tools/kembarctl/takeover/takeover.h"
@@ -105,12 +106,17 @@ Result<Answer> RunTakeoverDryRun(Context* context, const TakeoverOptions& option
   const std::string& site = setting.options.to;
   ASSIGN_OR_RETURN(const uint64_t index, ChosenMoment(context));
   ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(context, site));
-  ASSIGN_OR_RETURN(Survey survey, MakeSurvey(context, setting, index == 0 ? newest : index, false));
+  ASSIGN_OR_RETURN(const Survey survey,
+                   MakeSurvey(context, setting, index == 0 ? newest : index, false));
   const LogView view = MakeLogView(context->cluster()->nodes(), context->log());
-  // Without --without, the question is whether this site could take over after a disaster.
-  if (!survey.facts.leaving.empty()) survey.facts.lost = {std::exchange(survey.facts.leaving, "")};
-  const TakeoverPlan plan = survey.runs_here ? TakeoverPlan() : PlanTakeover(survey.facts);
+  TakeoverPlan plan = survey.runs_here ? TakeoverPlan() : PlanTakeover(survey.facts);
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(context));
+  if (!open.empty()) {
+    ASSIGN_OR_RETURN(const std::string choices, DescribeChoices(context, open));
+    plan.warnings.push_back(choices.substr(0, choices.size() - 1));
+  }
   std::vector<std::string> lacks;
+  lacks.reserve(plan.lacks.size());
   for (const Lack& lack : plan.lacks) lacks.push_back(lack.what.message());
   // Another place, or another user, says nothing about the takeover that this site was set up for.
   const bool counts = options.dir.empty() && options.database.empty() && options.owner.empty() &&

@@ -10,12 +10,14 @@
 #include "tools/documents/directory_sink.h"
 #include "tools/kembarctl/first_copy.h"
 #include "tools/kembarctl/handover.h"
+#include "tools/kembarctl/incidents.h"
 #include "tools/kembarctl/takeover/directory_builder.h"
 #include "tools/kembarctl/this_server.h"
 
 namespace kembar::ctl {
 namespace {
 
+constexpr char kTakeoverReason[] = "takeover";
 constexpr char kUsualAgentHttp[] = "127.0.0.1:7490";
 constexpr size_t kRemarksMax = 50;
 
@@ -122,6 +124,10 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
 
 Status TakeoverSteps::MakeDatabase() {
   if (survey_->server->local()) RETURN_IF_ERROR(survey_->server->PrepareSettings());
+  // During an incident the warm copies stand still.
+  if (journal_->newest) {
+    RETURN_IF_ERROR(EndIncidents(context_, context_->ReasonOr(kTakeoverReason)));
+  }
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
   ASSIGN_OR_RETURN(journal_->warm_database, PromoteStandby(builder));
   if (journal_->warm_database) return KeepRefused();
@@ -303,10 +309,22 @@ Status TakeoverSteps::WriteAgent() {
 }
 
 Status TakeoverSteps::MoveSources() {
+  RETURN_IF_ERROR(EndIncidents(context_, context_->ReasonOr(kTakeoverReason)));
   for (const std::string& standby : journal_->standbys) {
     ASSIGN_OR_RETURN(const auto reported, log_->Get(kNoPackage, standby, {}));
     if (!reported) continue;
     RETURN_IF_ERROR(context_->Put(kNoPackage, kRetiredPrefix + standby, "").status());
+  }
+  // The old agent of this server was refused until now. One that still is says so again.
+  std::vector<std::string> refusals;
+  RETURN_IF_ERROR(log_->List({.package = kNoPackage, .item_prefix = kRefusedPrefix},
+                             [&refusals](const restore::Version& version) {
+                               refusals.push_back(version.item);
+                               return Status::Ok();
+                             }));
+  for (const std::string& item : refusals) {
+    RETURN_IF_ERROR(
+        context_->Append(client::MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage, item, {})).status());
   }
   if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
     RETURN_IF_ERROR(MoveSource(context_, database->source(), HostName()));

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+// takeover_test.cc — the decisions of a takeover: its plan, its roles, what it takes from a log,
+// and whether a journal still counts.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "tools/kembarctl/takeover/journal.h"
+#include "tools/kembarctl/takeover/plan.h"
+#include "tools/kembarctl/takeover/roles.h"
+
+namespace kembar::ctl {
+namespace {
+
+using ::testing::ElementsAre, ::testing::HasSubstr, ::testing::IsEmpty;
+
+TakeoverFacts ReadySite() {
+  return {.site = "jambi",
+          .lost = {"tebo"},
+          .switches = true,
+          .starts_agent = true,
+          .database = DatabaseFacts{.name = "epns_prod",
+                                    .office_version = 130'004,
+                                    .oldest_version = 130'004,
+                                    .bytes = 100,
+                                    .version = 130'020,
+                                    .free_bytes = 100},
+          .directory = DirectoryFacts{
+              .dir = "/files", .lacking_bytes = 100, .free_bytes = 100, .owner = "app:app"}};
+}
+
+TEST(TakeoverPlan, AReadySiteDoesEveryStep) {
+  const TakeoverPlan plan = PlanTakeover(ReadySite());
+  EXPECT_THAT(plan.lacks, IsEmpty());
+  EXPECT_THAT(plan.warnings, IsEmpty());
+  EXPECT_EQ(std::ranges::count(plan.steps, "", &PlannedStep::text), 0);
+}
+
+TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
+  struct Case {
+    void (*change)(TakeoverFacts*);
+    const char* words;
+    bool blocks;
+  };
+  const Case cases[] = {
+      {[](TakeoverFacts* f) { f->database->version = 120'000; }, "office needs 13", true},
+      {[](TakeoverFacts* f) { f->database->can_be_recorded = false; }, "wal_level", true},
+      {[](TakeoverFacts* f) { f->database->free_bytes = 99; }, "of room", false},
+      {[](TakeoverFacts* f) { f->database->missing_extensions = {"postgis"}; }, "postgis", false},
+      {[](TakeoverFacts* f) { f->database->occupant = Occupant::kForeign; }, "not that of", true},
+      {[](TakeoverFacts* f) { f->database->sessions = 1; }, "a program uses", true},
+      {[](TakeoverFacts* f) { f->directory->free_bytes = 99; }, "the files need", true},
+      {[](TakeoverFacts* f) { f->directory->missing_user = "app"; }, "no user app", true},
+      {[](TakeoverFacts* f) { f->unfinished_source = "postgres/x"; }, "first copy", true},
+      {[](TakeoverFacts* f) { f->agent_lacks.emplace_back(Code::kIo, "no agent"); }, "agent",
+       true}};
+  for (const Case& one : cases) {
+    TakeoverFacts facts = ReadySite();
+    one.change(&facts);
+    const TakeoverPlan plan = PlanTakeover(facts);
+    ASSERT_EQ(plan.lacks.size(), 1U) << one.words;
+    EXPECT_THAT(plan.lacks[0].what.message(), HasSubstr(one.words));
+    EXPECT_EQ(plan.lacks[0].blocks, one.blocks) << one.words;
+  }
+}
+
+TEST(TakeoverPlan, WarnsOfANewerServerAndLetsTheOfficeReturnToItsOwn) {
+  TakeoverFacts facts = ReadySite();
+  facts.database->version = 150'000;
+  EXPECT_THAT(PlanTakeover(facts).warnings, ElementsAre(HasSubstr("on the way home")));
+  std::swap(facts.database->version, facts.database->office_version);
+  EXPECT_THAT(PlanTakeover(facts).lacks, IsEmpty());
+  EXPECT_THAT(PlanTakeover(facts).warnings, ElementsAre(HasSubstr("from PostgreSQL 15 to 13")));
+}
+
+TEST(TakeoverRoles, AreWrittenAnewAndChangeNoRoleOfThisServer) {
+  restore::Captured captured;
+  const std::pair<const char*, const char*> objects[] = {
+      {"epns", "CREATE ROLE epns LOGIN"},
+      {"jahat", "CREATE ROLE jahat SUPERUSER"},
+      {"admin", "CREATE ROLE admin"},
+      {"lokal", "CREATE ROLE lokal"},
+      {"pg_read_server_files", "CREATE ROLE pg_read_server_files"},
+      {"admin TO epns", "GRANT admin TO epns"},
+      {"lokal TO epns", "GRANT lokal TO epns"},
+      {"epns TO jahat", "GRANT epns TO jahat"},
+      {"epns TO lokal", "GRANT epns TO lokal WITH ADMIN OPTION"},
+      {"epns x", "ALTER ROLE postgres SET search_path TO x"},
+      {"lokal timezone", "ALTER ROLE lokal SET timezone TO 'UTC'"},
+      {"epns timezone", "ALTER ROLE epns SET timezone TO 'UTC'"}};
+  for (const auto& [name, sql] : objects) {
+    captured.pre_data.append("--\n-- Name: ").append(name);
+    captured.pre_data.append("; Type: ROLE; Schema: -; Owner: -\n--\n\n").append(sql) += ";\n\n";
+  }
+  const Result<RolePlan> plan =
+      PlanRoles(captured, {.owner = "admin"}, {{"admin", true}, {"lokal", false}});
+  ASSERT_TRUE(plan.ok());
+  std::string sql;
+  for (const restore::SchemaObject& statement : plan->statements) sql += statement.sql;
+  EXPECT_EQ(
+      sql,
+      "CREATE ROLE \"epns\" LOGIN;\nCREATE ROLE \"jahat\";\nCREATE ROLE \"spse_owner\" LOGIN;\n"
+      "GRANT \"epns\" TO \"jahat\";\nALTER ROLE \"epns\" SET timezone TO 'UTC';\n");
+  EXPECT_THAT(plan->powerful, ElementsAre("admin"));
+  EXPECT_EQ(plan->owner, "spse_owner");
+}
+
+TEST(TakeoverOffice, TakesOnlyWhatIsOnItsLists) {
+  const capture::DatabaseOffice office = capture::DecodeDatabaseOffice(R"({
+      "version": -1, "name": "a\nb", "owner": 7, "collate": "../x", "ctype": "id_ID.UTF-8",
+      "settings": {"timezone": "Asia/Jakarta", "lc_time": "/x", "archive_command": "x"},
+      "keys": {"dsn": "x", "wal_dir": "/x", "guard": false, "slot": "other", "settle_ms": "1",
+               "include": [["a"]], "exclude": ["a\n[sink]"], "canary_every_s": 5}})");
+  EXPECT_EQ(office.version, 0);
+  EXPECT_EQ(office.name + office.owner + office.collate + office.ctype, "id_ID.UTF-8");
+  EXPECT_THAT(office.settings, ElementsAre(testing::Pair("timezone", "Asia/Jakarta")));
+  EXPECT_THAT(office.keys, ElementsAre(testing::Pair("canary_every_s", "5"),
+                                       testing::Pair("exclude", testing::Not(HasSubstr("\n")))));
+  EXPECT_EQ(capture::DecodeDatabaseOffice(capture::EncodeOffice(office)).keys, office.keys);
+  EXPECT_THAT(capture::DecodeDatabaseOffice(std::string(100'000, '[')).keys, IsEmpty());
+  EXPECT_THAT(capture::DecodeObjectOwners(R"({"others": {"1; --": "a", "7": "b"}})").others,
+              ElementsAre(testing::Pair(7U, "b")));
+}
+
+TEST(TakeoverJournal, CountsUntilTheSourceMovesOn) {
+  TakeoverJournal journal;
+  journal.writers["s"] = {"first", "run1"};
+  const auto is_current = [&journal](const Claim& claim, const char* stopped) {
+    WriterItems items;
+    items.claim = claim;
+    items.stop = WriterOrder{stopped};
+    return IsCurrent(journal, {{"s", items}}, "jambi");
+  };
+  const Seat tebo{.host = "tebo", .run = "run1"}, jambi{.host = "jambi", .run = "run2"};
+  EXPECT_TRUE(is_current({"first", tebo}, "first"));
+  EXPECT_FALSE(is_current({"first", tebo}, "none")) << "the old agent records again";
+  EXPECT_TRUE(is_current({"second", jambi, tebo}, "first"));
+  EXPECT_FALSE(is_current({"third", tebo, jambi}, "third")) << "the office has gone home";
+}
+
+}  // namespace
+}  // namespace kembar::ctl
