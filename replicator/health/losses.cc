@@ -12,6 +12,7 @@ namespace kembar {
 namespace {
 
 constexpr int64_t kLossMinuteUs = 60'000'000;
+constexpr int64_t kFirstDropsUs = 5'000'000;
 constexpr int64_t kLossWindowsUs[] = {kLossMinuteUs, 60 * kLossMinuteUs, kDayUs};
 
 }  // namespace
@@ -196,7 +197,8 @@ std::vector<const LossLedger::Step*> LossLedger::NewestFirst() const {
 
 // First finds the latest moment since which much is missing. The damage may have begun before that.
 // So earlier losses are added while they came faster than an ordinary pace. That pace follows from
-// the shortest of the three windows in which much was lost.
+// the shortest of the three windows in which much was lost. The first few losses may be recorded a
+// moment before the others, so those of the last seconds before the onset count too.
 std::optional<LogMoment> LossLedger::FindOnset() const {
   Tally tally(*this);
   const Step* newest = nullptr;
@@ -204,6 +206,8 @@ std::optional<LogMoment> LossLedger::FindOnset() const {
   const Step* onset = nullptr;
   double pace = 0;  // items in a microsecond
   double best = 0;
+  int64_t best_us = 0;
+  uint64_t lost = 0;  // since the onset
   for (const Step* step : NewestFirst()) {
     if (newest != nullptr && step->time_us < newest->time_us - kDayUs) break;
     tally.Add(*step);
@@ -220,9 +224,14 @@ std::optional<LogMoment> LossLedger::FindOnset() const {
     }
     const double score = static_cast<double>(tally.lost()) -
                          pace * static_cast<double>(core->time_us - step->time_us);
-    if (score <= best) continue;
-    best = score;
+    if (score > best) {
+      best = score;
+      best_us = step->time_us;
+    } else if (step->time_us < best_us - kFirstDropsUs || tally.lost() <= lost) {
+      continue;
+    }
     onset = step;
+    lost = tally.lost();
   }
   if (onset == nullptr) return std::nullopt;
   const bool held_first = !held_.gone.empty() && held_.before.index < onset->before.index;

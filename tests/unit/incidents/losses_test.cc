@@ -128,6 +128,17 @@ TEST(Losses, TheLastGoodMomentIsBeforeAFirstBlowButAfterOrdinaryDeletions) {
   EXPECT_EQ(loss.lost, 490U);
 }
 
+TEST(Losses, OneFileThatIsRecordedBeforeTheOthersBelongsToTheDamage) {
+  LedgerSource source(kOfFiles, 300);
+  for (uint32_t n = 0; n < 4; ++n) {  // only the last of these is that close to the blow
+    source.Put(n, 1, 1'000);
+    source.End(4 * kLedgerSecond);
+  }
+  source.Put(4, 296, 1'000);
+  source.End();
+  EXPECT_EQ(LostOf(&source), 297U);
+}
+
 TEST(Losses, AnOverwrittenFileIsLostAndAnUpdatedRowIsNot) {
   for (const auto of : {kOfRows, kOfFiles}) {
     LedgerSource source(of, 300);
