@@ -216,6 +216,9 @@ TEST_F(SourceTest, AnotherDirectoryInItsPlaceIsNotBelieved) {
   fs::remove_all(root_);
   fs::rename(base_ / "away", root_);
   Write("c", "1");
+  ASSERT_TRUE(WaitUntil([&] { return source_->status().held.starts_with("a mount hides"); }));
+  EXPECT_TRUE(node_.Living().contains("- document/new")) << "it stays until a person gives it up";
+  Write(kConfirmFile, "");
   ASSERT_TRUE(WaitUntil([&] { return !node_.Living().contains("- document/new"); }));
   ASSERT_TRUE(CaughtUp(3)) << "the right one is back";
   ASSERT_TRUE(WaitUntil([&] { return source_->status().held.empty(); }));
@@ -240,6 +243,8 @@ TEST_F(SourceTest, AnEmptyDirectoryAtTheStartIsNotBelieved) {
   fs::rename(base_ / "away", root_);
   Write("c", "1");
   ASSERT_TRUE(WaitUntil([&] { return node_.Living().contains("- document/c"); }));
+  ASSERT_TRUE(WaitUntil([&] { return source_->status().held.starts_with("a mount hides"); }));
+  Write("other", "1");  // the hidden upload is brought back
   ASSERT_TRUE(WaitUntil([&] { return source_->status().held.empty(); }));
   ASSERT_TRUE(WaitUntil([&] { return source_->status().trouble.empty(); }));
 }
