@@ -34,6 +34,8 @@ constexpr Words kFindingMessages[] = {
     {"only {} of {} values of {} are in {}", "hanya {} dari {} nilai {} yang ada di {}"},
     {"only {} of {} rows of {} have a path", "hanya {} dari {} baris {} yang punya path"},
     {"only {} of {} paths in {} lead to a file", "hanya {} dari {} path di {} yang menuju berkas"},
+    {"only {} of {} sizes in {} are those of the files",
+     "hanya {} dari {} ukuran di {} yang sama dengan ukuran berkasnya"},
     {"only {} of {} hashes in {} are those of the files",
      "hanya {} dari {} hash di {} yang sama dengan hash berkasnya"},
     {"it assigns none of the {} files to a package",

@@ -41,7 +41,7 @@ class MappingChecker {
   // One or two rows prove nothing about a rule.
   void Judge(const Tally& tally, const std::string& what) {
     if (tally.tried >= 3 && tally.share() < 0.5) {
-      findings_.push_back({true, "only " + tally.Text() + " " + what});
+      findings_.push_back({true, "only " + tally.Text() + what});
     }
   }
 
@@ -54,7 +54,7 @@ class MappingChecker {
     ASSIGN_OR_RETURN(const IdSet* const ids, fields_.AllIds(*target));
     Tally tally{.tried = field->ids.size()};
     for (const int64_t id : field->ids.ids) tally.hits += ids->RankOf(id) ? 1U : 0U;
-    Judge(tally, "values of " + fields_.NameOf(*field) + " are in " + fields_.NameOf(*target));
+    Judge(tally, " values of " + fields_.NameOf(*field) + " are in " + fields_.NameOf(*target));
     return {};
   }
 
@@ -85,11 +85,11 @@ class MappingChecker {
     const size_t rows = fields_.table(*table).sampled();
     // A column of paths may be empty. In a table of files, a field that is never there is misspelt.
     if (rule.has_files && tested.paths.tried == 0 && rule.path.Columns() != rule.number.Columns()) {
-      Judge({0, rows}, "rows of " + name + " have a path");
+      Judge({0, rows}, " rows of " + name + " have a path");
     }
-    Judge(tested.paths, "paths in " + name + " lead to a file");
-    Judge(tested.sizes, "sizes in " + name + " are those of the files");
-    Judge(tested.hashes, "hashes in " + name + " are those of the files");
+    Judge(tested.paths, " paths in " + name + " lead to a file");
+    Judge(tested.sizes, " sizes in " + name + " are those of the files");
+    Judge(tested.hashes, " hashes in " + name + " are those of the files");
   }
 
   Status CheckPatterns() {
