@@ -149,6 +149,13 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
   if (snapshot.logs.empty()) {
     return {RenderFailure(query, {Code::kUnavailable, "the state of " + log + " is not known"})};
   }
+  // A hub has links with other offices too.
+  const Config& members = snapshot.logs.at(log).control.config;
+  const auto is_stranger = [&members](const auto& peer) {
+    return members.Find(peer.first) == nullptr;
+  };
+  std::erase_if(snapshot.refused_links, is_stranger);
+  std::erase_if(snapshot.clocks_apart_ms, is_stranger);
   if (request.path == "/") return {RenderStatusPage(snapshot, query, packages)};
   if (request.path == "/package") return {RenderPackage(snapshot, query, packages)};
   if (request.path != "/report") return {RenderFailure(query, {Code::kNotFound, "no such page"})};

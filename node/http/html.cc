@@ -26,6 +26,19 @@ std::string ShapeOf(Severity severity) {
 
 std::string CodeOf(Language language) { return language == Language::kEnglish ? "en" : "id"; }
 
+// Adds text in which "Rp" is not parted from its number at the end of a line.
+void AddWithAmounts(std::string_view text, HtmlPage* page) {
+  constexpr std::string_view kRupiah = "Rp ";
+  for (size_t at = text.find(kRupiah); at != std::string_view::npos; at = text.find(kRupiah)) {
+    const size_t end =
+        std::min(text.find_first_not_of("0123456789.,:", at + kRupiah.size()), text.size());
+    page->Html("{}<span class=w>{}</span>",
+               {std::string(text.substr(0, at)), std::string(text.substr(at, end - at))});
+    text.remove_prefix(end);
+  }
+  page->Html("{}", {std::string(text)});
+}
+
 }  // namespace
 
 std::string EscapeHtml(std::string_view text) {
@@ -110,17 +123,25 @@ HttpAnswer HtmlPage::End(const std::string& facts, const Account* account) {
 
 void HtmlPage::Section(const Words& heading, const std::string& below) {
   Html("<section class=part><h2>{}</h2>\n", {Say(heading)});
-  if (!below.empty()) Html("<small>{}</small>\n", {below});
+  if (below.empty()) return;
+  Html("<small>");
+  AddWithAmounts(below, this);
+  Html("</small>\n");
 }
 
 void HtmlPage::Paragraph(const std::string& text) {
-  if (!text.empty()) Html("<p>{}</p>\n", {text});
+  if (text.empty()) return;
+  Html("<p>");
+  AddWithAmounts(text, this);
+  Html("</p>\n");
 }
 
 void HtmlPage::Verdict(Severity severity, const std::string& word, const std::string& sentence) {
   Html(R"(<section class="verdict {}"><span class=state>)", {LookOfSeverity(severity)});
   Html(kIcon, {ShapeOf(severity)});
-  Html("{}</span>\n<h2>{}</h2>\n", {word, sentence});
+  Html("{}</span>\n<h2>", {word});
+  AddWithAmounts(sentence, this);
+  Html("</h2>\n");
 }
 
 void HtmlPage::State(Severity severity, const std::string& text) {

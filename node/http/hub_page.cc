@@ -69,6 +69,7 @@ class HubPage : HtmlPage {
 
  private:
   // At stake are the incomplete packages if these are the trouble, and otherwise the open tenders.
+  // Where no schedule is known, any package may be open.
   void ReadStakes() {
     if (reader_.catalog == nullptr) return;
     const int64_t until_ms = MonoMs() + reader_.wait_ms;
@@ -82,9 +83,13 @@ class HubPage : HtmlPage {
       const Result<SharedTenders> list = reader_.catalog->Tenders(office.log, wish);
       if (!list.ok()) continue;  // the table shows that it is not known
       Stake& stake = office.stake.emplace();
-      for (const TenderInfo& tender : (*list)->tenders) {
-        const bool lacks = !tender.gone && tender.state == PackageState::kIncomplete;
-        if (incomplete ? lacks : tender.IsOpen(now_us, now_us)) stake.Add(tender);
+      const std::vector<TenderInfo>& tenders = (*list)->tenders;
+      const bool unscheduled =
+          std::ranges::all_of(tenders, [](const TenderInfo& one) { return one.stages.empty(); });
+      for (const TenderInfo& tender : tenders) {
+        const bool counts = incomplete ? tender.state == PackageState::kIncomplete
+                                       : unscheduled || tender.IsOpen(now_us, now_us);
+        if (counts && !tender.gone) stake.Add(tender);
       }
     }
   }
@@ -122,9 +127,10 @@ class HubPage : HtmlPage {
   void ActionSection() {
     if (offices_.empty() || offices_.front().verdict.safe) return;
     Section({"In need of action", "Perlu tindakan"},
-            Say({"The worst first. At stake are the open tenders, or the incomplete packages.",
-                 "Terburuk dahulu. Yang terdampak adalah tender yang berjalan, atau paket yang "
-                 "tidak lengkap."}));
+            Say({"The worst first. At stake are the incomplete packages, or the open tenders; "
+                 "without any schedule, all packages.",
+                 "Terburuk dahulu. Yang terdampak adalah paket yang tidak lengkap, atau tender "
+                 "yang berjalan; bila tidak ada jadwal, semua paket."}));
     BeginTable({{"Office", "Kantor"},
                 {"State", "Keadaan"},
                 {"#Safe until", "Aman sampai"},
@@ -140,7 +146,7 @@ class HubPage : HtmlPage {
       const bool any = office.stake && office.stake->packages > 0;
       Html("<td class=n>{}<td class=n>{}<small>{}</small>",
            {verdict.safe_until_us == 0 ? "–" : Moment(verdict.safe_until_us),
-            office.stake ? Rupiah(office.stake->value) : "?",
+            office.stake ? Rupiah(any ? office.stake->value : "") : "?",
             any ? Packages(office.stake->packages) : ""});
     }
     Html("</table>\n");

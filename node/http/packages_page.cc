@@ -173,13 +173,18 @@ class PackageList {
     page_->Html("</nav>\n");
   }
 
+  std::string DocumentCount(const TenderInfo& tender) const {
+    if (tender.missing_documents == 0) return page_->Number(tender.documents);
+    return page_->Say({"lacks {}", "kurang {}"}, {page_->Number(tender.missing_documents)});
+  }
+
   void Row(const TenderInfo& tender) {
     page_->Html("<tr><td>");
     LinkToPackage(access_, tender, page_);
     page_->Html(
         "<small>{}</small><td class=wide>{}<td class=\"n wide\">{}<td class=n>{}<td class=w>",
         {tender.Code() + (tender.unit.empty() ? "" : " · " + tender.unit),
-         page_->StageText(tender, page_->now_us), page_->Number(tender.documents),
+         page_->StageText(tender, page_->now_us), DocumentCount(tender),
          page_->Rupiah(tender.value)});
     page_->State(SeverityOfPackage(tender), page_->StateWord(tender));
   }

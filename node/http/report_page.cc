@@ -82,7 +82,7 @@ class StatementWriter : Wording {
          Say({"Rows of the database that are stored: {}. The last change came at {}.",
               "Baris basis data yang tersimpan: {}. Perubahan terakhir masuk pada {}."},
              {Number(tender.items), DatedMoment(tender.last_time_us)}),
-         SafeSentence(verdict_.safe_until_us), access_.SilentSitesText(*this)});
+         SafeSentence(verdict_.safe_until_us, verdict_.mirrors), access_.SilentSitesText(*this)});
     out_.parts = {std::move(about), DocumentsPart(documents)};
     return {};
   }
@@ -120,16 +120,16 @@ class StatementWriter : Wording {
     return part;
   }
 
-  std::string SafeSentence(int64_t until_us) const {
-    if (until_us == 0) {
+  std::string SafeSentence(int64_t until_us, const std::vector<std::string>& sites) const {
+    if (until_us == 0 || sites.empty()) {
       return Say({"No moment is known up to which the data of SPSE is safe at a second site.",
                   "Belum diketahui sampai kapan data SPSE aman di situs kedua."});
     }
-    return Say({"Everything that SPSE accepted before {} is stored at a second site. What it "
+    return Say({"Everything that SPSE accepted before {} is stored in {}. What it "
                 "accepted later may be missing there.",
-                "Semua yang diterima SPSE sebelum {} tersimpan di situs kedua. Yang diterima "
+                "Semua yang diterima SPSE sebelum {} tersimpan di {}. Yang diterima "
                 "sesudahnya mungkin tidak ada di sana."},
-               {DatedMoment(until_us)});
+               {DatedMoment(until_us), InSites(sites, language)});
   }
 
   // ---- About a disturbance ---------------------------------------------------------------------
@@ -152,6 +152,7 @@ class StatementWriter : Wording {
       ASSIGN_OR_RETURN(const auto latest, FindLatestOutage(store, *access_.node, access_.log(), 0));
       if (latest && latest->cause == OutageCause::kFailover && latest->as_of <= outage.as_of) {
         outage.safe_until_us = latest->safe_until_us;
+        outage.successor = latest->successor;
       }
     }
     return std::optional(std::move(outage));
@@ -175,14 +176,17 @@ class StatementWriter : Wording {
     what.facts.emplace_back(Say({"Data safe until", "Data aman sampai"}),
                             outage.safe_until_us == 0 ? Say({"not known", "tidak diketahui"})
                                                       : DatedMoment(outage.safe_until_us));
-    what.paragraphs = {found ? CauseSentence(outage)
-                             : Say({"Kembar has recorded no disturbance.",
-                                    "Kembar tidak mencatat adanya gangguan."}),
-                       outage.cause == OutageCause::kIncident
-                           ? Say({"SPSE can be restored as it was at {}.",
-                                  "SPSE dapat dipulihkan ke keadaannya pada {}."},
-                                 {DatedMoment(outage.safe_until_us)})
-                           : SafeSentence(outage.safe_until_us)};
+    what.paragraphs = {
+        found ? CauseSentence(outage)
+              : Say({"Kembar has recorded no disturbance.",
+                     "Kembar tidak mencatat adanya gangguan."}),
+        outage.cause == OutageCause::kIncident
+            ? Say({"SPSE can be restored as it was at {}.",
+                   "SPSE dapat dipulihkan ke keadaannya pada {}."},
+                  {DatedMoment(outage.safe_until_us)})
+            : SafeSentence(outage.safe_until_us, outage.successor.empty()
+                                                     ? verdict_.mirrors
+                                                     : std::vector{outage.successor})};
     out_.parts = {std::move(what)};
     RETURN_IF_ERROR(TendersParts(outage));
     return PresentPart();
@@ -190,7 +194,8 @@ class StatementWriter : Wording {
 
   std::vector<std::pair<std::string, std::string>> OutageFacts(const Outage& outage) const {
     const bool lasts = outage.end_us == kOutageLasts;
-    const int64_t seconds = ((lasts ? now_us : outage.end_us) - outage.start_us) / 1'000'000;
+    const int64_t seconds =
+        (lasts ? now_us : outage.end_us) / 1'000'000 - outage.start_us / 1'000'000;
     std::string duration;
     const std::pair<int64_t, Words> parts[] = {{seconds / 86'400, {"{} d", "{} hari"}},
                                                {seconds / 3'600 % 24, {"{} h", "{} jam"}},
@@ -331,8 +336,9 @@ class StatementWriter : Wording {
       ASSIGN_OR_RETURN(const ControlState control, DecodeControl(first.payload));
       part.facts.emplace_back(
           Say({"Primary site", "Situs utama"}),
-          Say({"{} is the primary site since {}", "{} menjadi situs utama sejak {}"},
-              {control.primary, DatedMoment(first.time_us)}));
+          Say({"the node {} is the primary site since {}", "{} menjadi situs utama sejak {}"},
+              {language == Language::kEnglish ? control.primary : SiteName(control.primary),
+               DatedMoment(first.time_us)}));
       // An operator's reason may name any package.
       if (see_all && index > 1) {
         part.facts.emplace_back(Say({"Decided by", "Diputuskan oleh"}), control.actor);
@@ -398,14 +404,15 @@ std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
        with("lang", english ? "id" : "en"), english ? "Bahasa Indonesia" : "English"});
   if (!package.empty()) return out + "</aside>\n";
   return out +
-         html(R"(<form><label>{}<input type=datetime-local name=from value="{}" required>)"
-              R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
-              R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
-              "<button>{}</button></form></aside>\n",
-              {page.Say({"Another start ({})", "Waktu mulai lain ({})"},
-                        {FormatTime(page.now_us, "%Z")}),
-               page.Asked("from"), page.Say({"Its end", "Waktu selesainya"}), page.Asked("to"),
-               access.log(), english ? "en" : "id", page.Say({"Show", "Tampilkan"})});
+         html(
+             R"(<details><summary>{}</summary><form><label>{}<input type=datetime-local name=from value="{}" required>)"
+             R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
+             R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
+             "<button>{}</button></form></details></aside>\n",
+             {page.Say({"Give the times yourself", "Isi sendiri waktunya"}),
+              page.Say({"Start ({})", "Mulai ({})"}, {FormatTime(page.now_us, "%Z")}),
+              page.Asked("from"), page.Say({"End", "Selesai"}), page.Asked("to"), access.log(),
+              english ? "en" : "id", page.Say({"Show", "Tampilkan"})});
 }
 
 Result<HttpAnswer> WriteReport(const NodeSnapshot& snapshot, const HttpQuery& query,

@@ -152,9 +152,9 @@ class StatusPage : HtmlPage {
     });
     AlarmList(others, reader_.SeesAll(), this);
     if (Stake stake; !LeadsWithPackages() && !Incomplete(&stake).empty()) {
-      Html("<p>");
+      Html("<ul class=alarms><li>");
       State(Severity::kWarning, IncompleteSentence(stake));
-      Html("</p>\n");
+      Html("</ul>\n");
     }
   }
 
@@ -184,7 +184,7 @@ class StatusPage : HtmlPage {
     for (size_t i = 0; i < std::min(tenders.size(), kPackagesInVerdict); ++i) {
       Html("<li>");
       LinkToPackage(*access_, *tenders[i], this);
-      Html(": {}", {more(*tenders[i])});
+      Html(state == "open" ? ": <span class=w>{}</span>" : ": {}", {more(*tenders[i])});
     }
     if (tenders.size() > kPackagesInVerdict) {
       Html("<li>");
@@ -308,7 +308,7 @@ class StatusPage : HtmlPage {
   void EvidenceRow(const std::string& claim, bool ok, int64_t time_us) {
     Html("<tr><td>{}<td class=w>", {SiteName(claim)});
     State(ok ? Severity::kOk : Severity::kWarning,
-          ok ? Say({"Proven", "Terbukti"}) : Say({"Not proven", "Tidak terbukti"}));
+          ok ? Say({"Met", "Terpenuhi"}) : Say({"Not met", "Tidak terpenuhi"}));
     if (time_us == 0) return Html("<td class=wide><td>");
     Html("<td class=wide>{}<td class=n>{}",
          {Moment(time_us), Say({"{} ago", "{} yang lalu"}, {Age(time_us)})});

@@ -36,6 +36,7 @@ background:var(--pale-ok)}
 .verdict h2{font-size:clamp(1.375rem,1.1rem + 1.2vw,1.875rem);line-height:1.25;
 margin:.2rem 0 .5rem}
 .verdict ul,.verdict ol{margin:.4rem 0;padding-left:1.25rem}li{margin:.3rem 0}
+.verdict nav{margin:.4rem 0}nav:empty{display:none}
 .verdict>*{max-width:56rem}.verdict>.state{font-weight:600}
 .alarms{list-style:none;padding:0}[href^=tel]{font-weight:600;white-space:nowrap}
 .state{color:var(--c);font-weight:600}.state.ok{font-weight:400}

@@ -52,6 +52,22 @@ bool IsIncidentAlarm(const Alarm& alarm) {
   return std::ranges::count(kIncidents, alarm.condition) > 0;
 }
 
+// The alarm of an incident has its id, what was lost, the packages, their value, and a time.
+std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wording) {
+  std::string text =
+      wording.Say({"SPSE has lost much data at once.", "SPSE kehilangan banyak data sekaligus."});
+  std::string value = alarm.values.at(3);
+  std::erase_if(value, [](char c) { return c != '.' && (c < '0' || c > '9'); });
+  if (uint64_t packages = 0; see_all && ReadNumber(alarm.values.at(2), &packages) && packages > 0) {
+    text += wording.Say({" It concerns {} worth {}.", " Ini menyangkut {} senilai {}."},
+                        {wording.Packages(packages), wording.Rupiah(value)});
+  }
+  const Result<int64_t> good_us = ParseTime(alarm.values.at(4));
+  if (!good_us.ok()) return text;
+  return text + wording.Say({" The last good moment is {}.", " Saat baik terakhir adalah {}."},
+                            {wording.Moment(*good_us)});
+}
+
 }  // namespace
 
 std::string Wording::Count(uint64_t count, std::string_view one, const Words& many) const {
@@ -85,18 +101,15 @@ std::string Wording::Part(const std::string& name) const {
 }
 
 std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
+  if (IsIncidentAlarm(alarm)) return IncidentSentence(alarm, see_all, *this);
   const int64_t since_us = std::exchange(alarm.since_us, 0);
   const std::string source = std::exchange(alarm.source, {});
   for (std::string& value : alarm.values) {
     value = IsProgramMessage(value) ? kLeftOutValue : Part(value);
   }
   std::string text = WithoutLeftOut(AlarmText(alarm, language));
-  // On a hub, the alarms of the node itself may name other offices. These are not harmless.
   if (!see_all && !TellsNothingOfPackages(alarm)) {
     text = Say({"the IT staff must look at a problem", "ada masalah yang perlu diperiksa staf TI"});
-    if (IsIncidentAlarm(alarm)) {
-      text = Say({"SPSE has lost much data at once", "SPSE kehilangan banyak data sekaligus"});
-    }
     if (alarm.condition == Condition::kNotProtectedYet) {
       text = Say({"not protected yet: the first copy is not finished",
                   "belum terlindungi: salinan pertama belum selesai"});
@@ -106,7 +119,7 @@ std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
   if (source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources)) {
     text = Part(source) + ": " + text;
   }
-  if (since_us != 0 && !IsIncidentAlarm(alarm)) {
+  if (since_us != 0) {
     text += " " + Say({"since {}", "sejak {}"}, {Moment(since_us)});
   }
   return SiteName(text) + ".";

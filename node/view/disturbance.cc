@@ -12,6 +12,7 @@
 #include "replicator/health/verdict.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
+#include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -75,7 +76,8 @@ class OutageFinder {
     Outage lead = found_.front(), first = lead;
     for (const Outage& one : found_) {
       if (one.end_us < first.start_us) break;
-      if (one.cause > lead.cause) lead = one;
+      const bool earlier = one.cause == lead.cause && one.start_us < lead.start_us;
+      if (one.cause > lead.cause || earlier) lead = one;
       if (one.start_us < first.start_us) first = one;
     }
     lead.end_us = found_.front().end_us;
@@ -139,7 +141,24 @@ class OutageFinder {
     });
   }
 
-  Status FindIncidents() { return {}; }
+  Status FindIncidents() {
+    IncidentBook book;
+    const ItemQuery query{
+        .package = kNoPackage, .item_prefix = kIncidentItems, .as_of = facts_.commit_index};
+    RETURN_IF_ERROR(ForEachRecord(store_, log_, query, [&book](const Record& record) {
+      if (record.kind == RecordKind::kPut)
+        book.Take(record.item, record.payload, record.index, record.time_us);
+      return true;
+    }));
+    for (const Incident& incident : book.All()) {
+      found_.push_back({.cause = OutageCause::kIncident,
+                        .start_us = incident.last_good_time_us,
+                        .end_us = incident.end ? incident.end->time_us : kOutageLasts,
+                        .as_of = incident.last_good_index,
+                        .safe_until_us = incident.last_good_time_us});
+    }
+    return {};
+  }
 
   Status FindSilentSite() {
     Outage outage{.as_of = facts_.commit_index};

@@ -57,7 +57,7 @@ class CommitteeTest(ClusterTest):
         self.assertEqual(self.add("Siti", "--unit", "dinas  pupr")["packages"], 1)
         self.add("kepala", "--all")
         siti, head = self.visit(self.jambi, "siti"), self.visit(self.jambi, "kepala")
-        wait_for("the alarm", lambda: "1 paket tidak lengkap. Nilainya Rp 987.654.000." in head.ask("/")[1])
+        wait_for("the alarm", lambda: "1 paket tidak lengkap. Nilainya Rp 987.654.000." in head.read("/"))
         for typed in ("7002509", "88277", "rahasia+obat"):
             self.assertIn("Obat Rahasia", head.ask(f"/?q={typed}")[1])
         self.assertIn("Jembatan &lt;b&gt;Alai", siti.ask("/?q=7001509")[1])
@@ -76,8 +76,8 @@ class CommitteeTest(ClusterTest):
         siti = Visitor(self.jambi)
         self.assertEqual(siti.log_in("siti", PASSWORD, office="tebo"), 303)
         wait_for("jambi to notice", lambda: "Situs utama tidak menjawab" in siti.ask("/")[1])
-        self.assertIn("1 tender sedang berjalan, senilai Rp 1.000:", siti.ask("/")[1])
-        self.assertIn("2 tender sedang berjalan, senilai Rp 987.655.000:", head.ask("/")[1])
+        self.assertIn("1 tender sedang berjalan, senilai Rp 1.000:", siti.read("/"))
+        self.assertIn("2 tender sedang berjalan, senilai Rp 987.655.000:", head.read("/"))
         self.check_nothing_is_told(siti)
 
     def check_nothing_is_told(self, siti):

@@ -2,6 +2,7 @@
 """The committee's page of a node: its certificate and address, and a visitor who checks that certificate."""
 import http.client
 import os
+import re
 import ssl
 import urllib.parse
 
@@ -41,6 +42,10 @@ class Visitor:
             return answer.status, answer.read().decode()
         finally:
             connection.close()
+
+    def read(self, path):
+        """The text of a page, without its tags."""
+        return re.sub("<[^>]*>", "", self.ask(path)[1])
 
     def log_in(self, name, password, **more):
         """Returns the status: 303 if it has worked."""

@@ -71,7 +71,7 @@ TEST(StatusPage, ShowsTheMomentOfTheVerdictAndItsEvidence) {
   EXPECT_TRUE(Shows(page, "There is nothing to do."));
   EXPECT_TRUE(Shows(page, "<b>1 h</b>")) << "the age of that moment, and not the mirror's lag";
   EXPECT_TRUE(Shows(page, "database is recorded<"));
-  EXPECT_TRUE(Shows(page, "Proven</span><td class=wide>05:58:20 WIB<td class=n>1 h ago"));
+  EXPECT_TRUE(Shows(page, "Met</span><td class=wide>05:58:20 WIB<td class=n>1 h ago"));
 }
 
 TEST(StatusPage, IsNotGreenWithoutEvidence) {
@@ -79,7 +79,7 @@ TEST(StatusPage, IsNotGreenWithoutEvidence) {
   snapshot.logs["lpse-tebo"].proof = {.sites = {{"tebo"}, {"jambi"}}};
   const std::string page = Page(snapshot, "en");
   EXPECT_TRUE(Shows(page, "<h2>Not protected yet")) << page;
-  EXPECT_TRUE(Shows(page, "Not proven"));
+  EXPECT_TRUE(Shows(page, "Not met"));
   EXPECT_FALSE(Shows(page, "ata up to"));
 }
 
