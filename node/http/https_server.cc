@@ -10,6 +10,7 @@
 #include <openssl/pem.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <array>
 #include <ctime>
 #include <memory>

@@ -20,13 +20,13 @@ Status NoSuchPackage(const std::string& typed) {
 
 }  // namespace
 
-Result<LogAccess> LogAccess::Open(const NodeSnapshot& node, const PackageReader& reader,
+Result<LogAccess> LogAccess::Open(const NodeSnapshot& snapshot, const PackageReader& packages,
                                   std::string log) {
-  if (reader.catalog == nullptr) return Status(Code::kDenied, "packages are not shown here");
-  if (log.empty() && node.logs.size() == 1) log = node.logs.begin()->first;
-  const auto facts = node.logs.find(log);
-  if (facts == node.logs.end()) return Status(Code::kNotFound, "there is no log " + log);
-  LogAccess access{&node, reader, reader.catalog->Sight(log, facts->second), {}};
+  if (packages.catalog == nullptr) return Status(Code::kDenied, "packages are not shown here");
+  if (log.empty() && snapshot.logs.size() == 1) log = snapshot.logs.begin()->first;
+  const auto facts = snapshot.logs.find(log);
+  if (facts == snapshot.logs.end()) return Status(Code::kNotFound, "there is no log " + log);
+  LogAccess access{&snapshot, packages, packages.catalog->Sight(log, facts->second), {}};
   ASSIGN_OR_RETURN(access.settings, ReadPageSettings(access.sight));
   return access;
 }

@@ -20,8 +20,8 @@ namespace kembar {
 class LogAccess {
  public:
   // `log` may be empty if the node has only one. kDenied: the reader may see no packages.
-  // kNotFound: there is no such log. `node` must outlive the result.
-  static Result<LogAccess> Open(const NodeSnapshot& node, const PackageReader& reader,
+  // kNotFound: there is no such log. `snapshot` must outlive the result.
+  static Result<LogAccess> Open(const NodeSnapshot& snapshot, const PackageReader& packages,
                                 std::string log);
 
   const std::string& log() const { return sight.scope.log; }

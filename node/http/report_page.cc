@@ -404,15 +404,15 @@ std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
        with("lang", english ? "id" : "en"), english ? "Bahasa Indonesia" : "English"});
   if (!package.empty()) return out + "</aside>\n";
   return out +
-         html(
-             R"(<details><summary>{}</summary><form><label>{}<input type=datetime-local name=from value="{}" required>)"
-             R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
-             R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
-             "<button>{}</button></form></details></aside>\n",
-             {page.Say({"Give the times yourself", "Isi sendiri waktunya"}),
-              page.Say({"Start ({})", "Mulai ({})"}, {FormatTime(page.now_us, "%Z")}),
-              page.Asked("from"), page.Say({"End", "Selesai"}), page.Asked("to"), access.log(),
-              english ? "en" : "id", page.Say({"Show", "Tampilkan"})});
+         html(R"(<details><summary>{}</summary><form>)"
+              R"(<label>{}<input type=datetime-local name=from value="{}" required>)"
+              R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
+              R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
+              "<button>{}</button></form></details></aside>\n",
+              {page.Say({"Give the times yourself", "Isi sendiri waktunya"}),
+               page.Say({"Start ({})", "Mulai ({})"}, {FormatTime(page.now_us, "%Z")}),
+               page.Asked("from"), page.Say({"End", "Selesai"}), page.Asked("to"), access.log(),
+               english ? "en" : "id", page.Say({"Show", "Tampilkan"})});
 }
 
 Result<HttpAnswer> WriteReport(const NodeSnapshot& snapshot, const HttpQuery& query,

@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "node/service/mutex.h"
 #include "replicator/base/digest.h"

@@ -111,6 +111,7 @@ table,tbody{display:block}tr{display:flex;flex-wrap:wrap;justify-content:space-b
 border-bottom:1px solid var(--rule);padding:.5rem 0}td,th{border:0;padding:0}
 td:first-child{flex:1 0 100%}thead,.wide,td:empty{display:none}
 td:not(:first-child){overflow-wrap:anywhere}
+.runbook thead{display:block}.runbook td:first-child{font-weight:600}
 .pairs tr{flex-wrap:nowrap}.pairs td:first-child{flex:1}.pairs td{overflow-wrap:normal}}
 @media print{form,nav,.old,.button{display:none}
 .verdict,.verdict.bad{background:none;color:#000;--c:#000;--link:#000;border:2pt solid}}

@@ -47,7 +47,8 @@ class Incidents(IncidentCase):
         stated = self.cluster.ctl_json("report", node="jambi")["statement"]
         last_good = min(one["last_good_time"] for one in self.incidents("jambi"))
         self.assertEqual((stated["cause"], stated["safe_until"], stated["end"]), ("incident", last_good, None))
-        self.assertIn("SPSE kehilangan banyak data sekaligus. Ini menyangkut 30 paket", self.cluster["jambi"].get("/")[1])
+        self.assertIn("SPSE kehilangan banyak data sekaligus. Ini menyangkut 30 paket",
+                      self.cluster["jambi"].get("/")[1])
         dsn = self.there.create_database("pulih")
         for command in (["restore", "postgres", "--dsn", dsn], ["restore", "documents", "--to", self.path("pulih")],
                         ["sink", "promote", "--dir", self.warm]):
