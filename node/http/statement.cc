@@ -35,8 +35,8 @@ code{font:8.5pt "Liberation Mono",monospace}
 footer{margin-top:1.5em;font-size:8.5pt;break-before:avoid}
 aside{font:1rem/1.5 system-ui,sans-serif;border-bottom:1px solid #d5dbe1;margin-bottom:1.5rem}
 aside summary{margin-bottom:1rem;cursor:pointer}
-aside a,aside summary{color:#174f8c}aside nav,aside form{display:flex;flex-wrap:wrap;gap:.5rem 1.25rem;
-align-items:center;margin-bottom:1rem}aside form{align-items:end}
+aside a,aside summary{color:#174f8c}aside nav,aside form{display:flex;flex-wrap:wrap;
+gap:.5rem 1.25rem;align-items:center;margin-bottom:1rem}aside form{align-items:end}
 aside input{display:block}
 aside button,aside input{font:inherit;min-height:2.75rem;padding:.4rem .9rem}
 aside button{color:#fff;background:#174f8c;border:0;border-radius:.25rem}

@@ -13,6 +13,7 @@ import subprocess
 import unittest
 
 from cluster import PATIENCE, ClusterTest, Daemon, die_with_parent, free_port, main, program, run, wait_for
+from page_case import Visitor
 
 CODE = "7KQP-2MXD-9RTE"
 
@@ -100,13 +101,23 @@ class InviteTest(ClusterTest):
         tebo, jambi = self.server("tebo"), self.server("jambi")
         first = self.begin(tebo, "init", "--site", "tebo", "--code", CODE, *tebo.own)
         self.assertTrue(any(CODE in line for line in first.stderr))
-        self.finish(self.begin(jambi, "init", "--site", "jambi", "--code", CODE, "--join", tebo.address, *jambi.own))
+        jambi.said = self.finish(
+            self.begin(jambi, "init", "--site", "jambi", "--code", CODE, "--join", tebo.address, *jambi.own))
         jambi.boot()
         tebo.boot()
         self.finish(first)
         tebo.sees("tebo", "tebo", "jambi")
         self.append(tebo, "tebo")
         return tebo, jambi
+
+    def test_init_sets_up_the_page(self):
+        tebo, jambi = self.pair()
+        host, port = re.search(r"https://([\d.]+):(\d+)/", jambi.said).groups()
+        jambi.page_port = int(port)
+        self.assertRegex(jambi.said, r"([0-9A-F]{2}:){31}[0-9A-F]{2}")
+        password = tebo.ctl("account", "add", "siti", "--all").json()["password"]
+        wait_for("the account at the mirror", lambda: "account/siti" in jambi.ctl("log", "read", "--at", "jambi").out)
+        self.assertEqual(Visitor(jambi, host=host).log_in("siti", password), 303)
 
     def append(self, server, log):
         done = server.ctl("--log", log, "append", "--package", "paket/1", "--item", "a", "--file",

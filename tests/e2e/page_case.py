@@ -26,13 +26,14 @@ def add_page(node):
 
 
 class Visitor:
-    def __init__(self, node, address="127.0.0.1"):
+    def __init__(self, node, address="127.0.0.1", host="127.0.0.1"):
+        self.host = host
         self.node, self.address, self.cookie, self.headers = node, address, "", {}
 
     def ask(self, path, form=None, method=None, **headers):
         """Returns (status, body), and keeps the headers of the answer."""
         trusted = ssl.create_default_context(cafile=os.path.join(self.node.folder, "page.pem"))
-        connection = http.client.HTTPSConnection("127.0.0.1", self.node.page_port, context=trusted, timeout=60,
+        connection = http.client.HTTPSConnection(self.host, self.node.page_port, context=trusted, timeout=60,
                                                  source_address=(self.address, 0))
         try:
             connection.request(method or ("GET" if form is None else "POST"), path,
