@@ -100,7 +100,7 @@ Status StagedFiles::MakeFolders(const std::string& path) {
     struct stat facts;
     if (fstat(parent, &facts) != 0) return SystemError("look at a folder");
     ASSIGN_OR_RETURN(const Owner owner, ownership_.Of(tree_, next, true));
-    const Place logged = PlaceOf(ownership_.places, next, true);
+    const auto logged = PlaceOf(ownership_.places, next, true);
     const uint32_t mode = logged.owner.empty() ? facts.st_mode : logged.mode;
     if (mkdirat(parent, FileName(next).c_str(), 0700) != 0) return SystemError("create " + next);
     made_.push_back(next);
