@@ -122,7 +122,10 @@ constexpr ConditionInfo kAgentRows[] = {
     Row(kHistoryGap, "history-gap", kWarning, 0,
         {"changes were lost and copied again: the history has a gap",
          "perubahan hilang dan disalin ulang: riwayat tidak utuh"},
-        {"raise max_slot_wal_keep_size at the server", "naikkan max_slot_wal_keep_size di server"}),
+        {"if the slot was lost, raise max_slot_wal_keep_size at the server. To end this warning: "
+         "systemctl restart kembar-agent",
+         "bila slotnya hilang, naikkan max_slot_wal_keep_size di server. Untuk mengakhiri "
+         "peringatan ini: systemctl restart kembar-agent"}),
     Row(kAuditDifferences, "audit-differences", kCritical, 0,
         {"the last audit found {} differences", "audit terakhir menemukan {} perbedaan"},
         {"see the agent's log file; the next audit shows whether they are repaired",

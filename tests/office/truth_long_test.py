@@ -235,8 +235,6 @@ class TruthTest(OfficeTest):
         return (name for _ in itertools.count() for name in chance.sample(Accidents.ALL, len(Accidents.ALL)))
 
     def print_counts(self):
-        for line in self.witness.false[:20]:
-            say(f"false: {line}")
         say(f"statements by outlet: {dict(self.witness.checked)}")
         say(f"{self.accidents} accidents, {sum(self.witness.checked.values())} statements checked,"
             f" {len(self.witness.false)} false, {len(self.untold)} accidents that no person was told of {self.untold}")
@@ -316,6 +314,8 @@ class TruthTest(OfficeTest):
         """Stops the application, and returns all that it has written once the mirror has it."""
         self.application.stop()
         self.wait_safe()
+        # The mirror keeps this state in its history, also when it is destroyed at the source.
+        self.witness.restorable |= self.witness.restore(self.witness.mirror_holds())
         return set(self.application.accepted)
 
     def end_alarms(self):
@@ -324,6 +324,8 @@ class TruthTest(OfficeTest):
         for incident in incidents.json() if incidents.code == 0 else []:
             if incident["open"]:
                 self.tebo.try_shell(f"kembarctl --yes incident close {incident['id']} --reason 'it is mended'")
+        if "history-gap" in self.tebo.try_shell("kembarctl --output json status").out:  # as its advice says
+            self.tebo.shell("systemctl reset-failed; systemctl restart kembar-agent")
         self.notify(0)
 
     def suffer(self, name, accident):
@@ -346,7 +348,10 @@ class TruthTest(OfficeTest):
         self.wait_safe(self.end_alarms)
         self.notify(11)  # so the same alarm is news again
         self.witness.listen(f"after {name}", OUTLETS if self.accidents > 1 else {**OUTLETS, **SLOW_OUTLETS})
+        before = len(self.witness.false)
         self.witness.check()
+        for line in self.witness.false[before:][:6]:
+            say(f"false: {line}")
         self.step(f"{name}: {'told' if told else 'NOT told'}; {len(self.witness.false)} false statements so far")
 
 

@@ -122,7 +122,7 @@ class Witness:
             self.mails_read[site] = len(messages)
         return texts
 
-    def _mirror_holds(self):
+    def mirror_holds(self):
         """While the mirror does not answer, it gets nothing, and the primary knows what it had."""
         known = (metric(self.office.jambi.try_shell(OUTLETS["metrics"]).out, "durable_index") or
                  metric(self.office.tebo.try_shell(OUTLETS["metrics"]).out, "peer_durable_index"))
@@ -142,7 +142,7 @@ class Witness:
         texts += [("a message", text) for text in mail]
         statements = [one for one in (statement_in(*text) for text in texts) if one]
         accepted = dict(self.office.application.accepted)
-        self.hearings.append(Hearing(during, statements, self._mirror_holds(), accepted, newest_only))
+        self.hearings.append(Hearing(during, statements, self.mirror_holds(), accepted, newest_only))
         return mail
 
     def restore(self, as_of):
