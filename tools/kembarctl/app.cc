@@ -313,7 +313,8 @@ int Main(int argc, char** argv) {
   // SIGPIPE keeps its default action, so `kembarctl … | head` ends quietly.
   Context context;
   CLI::App app("Kembar's tool for operators", "kembarctl");
-  app.set_version_flag("--version", std::string("kembarctl ") + KEMBAR_VERSION);
+  app.set_help_flag("-h,--help", "Show this help");
+  app.set_version_flag("--version", std::string("kembarctl ") + KEMBAR_VERSION, "Show the version");
   app.footer(kFooter);
   app.require_subcommand(1);
   app.fallthrough();

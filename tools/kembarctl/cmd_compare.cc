@@ -282,9 +282,8 @@ std::string CompareText(const Json& json) {
       Each("sequences_behind",
            Line("sequence {name} is at {database}, and would give out numbers again "
                 "up to {needed}")),
-      Line(std::string("identical {identical}, differing {differing:size}, missing {missing:size}, "
-                       "extra {extra:size} packages; {rows.compared} rows compared, as of ") +
-           kBoundary),
+      Line("identical {identical}, differing {differing:size}, missing {missing:size}, "
+                       "extra {extra:size} packages; {rows.compared} rows compared, as of " "record {as_of}, {boundary_lsn}, {boundary_time:time}"),
       If("missing",
          Line("missing value {missing_value.total:rupiah}\n"
               "  tender needed                {missing_value.tender_needed.count} packages, "

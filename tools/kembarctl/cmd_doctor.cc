@@ -123,6 +123,37 @@ Answer WithVerdict(Context* context, Answer answer) {
   return answer;
 }
 
+// A daemon has written this fault or hint in English. It may be an alarm, or the advice for one.
+std::string FaultInWords(const std::string& english) {
+  const Language language = ReaderLanguage();
+  if (language == Language::kEnglish || english.empty()) return english;
+  std::string lower = english;
+  lower[0] = absl::ascii_tolower(static_cast<unsigned char>(lower[0]));
+  std::string text = Translate(lower, language);
+  for (const ConditionInfo& info : Conditions()) {
+    if (text != lower) break;
+    if (info.advice.english == lower) text = info.advice.indonesian;
+    if (const auto values = MatchText(info.sentence.english, lower)) {
+      text = Fill(info.sentence.indonesian, *values);
+    }
+  }
+  if (text == lower) return Translate(english, language);
+  if (lower != english) text[0] = absl::ascii_toupper(static_cast<unsigned char>(text[0]));
+  return text;
+}
+
+// Applies `layout` to a fault or a note in the reader's language. Its JSON stays English.
+Layout InReadersWords(Layout layout) {
+  return [layout = std::move(layout)](Json check) {
+    for (const char* key : {"fault", "warning", "hint"}) {
+      if (check.contains(key) && check[key].is_string()) {
+        check[key] = FaultInWords(check[key].get<std::string>());
+      }
+    }
+    return layout(check);
+  };
+}
+
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   ASSIGN_OR_RETURN(Json checks, CheckDaemons(options.dir));
   for (const Json& check : MappingChecks(options.dir + "/agent.toml")) checks.push_back(check);
@@ -176,11 +207,11 @@ Answer FaultsOf(const Json& checks) {
                      {"passed", checks.size() - faults.size()},
                      {"notes", notes}};
   const Layout hint = If("hint", Line("   {hint}"));
-  const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
+  const Layout noted = Each("notes", InReadersWords(Stack({Line("\nNote: {warning}."), hint})));
   if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
   return Answer{json,
                 Stack({Line("Warning: {count} faults, {passed} checks passed."),
-                       Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted,
+                       Each("faults", InReadersWords(Stack({Line("\n{number}. {fault}."), hint}))), noted,
                        Line("\nNext: type the commands, then kembarctl doctor")}),
                 kExitFailed};
 }

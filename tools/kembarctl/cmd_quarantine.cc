@@ -168,7 +168,7 @@ Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& op
     unlink(options.file.c_str());
     return written;
   }
-  Note(std::to_string(std::ranges::count(lines, '\n')) + " records exported");
+  Note("{} records exported", {std::to_string(std::ranges::count(lines, '\n'))});
   return Answer{};
 }
 

@@ -177,8 +177,7 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                        {"createdb", createdb},
                        {"seconds", SecondsSince(start_ns)}};
   const Layout layout = Stack({Rows("tables", "TABLE {name} | ROWS {rows}"), ShowLeftOut(),
-                               Line(std::string("restored as of ") + kBoundary +
-                                    ": {tables:size} tables, {sequences} sequences, "
+                               Line("restored as of record {as_of}, {boundary_lsn}, {boundary_time:time}" ": {tables:size} tables, {sequences} sequences, "
                                     "{large_objects} large objects, in {seconds} s")});
   Answer answer = left_out.AddTo({WithBoundary(restored.boundary, counts), layout});
   const Layout warnings = Stack(
@@ -244,7 +243,7 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
                             ? Line(
                                   "Nothing was restored: the database lacks no row that the log "
                                   "has at that moment.")
-                            : Line(std::string("repaired as of ") + kBoundary + ", in {seconds} s");
+                            : Line("repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}" ", in {seconds} s");
     return Answer{std::move(json), Stack({deleted, tables, done})};
   }
   const restore::RowNote& first = report.refused.front();
@@ -463,8 +462,7 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const restore::Promoted promoted,
                    restore::PromoteStandby(log.get(), rules).Prepend("promote"));
   const Layout next =
-      Line(std::string("the database is at ") + kBoundary +
-           ", and no sink writes to it any more.\nNow give its roles passwords, point "
+      Line("the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}" ", and no sink writes to it any more.\nNow give its roles passwords, point "
            "the application at it, and capture it: kembar-agent with [postgres]\nand "
            "--accept-new-database, under the name of {source}");
   return left_out.AddTo({WithBoundary(promoted.boundary, {{"sequences", promoted.sequences}}),
