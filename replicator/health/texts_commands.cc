@@ -7,6 +7,14 @@ namespace kembar::text_table {
 namespace {
 
 constexpr Words kCommandTexts[] = {
+    {"write for example --for 30m, --for 2h or --for 1d",
+     "tulis misalnya --for 30m, --for 2h, atau --for 1d"},
+    {"the newest records cannot be checked for an incident",
+     "catatan terbaru tidak dapat diperiksa untuk insiden"},
+    {"no incident holds the warm copies at a last good moment",
+     "tidak ada insiden yang menahan salinan siaga pada saat terakhir yang baik"},
+    {"restore into a new database and directory with --as-of last-good",
+     "pulihkan ke basis data dan folder baru dengan --as-of last-good"},
     {"{} answers, but refuses you: {}", "{} menjawab, tetapi menolak Anda: {}"},
     {"{} does not answer at {}.", "{} tidak menjawab di {}."},
     {"{} answers, but has none of the data.", "{} menjawab, tetapi tidak punya datanya."},
@@ -329,8 +337,71 @@ constexpr Words kCommandTexts[] = {
      "detik.\nData yang dipulihkan berumur {age_seconds} detik."},
     {"The drill: {result:word}.", "Uji pemulihan: {result:word}."},
     {"--dir names another directory", "--dir menyebutkan folder lain"},
-    {"record {as_of}, {boundary_lsn}, {boundary_time:time}",
-     "catatan {as_of}, {boundary_lsn}, {boundary_time:time}"},
+    {"restored as of record {as_of}, {boundary_lsn}, {boundary_time:time}: {tables:size} tables, "
+     "{sequences} sequences, {large_objects} large objects, in {seconds} s",
+     "dipulihkan sampai catatan {as_of}, {boundary_lsn}, {boundary_time:time}: {tables:size} "
+     "tabel, {sequences} sequence, {large_objects} objek besar, dalam {seconds} detik"},
+    {"repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}, in {seconds} s",
+     "diperbaiki menurut catatan {as_of}, {boundary_lsn}, {boundary_time:time}, dalam {seconds} "
+     "detik"},
+    {"the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}, and no sink writes "
+     "to it any more.\nNow give its roles passwords, point the application at it, and capture it: "
+     "kembar-agent with [postgres]\nand --accept-new-database, under the name of {source}",
+     "basis data berada pada catatan {as_of}, {boundary_lsn}, {boundary_time:time}, dan tidak "
+     "diisi lagi.\nSekarang beri kata sandi kepada perannya, arahkan aplikasi ke sana, lalu rekam: "
+     "kembar-agent dengan [postgres]\ndan --accept-new-database, dengan nama {source}"},
+    {"identical {identical}, differing {differing:size}, missing {missing:size}, extra "
+     "{extra:size} packages; {rows.compared} rows compared, as of record {as_of}, {boundary_lsn}, "
+     "{boundary_time:time}",
+     "paket: {identical} sama, {differing:size} berbeda, {missing:size} hilang, {extra:size} "
+     "lebih; {rows.compared} baris dibandingkan, menurut catatan {as_of}, {boundary_lsn}, "
+     "{boundary_time:time}"},
+    {"missing value {missing_value.total:rupiah}\n  tender needed                "
+     "{missing_value.tender_needed.count} packages, {missing_value.tender_needed.value:rupiah}\n  "
+     "direct procurement possible  {missing_value.direct_procurement_possible.count} packages, "
+     "{missing_value.direct_procurement_possible.value:rupiah}\n  category or value unknown    "
+     "{missing_value.unknown.count} packages, {missing_value.unknown.value:rupiah}",
+     "nilai yang hilang {missing_value.total:rupiah}\n  perlu tender                "
+     "{missing_value.tender_needed.count} paket, {missing_value.tender_needed.value:rupiah}\n  "
+     "dapat pengadaan langsung    {missing_value.direct_procurement_possible.count} paket, "
+     "{missing_value.direct_procurement_possible.value:rupiah}\n  jenis atau nilai tak jelas  "
+     "{missing_value.unknown.count} paket, {missing_value.unknown.value:rupiah}"},
+    {"{} records exported", "{} catatan diekspor"},
+    {"run the same import again: it continues where it stopped",
+     "jalankan lagi impor yang sama: impor itu melanjutkan dari tempat berhentinya"},
+    {"the documents cannot be listed", "daftar dokumen tidak dapat dibaca"},
+    {"the newer documents cannot be counted", "dokumen yang lebih baru tidak dapat dihitung"},
+    {"the application's user cannot use the documents",
+     "pengguna aplikasi tidak dapat memakai dokumen"},
+    {"write its institution into its section [[peer]]",
+     "tulis instansinya di bagian [[peer]] miliknya"},
+    {"give it its own logs only, in the file that tls.access names: see the sample hub-access.toml",
+     "berikan hanya lognya sendiri, di berkas yang disebut tls.access: lihat contoh "
+     "hub-access.toml"},
+    {"make room there, enlarge the disk, or lower node.disk_reserve",
+     "kosongkan atau perbesar disk itu, atau turunkan node.disk_reserve"},
+    {"trust its authority here: kembar-certificates trust FILE. Has its certificate ended? Renew "
+     "it there",
+     "percayai authority-nya di sini: kembar-certificates trust FILE. Apakah sertifikatnya "
+     "berakhir? Perbarui di sana"},
+    {"start kembard there, let this server through its firewall, and trust the authority of this "
+     "site there",
+     "jalankan kembard di sana, buka firewall-nya untuk server ini, dan percayai authority situs "
+     "ini di sana"},
+    {"correct the section [[peer]] here", "betulkan bagian [[peer]] di sini"},
+    {"create certificates with kembar-certificates, or listen on 127.0.0.1",
+     "buat sertifikat dengan kembar-certificates, atau pakai alamat 127.0.0.1"},
+    {"the agent needs the capability CAP_DAC_READ_SEARCH: name it in AmbientCapabilities= and in "
+     "CapabilityBoundingSet= of its service (sudo systemctl edit kembar-agent)",
+     "agen memerlukan capability CAP_DAC_READ_SEARCH: sebutkan di AmbientCapabilities= dan "
+     "CapabilityBoundingSet= pada layanannya (sudo systemctl edit kembar-agent)"},
+    {"a file server ignores the capability CAP_DAC_READ_SEARCH: run the agent as the user who owns "
+     "the files (User= in sudo systemctl edit kembar-agent), or on the file server itself",
+     "server berkas mengabaikan CAP_DAC_READ_SEARCH: jalankan agen sebagai pemilik berkas (User= "
+     "pada sudo systemctl edit kembar-agent), atau di server berkas itu sendiri"},
+    {"while this agent is down, the server keeps WAL for it until its disk is full",
+     "selama agen ini mati, server menyimpan WAL untuknya sampai disknya penuh"},
+    {"kembar-guard.timer must run", "kembar-guard.timer harus berjalan"},
 };
 
 constexpr Words kCommandMessages[] = {
@@ -420,6 +491,32 @@ constexpr Words kCommandMessages[] = {
     {"restore: everything else is in the database, but the server refused {} parts, such as {}",
      "semua yang lain sudah ada di basis data, tetapi server menolak {} bagian, misalnya {}"},
     {"fix the causes, then run {} with psql", "atasi sebabnya, lalu jalankan {} dengan psql"},
+    {"another institution could take the name of peer {}",
+     "instansi lain dapat memakai nama situs {}"},
+    {"peer {} may replicate every log", "situs {} boleh menyalin semua log"},
+    {"{} cannot write to {}", "{} tidak dapat menulis ke {}"},
+    {"only {} MiB are free on the disk with {}, and {} are needed",
+     "hanya {} MiB yang kosong di disk {}, padahal perlu {}"},
+    {"{} cannot read {} files or folders in {}, such as {}",
+     "{} tidak dapat membaca {} berkas atau folder di {}, misalnya {}"},
+    {"role {} cannot create its publication in {}",
+     "peran {} tidak dapat membuat publication di {}"},
+    {"table {} belongs to {}, so role {} cannot record it",
+     "tabel {} milik {}, sehingga peran {} tidak dapat merekamnya"},
+    {"{} ends in {} days, and then no command works any more",
+     "{} berakhir dalam {} hari, lalu tidak ada perintah yang berjalan"},
+    {"where the authority is kept: kembar-certificates person {}",
+     "di tempat authority disimpan: kembar-certificates person {}"},
+    {"table {} is not as in the log: {} rows are missing, {} differ, {} are extra",
+     "tabel {} tidak sama dengan log: {} baris hilang, {} berbeda, {} lebih"},
+    {"restore: {} rows are newer in the database or not ours, such as {}); nothing was written to "
+     "the database",
+     "{} baris di basis data lebih baru atau bukan dari sini, misalnya {}); tidak ada yang ditulis "
+     "ke basis data"},
+    {"when both nodes run: kembarctl log create {}",
+     "setelah kedua situs berjalan: kembarctl log create {}"},
+    {"--for {} is not a duration of at most 7 days",
+     "--for {} bukan jangka waktu paling lama 7 hari"},
 };
 
 }  // namespace

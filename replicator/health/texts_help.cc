@@ -6,6 +6,8 @@ namespace kembar::text_table {
 namespace {
 
 constexpr Words kHelpTexts[] = {
+    {"Show this help", "Tampilkan bantuan ini"},
+    {"Show the version", "Tampilkan versinya"},
     {"Usage:", "Pemakaian:"},
     {"Positionals:", "Argumen:"},
     {"Options:", "Opsi:"},

@@ -10,6 +10,8 @@ from cluster import ClusterTest, main, program, run, wait_for
 NARROW = {"COLUMNS": "80"}
 # No Indonesian sentence has these words. Commands and options are English in both languages.
 ENGLISH = re.compile(r"(?<![-\w/])(the|is|are|was|not|has|have|and|with|does|no|from|that|this)(?![-\w])", re.I)
+# The text of an option begins in column 30, of its own line or of the next one.
+WITHOUT_TEXT = re.compile(r"^(?!.{29} [A-Z][a-z])  \S(?:\S| (?=\S))* *\n(?! {30}\S)", re.M)
 PROTOCOL = re.compile(r"\b(epoch|durable|committed|fenced?)\b", re.I)
 
 
@@ -43,7 +45,7 @@ class HelpTest(ClusterTest):
             with self.subTest(" ".join(words)):
                 self.assert_narrow(text + help_of(*words, language="id"))
                 options = section(text, "Options") + section(text, "Positionals")
-                self.assertNotRegex(options, r"(?m)^  \S(?:\S| (?=\S))* *\n(?! {30}\S)", "an option has no text")
+                self.assertNotRegex(options, WITHOUT_TEXT)
                 examples = section(text, "Example").replace("\\\n", "").splitlines()
                 self.assertTrue(examples, "add one to tools/kembarctl/examples.cc")
                 if is_group:

@@ -283,7 +283,8 @@ std::string CompareText(const Json& json) {
            Line("sequence {name} is at {database}, and would give out numbers again "
                 "up to {needed}")),
       Line("identical {identical}, differing {differing:size}, missing {missing:size}, "
-                       "extra {extra:size} packages; {rows.compared} rows compared, as of " "record {as_of}, {boundary_lsn}, {boundary_time:time}"),
+           "extra {extra:size} packages; {rows.compared} rows compared, as of "
+           "record {as_of}, {boundary_lsn}, {boundary_time:time}"),
       If("missing",
          Line("missing value {missing_value.total:rupiah}\n"
               "  tender needed                {missing_value.tender_needed.count} packages, "

@@ -211,8 +211,8 @@ Answer FaultsOf(const Json& checks) {
   if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
   return Answer{json,
                 Stack({Line("Warning: {count} faults, {passed} checks passed."),
-                       Each("faults", InReadersWords(Stack({Line("\n{number}. {fault}."), hint}))), noted,
-                       Line("\nNext: type the commands, then kembarctl doctor")}),
+                       Each("faults", InReadersWords(Stack({Line("\n{number}. {fault}."), hint}))),
+                       noted, Line("\nNext: type the commands, then kembarctl doctor")}),
                 kExitFailed};
 }
 

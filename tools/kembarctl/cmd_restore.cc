@@ -176,9 +176,11 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                        {"incomplete_tables", ListOf(restored.incomplete, &TableName::Display)},
                        {"createdb", createdb},
                        {"seconds", SecondsSince(start_ns)}};
-  const Layout layout = Stack({Rows("tables", "TABLE {name} | ROWS {rows}"), ShowLeftOut(),
-                               Line("restored as of record {as_of}, {boundary_lsn}, {boundary_time:time}" ": {tables:size} tables, {sequences} sequences, "
-                                    "{large_objects} large objects, in {seconds} s")});
+  const Layout layout =
+      Stack({Rows("tables", "TABLE {name} | ROWS {rows}"), ShowLeftOut(),
+             Line("restored as of record {as_of}, {boundary_lsn}, {boundary_time:time}"
+                  ": {tables:size} tables, {sequences} sequences, "
+                  "{large_objects} large objects, in {seconds} s")});
   Answer answer = left_out.AddTo({WithBoundary(restored.boundary, counts), layout});
   const Layout warnings = Stack(
       {Each("left_out_columns",
@@ -239,11 +241,14 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
                                "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED "
                                "{deleted} | UNCHANGED {unchanged}");
     if (report.Written() == 0) NoteDeletions(context);
-    const Layout done = report.Written() == 0
-                            ? Line(
-                                  "Nothing was restored: the database lacks no row that the log "
-                                  "has at that moment.")
-                            : Line("repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}" ", in {seconds} s");
+    const Layout done =
+        report.Written() == 0
+            ? Line(
+                  "Nothing was restored: the database lacks no row that the log "
+                  "has at that moment.")
+            : Line(
+                  "repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}"
+                  ", in {seconds} s");
     return Answer{std::move(json), Stack({deleted, tables, done})};
   }
   const restore::RowNote& first = report.refused.front();
@@ -461,10 +466,11 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
                                       .on_refused = std::ref(left_out)};
   ASSIGN_OR_RETURN(const restore::Promoted promoted,
                    restore::PromoteStandby(log.get(), rules).Prepend("promote"));
-  const Layout next =
-      Line("the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}" ", and no sink writes to it any more.\nNow give its roles passwords, point "
-           "the application at it, and capture it: kembar-agent with [postgres]\nand "
-           "--accept-new-database, under the name of {source}");
+  const Layout next = Line(
+      "the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}"
+      ", and no sink writes to it any more.\nNow give its roles passwords, point "
+      "the application at it, and capture it: kembar-agent with [postgres]\nand "
+      "--accept-new-database, under the name of {source}");
   return left_out.AddTo({WithBoundary(promoted.boundary, {{"sequences", promoted.sequences}}),
                          Stack({ShowLeftOut(), next})});
 }
