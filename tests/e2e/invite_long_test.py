@@ -94,6 +94,7 @@ class InviteTest(ClusterTest):
         waiting, words = self.invite(host, guest.name, *options)
         joining = self.begin(guest, *words, *guest.own)
         if not guest.running():
+            self.assertTrue(any("start kembard now" in line for line in joining.stderr))
             guest.boot()
         return self.finish(joining) + self.finish(waiting)
 
