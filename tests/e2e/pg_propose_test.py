@@ -39,7 +39,9 @@ class ProposalCase(CaptureTest, DocumentsCase):
         self.assertEqual({table["table"] for table in report["unassigned_tables"]}, self.application.OUTSIDE, done.out)
         self.assertEqual(report["files_assigned"], len(set().union(*self.application.needs.values())), done.out)
         file = self.path("proposed.toml", done.out)
-        self.assertEqual(self.mapping_command("propose", "--from", file).out, done.out)
+        again = self.mapping_command("propose", "--from", file, "--output", "json").json()
+        self.assertEqual(again["rules"], [])
+        self.assertTrue(again["mapping"].startswith(done.out.split("# ---- What stays")[0]), again["mapping"])
         self.assertIn("The mapping fits", self.mapping_command("check", file).out)
         return done.out
 

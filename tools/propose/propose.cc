@@ -58,6 +58,7 @@ class Proposer {
     } while (ReleaseChildren());
     for (const Placed& placed : placed_) AddTableRules(placed);
     for (size_t i = 0; i < file_tables_.size(); ++i) AddFileRules(file_tables_[i], holders_[i]);
+    for (const FileTable* const table : written_) RETURN_IF_ERROR(MarkReached(*table));
     AddFolderRules();
     NoteUnits();
     ListUnassignedTables();
@@ -235,7 +236,9 @@ class Proposer {
       if (placed != nullptr && !table.kept) AddOwnFiles(table, holders.number->value);
     } else if (placed == nullptr) {
       outside_[table.table] = table.paths.Text() + " paths in it exist, but no package leads to it";
-    } else if (table.kept || written_.contains(&table)) {
+    } else if (written_.contains(&table)) {
+      return;
+    } else if (table.kept) {
       Mark(table, FileUseState::kAssigned);
     } else if (table.path.find_first_of("{>") == std::string::npos &&
                (has_rule || (table.size.empty() && table.hash.empty()))) {
@@ -250,6 +253,26 @@ class Proposer {
       proposal_.notes.push_back(NameOf(table.table) + " also names files by " + table.path +
                                 ", but a table can have only one [[files]].");
     }
+  }
+
+  // Marks the files of a table that hangs on another one by a link. Only some envelopes belong to
+  // packages.
+  Status MarkReached(const FileTable& table) {
+    const Link& link = *PlaceOf(table.table)->link;
+    const Placed& parent = *PlaceOf(link.parent);
+    const auto ids = table.row_ids.find(link.field);
+    if (parent.tie != Tie::kPointedAt || parent.link->target != link.target ||
+        ids == table.row_ids.end()) {
+      Mark(table, FileUseState::kAssigned);
+      return {};
+    }
+    ASSIGN_OR_RETURN(const IdSet* const held, fields_.AllIds(*parent.link->field));
+    for (size_t row = 0; row < table.files.size(); ++row) {
+      if (table.files[row] != FileTable::kNoFile && held->RankOf(ids->second[row])) {
+        states_[table.files[row]] = FileUseState::kAssigned;
+      }
+    }
+    return {};
   }
 
   void AddOwnFiles(const FileTable& table, const std::string& number) {
