@@ -65,7 +65,7 @@ class LastCopy(CaptureTest):
 
         self.assertEqual(cluster.try_ctl("restore", "postgres", "--strict", "--dsn",
                                          self.server.create_database("ketat")).code, 1)
-        self.assertEqual(self.server.sql("ketat", "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'").strip(), "0")
+        self.assertEqual(self.server.rows("ketat", "SELECT 1 FROM pg_tables WHERE schemaname = 'public'"), [])
         done = cluster.try_ctl("--output", "json", "restore", "postgres", "--dsn", self.server.create_database("pulih"))
         self.assertEqual(done.code, 1, str(done))
         bids, newest = self.bids_of("pulih"), first | second
