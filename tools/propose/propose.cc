@@ -89,7 +89,12 @@ class Proposer {
       } else if (given_.FindMember(name) != nullptr) {
         kept.push_back({.table = table, .tie = Tie::kMember, .kept = true});
       } else if (numbered != nullptr && !numbered->has_files) {
-        kept.push_back({.table = table, .tie = Tie::kByValue, .kept = true});
+        const auto points_at = [&name](const capture::AttachmentColumn& rule) {
+          return rule.to == name && !rule.optional;
+        };
+        const bool envelope = std::ranges::any_of(given_.attachments().columns(), points_at);
+        kept.push_back(
+            {.table = table, .tie = envelope ? Tie::kPointedAt : Tie::kByValue, .kept = true});
       }
     }
     return kept;
