@@ -19,6 +19,7 @@ constexpr int64_t kMomentSecondUs = 1'000'000;
 constexpr int64_t kMomentStaleMs = 90'000;
 constexpr int64_t kSiteStaleUs = 120 * kMomentSecondUs;  // for this long, a site may lack a record
 constexpr int64_t kMomentClockErrorMs = 2'000;
+constexpr int64_t kMomentStartMs = 60'000;  // a node may need this long to read what it holds
 constexpr uint64_t kMomentRecordsReadMax = 4'096;  // by any one search
 constexpr uint64_t kUncheckedRecordsMax = 64;
 constexpr size_t kReadingsKept = 32;
@@ -276,7 +277,11 @@ class Moments::Prover {
       // The report came from the future. If it was there at the start, nobody knows its age.
       clock_ahead_ = true;
       until_us = std::min(until_us, report.until_us - ClocksApartUs(facts_->primary));
-      if (source.silent_ms + kMomentClockErrorMs >= node_.uptime_ms) until_us = 0;
+      if (source.silent_ms + kMomentStartMs >= node_.uptime_ms) until_us = 0;
+      // Nor does a primary know it whose clock was set back after it had taken the report.
+      const int64_t taken_us = report.until_us + report.behind_ms * 1'000;
+      if (facts_->role == Role::kPrimary && taken_us > node_.now_us + kMomentClockErrorMs * 1'000)
+        until_us = 0;
     }
     proof_.captures.push_back({.name = source.source,
                                .time_us = std::max<int64_t>(until_us, 0),

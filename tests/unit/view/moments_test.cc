@@ -126,8 +126,9 @@ TEST_F(MomentsTest, AnAgentsClockCannotMakeTheMomentLater) {
 TEST_F(MomentsTest, AReportFromTheFutureCountsFromWhenItWasRead) {
   AddFilesUpTo(499);
   AddMoment(kFiles, 5);
-  const auto moment = [this](int64_t uptime_ms) {
+  const auto moment = [this](int64_t uptime_ms, Role role = Role::kMirror) {
     LogFacts log;
+    log.role = role;
     log.commit_index = last_;
     log.sources = {{kFiles, last_, 500 * kSecond, 60'000}};
     const MomentFacts node{
@@ -137,6 +138,8 @@ TEST_F(MomentsTest, AReportFromTheFutureCountsFromWhenItWasRead) {
   };
   EXPECT_EQ(moment(900'000), 195);
   EXPECT_EQ(moment(60'100), 0) << "it was read at the start, and may be much older";
+  EXPECT_EQ(moment(70'000), 0) << "a busy node reads it some seconds after its start";
+  EXPECT_EQ(moment(900'000, Role::kPrimary), 0) << "its own clock has been set back";
 }
 
 TEST_F(MomentsTest, AnOldAgentProvesNothingWhileItHasABacklog) {
