@@ -291,8 +291,8 @@ Status Session::PrepareSlot(const Marker& logged) {
   if (!lost.empty()) {
     spdlog::error("source={} slot {} lost changes: {}; everything is copied again, history is kept",
                   source_, postgres_.slot, lost);
-    // A database that has taken over never had this slot, so that is no alarm.
-    if (!context_->first.accept_new_database) ++stats_.slots_lost;
+    ++stats_.slots_lost;
+    if (context_->first.accept_new_database) ++stats_.slots_lost_accepted;
   }
   if (!slot) return CreateSlot();
   complete_ = consistent && lost.empty();

@@ -31,7 +31,7 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
   if (!s.trouble.empty()) {
     add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble});
   }
-  if (s.slots_lost > 0) add(Condition::kHistoryGap);
+  if (s.slots_lost > s.slots_lost_accepted) add(Condition::kHistoryGap);
   std::vector<std::string> tables;
   for (const auto& [name, table] : s.not_captured) {
     const bool early = table.passes && AgeSeconds(table.since_us, now_us) < critical_lag;
