@@ -287,6 +287,7 @@ Status Rescue::GiveUp(const DatabaseFile& table, const rocksdb::Status& error) {
   }
   RETURN_IF_ERROR(may_lose_(db_, table.family, whole_table));
   RETURN_IF_ERROR(NoteLoss());
+  RETURN_IF_ERROR(db_->ExpectBlankBlocks());
   std::error_code unknown;
   if (whole_table || !fs::exists(table.path + kEvidenceEnding, unknown)) {
     RETURN_IF_ERROR(RestoreShape(table));

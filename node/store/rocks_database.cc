@@ -19,6 +19,7 @@
 #include "node/service/mutex.h"
 #include "node/service/program.h"
 #include "node/store/format.h"
+#include "node/store/small_file.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
@@ -30,6 +31,8 @@ namespace fs = std::filesystem;
 constexpr std::array kFamilyNames = {"meta",   "log",         "quarantine", "items",   "many_items",
                                      "newest", "many_newest", "positions",  "default", "index",
                                      "chunks", "aside",       "ledger"};
+
+constexpr char kBlankBlocksMark[] = "/BLANKED";
 
 // This many steps are tried before a seek, which costs about as much.
 constexpr int kStepsBeforeSeek = 8;
@@ -307,6 +310,7 @@ Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions 
     RETURN_IF_ERROR(PrepareDirectory(options.dir, options.damage_hint));
   }
   std::unique_ptr<RocksDatabase> db(new RocksDatabase(std::move(options)));
+  db->has_blank_blocks_ = ::access((db->dir() + kBlankBlocksMark).c_str(), F_OK) == 0;
   RETURN_IF_ERROR(db->OpenRocks());
   RETURN_IF_ERROR(db->CopyMeta());
   return db;
@@ -433,11 +437,27 @@ Status RocksDatabase::RewriteMeta() {
   return WriteAsItIs(&batch);
 }
 
+Status RocksDatabase::ExpectBlankBlocks() {
+  if (!has_blank_blocks_) RETURN_IF_ERROR(SaveSmallFile(dir() + kBlankBlocksMark, ""));
+  has_blank_blocks_ = true;
+  return {};
+}
+
 Result<std::optional<std::string>> RocksDatabase::Get(Family in, const std::string& key,
                                                       const rocksdb::Snapshot* moment) const {
   rocksdb::ReadOptions options;
   options.snapshot = moment;
   options.fill_cache = in != Family::kChunks;  // a chunk is rarely read twice
+  if (has_blank_blocks_) {
+    // In a block without entries, Get of RocksDB 7.8 follows a pointer that it has never set.
+    const std::string after = key + '\0';
+    const rocksdb::Slice end = after;
+    options.iterate_upper_bound = &end;
+    const std::unique_ptr<rocksdb::Iterator> at(rocks_->NewIterator(options, family(in)));
+    at->Seek(key);
+    RETURN_IF_ERROR(Map(at->status(), "read"));
+    return at->Valid() ? std::optional(at->value().ToString()) : std::nullopt;
+  }
   std::string value;
   const rocksdb::Status status = rocks_->Get(options, family(in), key, &value);
   if (status.IsNotFound()) return std::optional<std::string>();

@@ -11,6 +11,7 @@
 #include <rocksdb/snapshot.h>
 #include <rocksdb/write_batch.h>
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
@@ -136,6 +137,8 @@ class RocksDatabase {
   // The table files that errors of reading have named since the last call, such as "000012.sst".
   // The empty name stands for damage of which RocksDB did not say where it is.
   std::set<std::string> TakeSuspects();
+  // Call this before a block of a table is made blank. It holds for all later openings too.
+  Status ExpectBlankBlocks();
   // Checks the write-ahead log and the manifest: see open_files.h.
   Status CheckOpenFiles(const Pace& pace) const { return open_files_->Check(pace); }
   // Makes RocksDB replace these files by new ones.
@@ -157,6 +160,7 @@ class RocksDatabase {
   WalContinuity continuity_;  // outlives rocks_
   std::shared_ptr<OpenFiles> open_files_;
   std::unique_ptr<rocksdb::Env> env_;  // uses open_files_, and outlives rocks_
+  std::atomic<bool> has_blank_blocks_ = false;
   bool copies_meta_ = false;
   Mutex meta_mutex_;  // held during each write, if copies_meta_
   std::map<std::string, std::string> meta_ GUARDED_BY(meta_mutex_);
