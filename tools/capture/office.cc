@@ -6,6 +6,7 @@
 
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 
 namespace kembar::capture {
@@ -54,7 +55,8 @@ std::string PatternsAsToml(const OfficeJson& value) {
   if (!value.is_array() || value.size() > kPatternsMax) return {};
   std::string list;
   for (const OfficeJson& pattern : value) {
-    if (!pattern.is_string()) return {};
+    // No configuration can hold a control character.
+    if (!pattern.is_string() || HasControlCharacter(pattern.get<std::string>())) return {};
     list += (list.empty() ? "" : ", ") + Quoted(pattern.get<std::string>());
   }
   return "[" + list + "]";

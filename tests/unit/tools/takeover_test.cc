@@ -115,8 +115,7 @@ TEST(TakeoverOffice, TakesOnlyWhatIsOnItsLists) {
   EXPECT_EQ(office.version, 0);
   EXPECT_EQ(office.name + office.owner + office.collate + office.ctype, "id_ID.UTF-8");
   EXPECT_THAT(office.settings, ElementsAre(testing::Pair("timezone", "Asia/Jakarta")));
-  EXPECT_THAT(office.keys, ElementsAre(testing::Pair("canary_every_s", "5"),
-                                       testing::Pair("exclude", testing::Not(HasSubstr("\n")))));
+  EXPECT_THAT(office.keys, ElementsAre(testing::Pair("canary_every_s", "5")));
   EXPECT_EQ(capture::DecodeDatabaseOffice(capture::EncodeOffice(office)).keys, office.keys);
   EXPECT_THAT(capture::DecodeDatabaseOffice(std::string(100'000, '[')).keys, IsEmpty());
   EXPECT_THAT(capture::DecodeObjectOwners(R"({"others": {"1; --": "a", "7": "b"}})").others,
