@@ -35,6 +35,9 @@ class RestorePackageTest(AttachmentsCase):
         self.use_mapping(read(os.path.join(os.path.dirname(__file__), "../../deploy/config/spse-mapping.toml")).decode()
                          + FILES)
         self.wait_states(["complete"] * 3)
+        wait_for("the log to have the folder's mode", lambda: any(
+            record["item"].endswith("/2026/1") and "0700" in record.get("payload", "")
+            for record in self.cluster.records()), 60)
         self.dsn = self.server.dsn(DATABASE, user="epns")
 
     def state(self):

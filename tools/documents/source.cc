@@ -225,6 +225,10 @@ class DocumentsSource::Capture {
     for (const std::string& path : hints.files) {
       if (Skips(path)) continue;
       places_.Consider(path);
+      // The log must keep the owner of a deleted folder for as long as it has its files.
+      if (known_.contains(path) && tree.Stat(path).status().code() == Code::kNotFound) {
+        vanished_.try_emplace(path, MonoNs());
+      }
       if (IsPlainPath(path)) {
         candidates_.Touch(path);
       } else {
