@@ -23,7 +23,8 @@ ENABLED = "kembard kembar-agent kembar-guard.timer kembar-notify.timer kembar-dr
 # (github.com/redhat-plumbers/systemd-rhel7). Look there before you add one.
 SYSTEMD_219 = {
     "Unit": "Description Documentation Wants After ConditionPathExists",
-    "Service": "Type User ExecStart ExecReload StandardOutput StandardError Restart RestartSec WatchdogSec"
+    "Service": "Type User ExecStartPre PermissionsStartOnly"
+               " ExecStart ExecReload StandardOutput StandardError Restart RestartSec WatchdogSec"
                " TimeoutStartSec TimeoutStopSec LimitNOFILE Nice IOSchedulingClass UMask PrivateTmp ProtectSystem"
                " ProtectHome InaccessibleDirectories CapabilityBoundingSet AmbientCapabilities",
     "Timer": "OnCalendar AccuracySec RandomizedDelaySec Persistent",

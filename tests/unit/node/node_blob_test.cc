@@ -342,9 +342,9 @@ TEST_F(NodeBlobTest, WhatWasFoundLostAtTheStartIsMendedUnaskedAndNamedAllTheSame
   ASSERT_TRUE(WaitUntil([&] { return mended() && Missing(jambi_, digests) == 0; }));
   uint64_t blobs = 0;
   const std::vector<std::string> errors = Verify(jambi_, &blobs);
-  ASSERT_EQ(errors.size(), 1u);
-  EXPECT_THAT(errors[0], HasSubstr("package paket/1 document file_prod/a.pdf"));
-  EXPECT_THAT(errors[0], HasSubstr("missing"));
+  ASSERT_EQ(errors.size(), 2u);
+  EXPECT_THAT(errors[0], HasSubstr(".blob is missing"));
+  EXPECT_THAT(errors[1], HasSubstr("package paket/1 document file_prod/a.pdf"));
   EXPECT_THAT(Verify(jambi_, &blobs), IsEmpty());
 }
 
