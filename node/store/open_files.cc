@@ -18,6 +18,15 @@ constexpr std::string_view kManifestName = "/MANIFEST-";
 
 uint64_t AddWithCarry(uint64_t a, uint64_t b) { return a + b + (a + b < a ? 1 : 0); }
 
+std::string ReadCurrentFile(const std::string& path) {
+  DropFromCache(path);
+  std::ifstream file(path, std::ios::binary);
+  std::string named(64, '\0');
+  file.read(named.data(), static_cast<std::streamsize>(named.size()));
+  named.resize(static_cast<size_t>(file.gcount()));
+  return named;
+}
+
 }  // namespace
 
 void DropFromCache(const std::string& path) {
@@ -125,17 +134,13 @@ Status OpenFiles::CheckCurrent() const {
   if (before.second == 0) return {};
   const size_t slash = before.first.rfind('/');
   const std::string path = before.first.substr(0, slash) + "/CURRENT";
-  DropFromCache(path);
-  std::ifstream file(path, std::ios::binary);
-  std::string named(64, '\0');
-  file.read(named.data(), static_cast<std::streamsize>(named.size()));
-  named.resize(static_cast<size_t>(file.gcount()));
+  const std::string named = ReadCurrentFile(path);
   if (named == before.first.substr(slash + 1) + "\n" || manifest() != before) return {};
   // RocksDB writes the new manifest first, and deletes the old one after it has changed CURRENT.
   const std::string older = before.first.substr(0, slash + 1) + named.substr(0, named.size() - 1);
   const bool changing = named.starts_with(kManifestName.substr(1)) && named.ends_with('\n') &&
                         ::access(older.c_str(), F_OK) == 0;
-  if (changing) return {};
+  if (changing || ReadCurrentFile(path) != named) return {};
   return {Code::kCorrupt, path + " does not name the manifest"};
 }
 
