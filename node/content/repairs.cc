@@ -258,7 +258,7 @@ Status Repairs::Name(const std::string& name, Log* log) {
     return !stopping_;
   };
   const InventoryScope scope{.log = name, .as_of = engine_->CommitIndex(name)};
-  const Status needs = all.empty() ? Status() : ForEachPackage(*store_, scope, add_if_needing);
+  Status needs = all.empty() ? Status() : ForEachPackage(*store_, scope, add_if_needing);
   packages.erase(kNoPackage);
   log->packages = std::move(packages);
   log->unnamed = !records.empty() && (!gaps.empty() || !needs.ok());

@@ -47,7 +47,8 @@ void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
   out->set_index(in.index);
   out->set_received_us(in.received_us);
   out->set_size(in.size);
-  if (in.sha256 != Digest()) out->set_sha256(std::string(AsBytes(in.sha256)));
+  constexpr Digest kUnknown{};
+  if (in.sha256 != kUnknown) out->set_sha256(std::string(AsBytes(in.sha256)));
   out->set_stated_size(in.stated_size);
   out->set_algorithm(in.algorithm);
 }

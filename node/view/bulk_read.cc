@@ -17,7 +17,7 @@ Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
   const auto read = [&](IndexSet records) -> Status {
     for (auto some = records.TakeSome(); going && !some.empty(); some = records.TakeSome()) {
       for (std::span<const uint64_t> left(some); going && !left.empty();) {
-        const Status picked = store.Pick(log, left, [&](uint64_t, std::string_view frame) {
+        Status picked = store.Pick(log, left, [&](uint64_t, std::string_view frame) {
           left = left.subspan(1);
           going = each(frame, all);
           return going.load();

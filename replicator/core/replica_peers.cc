@@ -121,10 +121,9 @@ void Replica::OnProbeAnswer(Peer* peer, const Position& position) {
   const bool asked = progress.probe_index() == common;
   const bool answered =
       fresh && asked && position.probe_index == common && position.durable_index >= common;
-  if (is_lost_here && fresh && asked && position.probe_index == 0) {
-    // The peer has lost that root. So only the epochs can show that the logs are equal.
-    BeginReplicating(peer, common);
-  } else if (answered && position.probe_match) {
+  // If the peer has lost that root too, only the epochs can show that the logs are equal.
+  const bool lost_at_both = is_lost_here && fresh && asked && position.probe_index == 0;
+  if (lost_at_both || (answered && position.probe_match)) {
     BeginReplicating(peer, common);
   } else if (answered || common == position.durable_index) {
     // The histories agree up to `common`, but the records differ.

@@ -209,7 +209,7 @@ class IncidentWatcher {
     if (!is_new && (!differs || MonoNs() < written_ns_ + kIncidentRewriteNs)) return {};
     incident.lost = finding.loss.lost;
     incident.held = std::max(incident.held, finding.incident.held);
-    const Status described =
+    Status described =
         appraiser_.Describe(inquiry_, finding.loss.packages, finding.loss.files, &incident);
     if (IsRetryable(described.code())) return described;
     if (!described.ok()) {  // the alarm matters more than its numbers

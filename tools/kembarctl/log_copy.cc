@@ -131,7 +131,7 @@ Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bo
 
 // Without an edge, zeros stand for it, and the root only shows whether the copy has changed.
 Status LogCopy::TakeGap(std::string_view part) {
-  const Status damaged(
+  Status damaged(
       Code::kCorrupt,
       "the gap after record " + std::to_string(records()) + " in " + records_.path + " is damaged",
       kDamagedHint);

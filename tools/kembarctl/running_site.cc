@@ -151,7 +151,7 @@ Result<SiteFiles> ReadSiteFiles() {
   }
   ASSIGN_OR_RETURN(site.authorities, ReadConfigFile(site.authorities_file));
   ASSIGN_OR_RETURN(const std::string certificate, ReadConfigFile(tls["certificate"]));
-  ASSIGN_OR_RETURN(const Identity self, Identify(certificate, site.authorities));
+  ASSIGN_OR_RETURN(const Identity self, kembar::Identify(certificate, site.authorities));
   site.institution = self.institution;
   for (const ConfigSection& section : file.All("peer")) {
     std::map<std::string, std::string> peer = section.Texts();

@@ -88,7 +88,7 @@ class TemplateSearch {
   std::vector<PathTemplate> Run() {
     std::vector<size_t> filled;
     for (size_t row = 0; row < anchor_.sample->size(); ++row) {
-      if ((*anchor_.sample)[row].value_or("") != "") filled.push_back(row);
+      if (!(*anchor_.sample)[row].value_or("").empty()) filled.push_back(row);
     }
     const size_t tried = std::min(kRowsTried, filled.size());
     for (size_t i = 0; i < tried; ++i) {

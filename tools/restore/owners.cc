@@ -127,7 +127,7 @@ Status GiveLargeObjects(postgres::Connection* connection, LogReader* log, const 
     for (size_t from = 0; from < all.size(); from += kObjectsAtOnce) {
       std::string sql;
       for (size_t i = from; i < std::min(from + kObjectsAtOnce, all.size()); ++i) sql += all[i];
-      const Status given = connection->Execute(sql);
+      Status given = connection->Execute(sql);
       if (given.ok()) continue;
       if (!connection->sqlstate().starts_with("42")) return given;
       RETURN_IF_ERROR(on_refused(

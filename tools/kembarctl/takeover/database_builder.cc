@@ -113,7 +113,7 @@ Status DatabaseBuilder::ApplySettings(const std::string& database) {
     if (settled || (name.starts_with("lc_") && !server_->HasLocale(value))) continue;
     const std::string sql =
         "ALTER DATABASE " + QuoteIdent(database) + " SET " + name + " TO " + QuoteLiteral(value);
-    const Status set = admin->Execute(sql);
+    Status set = admin->Execute(sql);
     if (set.code() == Code::kUnavailable) return set;
     if (!set.ok())
       RETURN_IF_ERROR(on_refused_({{"SETTING", name, sql + ";\n"}, set.message(), ""}));
