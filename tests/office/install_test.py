@@ -130,7 +130,7 @@ class InstallTest(OfficeTest):
         person.answer(r"SPSE's database.*: ", "epns\n")
         person.answer(r"(?s)has no database epns.*epns_latihan, epns_prod.*SPSE's database.*: ", "\n")
         person.answer(r"SPSE's uploads.*: ", "\n")
-        person.answer(r"(?s)pg_hba.conf: local \"epns_prod\" kembar peer.*Type yes or no: ", "\n")
+        person.answer(r"(?s)pg_hba.conf: local \"epns_prod\"\s+kembar peer.*Type yes or no: ", "\n")
         self.assertIn("nothing was changed", person.finish(code=1))
         self.assertEqual(self.application.as_postgres(POSTGRES_STATE), before)
 
