@@ -76,7 +76,5 @@ std::string JsonPath(const std::string& path);
 
 // Returns "source", "as_of", "boundary_lsn" and "boundary_time", and then the fields of `more`.
 Json WithBoundary(const restore::Boundary& boundary, const Json& more);
-// Shows the fields of WithBoundary in a Line.
-inline constexpr char kBoundary[] = "record {as_of}, {boundary_lsn}, {boundary_time:time}";
 
 }  // namespace kembar::ctl
