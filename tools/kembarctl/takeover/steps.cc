@@ -100,7 +100,7 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
   ASSIGN_OR_RETURN(auto standby, server.FindStandby(log_.get(), copy.source()));
   // An earlier run has promoted it, and was killed before it could note that.
   if (!standby) return journal_->warm_database ? server.Has(journal_->built) : Result<bool>(false);
-  const ProgressFn progress = ShowProgress(Say("The warm standby catches up"));
+  ProgressFn progress = ShowProgress(Say("The warm standby catches up"));
   client::Deadline patience = context_->deadline();
   client::Backoff backoff(client::Millis(200), client::Millis(1'000));
   while (standby && standby->index < wanted && backoff.Wait(patience)) {
@@ -109,6 +109,7 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
     ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
     if (standby && standby->index > before) patience = context_->deadline();
   }
+  progress = nullptr;  // this removes its line
   RETURN_IF_ERROR(StopAgent());
   ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
   if (!standby || standby->index != wanted) {
