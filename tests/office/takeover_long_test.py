@@ -60,9 +60,9 @@ class TakeoverTest(OfficeTest):
         self.let_it_work()
         self.application.stop()
         self.application.sql("DROP TABLE IF EXISTS migrasi")  # the agent finds a new table only within a minute
-        self.application.sql(TENDER)
         self.wait_captured(self.tebo, UPLOADS)
-        if warm:  # after a dropped table, the standby waits for the next reading of the schema
+        if warm:  # after a dropped table, the standby waits up to two minutes for the new schema
+            self.application.sql(TENDER)
             count = "psql -XAt -c 'SELECT count(*) FROM paket' -d "
             wait_for("the standby to have the last tender", lambda: self.tebo.shell(count + DATABASE, "postgres") ==
                      self.jambi.try_shell(count + "epns_siaga", "postgres").out, 150, poll_s=1)
@@ -73,7 +73,8 @@ class TakeoverTest(OfficeTest):
         self.follow(DISASTER, 2, 3)
         folder = WARM_DIR if warm else UPLOADS
         self.assertIn(folder, self.shown[DISASTER, 2])
-        self.assertNotIn("tidak berada pada saat itu", self.shown[DISASTER, 2], "the warm standby was not used")
+        self.assertFalse("tidak berada pada saat itu" in self.shown[DISASTER, 2],
+                         "the warm standby was not used:\n" + self.jambi.shell("journalctl -u kembar-agent"))
         self.assertEqual(self.sums(self.jambi, folder), sums)
         self.store_bid(self.jambi, folder, "di jambi")
         self.wait_captured(self.jambi, folder)
