@@ -64,6 +64,7 @@ class TakeoverTest(TakeoverCase):
         wait_for("a new filling", lambda: jambi.server.try_sql("epns_siaga", "SELECT sejak FROM sesi").code == 0)
         self.store_bid(tebo)
         self.wait_recorded(tebo)
+        wait_for("Jambi to know a moment", lambda: self.cluster.node_status("jambi")["data_until"], 60)
         sums = tebo.sums()
         self.lose(tebo)
         tebo.upload("paket/1/terlambat.pdf", b"never recorded")
