@@ -65,6 +65,7 @@ class TakeoverTest(TakeoverCase):
         self.store_bid(tebo)
         self.wait_recorded(tebo)
         wait_for("Jambi to know a moment", lambda: self.cluster.node_status("jambi")["data_until"], 60)
+        self.cluster.wait_level()
         sums = tebo.sums()
         self.lose(tebo)
         tebo.upload("paket/1/terlambat.pdf", b"never recorded")
