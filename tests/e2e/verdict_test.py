@@ -52,6 +52,7 @@ class DocumentsVerdict(DocumentsCase):
         agent.kill9()
         self.write("paket/1/c.pdf", b"never recorded")
         lost = time.time()
+        cluster.wait_level()
         cluster["tebo"].kill9()
         answer = cluster.ctl_json("--yes", "failover", "--to", "jambi", "--without", "tebo")
         self.assertLess(begun, datetime.datetime.fromisoformat(answer["safe_until"]).timestamp())
