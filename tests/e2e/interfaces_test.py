@@ -400,6 +400,9 @@ class Capture(Finder, PgTest):
         wait_for("a row without a package", lambda: agent.metric("kembar_agent_unmapped_rows_total"))
         self.note_metrics(agent, sink, *self.cluster)
         self.note_routes(agent)
+        wait_for("both sites to have a moment",
+                 lambda: all(node["data_until"] for node in self.cluster.status()["nodes"]), 90)
+        self.cluster.wait_level()
         for command in ("status", "report", "drill list", "recovery", "source list", "cut list", "log read"):
             self.ask(command)
         self.ask("sink promote", "--dsn", self.server.dsn("siaga"), "--dir", self.path("warm"))
