@@ -50,10 +50,12 @@ LAYERS = {
     "tools/propose": [*TOOL, "tools/capture", "replicator/health"],
     "tools/restore": [*TOOL, "tools/client", "tools/capture", "tools/postgres", *WIRE],
     "tools/incidents": [*TOOL, "replicator/health", "tools/client", "tools/capture", "tools/restore", *WIRE],
+    "tools/archive": [*TOOL, "node/objects", "node/copy"],
     "tools/agent": [*TOOL, "tools/client", "tools/capture", "tools/documents", "tools/postgres",
                     "tools/restore", "tools/incidents", "replicator/health", *WIRE],
     "tools/kembarctl": [*TOOL, "replicator/failover", "replicator/health", "tools/client", "tools/import", "tools/capture",
-                        "tools/documents", "tools/postgres", "tools/propose", "tools/restore", "tools/incidents", *WIRE],
+                        "tools/documents", "tools/postgres", "tools/propose", "tools/restore", "tools/incidents", *WIRE,
+                        "tools/archive", "node/objects"],
     "tools/notify": [*TOOL, "replicator/health", "tools/client", "tools/kembarctl", *WIRE],
     "tests": ["replicator", "node", "tools", "tests", *WIRE],
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // sources.h — a fold of what agents and people report in a log: when each capture last made
-// progress and what is wrong with it, how the warm standbys are, the last restore drill, and which
-// alarms are acknowledged. So every site sees when a capture has stopped, or fails repeatedly.
+// progress and what is wrong with it, how the warm standbys are, the last restore drill, the
+// archives, and which alarms are acknowledged. So every site sees when a capture has stopped, or
+// fails repeatedly.
 //
 // The agent writes its reports into the log (tools/agent/reporter.h). Other records of a capture do
 // not prove progress, because a session that fails at once also appends some. Imports run only when
@@ -72,6 +73,7 @@ class Sources final : public Fold {
     std::map<std::string, Source> sources;
     std::map<std::string, Standby> standbys;
     DrillsSeen drills;
+    std::map<std::string, ArchiveReport> archives;
     IncidentBook incidents;
     // By Alarm::key: the newest record in which one of our people has acknowledged it at this node.
     std::map<std::string, uint64_t> acknowledged;

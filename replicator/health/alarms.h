@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "replicator/core/replica.h"
+#include "replicator/health/archive.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/damage.h"
 #include "replicator/health/disk_space.h"
@@ -63,7 +64,8 @@ struct LogFacts : ReplicaStatus {
   std::string began_empty = {};
   LogProof proof = {};
   DrillsSeen drills = {};
-  std::vector<Alarm> incidents = {};  // one alarm for each open incident
+  std::vector<ArchiveReport> archives = {};  // without those that were given up
+  std::vector<Alarm> incidents = {};         // one alarm for each open incident
   LogSpace space = {};
   std::optional<LostEnd> lost_end = {};
   LogDamage damage = {};

@@ -88,6 +88,10 @@ enum class Condition : uint8_t {
   kDrillImpossible,
   kDrillLate,
   kNotReady,
+  kArchiveDamaged,
+  kArchiveLocksEnd,
+  kArchiveFails,
+  kArchiveLate,
   // Evidence that the verdict lacks (verdict.h). No node raises these as alarms.
   kNoSource,
   kNotProtectedYet,

@@ -71,6 +71,8 @@ inline constexpr char kIncidentExpectPrefix[] = "incident-expected/";  // SOURCE
 inline constexpr char kDrillPrefix[] = "drill/";
 // Whether a site could take over (replicator/health/drill.h). A node's name follows the prefix.
 inline constexpr char kReadinessPrefix[] = "readiness/";
+// How an archive is (replicator/health/archive.h). The archive's name follows the prefix.
+inline constexpr char kArchivePrefix[] = "archive/";
 // The source of a person's appends with kembarctl: this prefix and the person's name. A node that
 // knows people by their certificates lets nobody append under another name.
 inline constexpr char kPersonSource[] = "kembarctl/";
