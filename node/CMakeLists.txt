@@ -14,6 +14,7 @@ target_link_libraries(kembar_service PRIVATE tomlplusplus::tomlplusplus spdlog::
 if(NOT KEMBAR_SANITIZE)
   set_target_properties(kembar_service PROPERTIES UNITY_BUILD OFF)
 endif()
+kembar_floor(kembar_copy copy kembar_service)
 kembar_floor(kembar_store store kembar_service spdlog::spdlog)
 target_link_libraries(kembar_store PRIVATE RocksDB::rocksdb-shared)
 kembar_floor(kembar_engine engine kembar_service spdlog::spdlog)

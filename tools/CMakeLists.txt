@@ -74,7 +74,7 @@ target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc kembarctl/takeover/*.cc)
 list(REMOVE_ITEM CTL_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kembarctl/main.cc)
 add_library(kembar_ctl STATIC ${CTL_SOURCES})
-target_link_libraries(kembar_ctl PUBLIC kembar_client kembar_import kembar_documents kembar_incidents kembar_propose CLI11::CLI11 nlohmann_json::nlohmann_json
+target_link_libraries(kembar_ctl PUBLIC kembar_copy kembar_client kembar_import kembar_documents kembar_incidents kembar_propose CLI11::CLI11 nlohmann_json::nlohmann_json
   PRIVATE OpenSSL::Crypto fmt::fmt)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -27,9 +28,7 @@ constexpr size_t kTableFooterBytes = 53;
 constexpr size_t kDiskPageBytes = 4096;
 constexpr uint32_t kBlobMagic = 2395959;
 
-Status FailedOn(const std::string& path) {
-  return FileError("repair " + path, {errno, std::generic_category()});
-}
+Status FailedOn(const std::string& path) { return SystemError("repair " + path); }
 
 // Returns fewer bytes at the end of the file, and none after an error.
 std::string BytesAt(const Fd& fd, uint64_t offset, size_t size) {

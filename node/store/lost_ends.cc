@@ -9,6 +9,7 @@
 #include <sstream>
 #include <vector>
 
+#include "node/service/files.h"
 #include "node/store/rocks_database.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/time.h"
@@ -21,18 +22,8 @@ constexpr char kLostEndsFile[] = "/lost-ends";
 // No database reaches this number, so the loss is found again until it is remembered.
 constexpr uint64_t kSurelyLost = UINT64_MAX;
 
-Status LastFileError(const std::string& doing) {
-  return FileError(doing, {errno, std::generic_category()});
-}
-
-Status WriteWhole(const Fd& file, const std::string& path, std::string_view bytes) {
-  errno = ENOSPC;  // the cause of a short write
-  if (::pwrite(file.get(), bytes.data(), bytes.size(), 0) == std::ssize(bytes)) return {};
-  return LastFileError("write " + path);
-}
-
 Status SyncFile(const Fd& file, const std::string& path) {
-  return ::fsync(file.get()) == 0 ? SyncParentDirectory(path) : LastFileError("sync " + path);
+  return ::fsync(file.get()) == 0 ? SyncParentDirectory(path) : SystemError("sync " + path);
 }
 
 // The number and its complement. A damaged file says nothing.
@@ -110,13 +101,7 @@ Status LostEnds::Save(Ends ends) {
          << end.settled << '\n';
   }
   text << "end\n";
-  const std::string path = dir_ + kLostEndsFile, unfinished = path + ".new";
-  const Fd file(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!file.ok()) return LastFileError("open " + unfinished);
-  RETURN_IF_ERROR(WriteWhole(file, unfinished, text.str()));
-  RETURN_IF_ERROR(SyncFile(file, unfinished));
-  if (std::rename(unfinished.c_str(), path.c_str()) != 0) return LastFileError("replace " + path);
-  RETURN_IF_ERROR(SyncParentDirectory(path));
+  RETURN_IF_ERROR(WriteSynced(dir_ + kLostEndsFile, text.str(), 0600));
   ends_ = std::move(ends);
   return {};
 }
@@ -131,7 +116,7 @@ Status LostEnds::Add(const std::map<std::string, uint64_t>& logs, int64_t now_us
 Status LostEnds::BeginAt(uint64_t sequence) {
   const std::string path = dir_ + kWrittenFile;
   mark_ = Fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-  if (!mark_.ok()) return LastFileError("open " + path);
+  if (!mark_.ok()) return SystemError("open " + path);
   RETURN_IF_ERROR(NoteWritten(sequence));
   return SyncFile(mark_, path);
 }
@@ -141,7 +126,7 @@ Status LostEnds::NoteWritten(uint64_t sequence) {
   ByteWriter writer(&bytes);
   writer.U64(sequence);
   writer.U64(~sequence);
-  return WriteWhole(mark_, dir_ + kWrittenFile, bytes);
+  return WriteAt(mark_.get(), dir_ + kWrittenFile, 0, bytes);
 }
 
 std::optional<LostEnd> LostEnds::Of(const std::string& log) const {

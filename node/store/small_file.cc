@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/store/small_file.h"
 
+#include <unistd.h>
+
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
 #include <fstream>
 #include <sstream>
 
-#include "node/service/fd.h"
-#include "node/store/rocks_database.h"
+#include "node/service/files.h"
 #include "replicator/base/digest.h"
 
 namespace kembar {
@@ -19,16 +18,7 @@ std::string SealOf(std::string_view text) { return ToHex(Sha256({text})) + "\n";
 }  // namespace
 
 Status SaveSmallFile(const std::string& path, const std::string& text) {
-  const std::string sealed = text + SealOf(text);
-  const std::string fresh = path + ".new";
-  const Fd fd(::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (fd.ok()) errno = ENOSPC;  // a short write sets no errno
-  if (!fd.ok() ||
-      ::write(fd.get(), sealed.data(), sealed.size()) != static_cast<ssize_t>(sealed.size()) ||
-      ::fsync(fd.get()) != 0 || std::rename(fresh.c_str(), path.c_str()) != 0) {
-    return FileError("write " + path, {errno, std::generic_category()});
-  }
-  return SyncParentDirectory(path);
+  return WriteSynced(path, text + SealOf(text), 0600);
 }
 
 Result<std::string> LoadSmallFile(const std::string& path) {

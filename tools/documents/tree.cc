@@ -123,12 +123,6 @@ std::string ShortPath(const std::string& path) {
   return path.substr(0, kShortBytes) + "~" + ToHex(Sha256({path}));
 }
 
-Status SystemError(const std::string& doing) {
-  const int error = errno;
-  const bool full = error == ENOSPC || error == EDQUOT;
-  return {full ? Code::kFull : Code::kIo, doing + ": " + std::strerror(error)};
-}
-
 bool ListNames(int directory, std::vector<std::string>* names) {
   Fd fd(openat(directory, ".", kDirectoryFlags));
   const std::unique_ptr<DIR, int (*)(DIR*)> entries(fdopendir(fd.get()), &closedir);

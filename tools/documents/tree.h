@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "replicator/base/status.h"
 #include "replicator/schema/document.h"
 #include "tools/documents/owner.h"
@@ -37,8 +38,6 @@ bool IsOwnFile(const std::string& path);
 // Shortens a path that is too long for a record (IsPlainPath), so that it can be reported.
 std::string ShortPath(const std::string& path);
 
-// Turns errno into a Status with the code kFull or kIo.
-Status SystemError(const std::string& doing);
 // Adds the entries of an open directory to `names`. False: not all of them could be read.
 bool ListNames(int directory, std::vector<std::string>* names);
 

@@ -3,6 +3,8 @@
 // and `log remove` deletes a log from one node.
 #include <algorithm>
 
+#include "node/copy/log_copy.h"
+#include "node/service/files.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/bytes.h"
 #include "replicator/schema/document.h"
@@ -11,7 +13,6 @@
 #include "tools/documents/upload.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/import_plan.h"
-#include "tools/kembarctl/log_copy.h"
 
 namespace kembar::ctl {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "node/service/config_file.h"
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "tools/kembarctl/live_survey.h"
-#include "tools/kembarctl/log_copy.h"
 #include "tools/kembarctl/this_server.h"
 #include "tools/postgres/local_login.h"
 #include "tools/propose/propose.h"

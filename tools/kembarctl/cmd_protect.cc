@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <iostream>
 
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/cmd_mapping.h"
@@ -234,7 +235,7 @@ Result<Answer> Protect(const Protection& protection) {
   const Recorded& recorded = protection.recorded;
   if (protection.writes_agent_file) {
     ::umask(022);  // the service must be able to read its configuration
-    if (::chdir(kConfigDir) != 0) return documents::SystemError(kConfigDir);
+    if (::chdir(kConfigDir) != 0) return SystemError(kConfigDir);
     RETURN_IF_ERROR(ChangeRecorded(recorded));
   }
   if (protection.postgres) {

@@ -7,11 +7,11 @@
 #include <set>
 
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "replicator/base/digest.h"
 #include "replicator/schema/items.h"
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/log_copy.h"
 
 namespace kembar::ctl {
 namespace {
@@ -162,7 +162,7 @@ Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& op
   }
   // The name is taken first, so that no earlier export is replaced.
   if (!Fd(open(options.file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)).ok()) {
-    return documents::SystemError("create " + options.file).WithHint("--file needs a new file");
+    return SystemError("create " + options.file).WithHint("--file needs a new file");
   }
   if (const Status written = WriteSynced(options.file, lines); !written.ok()) {
     unlink(options.file.c_str());

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "tools/documents/tree.h"
@@ -166,10 +167,10 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
   context->wrong_usage = false;  // it is no mistake that no node is known
   // As root in /tmp, a link that another user has put there must not be followed.
   const Fd file(::open(options.to.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (!file.ok()) return documents::SystemError("create " + options.to);
+  if (!file.ok()) return SystemError("create " + options.to);
   if (::write(file.get(), text.data(), text.size()) != std::ssize(text) ||
       ::fsync(file.get()) != 0) {
-    Status failed = documents::SystemError("write " + options.to);
+    Status failed = SystemError("write " + options.to);
     ::unlink(options.to.c_str());
     return failed;
   }

@@ -21,7 +21,7 @@ namespace kembar::ctl {
 // in their own name, so the import renames the sources of people.
 std::string SourceOfImported(const std::string& source);
 
-// Finds the records of an exported copy (log_copy.h) that a log lacks. Give it frames
+// Finds the records of an exported copy (node/copy/log_copy.h) that a log lacks. Give it frames
 // (replicator/log/record.h): first the newest record of each item in the log, then the whole copy.
 //
 // If an item's newest record came from the copy, an earlier import was interrupted or the copy has

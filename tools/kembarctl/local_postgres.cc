@@ -14,10 +14,10 @@
 #include <memory>
 
 #include "node/service/config_file.h"
+#include "node/service/files.h"
 #include "replicator/base/check.h"
 #include "tools/client/deadline.h"
 #include "tools/kembarctl/context.h"
-#include "tools/kembarctl/log_copy.h"
 #include "tools/kembarctl/site_files.h"
 #include "tools/postgres/connection.h"
 

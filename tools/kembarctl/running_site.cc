@@ -12,12 +12,12 @@
 
 #include "node/service/config_file.h"
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/log_copy.h"
 #include "tools/kembarctl/site_edits.h"
 #include "tools/kembarctl/this_server.h"
 

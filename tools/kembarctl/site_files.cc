@@ -11,12 +11,12 @@
 
 #include "node/service/config_file.h"
 #include "node/service/data_mount.h"
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "replicator/health/texts.h"
 #include "tools/kembarctl/format.h"
-#include "tools/kembarctl/log_copy.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/site_edits.h"
 #include "tools/postgres/connection.h"

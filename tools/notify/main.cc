@@ -14,11 +14,11 @@
 
 #include "node/service/clock.h"
 #include "node/service/config_file.h"
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/format.h"
-#include "tools/kembarctl/log_copy.h"
 #include "tools/notify/round.h"
 #include "tools/notify/watch.h"
 
@@ -107,8 +107,7 @@ Result<Config> LoadConfig(const std::string& file) {
 Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& troubles) {
   std::string note;
   for (const std::string& text : troubles) note += (note.empty() ? "" : "; ") + PlainLine(text);
-  return ctl::WriteSynced(std::filesystem::path(options.state).replace_filename(kUndeliveredNote),
-                          note);
+  return WriteSynced(std::filesystem::path(options.state).replace_filename(kUndeliveredNote), note);
 }
 
 int Notify(const NotifyOptions& options) {
@@ -133,7 +132,7 @@ int Notify(const NotifyOptions& options) {
     for (const auto& [name, reason] : memory.undelivered) {
       Complain(troubles.emplace_back(UndeliveredNotice(name, reason).text.english));
     }
-    if (!options.test) written.push_back(ctl::WriteSynced(options.state, EncodeMemory(memory)));
+    if (!options.test) written.push_back(WriteSynced(options.state, EncodeMemory(memory)));
   }
   if (!options.test) written.push_back(LeaveNote(options, troubles));
   std::erase_if(written, [](const Status& status) { return status.ok(); });

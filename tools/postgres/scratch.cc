@@ -8,6 +8,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "tools/postgres/connection.h"
@@ -40,10 +41,6 @@ cat >/dev/null
 [ -z "$2" ] || $as "$2/pg_ctl" -D server -w -m immediate stop >/dev/null 2>&1 </dev/null
 cd / && rm -rf "$1"
 )sh";
-
-Status SystemError(const std::string& doing) {
-  return {Code::kIo, doing + ": " + std::strerror(errno)};
-}
 
 }  // namespace
 

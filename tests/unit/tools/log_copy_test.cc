@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // log_copy_test.cc — a copy of a log in files goes on after an interruption, and damage is found.
-#include "tools/kembarctl/log_copy.h"
+#include "node/copy/log_copy.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

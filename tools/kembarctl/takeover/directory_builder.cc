@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "node/service/files.h"
 #include "replicator/base/check.h"
 
 namespace kembar::ctl {
@@ -25,7 +26,7 @@ Status AsFileOwner(const documents::Owner& user, const std::function<Status()>& 
   if (::geteuid() != 0) return work();
   const gid_t own_group = ::getegid();
   const bool became = ::setegid(user.group) == 0 && ::seteuid(user.user) == 0;
-  Status done = became ? work() : documents::SystemError("become " + user.Text());
+  Status done = became ? work() : SystemError("become " + user.Text());
   const bool returned = ::seteuid(0) == 0 && ::setegid(own_group) == 0;
   CHECK(returned);
   return done;
@@ -62,7 +63,7 @@ Status WriteTrialFile(const Tree& tree, const std::string& directory) {
   const Fd file(::openat(parent.get(), kTrialFile,
                          O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   const bool written = file.ok() && ::write(file.get(), "1", 1) == 1;
-  Status status = written ? Status() : documents::SystemError("write a file");
+  Status status = written ? Status() : SystemError("write a file");
   ::unlinkat(parent.get(), kTrialFile, 0);
   return status;
 }
@@ -79,7 +80,7 @@ Status MoveAside(const Tree& from, const Tree& to, const std::string& path) {
     free_name = name + "." + std::to_string(n);
   }
   if (::renameat(source.get(), name.c_str(), target.get(), free_name.c_str()) == 0) return {};
-  return documents::SystemError("set " + JsonPath(path) + " aside");
+  return SystemError("set " + JsonPath(path) + " aside");
 }
 
 }  // namespace
@@ -166,7 +167,7 @@ Result<std::string> SetFilesAside(const DirectoryState& state, const std::string
       RETURN_IF_ERROR(moved);
       break;
     }
-    if (!state.other.empty() && aside == inside) return documents::SystemError("create " + aside);
+    if (!state.other.empty() && aside == inside) return SystemError("create " + aside);
   }
   // A directory that still holds something, such as a symbolic link, stays.
   for (const std::string& path : state.surplus) {

@@ -5,9 +5,9 @@
 #include <filesystem>
 
 #include "node/service/config_file.h"
+#include "node/service/files.h"
 #include "tools/kembarctl/format.h"
 #include "tools/kembarctl/layout.h"
-#include "tools/kembarctl/log_copy.h"
 
 namespace kembar::ctl {
 namespace {

@@ -9,12 +9,12 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "tools/capture/mapping.h"
 #include "tools/kembarctl/format.h"
-#include "tools/kembarctl/log_copy.h"
 #include "tools/kembarctl/this_server.h"
 
 namespace kembar::ctl {

@@ -4,12 +4,12 @@
 
 #include <filesystem>
 
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "replicator/base/config_text.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/incidents.h"
 #include "tools/kembarctl/local_postgres.h"
-#include "tools/kembarctl/log_copy.h"
 #include "tools/kembarctl/takeover/takeover.h"
 #include "tools/kembarctl/this_server.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/kembarctl/log_copy.h"
+#include "node/copy/log_copy.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -10,17 +10,15 @@
 #include <filesystem>
 #include <fstream>
 
+#include "node/service/files.h"
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
-#include "tools/documents/tree.h"
 
-namespace kembar::ctl {
+namespace kembar {
 namespace {
-
-using documents::SystemError;
 
 constexpr size_t kSizeBytes = 4;
 constexpr char kDamagedHint[] = "export the log into an empty directory";
@@ -31,28 +29,6 @@ constexpr uint64_t kCopyFormat = 2;
 // No frame begins with this byte.
 constexpr char kGapMark = '\xff';
 constexpr size_t kGapHeaderBytes = 1 + 2 * sizeof(uint64_t);
-
-// False: the file ends before `size` bytes were read.
-Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, std::string* out) {
-  out->resize(size);
-  for (size_t done = 0; done < size;) {
-    const ssize_t got = pread(fd, out->data() + done, size - done, static_cast<off_t>(at + done));
-    if (got < 0) return SystemError("read " + path);
-    if (got == 0) return false;
-    done += static_cast<size_t>(got);
-  }
-  return true;
-}
-
-Status WriteAt(int fd, const std::string& path, uint64_t at, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t put = pwrite(fd, bytes.data(), bytes.size(), static_cast<off_t>(at));
-    if (put < 0) return SystemError("write " + path);
-    at += static_cast<uint64_t>(put);
-    bytes.remove_prefix(static_cast<size_t>(put));
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -304,17 +280,4 @@ Status MoreThanTheNode() {
           "use a node that is in sync; if a failover has lost records, use an empty directory"};
 }
 
-Status WriteSynced(const std::string& path, const std::string& text) {
-  const std::string unfinished = path + ".new";
-  const Fd file(open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666));
-  if (!file.ok()) return SystemError("open " + unfinished);
-  RETURN_IF_ERROR(WriteAt(file.get(), unfinished, 0, text));
-  if (fsync(file.get()) != 0) return SystemError("sync " + unfinished);
-  if (std::rename(unfinished.c_str(), path.c_str()) != 0) return SystemError("replace " + path);
-  // With the dot, the directory may be a symbolic link, or the current directory.
-  const std::string dir = std::filesystem::path(path).parent_path() / ".";
-  const Fd folder(open(dir.c_str(), kDirectoryFlags));
-  return folder.ok() && fsync(folder.get()) == 0 ? Status() : SystemError("sync " + dir);
-}
-
-}  // namespace kembar::ctl
+}  // namespace kembar

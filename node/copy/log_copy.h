@@ -27,7 +27,7 @@
 #include "replicator/base/status.h"
 #include "replicator/log/merkle.h"
 
-namespace kembar::ctl {
+namespace kembar {
 
 class LogCopy {
  public:
@@ -109,7 +109,4 @@ class LogCopy {
 // The error for a node that lacks records of the copy.
 Status MoreThanTheNode();
 
-// Replaces a file atomically. Returns when it is on the disk.
-Status WriteSynced(const std::string& path, const std::string& text);
-
-}  // namespace kembar::ctl
+}  // namespace kembar
