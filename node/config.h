@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "node/http/page_config.h"
+#include "node/objects/bucket_config.h"
 #include "node/service/config_file.h"
 #include "node/service/peer.h"
 #include "node/service/rate_limit.h"
@@ -27,6 +28,14 @@ namespace kembar {
 // Contents of documents are refused when less than this many times the disk's reserve is free, so
 // that records still have room.
 inline constexpr uint64_t kBlobReserves = 2;
+
+// Where the packs with the contents of documents are kept.
+struct BlobsConfig {
+  std::string store = "disk";  // or "s3"
+  BucketConfig bucket;
+  uint64_t local_room_bytes = uint64_t{8} << 30;
+  int64_t upload_after_s = 3'600;
+};
 
 struct NodeConfig {
   std::string file;  // from which this was loaded; empty: from none
@@ -43,6 +52,7 @@ struct NodeConfig {
   std::string access;  // the file with the callers' rights; empty: the default rights apply
 
   PageConfig page;
+  BlobsConfig blobs;
 
   std::vector<PeerConfig> peers;
   std::vector<LinkLimit> link_limits;  // their periods do not overlap

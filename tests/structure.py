@@ -19,7 +19,7 @@ RECORDS = ["replicator/base", "replicator/schema", "replicator/log"]
 WIRE = ["proto/wire", "kembar/v1", "grpc/health"]
 
 # What every tool may use beside that: clock, configuration, logging.
-TOOL = [*RECORDS, "node/service", "node/copy"]
+TOOL = [*RECORDS, "node/service", "node/objects", "node/copy"]
 
 # Which directories the files of a directory may include from, besides their own.
 LAYERS = {
@@ -35,9 +35,10 @@ LAYERS = {
     # The floors of a node: each knows only those above it in this list.
     "node/service": ["replicator/base"],
     "node/copy": [*RECORDS, "node/service"],
+    "node/objects": ["replicator/base", "node/service"],
     "node/store": [*RECORDS, "node/service"],
     "node/engine": ["replicator", "node/service"],
-    "node/content": ["replicator", "node/service", "node/store", "node/engine"],
+    "node/content": ["replicator", "node/service", "node/objects", "node/store", "node/engine"],
     "node/migrate": [*RECORDS, "node/service", "node/store", "node/content"],
     "node/view": ["replicator", "node/service", "node/engine", "node/content"],
     "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", *WIRE],

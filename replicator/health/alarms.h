@@ -71,6 +71,18 @@ struct LogFacts : ReplicaStatus {
   LogDamage damage = {};
 };
 
+// The bucket in which a node keeps its packs.
+struct BucketFacts {
+  std::string fault;         // why it cannot be used; empty: it can
+  bool room_full = false;    // new chunks are refused, because the local room is full
+  uint64_t room_bytes = 0;   // how much the packs on the local disk may take
+  uint64_t local_bytes = 0;  // how much they take
+  uint64_t packs = 0;        // how many packs are in the bucket
+  uint64_t bytes = 0;        // their size
+  uint64_t old_bytes = 0;    // the size of the blob files whose chunks are not in packs yet
+  uint64_t writes = 0, reads = 0, deletions = 0, failures = 0;  // requests since the start
+};
+
 struct NodeFacts {
   std::string node;
   std::string node_uuid;  // the identity of its data directory
@@ -101,7 +113,8 @@ struct NodeFacts {
   uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
   bool disk_full = false;           // records are refused
   DiskHealth disk_health = {};
-  int64_t disk_full_us = 0;  // when the disk will be full; 0: not known
+  std::optional<BucketFacts> bucket = {};  // nothing: the node has no bucket
+  int64_t disk_full_us = 0;                // when the disk will be full; 0: not known
   // Contents of documents are refused; they need more free space than records.
   bool documents_refused = false;
   bool stopping = false;

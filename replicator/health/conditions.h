@@ -33,6 +33,8 @@ enum class Condition : uint8_t {
   kDiskFull,
   kDocumentsRefused,
   kDiskFillsSoon,
+  kBucketAway,
+  kDocumentsWait,
   kStopping,
   kNoConnections,
   kNoThreads,
