@@ -43,6 +43,8 @@ const Methods kMethods[] = {
     {Right::kRead,
      "/kembar.v1.Tender/",
      {"ListPackages", "ShowPackage", "PackageHistory", "Statement", "ListItems", "GetItem"}},
+    // The hash of a record lets a caller test a guess of its content, so it needs the same right.
+    {Right::kRead, "/kembar.v1.Tender/", {"Prove", "TreeProof"}},
     {Right::kRead, "/kembar.v1.Blob/", {"Get"}},
     {Right::kAppend, "/kembar.v1.Log/", {"Append", "AppendStream"}},
     {Right::kAppend, "/kembar.v1.Blob/", {"Missing", "Put", "Ensure"}},
