@@ -24,6 +24,7 @@ struct ArchiveReport {
   int64_t sampled_us = 0;       // when a sample was last read back; 0: never
   std::string failure = {};     // why the last run has failed; empty: it has not
   std::string damage = {};      // why the archive cannot be trusted; empty: nothing is known
+  uint64_t damaged_step = 0;    // the first step that could not be read; 0: none
   bool given_up = false;        // a person has said that it is not written any more
 };
 
