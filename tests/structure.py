@@ -28,7 +28,8 @@ LAYERS = {
     "replicator/log": ["replicator/base", "replicator/schema"],
     "replicator/core": ["replicator/base", "replicator/log"],
     "replicator/failover": [*RECORDS, "replicator/core"],
-    "replicator/content": [*RECORDS, "replicator/core"],
+    "replicator/link": [*RECORDS, "replicator/core"],
+    "replicator/content": [*RECORDS, "replicator/core", "replicator/link"],
     "replicator/health": [*RECORDS, "replicator/core"],
     # What both ends of a connection share.
     "proto/wire": ["replicator", "kembar/v1"],

@@ -50,7 +50,9 @@ class BlobRunner {
   void Stop();
 
   // The links call these.
-  void PeerConnected(const std::string& peer) { Post(blob::PeerUp{peer}); }
+  void PeerConnected(const std::string& peer, bool packets = false) {
+    Post(blob::PeerUp{peer, packets});
+  }
   void PeerDisconnected(const std::string& peer) { Post(blob::PeerDown{peer}); }
   void Receive(const std::string& peer, blob::Message message) {
     Post(blob::Received{peer, std::move(message)});

@@ -9,17 +9,18 @@
 // lacks a chunk asks for it, a few at a time and each from one node only. So a chunk that two nodes
 // offer travels once.
 //
-// Records must not wait behind documents. Therefore pieces are small, and few bytes are in flight
-// on a link: at most `window_max`, and fewer when a PieceAck takes longer than on the quiet link
-// (the idea of LEDBAT, RFC 6817). That extra time is what a record would wait in the same queue. A
-// rate limit can be set as well; then the nodes take turns, one piece each.
+// Records must not wait behind documents. A link that carries packets sees to that by itself
+// (replicator/link/sender.h). It gets a small supply of pieces, and its PieceAck says that a piece
+// has left. A node of an older protocol sends the PieceAck itself; then the exchange keeps the
+// window (replicator/link/window.h). A rate limit can be set as well; then the nodes take turns,
+// one piece each. The logs of one peer take turns too, one chunk each.
 //
 // A node that is slow, hangs, or asks for too much harms only itself: each node has its own limit
 // for what is expected from it, and only what exceeds this limit is refused.
 //
-// The exchange stores nothing that it can learn again. When a link breaks, the chunk in flight (at
-// most 1 MiB) is lost. Saved chunks are not requested again: the offers are repeated, and each is
-// answered from what the node holds then.
+// The exchange stores nothing that it can learn again. When a link with packets breaks, the part
+// of a chunk that has arrived is kept in memory, and only its rest is requested. Saved chunks are
+// not requested again: the offers are repeated, and each is answered from what the node holds then.
 //
 // Thread-safety: none. One thread owns and steps it (node/content/runner.h).
 #pragma once
@@ -42,6 +43,7 @@ using SharedChunk = std::shared_ptr<const std::string>;
 
 struct PeerUp {
   std::string peer;
+  bool packets = false;  // the link carries packets, and so it has a window of its own
 };
 struct PeerDown {
   std::string peer;

@@ -42,6 +42,7 @@ struct Offer {  // "I hold these; do you?" The answer is Held for some and Reque
 struct Request {  // "Send me these."
   std::string log;
   std::vector<Digest> digests;
+  uint64_t offset = 0;  // for one chunk: its bytes before this one have arrived already
 };
 struct NotHeld {  // the answer to a Request that cannot be served
   std::string log;

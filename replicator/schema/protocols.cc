@@ -17,6 +17,8 @@ constexpr Feature kFeatures[] = {
     {"slow-records", 2},
     // Nodes tell each other of damage and mend it. A mirror can leave a gap for lost records.
     {"repairs", 2},
+    // A link sends small pieces by priority, compresses new records, and goes on after a cut.
+    {"packets", kPacketsProtocol},
 };
 
 std::string NameWithVersion(const std::string& name, const Release& release) {
