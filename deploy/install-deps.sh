@@ -16,13 +16,14 @@ build_packages=(
 )
 package_packages=(debhelper help2man openssl patchelf rpm)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime bindfs haproxy postgresql-15
+  vde-wirefilter rsync restic
   python3-xlsxwriter strace time prometheus chromium busybox-static debootstrap systemd-container libcap2-bin flake8 mypy shellcheck)
 
 packages=("${build_packages[@]}")
 case ${1:-build} in
   package) packages+=("${package_packages[@]}") ;;
   test) packages+=("${test_packages[@]}") ;;
-  compare) packages+=("${test_packages[@]}" etcd-server redis-server rsync restic) ;;
+  compare) packages+=("${test_packages[@]}" etcd-server redis-server) ;;
 esac
 
 missing=()
