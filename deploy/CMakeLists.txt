@@ -78,6 +78,7 @@ kembar_install_program(tools kembar-certificates ${CMAKE_CURRENT_BINARY_DIR}/kem
 install(FILES completion/kembarctl DESTINATION share/bash-completion/completions COMPONENT tools)
 # What programs read is not below share/doc, because small systems leave that folder out.
 install(FILES config/spse-mapping.toml notify/notify.toml DESTINATION share/kembar COMPONENT tools)
+install(PROGRAMS ../tools/reader/kembar_read.py DESTINATION share/kembar COMPONENT tools)
 install(DIRECTORY ../docs/ DESTINATION share/doc/kembar-tools COMPONENT tools FILES_MATCHING PATTERN *.md)
 install(FILES ../README.md DESTINATION share/doc/kembar-tools COMPONENT tools)
 kembar_install_examples(tools config/thresholds.toml monitoring/alerts.yml monitoring/dashboard.json)
