@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The page /metrics of a node. docs/configuration.md lists the metrics to alert on.
+// The page /metrics of a node. docs/monitoring.md lists the metrics to alert on.
 #include "node/http/pages.h"
 
 #include <limits>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// incident.h — the items in which a log keeps its incidents (docs/incidents.md), and what they say
+// incident.h — the items in which a log keeps its incidents (docs/FORMAT.md), and what they say
 // together.
 //
 // The agent writes an incident, and writes it again when the loss grows. Its end is another item,

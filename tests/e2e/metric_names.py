@@ -15,7 +15,7 @@ POSTGRES = "kembar_agent_"
 DOCUMENTS = "kembar_agent_documents_"
 SINK = "kembar_agent_sink_"
 DOCUMENTS_SINK = "kembar_agent_documents_sink_"
-NOT_METRICS = {"kembar_epns_prod"}  # a replication slot
+NOT_METRICS = {"kembar_epns_prod", "kembar_read"}  # a replication slot, and a program
 
 
 def prefix_of(name):
@@ -24,10 +24,10 @@ def prefix_of(name):
 
 
 def short_names(text):
-    """Completes the names that docs/agent.md writes without their prefix. They stand in the first column of a table,
+    """Completes the names that docs/monitoring.md writes without their prefix. They stand in the first column of a table,
     or in a paragraph that says what the names begin with."""
     names, prefix = set(), POSTGRES
-    for block in text.split("## Metrics and alarms")[1].split("\n\n"):
+    for block in text.split("## The agent")[1].split("\n\n"):
         if block.startswith("| metric |"):
             block = " ".join(row.split("|")[1] for row in block.splitlines())
         elif "begin with `kembar_" not in block:
@@ -48,7 +48,7 @@ def documented(prefix):
             with open(path, encoding="utf-8") as file:
                 text = file.read()
             names.update(re.findall(r"\bkembar_\w*[a-z]\b", text))
-            if path.endswith("docs/agent.md"):
+            if path.endswith("docs/monitoring.md"):
                 names.update(short_names(text))
     return {name for name in names - NOT_METRICS if prefix_of(name) == prefix}
 

@@ -190,7 +190,7 @@ class TakeoverCase(PgTest):
         self.cluster.wait_level()
 
     def start_warm_copies(self, site, database):
-        """As docs/restore.md says: with a plain role, and with the agent's user."""
+        """As docs/standby.md says: with a plain role, and with the agent's user."""
         if not site.server.sql("postgres", "SELECT 1 FROM pg_roles WHERE rolname = 'kembar'"):
             site.server.sql("postgres", "CREATE ROLE kembar LOGIN")
         site.server.sql("postgres", f"CREATE DATABASE {database} OWNER kembar;"

@@ -85,7 +85,7 @@ Result<Answer> ShowPackage(Context* context, const std::string& package);
 // Reads "tebo=10.0.0.1:7301". kInvalid: the text has another form.
 Result<Member> ParseMember(std::string_view text);
 
-// Returns the problems that an audit (docs/agent.md) shows. A missing field is a problem, too.
+// Returns the problems that an audit (docs/audit.md) shows. A missing field is a problem, too.
 std::vector<std::string> TroublesOf(const std::string& source, const Json& payload);
 // Adds the "files" object of one audit to `all`: sums the counts and appends the troubles. "equal"
 // stays true only if it is true in every audit.
@@ -113,7 +113,7 @@ inline constexpr char kSavedSites[] = "/etc/kembar/kembarctl.toml";
 // the certificate that `init` created for drills.
 Status UseSavedSites(const std::string& path, Globals* globals, bool drill = false);
 
-// ---- drill: the settings of a site (docs/restore.md, "Drill") ----------------------------------
+// ---- drill: the settings of a site (docs/drill.md) ---------------------------------------------
 
 // A query for the restored database, and its expected result.
 struct DrillCheck {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// captured.h — reads a captured database from a log (docs/capture.md). It finds the boundaries
+// captured.h — reads a captured database from a log (docs/FORMAT.md). It finds the boundaries
 // between transactions, at which a restore or a comparison may read. As of a boundary, it reads the
 // tables, SQL, sequences and mapping.
 //

@@ -119,11 +119,8 @@ TEST(AgentConfig, DirectorySinkBesideTheSink) {
 }
 
 TEST(AgentConfig, IsDocumentedKeyByKey) {
-  std::string docs;
-  for (const char* file : {"/docs/agent.md", "/docs/documents.md"}) {
-    std::ifstream in(std::string(KEMBAR_SOURCE_DIR) + file);
-    docs.append(std::istreambuf_iterator<char>(in), {});
-  }
+  std::ifstream in(KEMBAR_SOURCE_DIR "/docs/agent.md");
+  const std::string docs(std::istreambuf_iterator<char>(in), {});
   AgentConfig config;
   config.postgres.emplace();
   config.documents.emplace();
