@@ -16,6 +16,7 @@ namespace kembar {
 
 struct ArchiveReport {
   std::string name = {};        // the rest of the item's name
+  std::string place = {};       // the address of its bucket, or its directory
   int64_t begun_us = 0;         // when the first run began
   int64_t written_us = 0;       // when the last run began that has succeeded; 0: none has
   uint64_t records = 0;         // how many records the archive had after that run
