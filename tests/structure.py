@@ -31,6 +31,7 @@ LAYERS = {
     "replicator/link": [*RECORDS, "replicator/core"],
     "replicator/content": [*RECORDS, "replicator/core", "replicator/link"],
     "replicator/health": [*RECORDS, "replicator/core"],
+    "replicator/checkpoints": [*RECORDS, "replicator/health"],
     # What both ends of a connection share.
     "proto/wire": ["replicator", "kembar/v1"],
     # The floors of a node: each knows only those above it in this list.
@@ -42,7 +43,8 @@ LAYERS = {
     "node/content": ["replicator", "node/service", "node/objects", "node/store", "node/engine"],
     "node/migrate": [*RECORDS, "node/service", "node/store", "node/content"],
     "node/view": ["replicator", "node/service", "node/engine", "node/content"],
-    "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", *WIRE],
+    "node/signing": ["replicator", "node/service", "node/store", "node/engine"],
+    "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", "node/signing", *WIRE],
     "node/http": ["replicator", "node/service", "node/engine", "node/content", "node/view"],
     "node": ["replicator", "node", *WIRE],
     "tools/import": [*RECORDS, "replicator/health"],

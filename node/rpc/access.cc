@@ -46,6 +46,8 @@ const Methods kMethods[] = {
     // The hash of a record lets a caller test a guess of its content, so it needs the same right.
     {Right::kRead, "/kembar.v1.Tender/", {"Prove", "TreeProof"}},
     {Right::kRead, "/kembar.v1.Blob/", {"Get"}},
+    {Right::kRead, "/kembar.v1.Checkpoints/", {"Get"}},
+    {Right::kAdminister, "/kembar.v1.Checkpoints/", {"RotateKeys", "Acknowledge"}},
     {Right::kAppend, "/kembar.v1.Log/", {"Append", "AppendStream"}},
     {Right::kAppend, "/kembar.v1.Blob/", {"Missing", "Put", "Ensure"}},
     {Right::kReplicate, "/kembar.v1.Replication/", {"Link"}},

@@ -28,6 +28,8 @@ class StatementRequest;
 class StatementResponse;
 }  // namespace v1
 
+class Notary;
+
 // The parts of the node that the services use. These must outlive the services.
 struct ServiceParts {
   RpcServer* server = nullptr;
@@ -37,6 +39,7 @@ struct ServiceParts {
   BlobRunner* runner = nullptr;
   const Ledgers* ledgers = nullptr;  // null: nothing is known about documents
   const Repairs* repairs = nullptr;  // null: nothing is known about damage
+  Notary* notary = nullptr;          // null: nothing is signed
 
   std::string node;     // this node's name
   std::string address;  // where tools and clients reach this node
@@ -61,6 +64,7 @@ std::unique_ptr<grpc::Service> NewLogService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewBlobService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewTenderService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewAdminService(const ServiceParts& parts);
+std::unique_ptr<grpc::Service> NewCheckpointsService(const ServiceParts& parts);
 // grpc.health.v1. gRPC's own version starts threads that take the sockets away from the loop.
 std::unique_ptr<grpc::Service> NewHealthService(const ServiceParts& parts);
 

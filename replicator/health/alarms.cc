@@ -137,6 +137,7 @@ class AlarmJudge {
 
   void JudgeContents(const LogFacts& log) {
     RaiseAll(log.incidents);
+    RaiseAll(log.signing.alarms);
     if (log.quarantines > 0) {
       // Each data directory counts its quarantine sets from the beginning.
       const std::string sets = std::to_string(log.quarantines);

@@ -21,6 +21,7 @@
 #include "replicator/health/disk_space.h"
 #include "replicator/health/drill.h"
 #include "replicator/health/proof.h"
+#include "replicator/health/signing.h"
 #include "replicator/log/lost_end.h"
 
 namespace kembar {
@@ -69,6 +70,7 @@ struct LogFacts : ReplicaStatus {
   LogSpace space = {};
   std::optional<LostEnd> lost_end = {};
   LogDamage damage = {};
+  SigningFacts signing = {};
 };
 
 // The bucket in which a node keeps its packs.

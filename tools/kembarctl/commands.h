@@ -76,6 +76,7 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
     AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
 AddCommands AddIncidentCommands;
+AddCommands AddCheckpointCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 

@@ -108,6 +108,12 @@ std::map<Condition, NodeCause> DamageCauses() {
   };
 }
 
+NodeCause WhileSigning(Condition condition, const std::vector<std::string>& values) {
+  return [condition, values](NodeFacts* node, ReplicaStatus* /*log*/) {
+    node->logs[kLogId].signing.alarms = {{condition, values}};
+  };
+}
+
 const std::map<Condition, NodeCause>& NodeCauses() {
   static const auto* const causes = new std::map<Condition, NodeCause>{
       {Condition::kStoreClosed, [](auto* node, auto*) { node->store_error = "fsync failed"; }},
@@ -126,6 +132,10 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kWriterRefused, RefuseWriter(Condition::kWriterRefused)},
       {Condition::kWriterReplaced, RefuseWriter(Condition::kWriterReplaced)},
       {Condition::kWriterStopped, RefuseWriter(Condition::kWriterStopped)},
+      {Condition::kTwoHistories, WhileSigning(Condition::kTwoHistories, {"jambi", "7"})},
+      {Condition::kPrimaryChanged, WhileSigning(Condition::kPrimaryChanged, {"jambi", "2"})},
+      {Condition::kSigningFails, WhileSigning(Condition::kSigningFails, {"the disk is <full>"})},
+      {Condition::kNotCosigned, WhileSigning(Condition::kNotCosigned, {"jambi"})},
       {Condition::kVersionsDiffer, RefuseVersion},
       {Condition::kClocksFarApart,
        [](auto* node, auto*) { node->clocks_apart_ms["jambi"] = 61'000; }},

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+// signing.h — what a node knows about the signed checkpoints of one log (docs/checkpoints.md).
+//
+// Pure value type.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "replicator/health/conditions.h"
+
+namespace kembar {
+
+struct SigningFacts {
+  uint64_t signed_index = 0;    // the newest note covers the records up to here
+  uint64_t cosigned_index = 0;  // the same for the newest note that a mirror has cosigned
+  int64_t cosigned_s = 0;       // when that was, in seconds since 1970 UTC; 0: never
+  std::vector<Alarm> alarms = {};
+};
+
+}  // namespace kembar
