@@ -31,6 +31,7 @@ LAYERS = {
     "replicator/link": [*RECORDS, "replicator/core"],
     "replicator/content": [*RECORDS, "replicator/core", "replicator/link"],
     "replicator/health": [*RECORDS, "replicator/core"],
+    "replicator/proof": RECORDS,
     "replicator/checkpoints": [*RECORDS, "replicator/health"],
     # What both ends of a connection share.
     "proto/wire": ["replicator", "kembar/v1"],
@@ -60,7 +61,7 @@ LAYERS = {
                     "tools/restore", "tools/incidents", "replicator/health", *WIRE],
     "tools/kembarctl": [*TOOL, "replicator/failover", "replicator/health", "tools/client", "tools/import", "tools/capture",
                         "tools/documents", "tools/postgres", "tools/propose", "tools/restore", "tools/incidents", *WIRE,
-                        "tools/archive", "node/objects"],
+                        "tools/archive", "node/objects", "replicator/proof"],
     "tools/notify": [*TOOL, "replicator/health", "tools/client", "tools/kembarctl", *WIRE],
     "tests": ["replicator", "node", "tools", "tests", *WIRE],
 }

@@ -76,7 +76,7 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
     AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
 AddCommands AddIncidentCommands;
-AddCommands AddCheckpointCommands;
+AddCommands AddCheckpointCommands, AddProofCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 
