@@ -2,18 +2,27 @@
 // main.cc — kembard, the program that runs one node of Kembar.
 #include <cstdio>
 
+#include "node/migrate/from_copy.h"
 #include "node/migrate/migrate.h"
 #include "node/node.h"
 
 namespace kembar {
 namespace {
 
-Status MigrateDirectoryOf(const std::string& file) {
+void SayLine(const std::string& line) {
+  std::puts(line.c_str());
+  std::fflush(stdout);
+}
+
+Status MigrateDirectoryOf(const std::string& file, const std::string& /*value*/) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
-  return migrate::Migrate(config.data, config.name, [](const std::string& line) {
-    std::puts(line.c_str());
-    std::fflush(stdout);
-  });
+  return migrate::Migrate(config.data, config.name, SayLine);
+}
+
+Status RestoreDirectoryOf(const std::string& file, const std::string& copy) {
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  const auto open_chunks = [&config] { return BlobStore::Open({.dir = config.data + "/blobs"}); };
+  return migrate::RestoreFromCopy({copy, config.data, config.name, open_chunks, SayLine});
 }
 
 }  // namespace
@@ -36,6 +45,10 @@ int main(int argc, char** argv) {
        .jobs = {{kembar::migrate::kMigrateOption,
                  "Bring the data directory to the format of this version, and exit. It needs no "
                  "peer, and the old files are kept",
-                 kembar::MigrateDirectoryOf}}},
+                 kembar::MigrateDirectoryOf},
+                {kembar::migrate::kRestoreOption,
+                 "Fill an empty node with the logs of an export or of a restored archive, and "
+                 "exit. Times, indices and proofs stay valid",
+                 kembar::RestoreDirectoryOf, "DIR"}}},
       node.get());
 }

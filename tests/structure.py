@@ -42,7 +42,7 @@ LAYERS = {
     "node/store": [*RECORDS, "node/service"],
     "node/engine": ["replicator", "node/service"],
     "node/content": ["replicator", "node/service", "node/objects", "node/store", "node/engine"],
-    "node/migrate": [*RECORDS, "node/service", "node/store", "node/content"],
+    "node/migrate": [*RECORDS, "replicator/core", "node/copy", "node/service", "node/store", "node/content"],
     "node/view": ["replicator", "node/service", "node/engine", "node/content"],
     "node/signing": ["replicator", "node/service", "node/store", "node/engine"],
     "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", "node/signing", *WIRE],

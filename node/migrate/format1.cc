@@ -8,14 +8,15 @@
 #include "node/migrate/format1_epochs.h"
 #include "node/migrate/format1_items.h"
 #include "node/migrate/format1_store.h"
+#include "node/migrate/log_filler.h"
 #include "node/store/rocks_store.h"
-#include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 
 namespace kembar::format1 {
 namespace {
 
-constexpr size_t kCopyBytes = size_t{4} << 20;  // so many bytes share one fsync
+using migrate::kCopyBytes;
+
 constexpr size_t kDocumentsNamedMax = 20;
 
 // Gives the records of one old log in today's form, as often as it is asked.
@@ -77,11 +78,8 @@ class ConvertedLog {
   std::optional<Items> items_;  // as it is after the last record
 };
 
-// The chunks of a document's record. A record that is no readable document has none.
 std::vector<Digest> ChunksNamedBy(const Record& record) {
-  if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
-  Result<Document> document = DecodeDocument(record.payload);
-  return document.ok() ? std::move(document->chunks) : std::vector<Digest>();
+  return migrate::ChunksNamedBy(record.kind, record.item, record.payload);
 }
 
 struct NewStore {
@@ -106,53 +104,24 @@ Result<NewStore> OpenNewStore(const Conversion& conversion, const OldStore& old)
 class LogCopier {
  public:
   LogCopier(const OldStore* old, ConvertedLog* log, const NewStore* store)
-      : old_(old), log_(log), store_(store) {}
+      : old_(old),
+        log_(log),
+        store_(store),
+        filler_(log->name(), store->records.get(), store->chunks.get(),
+                [old](const Digest& digest) { return old->Chunk(digest); }) {}
 
   Status Copy() {
     ASSIGN_OR_RETURN(const HardState hard, log_->Visit(std::bind_front(&LogCopier::Add, this)));
-    write_.hard = hard;
-    RETURN_IF_ERROR(WriteRecords());
+    RETURN_IF_ERROR(filler_.WriteRecords(hard));
     ASSIGN_OR_RETURN(const auto quarantines, old_->Quarantines(log_->name()));
     for (const QuarantineInfo& info : quarantines) RETURN_IF_ERROR(CopyQuarantine(info));
-    return WriteChunks();
+    return filler_.WriteChunks();
   }
 
  private:
   Status Add(const Record& record) {
-    if (batch_.frames.empty()) batch_ = {.first_index = record.index, .prev_root = tree_.Root()};
-    const std::string& frame = batch_.frames.emplace_back(EncodeRecord(record));
-    batch_.bytes += frame.size();
-    tree_.Append(merkle::HashLeaf(frame), &write_.nodes);
-    if (batch_.bytes >= kCopyBytes) RETURN_IF_ERROR(WriteRecords());
-    return AddChunks(ChunksNamedBy(record));
-  }
-
-  Status WriteRecords() {
-    LogWrite write = std::exchange(write_, {});
-    write.log = log_->name();
-    batch_.root = tree_.Root();
-    if (!batch_.frames.empty()) write.batch = std::make_shared<FrameBatch>(std::move(batch_));
-    batch_ = {};
-    return store_->records->Write({&write, 1});
-  }
-
-  Status AddChunks(const std::vector<Digest>& digests) {
-    if (digests.empty()) return {};
-    ASSIGN_OR_RETURN(const auto missing, store_->chunks->Missing(log_->name(), digests));
-    for (const Digest& digest : missing) {
-      ASSIGN_OR_RETURN(std::optional<std::string> chunk, old_->Chunk(digest));
-      if (!chunk) continue;
-      chunk_bytes_ += chunks_.emplace_back(*std::move(chunk)).size();
-      if (chunk_bytes_ >= kCopyBytes) RETURN_IF_ERROR(WriteChunks());
-    }
-    return {};
-  }
-
-  Status WriteChunks() {
-    const std::vector<std::string> chunks = std::exchange(chunks_, {});
-    const std::vector<std::string_view> views(chunks.begin(), chunks.end());
-    chunk_bytes_ = 0;
-    return store_->chunks->Put(log_->name(), views).status();
+    RETURN_IF_ERROR(filler_.AddFrame(EncodeRecord(record)));
+    return filler_.AddChunks(ChunksNamedBy(record));
   }
 
   Status CopyQuarantine(const QuarantineInfo& info) {
@@ -168,20 +137,15 @@ class LogCopier {
       const uint64_t first = record.index + 1 - frames.size();
       return store_->records->FillQuarantine(log_->name(), info, first, std::exchange(frames, {}));
     }));
-    RETURN_IF_ERROR(AddChunks(named));
-    RETURN_IF_ERROR(WriteChunks());
+    RETURN_IF_ERROR(filler_.AddChunks(named));
+    RETURN_IF_ERROR(filler_.WriteChunks());
     return store_->chunks->Keep(log_->name(), named);
   }
 
   const OldStore* const old_;
   ConvertedLog* const log_;
   const NewStore* const store_;
-  merkle::Frontier tree_;
-  // These wait to be written:
-  FrameBatch batch_;
-  LogWrite write_;
-  std::vector<std::string> chunks_;
-  size_t chunk_bytes_ = 0;
+  migrate::LogFiller filler_;
 };
 
 // Compares one log of the new directory with the old one.

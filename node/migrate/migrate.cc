@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/migrate/migrate.h"
 
-#include <grp.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <vector>
 
 #include "node/migrate/format1.h"
+#include "node/migrate/from_copy.h"
+#include "node/migrate/owner.h"
 #include "node/migrate/steps.h"
 #include "node/migrate/swap.h"
 #include "node/store/format.h"
@@ -105,19 +104,6 @@ Status TakeAllSteps(const std::string& dir) {
   return {};
 }
 
-// New files must belong to the user that runs the node.
-Status BecomeOwnerOf(const std::string& dir) {
-  struct stat owner = {};
-  if (::geteuid() != 0 || (::stat((dir + "/LOCK").c_str(), &owner) == 0 && owner.st_uid == 0)) {
-    return {};
-  }
-  if (::stat(dir.c_str(), &owner) == 0 && ::setgroups(0, nullptr) == 0 &&
-      ::setgid(owner.st_gid) == 0 && ::setuid(owner.st_uid) == 0) {
-    return {};
-  }
-  return FileError("become the owner of " + dir, {errno, std::generic_category()});
-}
-
 Status CheckRoom(const std::string& dir) {
   constexpr uint64_t kWorkBytes = uint64_t{64} << 20;  // for write-ahead logs and the index
   const uint64_t needed = DiskBytesAt(dir) + DiskBytesAt(dir + "/blobs") + kWorkBytes;
@@ -157,6 +143,7 @@ Status ReplaceFormat1(const format1::Conversion& conversion) {
 }  // namespace
 
 Status PrepareStart(const std::string& dir) {
+  RETURN_IF_ERROR(CheckNotRestoring(dir));
   if (IsSwapping(dir)) {
     ASSIGN_OR_RETURN(const auto lock, LockDirectory(dir));
     if (IsSwapping(dir)) RETURN_IF_ERROR(FinishSwap(dir));
@@ -172,6 +159,7 @@ Check CheckFormatOf(const std::string& dir) {
   const std::string what = "data format";
   const Part log = LogPart(dir);
   const Part chunks = ChunksPart(dir);
+  if (Status ended = CheckNotRestoring(dir); !ended.ok()) return {what, std::move(ended)};
   if (IsSwapping(dir)) return {what + " " + log.current, {}};  // the start ends the swap
   const Result<std::string> format = ReadFormat(log);
   if (!format.ok()) return {what, format.status()};

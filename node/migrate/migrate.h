@@ -18,7 +18,8 @@ namespace kembar::migrate {
 
 inline constexpr char kMigrateOption[] = "--migrate";
 
-// Call this before the store is opened. kPrecondition: the directory has format 1.
+// Call this before the store is opened. kPrecondition: the directory has format 1, or a restore
+// into it has not ended.
 Status PrepareStart(const std::string& dir);
 
 // For `kembard --check`: names the format. It changes nothing, and a node may be running.

@@ -56,6 +56,7 @@ struct CommandLine {
   bool json = false;
   std::set<std::string> options;
   const DaemonJob* job = nullptr;
+  std::string job_value;
 };
 
 // systemd names the journal's device and inode, because a child may have another standard error.
@@ -93,10 +94,19 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
         name, [line, name = name] { line->options.insert(name); }, help);
   }
   for (const DaemonJob& job : info.jobs) {
-    CLI::Option* const flag = app.add_flag_callback(
-        job.option, [line, &job] { line->job = &job; }, job.help);
+    const auto choose = [line, &job](const std::string& value) {
+      line->job = &job;
+      line->job_value = value;
+    };
+    CLI::Option* const flag =
+        job.value_name.empty() ? app.add_flag_callback(
+                                     job.option, [choose] { choose({}); }, job.help)
+                               : app.add_option_function<std::string>(job.option, choose, job.help)
+                                     ->type_name(job.value_name);
     flag->excludes(check);
     for (const auto& option : info.options) flag->excludes(option.first);
+    for (const DaemonJob* other = info.jobs.data(); other != &job; ++other)
+      flag->excludes(other->option);
   }
   try {
     app.parse(argc, argv);
@@ -301,7 +311,7 @@ int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon) {
   }
   if (line.job != nullptr) {
     StartLogging(info.name, daemon->LogLevel());
-    const Status done = line.job->run(line.config);
+    const Status done = line.job->run(line.config, line.job_value);
     return done.ok() ? 0 : Fail(done.ToString(), kExitFailed);
   }
   // The signals are blocked before the first thread starts. All threads inherit that, so only

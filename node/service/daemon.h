@@ -56,7 +56,9 @@ class Daemon {
 struct DaemonJob {
   std::string option;  // such as "--migrate"
   std::string help;
-  std::function<Status(const std::string& file)> run;  // the configuration is loaded before
+  // The configuration is loaded before. `value` is that of the option.
+  std::function<Status(const std::string& file, const std::string& value)> run;
+  std::string value_name = {};  // such as "DIR"; empty: the option takes no value
 };
 
 struct DaemonInfo {

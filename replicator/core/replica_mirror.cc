@@ -8,24 +8,10 @@
 #include <utility>
 
 #include "replicator/base/check.h"
-#include "replicator/base/utf8.h"
 #include "replicator/core/replica.h"
 
 namespace kembar {
 namespace {
-
-// Whether a record may follow one with this epoch and time. A mirror refuses each record that a
-// primary would refuse as a draft.
-bool MayFollow(const RecordView& record, uint64_t epoch, int64_t time_us) {
-  if (record.epoch < epoch || record.time_us < time_us || !ValidateRecord(record).ok()) {
-    return false;
-  }
-  // Only the first record of an epoch begins it.
-  if (IsControl(record.kind) != (record.epoch > epoch)) return false;
-  if (!IsControl(record.kind)) return true;
-  const Result<ControlState> state = DecodeControl(record.payload);
-  return state.ok() && ValidateControl(*state).ok() && IsUtf8(record.payload);
-}
 
 // Returns the frames of `batch` behind the end of `held`. They are copied only if some are left
 // out.

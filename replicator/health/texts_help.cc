@@ -152,6 +152,8 @@ constexpr Words kHelpTexts[] = {
     {"Where the data is stored", "Tempat data disimpan"},
     {"The address that `init` or `invite` shows at the other site",
      "Alamat yang ditampilkan `init` atau `invite` di situs yang lain"},
+    {"All sites are lost: set up one, for a log from the archive",
+     "Semua situs hilang: siapkan satu situs, untuk log dari arsip"},
     {"Set up a hub, which has no log until it invites an office",
      "Siapkan hub, yang belum punya log sampai mengundang sebuah kantor"},
     {"On a server that is set up: as for `invite`",

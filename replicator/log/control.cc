@@ -6,6 +6,7 @@
 #include <set>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -226,6 +227,17 @@ Result<ControlState> DecodeControl(std::string_view text) {
     if (!seen.contains(key)) return Corrupt(line + 1, "missing", key);
   }
   return state;
+}
+
+bool MayFollow(const RecordView& record, uint64_t epoch, int64_t time_us) {
+  if (record.epoch < epoch || record.time_us < time_us || !ValidateRecord(record).ok()) {
+    return false;
+  }
+  // Only the first record of an epoch begins it.
+  if (IsControl(record.kind) != (record.epoch > epoch)) return false;
+  if (!IsControl(record.kind)) return true;
+  const Result<ControlState> state = DecodeControl(record.payload);
+  return state.ok() && ValidateControl(*state).ok() && IsUtf8(record.payload);
 }
 
 }  // namespace kembar

@@ -88,4 +88,8 @@ EpochEntry EntryOf(uint64_t epoch, uint64_t first_index, const ControlState& sta
 std::string EncodeControl(const ControlState& state);
 Result<ControlState> DecodeControl(std::string_view text);
 
+// Whether a record may follow one with this epoch and time. A mirror refuses each record that a
+// primary would refuse as a draft.
+bool MayFollow(const RecordView& record, uint64_t epoch, int64_t time_us);
+
 }  // namespace kembar

@@ -192,6 +192,6 @@ int main(int argc, char** argv) {
        .jobs =
            {{kembar::agent::kGuardOption,
              "Give up the replication slot if its WAL is about to fill the server's disk, and exit",
-             [&daemon](const std::string&) { return daemon.Guard(); }}}},
+             [&daemon](const std::string&, const std::string&) { return daemon.Guard(); }}}},
       &daemon);
 }

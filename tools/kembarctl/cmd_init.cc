@@ -34,6 +34,7 @@ constexpr client::Millis kAnswerWait = std::chrono::minutes(2);
 struct InitOptions : NewSite {
   std::string join, code, allowed;
   bool hub = false;
+  bool alone = false;     // no other site and no log: both were lost, and the log comes from a copy
   bool answered = false;  // somebody has answered a question
 };
 
@@ -124,6 +125,7 @@ Status CreateLog(const InitOptions& site, const v1::Site& other) {
 
 Result<Joined> MeetOtherSite(const InitOptions& site, const v1::Site& self) {
   if (site.hub) return Joined();
+  if (site.alone) return Joined{{}, site.log.empty() ? site.site : site.log, {}};
   if (!site.join.empty()) {
     v1::Candidacy candidacy;
     candidacy.set_new_log(site.log);
@@ -158,8 +160,8 @@ Result<bool> SetUpSite(InitOptions* site, v1::Site* other) {
   *other = joined.site;
   site->log = joined.log;
   site->joins_hub = joined.welcome.hub();
-  const bool leads =
-      site->join.empty() ? !site->hub : joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
+  const bool leads = site->join.empty() ? !site->hub && !site->alone
+                                        : joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
   if (leads) FindUsualSources(&site->recorded);
   RETURN_IF_ERROR(WriteConfiguration(*site, self, *other));
   for (const v1::Site& third : joined.welcome.others()) {
@@ -193,6 +195,10 @@ Answer ProtectAfterJoin(const Context& context, const InitOptions& given, Json j
 }
 
 Result<Answer> RunInit(Context* context, const InitOptions& given) {
+  if (given.alone && (given.hub || !given.recorded.empty())) {
+    return context->WrongUsage(Say("--alone excludes --hub, --database and --documents"),
+                               Say("see {}", {"kembarctl init --help"}));
+  }
   InitOptions site = given;
   ::umask(022);  // the services must be able to read their configuration
   std::error_code error;
@@ -216,6 +222,12 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
                   Stack({Line("{site} is a hub, and waits for its offices."),
                          Line("Move {dir}/authority.key to a disk that you keep offline."),
                          Fixed(NextText("sudo kembarctl invite NAME"))})};
+  }
+  if (site.alone) {
+    return Answer{{{"site", site.site}, {"log", site.log}, {"dir", site.dir}},
+                  Stack({Line("{site} is set up, and waits for the log {log} from a copy."),
+                         Line("Move {dir}/authority.key to a disk that you keep offline."),
+                         Fixed(NextText("sudo kembarctl archive restore --help"))})};
   }
   const Json json = {{"site", site.site},
                      {"other", other.name()},
@@ -246,6 +258,8 @@ void AddInitCommands(CommandLine* line) {
   line->Add("init", "Set up this server: the first site, or one that joins it", RunInit, o)
       .Option("--join", &o->join, "The address that `init` or `invite` shows at the other site")
       .Option("--hub", &o->hub, "Set up a hub, which has no log until it invites an office",
+              {.excludes = "--join"})
+      .Option("--alone", &o->alone, "All sites are lost: set up one, for a log from the archive",
               {.excludes = "--join"})
       .Option("--code", &o->code, "The code that the first site shows (there: to choose it)")
       .Option("--site", &o->site, "The name of this site, such as tebo")

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/migrate/from_copy.h"
+
+#include <filesystem>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "node/copy/log_copy.h"
+#include "node/migrate/log_filler.h"
+#include "node/migrate/migrate.h"
+#include "node/migrate/owner.h"
+#include "node/service/clock.h"
+#include "node/service/data_mount.h"
+#include "node/service/files.h"
+#include "node/service/listener.h"
+#include "node/store/rocks_database.h"
+#include "node/store/rocks_store.h"
+#include "replicator/base/time.h"
+#include "replicator/core/enough.h"
+
+namespace kembar::migrate {
+namespace {
+
+constexpr char kRestoringFile[] = "/restoring";
+
+// One log of the copy, read and checked.
+struct CopiedLog {
+  std::string name;
+  LogCopy copy;
+  uint64_t records = 0;  // up to the end of the last whole batch
+  int64_t time_us = 0;   // the time of the last of them
+  uint64_t epoch = 0;    // its epoch, which began with `control`
+  ControlState control = {};
+};
+
+Result<std::vector<std::string>> LogsOfCopy(const std::string& dir) {
+  std::vector<std::string> logs;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(dir, error)) {
+    if (entry.path().extension() == ".records") logs.push_back(entry.path().stem());
+  }
+  if (error) return FileError("read " + dir, error);
+  if (logs.empty()) {
+    return Status(Code::kNotFound, dir + " holds no copy of a log",
+                  "name a directory that kembarctl export or kembarctl archive restore wrote");
+  }
+  std::ranges::sort(logs);
+  return logs;
+}
+
+// Accepts only what a mirror would accept from its primary.
+Status SurveyCopy(CopiedLog* log) {
+  int64_t time_us = INT64_MIN;
+  return log->copy.ForEachRecord([&](std::string_view frame) -> Status {
+    ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
+    const bool begins_log = record.index == 1;
+    if (!MayFollow(record, log->epoch, time_us) || (begins_log && !IsControl(record.kind))) {
+      return {Code::kCorrupt, "record " + std::to_string(record.index) + " is not a valid record"};
+    }
+    if (IsControl(record.kind)) {
+      ASSIGN_OR_RETURN(log->control, DecodeControl(record.payload));
+    }
+    log->epoch = record.epoch;
+    time_us = record.time_us;
+    if (!record.batch_end) return {};
+    log->records = record.index;
+    log->time_us = time_us;
+    return {};
+  });
+}
+
+Result<CopiedLog> OpenCopiedLog(const std::string& dir, const std::string& name) {
+  const std::string salvage = "to get what is left: kembarctl import export DIR --incomplete";
+  if (!keys::IsLogId(name)) return Status(Code::kInvalid, "this is no name of a log");
+  ASSIGN_OR_RETURN(LogCopy copy, LogCopy::Open(dir, name, /*write=*/false));
+  RETURN_IF_ERROR(copy.CheckEnd().WithHint(salvage));
+  if (!copy.gaps().empty()) {
+    return Status(Code::kCorrupt,
+                  "the copy lacks records from " + std::to_string(copy.gaps().begin()->first) +
+                      " on, which its node could not read",
+                  salvage);
+  }
+  CopiedLog log{name, std::move(copy)};
+  RETURN_IF_ERROR(SurveyCopy(&log));
+  if (log.records == 0) return Status(Code::kCorrupt, "the copy has no record");
+  return log;
+}
+
+// Returns the tree of the records that the node holds already. They must be the whole log of the
+// copy, or its beginning that an interrupted restore has left.
+Result<merkle::Frontier> HeldPart(const RestoreJob& job, const RocksStore& store, bool continues,
+                                  CopiedLog* log) {
+  ASSIGN_OR_RETURN(Recovered held, store.Recover(log->name));
+  if (held.last_index == 0 && held.hard == HardState()) return merkle::Frontier();
+  merkle::Frontier copied;
+  std::vector<merkle::Node> completed;
+  RETURN_IF_ERROR(log->copy.ForEachRecord([&](std::string_view frame) {
+    completed.clear();
+    if (copied.size() < held.last_index) copied.Append(merkle::HashLeaf(frame), &completed);
+    return Status();
+  }));
+  const bool fits = continues ? held.last_index <= log->records : held.last_index == log->records;
+  if (fits && copied.Root() == held.frontier.Root()) return std::move(held.frontier);
+  return Status(Code::kExists,
+                "node " + job.node + " has a log " + log->name + " already, with " +
+                    std::to_string(held.last_index) + " records",
+                "a restore fills only an empty node; if you do not need what it holds, rename " +
+                    job.data + ", and type the command again");
+}
+
+Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held, CopiedLog* log) {
+  const uint64_t held_records = held.size();
+  const auto read = [log](const Digest& digest) -> Result<std::optional<std::string>> {
+    Result<std::string> chunk = log->copy.ReadChunk(digest);
+    if (chunk.status().code() == Code::kNotFound) return std::optional<std::string>();
+    RETURN_IF_ERROR(chunk.status());
+    return std::optional(*std::move(chunk));
+  };
+  LogFiller filler(log->name, store, chunks, read, std::move(held));
+  RETURN_IF_ERROR(log->copy.ForEachRecord([&](std::string_view frame) -> Status {
+    ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
+    if (record.index > log->records) return {};
+    RETURN_IF_ERROR(filler.AddChunks(ChunksNamedBy(record.kind, record.item, record.payload)));
+    return record.index <= held_records ? Status() : filler.AddFrame(std::string(frame));
+  }));
+  RETURN_IF_ERROR(filler.WriteChunks());
+  ASSIGN_OR_RETURN(const Recovered before, store->Recover(log->name));
+  // A node that has run with this log may have given promises since.
+  if (before.hard != HardState()) return {};
+  return filler.WriteRecords(HardState{.promised_epoch = log->epoch,
+                                       .promised_to = log->control.primary,
+                                       .seen_epoch = log->epoch,
+                                       .commit_index = log->records});
+}
+
+void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root) {
+  job.say("Log " + log.name + " is restored: " + std::to_string(log.records) +
+          " records, the last of " + FormatTime(log.time_us, "%Y-%m-%d %H:%M:%S %Z") + ".");
+  job.say("Its Merkle root is " + ToHex(root) + ".");
+  std::vector<std::string> sites;
+  std::string without;
+  for (const Member& node : log.control.config.Nodes()) {
+    sites.push_back(node.name);
+    if (node.name != job.node && log.control.config.HasMember(node.name)) {
+      without += " --without " + node.name;
+    }
+  }
+  if (log.control.config.Find(job.node) == nullptr) {
+    job.say("warning: the sites of this log are " + Join(sites, " and ") + ". Node " + job.node +
+            " is none of them, so it cannot become the primary.");
+    return;
+  }
+  job.say("Start the node. If all other sites are lost, make it the primary:");
+  job.say("  kembarctl --log " + log.name + " failover --to " + job.node + without +
+          " --accept-loss");
+}
+
+// Returns how many chunks the copy lacks.
+Result<size_t> RestoreLogs(const RestoreJob& job, std::vector<CopiedLog>* logs) {
+  const std::string marker = job.data + kRestoringFile;
+  const bool continues = !CheckNotRestoring(job.data).ok();
+  if (!continues) RETURN_IF_ERROR(PrepareStart(job.data));
+  ASSIGN_OR_RETURN(const auto store,
+                   RocksStore::Open({.dir = job.data, .node_name = job.node, .now_us = WallUs()}));
+  ASSIGN_OR_RETURN(const std::vector<std::string> removed, store->Removed());
+  std::map<std::string, merkle::Frontier> held;
+  for (CopiedLog& log : *logs) {
+    if (std::ranges::count(removed, log.name) != 0) {
+      return Status(Code::kPrecondition, "the removal of log " + log.name + " has not ended",
+                    "start the node once, stop it, and type the command again");
+    }
+    ASSIGN_OR_RETURN(held[log.name],
+                     HeldPart(job, *store, continues, &log).Prepend("nothing was restored"));
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<BlobStore> chunks, job.open_chunks());
+  RETURN_IF_ERROR(WriteSynced(marker, "kembard --restore has not ended.\n"));
+  size_t missing = 0;
+  for (CopiedLog& log : *logs) {
+    RETURN_IF_ERROR(FillFromCopy(store.get(), chunks.get(), std::move(held[log.name]), &log)
+                        .Prepend("restore log " + log.name)
+                        .WithHint("remove the cause, and type the command again: it continues"));
+    missing += log.copy.Missing().size();
+  }
+  // An earlier restore from another copy may have left a part of another log.
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, store->Logs());
+  for (const std::string& name : continues ? names : std::vector<std::string>()) {
+    ASSIGN_OR_RETURN(const Recovered stored, store->Recover(name));
+    if (stored.hard != HardState()) continue;
+    return Status(Code::kPrecondition, "the restore of log " + name + " has not ended",
+                  "type the command again with the copy of that log");
+  }
+  if (::unlink(marker.c_str()) != 0) return SystemError("delete " + marker);
+  RETURN_IF_ERROR(SyncDirectory(job.data));
+  for (const CopiedLog& log : *logs) {
+    ASSIGN_OR_RETURN(const Digest root, store->RootAt(log.name, log.records));
+    SayRestored(job, log, root);
+  }
+  return missing;
+}
+
+}  // namespace
+
+Status RestoreFromCopy(const RestoreJob& job) {
+  if (const std::string mount = MissingMount(job.data); !mount.empty()) {
+    return {Code::kPrecondition, "the disk of " + job.data + " is not mounted", "mount " + mount};
+  }
+  RaiseDescriptorLimit();  // the copy of a hub has two files for each log
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, LogsOfCopy(job.from));
+  std::vector<CopiedLog> logs;
+  for (const std::string& name : names) {
+    ASSIGN_OR_RETURN(CopiedLog log,
+                     OpenCopiedLog(job.from, name).Prepend("nothing was restored: log " + name));
+    logs.push_back(std::move(log));
+  }
+  // The files of the copy are open now, so the node's user need not be able to open them.
+  RETURN_IF_ERROR(BecomeOwnerOf(job.data));
+  ASSIGN_OR_RETURN(const size_t missing, RestoreLogs(job, &logs));
+  if (missing == 0) return {};
+  return {Code::kNotFound,
+          "the copy lacks " + std::to_string(missing) +
+              " parts of documents; everything else was restored",
+          "start the node; kembarctl package list shows which packages are not complete"};
+}
+
+Status CheckNotRestoring(const std::string& data) {
+  if (::access((data + kRestoringFile).c_str(), F_OK) != 0) return {};
+  return {Code::kPrecondition, "a restore into " + data + " has not ended",
+          "type the command again: kembard --config FILE --restore DIR"};
+}
+
+}  // namespace kembar::migrate
