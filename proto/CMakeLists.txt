@@ -34,7 +34,8 @@ add_library(kembar_grpc_pch STATIC ${CMAKE_CURRENT_BINARY_DIR}/pch.cc)
 target_link_libraries(kembar_grpc_pch PUBLIC kembar_proto kembar_warnings)
 target_precompile_headers(kembar_grpc_pch PRIVATE <grpcpp/grpcpp.h>
   <kembar/v1/admin.grpc.pb.h> <kembar/v1/log.grpc.pb.h> <kembar/v1/replication.grpc.pb.h>
-  <kembar/v1/tender.grpc.pb.h> <kembar/v1/blob.grpc.pb.h> <nlohmann/json.hpp>)
+  <kembar/v1/tender.grpc.pb.h> <kembar/v1/blob.grpc.pb.h> <kembar/v1/checkpoint.grpc.pb.h>
+  <nlohmann/json.hpp>)
 
 # What both ends of a connection share: status codes, conversions, limits, settings, credentials.
 file(GLOB WIRE_SOURCES CONFIGURE_DEPENDS wire/*.cc)

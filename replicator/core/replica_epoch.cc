@@ -84,6 +84,7 @@ PromoteRequest Replica::NextOwnEpoch(std::string reason, std::string actor) cons
   order.state.assurance.clear();
   order.state.known.clear();
   order.state.approved_by.clear();
+  order.state.order.reset();
   order.state.actor = std::move(actor);
   order.state.reason = std::move(reason);
   return order;

@@ -5,11 +5,15 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "replicator/health/conditions.h"
 
 namespace kembar {
+
+// An alarm whose key begins with this is acknowledged at its node, and not by a record.
+inline constexpr std::string_view kSignedAlarmKeys = "signed/";
 
 struct SigningFacts {
   uint64_t signed_index = 0;    // the newest note covers the records up to here

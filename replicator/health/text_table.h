@@ -16,6 +16,7 @@ using Part = std::span<const Words>();
 
 // Texts that are translated before their values are filled in.
 Part DeletedTexts;
+Part CheckpointTexts;
 Part CommandTexts;
 Part HelpTexts;
 Part IncidentTexts;
@@ -28,18 +29,21 @@ Part StatusTexts;
 Part TakeoverTexts;
 Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
-    CommandTexts, HelpTexts, DeletedTexts, LossTexts,     PackageFlawTexts, ProposalTexts,
-    SitesTexts,   PageTexts, StatusTexts,  TakeoverTexts, VerdictTexts,     IncidentTexts,
+    CheckpointTexts,  CommandTexts,  HelpTexts,     DeletedTexts, LossTexts,
+    PackageFlawTexts, ProposalTexts, SitesTexts,    PageTexts,    StatusTexts,
+    TakeoverTexts,    VerdictTexts,  IncidentTexts,
 };
 
 // Errors, hints and notes, which come with their values in them.
+Part CheckpointMessages;
 Part CommandMessages;
 Part CommonMessages;
 Part FindingMessages;
 Part IncidentMessages;
 Part SitesMessages;
 inline constexpr Part* kMessageParts[] = {
-    FindingMessages, CommonMessages, IncidentMessages, SitesMessages, CommandMessages,
+    CheckpointMessages, FindingMessages, CommonMessages,
+    IncidentMessages,   SitesMessages,   CommandMessages,
 };
 
 }  // namespace kembar::text_table

@@ -32,6 +32,7 @@ void ForFields(State& state, const Each& each) {
   each("actor", state.actor);
   each("approved_by", state.approved_by);
   each("known", state.known);
+  each("order", state.order);
 }
 
 // These characters are written as a backslash and a letter. A space is escaped only in a name,
@@ -52,6 +53,9 @@ std::string Escape(std::string_view text, bool is_name = false) {
 // The values of a field's lines.
 using Values = std::vector<std::string>;
 Values ValuesOf(const std::string& text) { return {Escape(text)}; }
+Values ValuesOf(const std::optional<std::string>& text) {
+  return text ? ValuesOf(*text) : Values();
+}
 Values ValuesOf(uint32_t number) { return {std::to_string(number)}; }
 Values ValuesOf(Mode mode) { return {std::string(ModeName(mode))}; }
 Values ValuesOf(bool yes) { return {yes ? "true" : "false"}; }
@@ -80,6 +84,10 @@ bool ReadValue(std::string_view text, std::string* out) {
     *out += kSpecial[at];
   }
   return true;
+}
+
+bool ReadValue(std::string_view text, std::optional<std::string>* out) {
+  return ReadValue(text, &out->emplace());
 }
 
 bool ReadValue(std::string_view text, uint32_t* out) { return ReadNumber(text, out); }
@@ -180,8 +188,10 @@ Status ValidateConfig(const Config& config) {
 
 Status ValidateControl(const ControlState& state) {
   RETURN_IF_ERROR(ValidateConfig(state.config).Prepend("config"));
-  for (const std::string* text : {&state.log_uuid, &state.primary, &state.assurance, &state.reason,
-                                  &state.actor, &state.approved_by, &state.known, &state.unknown}) {
+  const std::string order = state.order.value_or("");
+  for (const std::string* text :
+       {&state.log_uuid, &state.primary, &state.assurance, &state.reason, &state.actor,
+        &state.approved_by, &state.known, &state.unknown, &order}) {
     if (text->size() <= kControlTextBytesMax) continue;
     return {Code::kInvalid,
             "a text is longer than " + std::to_string(kControlTextBytesMax) + " bytes"};

@@ -77,6 +77,8 @@ struct ControlState {
   std::string approved_by;   // the second person who agreed to a loss; empty: nobody did
   std::string known;         // what was known about the other nodes at that time
   std::string unknown = {};  // the lines whose keys a later version has written, as they are
+  // The operator's own signature of a change of the primary (proto/wire/signed_order.h).
+  std::optional<std::string> order = {};
   bool operator==(const ControlState&) const = default;
 };
 

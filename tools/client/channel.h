@@ -13,6 +13,7 @@
 
 #include "kembar/v1/admin.grpc.pb.h"
 #include "kembar/v1/blob.grpc.pb.h"
+#include "kembar/v1/checkpoint.grpc.pb.h"
 #include "kembar/v1/log.grpc.pb.h"
 #include "kembar/v1/tender.grpc.pb.h"
 #include "proto/wire/connection.h"
@@ -29,6 +30,7 @@ struct NodeStubs {
   std::unique_ptr<v1::Blob::Stub> blob;
   // If this is set, items whose records the node cannot read are noted here, and are no error.
   std::shared_ptr<Losses> losses = nullptr;
+  std::unique_ptr<v1::Checkpoints::Stub> checkpoints = nullptr;
 };
 
 // Returns an empty request for this log.
@@ -50,6 +52,7 @@ class ChannelPool {
       node = std::make_shared<NodeStubs>(
           NodeStubs{address, v1::Admin::NewStub(channel), v1::Log::NewStub(channel),
                     v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
+      node->checkpoints = v1::Checkpoints::NewStub(channel);
     }
     return node;
   }
