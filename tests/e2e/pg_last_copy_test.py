@@ -8,6 +8,7 @@ import random
 
 from cluster import main
 from pg_case import DATABASE, CaptureTest
+from reader_case import json_lines, read_export
 
 SCHEMA = """CREATE TABLE paket (id int PRIMARY KEY, nama text);
 CREATE TABLE tawar (id int PRIMARY KEY, paket int REFERENCES paket, isi text);
@@ -85,6 +86,11 @@ class LastCopy(CaptureTest):
         self.assertEqual(done.code, 1, str(done))
         self.assertRegex(done.out, r"NOT complete(?s:.*)public\.tawar")
         self.assertEqual(cluster.try_ctl("export", "--to", copy).code, 1, "the gaps are still there")
+        done = read_export(copy, "--to", self.path("read"))
+        self.assertEqual(done.code, 1, str(done))
+        self.assertRegex(done.err, r"\A(records \d+ to \d+ are a gap.*\n)+\Z")
+        self.assertEqual({int(row["id"]): row["isi"] for row in json_lines(self.path("read/rows/public.tawar.jsonl"))},
+                         bids)
         fresh = self.start_cluster("tebo", "jambi")
         self.assert_one_line_error(fresh.try_ctl("import", "export", copy), "--incomplete")
         fresh.ctl("import", "export", copy, "--incomplete")
