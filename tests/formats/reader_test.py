@@ -66,7 +66,7 @@ class ReaderTest(ClusterTest):
         wanted = [json.loads(row, parse_float=str, parse_int=str) for row in moment["rows"]["paket"]]
         got = json_lines(out, "rows", "public.paket.jsonl")
         for row in wanted + got:
-            row["dibuat"] = datetime.datetime.fromisoformat(row["dibuat"])
+            row["dibuat"] = row["dibuat"] and datetime.datetime.fromisoformat(row["dibuat"])
         self.assertCountEqual(got, wanted)
         rows = dict(moment["rows"])
         self.assertEqual(hashlib.md5(read(f"{out}/large-object/4242")).hexdigest(), rows.pop("large object"))
