@@ -21,8 +21,8 @@ def commands(language, number):
     """The commands of a section, each with the number of its step, and the site at which it is typed."""
     found = []
     for step, text in re.findall(r"(?ms)^\*\*(\d)\. (.*?)(?=^\*\*\d\. |\Z)", section(language, number)):
-        for before, block in re.findall(r"(?s)([^\n]*)\n```sh\n(.*?)\n```", text):
-            site = re.search(r"(?:In|Di) (Tebo|Jambi):$", before)
+        for before, block in re.findall(r"(?s)(.*?)\n```sh\n(.*?)\n```", text):
+            site = re.search(r"(?:In|Di)\s+(Tebo|Jambi):$", before)
             assert site, f"the runbook does not say where this is typed: {block}"
             found += [(int(step), site.group(1).lower(), line) for line in block.split("\n")]
     return found

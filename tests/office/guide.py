@@ -10,6 +10,7 @@ import re
 from cluster import SOURCE, wait_for
 from servers import Terminal
 
+TYPED_SECTIONS = (2, 3, 4)
 PLACES = {"in tebo:": ["tebo"], "in jambi:": ["jambi"], "at both sites:": ["tebo", "jambi"]}
 
 
@@ -27,8 +28,8 @@ def install_command(system):
 def commands(number):
     """The commands of a section, each with the site at which it is typed."""
     found = []
-    for before, block in re.findall(r"([^\n]*)\n```sh\n(.*?)\n```", sections()[number], re.S):
-        sites = [sites for words, sites in PLACES.items() if before.lower().endswith(words)]
+    for before, block in re.findall(r"(.*?)\n```sh\n(.*?)\n```", sections()[number], re.S):
+        sites = [sites for words, sites in PLACES.items() if " ".join(before.lower().split()).endswith(words)]
         assert sites, f"the guide does not say where this is typed: {block}"
         found += [(site, line) for site in sites[0] for line in block.split("\n")]
     assert found, f"section {number} of the guide has no commands"
