@@ -47,6 +47,20 @@ def shared_options():
     return options
 
 
+def line_options(command):
+    parts = ["check", "commits", "delay", "documents", "first-copy", "catch-up"]
+    command.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART",
+                         help=f"measure only these of {', '.join(parts)}; the first four need root")
+    command.add_argument("--clients", type=int, nargs="+", default=[1, 16], help="pgbench -c (1 16)")
+    command.add_argument("--mbit", type=float, nargs="+", help="the line's megabits a second (5; documents: 10 100)")
+    command.add_argument("--round-trip", type=float, help="the line's round trip in ms (30; documents: 40)")
+    command.add_argument("--jitter", type=float, help="by how many ms the round trip varies (0; documents: 20)")
+    command.add_argument("--loss", type=float, help="the percentage of packets that each direction loses (0)")
+    command.add_argument("--queue", type=float, help="how many ms of packets a router holds (250)")
+    command.add_argument("--tcp", choices=("cubic", "bbr", "reno"), help="the sites' congestion control (cubic)")
+    command.add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
+
+
 def parse():
     shared = shared_options()
     parser = Parser(prog="kembar-bench", description=__doc__.split("\n", maxsplit=1)[0],
@@ -115,6 +129,12 @@ def parse():
           small=(1_000, "how many small files"), large=(4, "how many large files"),
           bytes=(100_000_000, "bytes in all small files, and in all large ones"),
           rounds=(2, "how often each is measured; medians are shown"))
+    line_options(local(
+        "line", "commits, delays and documents on a thin line, beside PostgreSQL's standby, rsync and restic",
+        seconds=(12, "how long pgbench runs, and how long the documents fill the line; delays take half of it"),
+        scale=(16, "pgbench -s"), files=(20, "how many documents cross the line"),
+        bytes=(0, "bytes of the first copy and of the catch-up; 0 means 1 GB and 500 MB"),
+        rounds=(3, "how often the first copy and the catch-up are measured; medians are shown")))
     args, rest = parser.parse_known_args()
     if rest and args.command != "append":
         parser.error(f"{rest[0]} is not known")
@@ -147,6 +167,7 @@ def main():
     # import the harness only here, because that takes time
     modules = {"compare": "compare", "hub": "compare", "length": "compare", "catch-up": "transfer",
                "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
+    modules["line"] = "line_rows"
     module = __import__(modules.get(args.command, "measure"))
     try:
         result = getattr(module, args.command.replace("-", "_"))(args)

@@ -29,9 +29,8 @@ class Checked(NamedTuple):
     round_trip_ms: float
     shortest_ms: float
     longest_ms: float
-    loss_percent: float
     queue_ms: float
-    reordered: int
+    in_order_percent: float  # of the packets that were sent, those that arrived and had not been passed
 
 
 @contextlib.contextmanager
@@ -91,6 +90,5 @@ def check(line: Line) -> Checked:
     return Checked(
         mbit=(len(flood) - 1) / kept * PACKET_BYTES / 125_000 / (flood[-1].came - flood[0].came),
         round_trip_ms=statistics.median(trips), shortest_ms=min(trips), longest_ms=max(trips),
-        loss_percent=100 * (1 - kept),
         queue_ms=1000 * (max(a.came - a.sent for a in flood) - max(a.came - a.sent for a in there)),
-        reordered=sum(b.number < a.number for arrivals in (light, flood) for a, b in zip(arrivals, arrivals[1:])))
+        in_order_percent=(len(light) - sum(b.number < a.number for a, b in zip(light, light[1:]))) / 10)

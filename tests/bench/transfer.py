@@ -22,12 +22,14 @@ def copiers(*names):
     return ["cp", *filter(shutil.which, names)]
 
 
-def seconds_of(*command):
+def seconds_of(*command, sync=True):
+    """`sync`: False if the program itself waits for the disk."""
     os.sync()
     began = time.monotonic()
     done = run(*command, seconds=3600, env={"RESTIC_PASSWORD": "bench"})
     assert done.code == 0, str(done)
-    os.sync()
+    if sync:
+        os.sync()
     return time.monotonic() - began
 
 

@@ -6,6 +6,7 @@ import os
 import unittest
 
 from cluster import BIN, ClusterTest, main, program, run, say
+import line
 from pg_server import absent, bin_dir
 
 
@@ -96,6 +97,25 @@ class Bench(ClusterTest):
         figures = self.bench("documents", "--small", "20", "--large", "1", "--bytes", "1000000", "--rounds", "1")
         self.assertEqual([figure["by"] for figure in figures].count("Kembar"), 4)
         say(f"documents: {len(figures)} figures")
+
+    @unittest.skipIf(absent() or line.absent(), absent() or line.absent())
+    def test_line(self):
+        figures = self.bench("line", "--seconds", 1, "--scale", 1, "--clients", 2, "--mbit", 2, "--jitter", 0,
+                             "--round-trip", 10, "--files", 2, "--bytes", 4_000_000, "--rounds", 1, seconds=300)
+        for figure in figures:
+            self.assertEqual(list(figure), ["what", "by", "value", "unit", "ratio"])
+        ours = [figure for figure in figures if figure["by"] == "Kembar"]
+        for what in ("bytes on the line", "commits that wait", "a new record", "documents, ", "first copy",
+                     "bytes that a node writes", "catch-up of", "most memory"):
+            self.assertLess(0, next(figure["value"] for figure in ours if figure["what"].startswith(what)), what)
+        self.assertEqual(sum(figure["what"].startswith("delay that") for figure in ours), 4)
+        self.assertEqual({figure["by"].split()[0].rstrip(",") for figure in figures},
+                         {"the", "Kembar", "PostgreSQL's", "rsync", "restic"})
+        say(f"line: {len(figures)} figures")
+
+    def test_line_refuses_a_wrong_shape(self):
+        done = run(program("kembar-bench"), "line", "--only", "check", "--round-trip", 10, "--jitter", 20)
+        self.assert_one_line_error(done, "--jitter", code=1)
 
 
 if __name__ == "__main__":
