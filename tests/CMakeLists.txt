@@ -56,6 +56,7 @@ endfunction()
 # These need no gRPC, so they also run under ThreadSanitizer.
 set(pch kembar_gtest_pch)
 kembar_unit(service kembar_service)
+kembar_unit(objects kembar_objects)
 kembar_unit(store kembar_store RocksDB::rocksdb-shared)
 kembar_unit(engine kembar_engine)
 kembar_unit(blob kembar_content kembar_view RocksDB::rocksdb-shared)

@@ -3,7 +3,8 @@
 // two kinds: a bucket of an S3 server (bucket.h), and a directory on a disk (directory.h).
 //
 // A key is a path such as "tebo/packs/0001". Its parts have only letters, digits, '-', '_' and '.',
-// and do not begin with '.'. Others may have written objects with other keys. These are listed too.
+// and do not begin with '.'. Others may have written objects with other keys. A listing may show
+// these, or leave them out. If there are some, it may also show an entry twice.
 //
 // Versions: a bucket with object lock keeps each version of an object. A lock protects a version,
 // not a key: a Put or a Delete without a version hides the locked version, but does not remove it.
@@ -80,7 +81,10 @@ class ObjectStore {
   // Deleting what does not exist is no error. kDenied: the version is locked.
   virtual Status Delete(const ObjectName& name) = 0;
 
-  // Lists the objects whose keys begin with `prefix`, in the order of their keys, without versions.
+  // Lists the objects whose keys begin with `prefix`, without versions, in any order.
+  // SeaweedFS may leave objects out of a long listing, unless the prefix ends with '/' and the
+  // names behind it have neither '-' nor '.'. Only the name of a file may have them, and only if no
+  // folder beside it has the name that comes before them.
   virtual Status List(const std::string& prefix, const Visit& visit) = 0;
   // Lists all their versions, also those that a deletion hides. The deletions are not listed.
   virtual Status ListVersions(const std::string& prefix, const Visit& visit) = 0;
@@ -98,5 +102,7 @@ class ObjectStore {
 
 // kInvalid: Put does not take this key.
 Status CheckObjectKey(std::string_view key);
+// The error for more than kObjectBytesMax.
+Status ObjectTooLarge(const std::string& key);
 
 }  // namespace kembar

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/objects/objects.h"
+
+#include "replicator/base/config_text.h"
+
+namespace kembar {
+
+Status CheckObjectKey(std::string_view key) {
+  constexpr size_t kKeyBytesMax = 1'000;
+  constexpr char kAllowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./";
+  const std::string path = "/" + std::string(key) + "/";
+  if (key.size() <= kKeyBytesMax && key.find_first_not_of(kAllowed) == std::string_view::npos &&
+      path.find("//") == std::string::npos && path.find("/.") == std::string::npos) {
+    return {};
+  }
+  return {Code::kInvalid, Quoted(key) + " cannot be the key of an object"};
+}
+
+Status ObjectTooLarge(const std::string& key) {
+  return {Code::kInvalid,
+          "the object " + Quoted(key) + " is larger than " + SizeText(kObjectBytesMax)};
+}
+
+}  // namespace kembar
