@@ -79,6 +79,10 @@ class S3Server:
             process.kill()
             process.wait()
 
+    def settle(self):
+        """SeaweedFS lets writes wait during its first 20 s. Call this if that would spoil a test or a measurement."""
+        return self._wait_until_it_stores()
+
     def toml(self, bucket, endpoint=None):
         """The keys of [archive] or [blobs] that name this bucket."""
         return (f'endpoint = "{endpoint or self.endpoint}"\nbucket = "{bucket}"\naccess_key = "{ACCESS_KEY}"\n'
