@@ -259,10 +259,11 @@ Status ReadContent(const Tree& tree, const std::string& path, const ChunkFn& eac
   while (true) {
     ASSIGN_OR_RETURN(std::string bytes, reader.Next());
     if (bytes.empty()) break;
-    document->chunks.push_back(Sha256({bytes}));
+    // The only chunk of a file has the digest of that file.
+    document->chunks.push_back(bytes.size() == facts.size ? reader.Finish() : Sha256({bytes}));
     if (each) RETURN_IF_ERROR(each(document->chunks.back(), std::move(bytes)));
   }
-  document->sha256 = reader.Finish();
+  document->sha256 = document->chunks.size() == 1 ? document->chunks.front() : reader.Finish();
   return {};
 }
 

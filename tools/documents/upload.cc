@@ -3,21 +3,87 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
+
 #include "proto/wire/limits.h"
 
 namespace kembar::documents {
 namespace {
 
-constexpr size_t kWindowBytes = size_t{16} << 20;
-// Chunks are limited separately from bytes, because small files have small chunks.
+// A window fits into one call. Its chunks are limited too, because small files have small chunks.
 constexpr size_t kWindowChunks = 4'096;
 static_assert(kWindowChunks <= kDigestsMax, "one call asks for a whole window");
 // One attempt is short, so that a stop or a dead primary is noticed soon.
 constexpr client::Millis kAttempt(5'000);
+// Several windows travel at once only while each is this quick. On a slow line they would share
+// the line, and all pass their timeout together.
+constexpr client::Millis kQuickWindow(1'000);
+constexpr size_t kWindowsOnFastLine = 3;
 
 Status Stopped() { return {Code::kCancelled, "stopping"}; }
 
+template <class Chunks>
+v1::ChunksRequest QuestionAbout(const std::string& log, const Chunks& window) {
+  auto asked = client::RequestFor<v1::ChunksRequest>(log);
+  for (const auto& [digest, bytes] : window) asked.add_digests(digest);
+  return asked;
+}
+
+template <class Chunks>
+void KeepOnlyMissing(const v1::MissingResponse& answer, Chunks* window) {
+  const std::set<std::string> missing(answer.digests().begin(), answer.digests().end());
+  std::erase_if(*window, [&missing](const auto& chunk) { return !missing.contains(chunk.first); });
+}
+
 }  // namespace
+
+// One try to send a window, in a thread of its own. It does not use the follower.
+struct Uploader::Attempt {
+  void Run(client::NodeStubs* node, const std::string& log, client::Millis timeout) {
+    const client::Deadline quick_until = client::Deadline::After(kQuickWindow);
+    v1::MissingResponse answer;
+    const auto ask = [&](grpc::ClientContext* context) {
+      return node->blob->Missing(context, QuestionAbout(log, window), &answer);
+    };
+    if (!Once(ask, std::min(kAttempt, timeout)).ok()) return;
+    KeepOnlyMissing(answer, &window);
+    if (window.empty()) return;
+    auto request = client::RequestFor<v1::PutRequest>(log);
+    for (auto& [digest, bytes] : window) {
+      sent_bytes += bytes.size();
+      request.add_chunks(std::move(bytes));
+    }
+    v1::PutResponse response;
+    const client::Deadline deadline = client::Deadline::After(timeout);
+    const Status put = Once(
+        [&](grpc::ClientContext* context) { return node->blob->Put(context, request, &response); },
+        timeout);
+    if (put.ok()) {
+      sent_chunks = std::exchange(window, {}).size();
+      quick = !quick_until.expired();
+      return;
+    }
+    sent_bytes = 0;
+    if (deadline.expired()) timed_out = put;
+    int number = 0;
+    for (auto& [digest, bytes] : window) bytes = std::move(*request.mutable_chunks(number++));
+  }
+
+  template <class Fn>
+  Status Once(const Fn& call, client::Millis timeout) const {
+    grpc::ClientContext context;
+    client::Deadline::After(timeout).ApplyTo(&context);
+    const auto cancel = [&context] { context.TryCancel(); };
+    const std::stop_callback on_stop(stop, cancel), on_abandon(abandon, cancel);
+    return FromGrpc(call(&context), context);
+  }
+
+  Window window;  // afterwards: what must be sent again
+  std::stop_token stop, abandon;
+  Status timed_out;  // no time is left for another try
+  uint64_t sent_chunks = 0, sent_bytes = 0;
+  bool quick = false;
+};
 
 Status Uploader::Call(const client::PrimaryFollower::CallFn& call) {
   return follower_->Call(call, client::Deadline::After(options_.timeout), kAttempt, stop_);
@@ -28,43 +94,75 @@ Status Uploader::Add(const Digest& digest, std::string bytes) {
   ++totals_.chunks;
   const auto [name, is_new] = given_.emplace(AsBytes(digest));
   if (!is_new) return {};
+  if (window_bytes_ + bytes.size() > kPutBytesMax) RETURN_IF_ERROR(SendAhead());
   window_bytes_ += bytes.size();
   window_.emplace_back(*name, std::move(bytes));
-  if (window_bytes_ < kWindowBytes && window_.size() < kWindowChunks) return Status::Ok();
-  return Flush();
+  return window_.size() < kWindowChunks ? Status() : Send(TakeWindow());
 }
 
 void Uploader::Clear() {
-  window_.clear();
-  window_bytes_ = 0;
+  if (!under_way_.empty()) std::exchange(abandon_, {}).request_stop();
+  under_way_.clear();  // waits for the threads
+  TakeWindow();
   given_.clear();
 }
 
-Status Uploader::Flush() {
-  if (window_.empty()) return {};
-  auto asked = client::RequestFor<v1::ChunksRequest>(follower_->log());
-  for (const auto& [digest, bytes] : window_) asked.add_digests(digest);
+Uploader::Window Uploader::TakeWindow() {
+  window_bytes_ = 0;
+  return std::exchange(window_, {});
+}
+
+Status Uploader::SendAhead() {
+  if (options_.bytes_per_s > 0) return Send(TakeWindow());
+  RETURN_IF_ERROR(Await(under_way_max_ - 1));
+  auto node = follower_->Get(client::Deadline::After(std::min(kAttempt, options_.timeout)));
+  if (!node.ok()) return Send(TakeWindow());  // it goes on searching
+  auto attempt = std::make_shared<Attempt>();
+  attempt->window = TakeWindow();
+  attempt->stop = stop_;
+  attempt->abandon = abandon_.get_token();
+  under_way_.push_back(std::async(
+      std::launch::async,
+      [attempt, stubs = *std::move(node), log = follower_->log(), timeout = options_.timeout] {
+        attempt->Run(stubs.get(), log, timeout);
+        return attempt;
+      }));
+  return {};
+}
+
+Status Uploader::Await(size_t most) {
+  while (under_way_.size() > most) {
+    const std::shared_ptr<Attempt> attempt = under_way_.front().get();
+    under_way_.pop_front();
+    totals_.sent += attempt->sent_chunks;
+    totals_.bytes_sent += attempt->sent_bytes;
+    under_way_max_ = attempt->quick ? kWindowsOnFastLine : 1;
+    if (!attempt->timed_out.ok()) follower_->Failed();
+    RETURN_IF_ERROR(attempt->timed_out.Prepend("send chunks"));
+    RETURN_IF_ERROR(Send(std::move(attempt->window)));
+  }
+  return {};
+}
+
+Status Uploader::Send(Window window) {
+  if (window.empty()) return {};
+  const v1::ChunksRequest asked = QuestionAbout(follower_->log(), window);
   v1::MissingResponse answer;
   const auto ask = [&](client::NodeStubs& node, grpc::ClientContext* context) {
     return node.blob->Missing(context, asked, &answer);
   };
   RETURN_IF_ERROR(Call(ask).Prepend("ask what is missing"));
-  const std::set<std::string> missing(answer.digests().begin(), answer.digests().end());
-  std::erase_if(window_, [&missing](const auto& chunk) { return !missing.contains(chunk.first); });
-  while (!window_.empty()) RETURN_IF_ERROR(Put());
-  window_bytes_ = 0;
-  return {};
+  KeepOnlyMissing(answer, &window);
+  return window.empty() ? Status() : Put(&window);
 }
 
-// Sends the first chunks of the window, as many as fit into one call.
-Status Uploader::Put() {
+Status Uploader::Put(Window* window) {
   auto request = client::RequestFor<v1::PutRequest>(follower_->log());
   uint64_t size = 0;
-  do {
-    size += window_.front().second.size();
-    request.add_chunks(std::move(window_.front().second));
-    window_.pop_front();
-  } while (!window_.empty() && size + window_.front().second.size() <= kPutBytesMax);
+  for (auto& [digest, bytes] : *window) {
+    size += bytes.size();
+    request.add_chunks(std::move(bytes));
+  }
   if (!client::WaitUnlessStopped(stop_, free_at_)) return Stopped();
   if (options_.bytes_per_s > 0) {
     const std::chrono::microseconds takes(size * 1'000'000 / options_.bytes_per_s);
@@ -84,7 +182,9 @@ Status Uploader::Put() {
 }
 
 Status Uploader::Ensure() {
-  RETURN_IF_ERROR(Flush());
+  RETURN_IF_ERROR(Await(under_way_max_ - 1));
+  RETURN_IF_ERROR(Send(TakeWindow()));
+  RETURN_IF_ERROR(Await(0));
   for (auto next = given_.begin(); next != given_.end();) {
     auto request = client::RequestFor<v1::ChunksRequest>(follower_->log());
     for (size_t i = 0; i < kDigestsMax && next != given_.end(); ++i) request.add_digests(*next++);

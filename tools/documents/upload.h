@@ -3,9 +3,10 @@
 // makes sure that enough sites have them.
 //
 // The uploader collects chunks until a window is full. Then it asks the primary which chunks it
-// lacks, and sends these. Call Ensure before you append the record that names the chunks. Failed
-// calls are repeated until the timeout, also when the primary changes. After an interruption,
-// simply upload everything again.
+// lacks, and sends these. Full windows travel in the background, so that the caller can read and
+// hash meanwhile; a later call returns their errors. Call Ensure before you append the record that
+// names the chunks. Failed calls are repeated until the timeout, also when the primary changes.
+// After an interruption, simply upload everything again.
 //
 // Thread-safety: none; used by one thread. The stop token ends long calls.
 #pragma once
@@ -13,9 +14,12 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <future>
+#include <memory>
 #include <set>
 #include <stop_token>
 #include <string>
+#include <utility>
 
 #include "replicator/base/digest.h"
 #include "tools/client/follower.h"
@@ -38,6 +42,7 @@ class Uploader {
   // `follower` outlives the uploader.
   Uploader(client::PrimaryFollower* follower, UploadOptions options, std::stop_token stop)
       : follower_(follower), options_(options), stop_(std::move(stop)) {}
+  ~Uploader() { Clear(); }
 
   // Adds one chunk. Sends the window when it is full.
   Status Add(const Digest& digest, std::string bytes);
@@ -51,15 +56,27 @@ class Uploader {
   const UploadTotals& totals() const { return totals_; }
 
  private:
-  Status Flush();
-  Status Put();
+  using Window = std::deque<std::pair<std::string, std::string>>;  // each chunk's digest and bytes
+  struct Attempt;
+
+  // Gives the window to a thread, which tries once to send it.
+  Status SendAhead();
+  // Waits until at most this many windows are under way, and sends again those that have failed.
+  Status Await(size_t most);
+  // These two send in the caller's thread, with retries.
+  Status Send(Window window);
+  Status Put(Window* window);
+  Window TakeWindow();
   Status Call(const client::PrimaryFollower::CallFn& call);
 
   client::PrimaryFollower* const follower_;
   const UploadOptions options_;
   const std::stop_token stop_;
-  std::deque<std::pair<std::string, std::string>> window_;  // each chunk's digest and bytes
+  Window window_;
   size_t window_bytes_ = 0;
+  std::deque<std::future<std::shared_ptr<Attempt>>> under_way_;
+  size_t under_way_max_ = 1;     // more on a fast line
+  std::stop_source abandon_;     // ends the attempts that are under way
   std::set<std::string> given_;  // the digests of the chunks that were added since the last Ensure
   UploadTotals totals_;
   std::chrono::steady_clock::time_point free_at_;  // when the rate limit allows the next call
