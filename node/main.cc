@@ -19,6 +19,11 @@ Status MigrateDirectoryOf(const std::string& file, const std::string& /*value*/)
   return migrate::Migrate(config.data, config.name, SayLine);
 }
 
+Status MigrateBackDirectoryOf(const std::string& file, const std::string& /*value*/) {
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  return migrate::MigrateBack(config.data, SayLine);
+}
+
 Status RestoreDirectoryOf(const std::string& file, const std::string& copy) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
   const auto open_chunks = [&config] { return BlobStore::Open({.dir = config.data + "/blobs"}); };
@@ -46,6 +51,10 @@ int main(int argc, char** argv) {
                  "Bring the data directory to the format of this version, and exit. It needs no "
                  "peer, and the old files are kept",
                  kembar::MigrateDirectoryOf},
+                {kembar::migrate::kMigrateBackOption,
+                 "Take the documents out of their packs, so that an older version opens the data "
+                 "directory, and exit",
+                 kembar::MigrateBackDirectoryOf},
                 {kembar::migrate::kRestoreOption,
                  "Fill an empty node with the logs of an export or of a restored archive, and "
                  "exit. Times, indices and proofs stay valid",

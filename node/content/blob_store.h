@@ -3,25 +3,26 @@
 // SHA-256. Each is stored once within a log. The store also keeps the state of each log's ledger of
 // documents (replicator/content/ledger.h).
 //
-// It is a RocksDB database of its own in DATA/blobs, so that large contents enlarge neither the
-// log's write-ahead log nor its compactions. Contents go to blob files, which compaction never
-// rewrites. A small index lists the chunks that are held. A chunk that a record has named is
-// never deleted, so every version of a document stays readable. docs/FORMAT.md lists the keys.
+// Each chunk is written once, into a pack of its log (pack_store.h). A RocksDB database in
+// DATA/blobs is the index of the packs, and can be made again from them. Chunks that an earlier
+// version has put into the blob files of that database stay there. A chunk that a record has named
+// is never deleted, so every version of a document stays readable. docs/FORMAT.md has the bytes.
 //
 // Crash contract: when Put returns OK, its chunks are durable. After a crash, a Put that did not
-// return has stored all its chunks or none. After a failed write the store is closed for writing,
-// and every later write returns the same error, because the result of a failed fsync is not known.
+// return has stored any of its chunks, each of them whole. After a failed write the store is closed
+// for writing, and every later write returns the same error, because the result of a failed fsync
+// is not known.
 //
 // Damage: every chunk can be checked against its name, and other nodes hold copies. So the store
-// opens even when blob files are missing. Get hashes what it reads. A chunk that does not match its
-// name counts as missing from then on, so that it is fetched again. What could still be read of it
-// is kept as evidence. A damaged table is rescued (node/store/rescue.h); then all chunks are
-// read, and the ledgers are made again. Open refuses a damaged write-ahead log or manifest.
+// opens even when packs are missing. Get hashes what it reads. A chunk that does not match its name
+// counts as missing from then on, so that it is fetched again. What could still be read of it is
+// kept as evidence. A damaged table is rescued (node/store/rescue.h); then all chunks are read, and
+// the ledgers are made again. Open refuses a damaged write-ahead log or manifest.
 //
-// Thread-safety: every method from any thread. Puts of several threads share their fsyncs.
+// Thread-safety: every method from any thread. Puts to one log share their fsyncs.
 #pragma once
 
-#include <atomic>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -29,30 +30,38 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "node/service/mutex.h"
+#include "node/content/pack_store.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
 #include "replicator/content/ledger.h"
 #include "replicator/content/message.h"
 #include "replicator/schema/limits.h"
 
-namespace rocksdb {
-class WriteBatch;
-}
-
 namespace kembar {
 
 class Quotas;
-class RocksDatabase;
 class Rescue;
 
 struct BlobStoreOptions {
   std::string dir;
   size_t write_buffer_bytes = size_t{32} << 20;
-  Quotas* quotas = nullptr;  // null: what a log writes is not counted
-  bool salvage = false;      // give up what follows damage in the write-ahead log
+  Quotas* quotas = nullptr;                  // null: what a log writes is not counted
+  bool salvage = false;                      // give up what follows damage in the write-ahead log
+  uint64_t pack_bytes = uint64_t{64} << 20;  // a pack is sealed when it has this size
+  // Gets the packs in `dir`, and returns the store of packs that is used. Empty: these are used.
+  std::function<Result<std::unique_ptr<PackStore>>(std::unique_ptr<PackStore> local)> wrap_packs =
+      {};
+};
+
+// The folder of the local packs, inside BlobStoreOptions::dir.
+inline constexpr char kPacksFolder[] = "/packs";
+
+struct HashedChunk {
+  Digest digest{};  // the caller has computed it from `bytes`
+  std::string_view bytes;
 };
 
 struct BlobStats {
@@ -92,9 +101,16 @@ class BlobStore {
   // empty or larger than kChunkBytesMax. kFull: the disk is nearly full, and nothing was written.
   Result<std::vector<Digest>> Put(const std::string& log, std::span<const std::string_view> chunks,
                                   uint64_t* fresh = nullptr);
+  // The same, without hashing the chunks again.
+  Status PutHashed(const std::string& log, std::span<const HashedChunk> chunks,
+                   uint64_t* fresh = nullptr);
 
-  // kNotFound: not held. kCorrupt: it is damaged, and counts as missing now. Both name the chunk.
-  Result<std::string> Get(const std::string& log, const Digest& digest);
+  // kNotFound: not held. kCorrupt: it is damaged, and counts as missing now. kUnavailable: its pack
+  // cannot be reached now. All name the chunk.
+  Result<std::string> Get(const std::string& log, const Digest& digest,
+                          PackRead how = PackRead::kCached);
+  // Like Get, but it may return wrong bytes. Only for a receiver that checks them itself.
+  Result<std::string> GetUnchecked(const std::string& log, const Digest& digest);
 
   // Sets the free space that Put must leave. `refused`: logs that accept no new chunks, and why.
   void SetLimits(uint64_t reserve_bytes, std::map<std::string, std::string> refused);
@@ -112,6 +128,13 @@ class BlobStore {
   // Deletes the log's chunks that no record has named within a week. The saved ledger must cover
   // all records.
   Status CollectUnnamed(const std::string& log, int64_t now_us);
+  // Call this once in a second. It saves the index, seals packs that the store of packs asks for,
+  // and moves the chunks out of some packs that have deleted or damaged ones. A later call deletes
+  // these packs.
+  Status Tend();
+  // Moves about `bytes_max` of the chunks in blob files into packs, and returns their size. 0: none
+  // is left, and the blob files are deleted.
+  Result<uint64_t> MoveOldChunks(size_t bytes_max);
 
   // Deletes all data of a log that was removed from this node. Call it again after a failure.
   Status Remove(const std::string& log);
@@ -120,18 +143,22 @@ class BlobStore {
   // was repaired since. Empty: there was none, or an earlier call has returned it.
   std::string TakeDamage(const std::string& log, const Digest& digest);
   // True when damaged files were found, so that chunks may be missing that count as held. It stays
-  // true until CheckAll has read them all.
-  bool doubtful() const { return doubts_ != 0; }
+  // true until EndDoubts or CheckAll has read them all.
+  bool doubtful() const;
+  // True while packs are read for the index. Chunks may be here that count as missing.
+  bool recovering() const;
   // Reads every chunk. kCancelled: `go_on` returned false. Any other error is the first one that
   // does not concern a single chunk; all other chunks are read nevertheless.
   Status CheckAll(const std::function<bool()>& go_on);
+  // Like CheckAll, but reads only what is in doubt.
+  Status EndDoubts(const std::function<bool()>& go_on);
   // Reads the chunks after the place `*after`, about `bytes_max` of them, and moves the place on.
   // The place is empty at the beginning and at the end. Returns the bytes that were read.
   Result<size_t> CheckSome(std::string* after, size_t bytes_max);
   // The chunks that were set aside as damaged, and have not come again. This survives a restart.
   std::set<blob::ChunkId> Damaged() const;
   uint64_t FailedChecks() const;  // as in Stats, which costs more
-  Rescue& files() const { return *files_; }
+  Rescue& files() const;
   // Rescues damaged files, and ends the doubts about them when all chunks were read. True: the
   // saved ledgers may have lost entries.
   Result<bool> RescueFiles();
@@ -153,42 +180,16 @@ class BlobStore {
   // Why the store is closed for writing; OK: it is open.
   Status failure() const;
   BlobStats Stats() const;
-  // The size of the store's files, in bytes.
+  // The size of the store's files on this machine, in bytes.
   uint64_t DiskBytes() const;
 
  private:
+  struct Parts;
   BlobStore();
-  Status Load(bool drop_ledgers);
-  void RescueFor(const Status& damage);
-  // Waits until no other thread writes these chunks. They stay reserved while the result lives.
-  [[nodiscard]] std::shared_ptr<void> Reserve(std::set<blob::ChunkId> ids);
-  Result<bool> HasRoom(uint64_t bytes) const;
-  // Reads and checks a chunk. After kCorrupt, `*chunk` holds what could still be read.
-  Status Read(const std::string& log, const Digest& digest, std::string* chunk) const;
-  Status SetAside(const std::string& log, const Digest& digest, std::string* chunk);
-  Status CountAll();
-  Status Write(rocksdb::WriteBatch* batch);  // a failure closes the store
-  // The same write also deletes this chunk, if it is held. The caller must have reserved it.
-  Status WriteAndDelete(const std::string& log, const Digest& digest, rocksdb::WriteBatch* batch);
 
-  std::unique_ptr<RocksDatabase> db_;
-  Quotas* quotas_ = nullptr;
-  std::atomic<uint64_t> reserve_bytes_ = 0;
-  std::unique_ptr<Rescue> files_;
-  std::atomic<uint64_t> doubts_ = 0;  // how often a file was rescued since CheckAll has ended
-  std::atomic<bool> rescued_ = false, ledgers_rescued_ = false;  // since RescueFiles last ran
-  std::atomic<int64_t> blob_files_checked_ms_ = -1'000'000;
   OnStoredFn on_stored_;
   OnDamageFn on_damage_;
-
-  mutable Mutex mutex_;
-  CondVar free_;
-  std::set<blob::ChunkId> busy_ GUARDED_BY(mutex_);  // chunks that Reserve has reserved
-  Status failed_ GUARDED_BY(mutex_);
-  std::map<std::string, std::string> refused_ GUARDED_BY(mutex_);
-  std::map<blob::ChunkId, std::string> damages_ GUARDED_BY(mutex_);  // kept until TakeDamage
-  std::set<blob::ChunkId> damaged_ GUARDED_BY(mutex_);
-  BlobStats stats_ GUARDED_BY(mutex_);  // without the sums and disk_full; see Stats()
+  std::unique_ptr<Parts> parts_;
 };
 
 }  // namespace kembar

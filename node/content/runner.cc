@@ -20,6 +20,9 @@ using std::chrono::milliseconds;
 constexpr size_t kFetchBelow = 128;
 constexpr size_t kFetchMax = 256;
 constexpr size_t kFetchShare = 32;  // chunks of one log, before the next log has its turn
+constexpr size_t kSavedTogetherBytes = size_t{8} << 20;
+constexpr size_t kFreshChunksMax = 4'096;
+constexpr milliseconds kOfferAheadFor{500};
 
 Status RunnerStopped() { return {Code::kCancelled, "the node is stopping"}; }
 
@@ -30,12 +33,20 @@ void BlobRunner::Start() {
   planner_.Every(milliseconds(options_.refresh_ms), [this] { Refresh(); });
   planner_.Every(milliseconds(options_.fetch_ms), [this] { FetchMissing(); });
   checker_.Run([this] { CheckStore(); });
+  tender_.Every(milliseconds(options_.refresh_ms), [this] { TendStore(); });
+}
+
+void BlobRunner::TendStore() {
+  const Status tended = blobs_->Tend();
+  if (!tended.ok() && std::exchange(untended_, tended.ToString()) != tended.ToString()) {
+    spdlog::error("packs_not_tended error=\"{}\"", untended_);
+  }
 }
 
 // The ledgers say nothing until this has succeeded, so it is repeated after an error.
 void BlobRunner::CheckStore() {
   const Status checked =
-      blobs_->doubtful() ? blobs_->CheckAll([this] { return !stopping_; }) : Status();
+      blobs_->doubtful() ? blobs_->EndDoubts([this] { return !stopping_; }) : Status();
   if (checked.code() == Code::kCancelled) return;
   if (!checked.ok()) spdlog::error("chunks_unverified error=\"{}\"", checked.ToString());
   const milliseconds pause(checked.ok() ? options_.refresh_ms : options_.recheck_ms);
@@ -47,6 +58,9 @@ void BlobRunner::Stop() {
   planner_.Stop();  // first, because it waits for the loop
   loop_.Stop();
   workers_.Stop();
+  loaders_.Stop();
+  savers_.Stop();
+  tender_.Stop();
   checker_.Stop();
   MutexLock lock(&mutex_);
   const std::map<uint64_t, Waiting> left = std::exchange(waiting_, {});
@@ -104,9 +118,18 @@ void BlobRunner::Do(blob::Look& action) {
   });
 }
 
+bool BlobRunner::TakeFresh(const blob::ChunkId& chunk) {
+  const MutexLock lock(&mutex_);
+  return fresh_.erase(chunk) > 0;
+}
+
+// A chunk that was just hashed is not hashed again. If the receiver finds it wrong, it asks once
+// more, and then the chunk is checked here.
 void BlobRunner::Do(blob::Load& action) {
-  workers_.Run([this, load = std::move(action)] {
-    Result<std::string> chunk = blobs_->Get(load.id.log, load.id.digest);
+  loaders_.Run([this, load = std::move(action)] {
+    Result<std::string> chunk = TakeFresh(load.id)
+                                    ? blobs_->GetUnchecked(load.id.log, load.id.digest)
+                                    : blobs_->Get(load.id.log, load.id.digest);
     blob::Loaded loaded{.peer = load.peer, .id = load.id};
     if (chunk.ok()) {
       loaded.chunk = std::make_shared<const std::string>(*std::move(chunk));
@@ -118,15 +141,34 @@ void BlobRunner::Do(blob::Load& action) {
   });
 }
 
+// The chunks that come while a log is written wait, and then share one write and one sync.
 void BlobRunner::Do(blob::Save& action) {
-  workers_.Run([this, save = std::move(action)] {
-    const std::string_view chunk = *save.chunk;
-    Status saved = blobs_->Put(save.id.log, std::span(&chunk, 1)).status();
-    if (!saved.ok()) {
-      spdlog::warn("chunk_not_saved log={} error=\"{}\"", save.id.log, saved.ToString());
-    }
-    Post(blob::Saved{save.id, std::move(saved)});
-  });
+  const MutexLock lock(&mutex_);
+  const auto [unsaved, is_new] = unsaved_.try_emplace(action.id.log);
+  unsaved->second.push_back(std::move(action));
+  if (is_new) savers_.Run([this, log = unsaved->first] { SaveWaiting(log); });
+}
+
+void BlobRunner::SaveWaiting(const std::string& log) {
+  MutexLock lock(&mutex_);
+  std::deque<blob::Save>& waiting = unsaved_.at(log);
+  std::vector<blob::Save> saves;
+  for (size_t bytes = 0; !waiting.empty() && bytes < kSavedTogetherBytes; waiting.pop_front()) {
+    bytes += saves.emplace_back(std::move(waiting.front())).chunk->size();
+  }
+  lock.Unlock();
+  std::vector<HashedChunk> chunks;
+  chunks.reserve(saves.size());
+  for (const blob::Save& save : saves) chunks.push_back({save.id.digest, *save.chunk});
+  const Status saved = blobs_->PutHashed(log, chunks);
+  if (!saved.ok()) spdlog::warn("chunk_not_saved log={} error=\"{}\"", log, saved.ToString());
+  for (const blob::Save& save : saves) Post(blob::Saved{save.id, saved});
+  lock.Lock();
+  if (waiting.empty()) {
+    unsaved_.erase(log);
+  } else {
+    savers_.Run([this, log] { SaveWaiting(log); });  // behind the other logs
+  }
 }
 
 void BlobRunner::Do(blob::Ensured& action) { Finish(action.id, action.sites); }
@@ -156,6 +198,17 @@ uint64_t BlobRunner::Ensure(const std::string& log, std::vector<Digest> digests,
     if (const Status begun = BeginEnsure(id, log, digests); !begun.ok()) Finish(id, begun);
   });
   return id;
+}
+
+// Nobody waits for the answer. A mirror that has got the offer goes on fetching after GiveUp.
+void BlobRunner::OfferAhead(const std::string& log, std::vector<Digest> digests) {
+  {
+    const MutexLock lock(&mutex_);
+    if (fresh_.size() >= kFreshChunksMax) fresh_.clear();
+    for (const Digest& digest : digests) fresh_.insert({log, digest});
+  }
+  const uint64_t id = Ensure(log, std::move(digests), [](const Result<uint32_t>&) {});
+  loop_.After(kOfferAheadFor, [this, id] { GiveUp(id); });
 }
 
 Result<blob::EnsureChanged> BlobRunner::MirrorsOf(const std::string& log) const {
@@ -224,7 +277,8 @@ void BlobRunner::Refresh() {
 // does not delay another one, and what one log does not use goes to the others.
 void BlobRunner::FetchMissing() {
   const std::vector<std::string> lacking = ledgers_->Lacking();  // sorted
-  if (lacking.empty()) return;
+  // While the packs are read for the index, most of what seems to be missing is here.
+  if (lacking.empty() || blobs_->recovering()) return;
   Room room;
   loop_.RunAndWait([&] {
     for (const auto& [peer, wanted] : exchange_.wanted_of()) {

@@ -12,8 +12,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -69,6 +71,8 @@ class BlobRunner {
   using Done = std::function<void(Result<uint32_t>)>;
   uint64_t Ensure(const std::string& log, std::vector<Digest> digests, Done done);
   void GiveUp(uint64_t id);
+  // Offers chunks that were just stored to the mirrors, so that they travel while more arrive.
+  void OfferAhead(const std::string& log, std::vector<Digest> digests);
 
   blob::ExchangeCounters counters() const;
 
@@ -101,6 +105,9 @@ class BlobRunner {
   // Asks for some of one log's missing chunks. False: there is nothing more to ask for now.
   bool FetchSome(const std::string& log, Room* room);
   void CheckStore();
+  void TendStore();
+  void SaveWaiting(const std::string& log);
+  bool TakeFresh(const blob::ChunkId& chunk);
 
   const BlobRunnerOptions options_;
   Engine* const engine_;
@@ -119,9 +126,16 @@ class BlobRunner {
   uint64_t next_id_ GUARDED_BY(mutex_) = 1;
   std::map<uint64_t, Waiting> waiting_ GUARDED_BY(mutex_);
   blob::ExchangeCounters counters_ GUARDED_BY(mutex_);  // copied after each step
+  // For each log that is being saved: the chunks for its next write.
+  std::map<std::string, std::deque<blob::Save>> unsaved_ GUARDED_BY(mutex_);
+  std::set<blob::ChunkId> fresh_ GUARDED_BY(mutex_);  // offered ahead, and not loaded yet
+  std::string untended_;                              // the error that `tender_` has logged last
 
   EventLoop loop_{"kembar-exch"};
-  Workers workers_{"kembar-blob", 2};  // read and write chunks
+  Workers workers_{"kembar-blob", 2};     // look chunks up
+  Workers loaders_{"kembar-blob-rd", 4};  // read chunks, which may wait for a remote pack
+  Workers savers_{"kembar-blob-wr", 8};   // each writes to another log, so their syncs overlap
+  EventLoop tender_{"kembar-blob-pck"};   // runs BlobStore::Tend
   EventLoop planner_{"kembar-fetch"};  // runs Refresh and FetchMissing, which wait for the engine
   EventLoop checker_{"kembar-blob-chk"};  // checks a store that was found damaged
 };

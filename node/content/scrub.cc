@@ -82,8 +82,10 @@ void Scrub::Turn() {
     place_.clear();
     bytes_ = index_ = 0;
   }
-  // The records are read twice: as files, and as records.
-  if (bytes_ == 0) bytes_ = 2 * store_->DiskBytes() + blobs_->DiskBytes();
+  // The records are read twice: as files, and as records. Packs may be on another machine.
+  if (bytes_ == 0) {
+    bytes_ = 2 * store_->DiskBytes() + std::max(blobs_->DiskBytes(), blobs_->Stats().bytes);
+  }
   const Status stepped = Step();
   if (stepped.code() == Code::kCancelled) return;
   if (!stepped.ok() && std::exchange(failed_, stepped.ToString()) != stepped.ToString()) {
@@ -100,7 +102,7 @@ void Scrub::Turn() {
   thread_.After(stepped.ok() ? std::chrono::milliseconds(0) : kScrubAfterError, [this] { Turn(); });
 }
 
-// The check of a blob file drops it from the kernel's cache. So the chunks come from the disk.
+// The check of a blob file drops it from the kernel's cache. So its chunks come from the disk too.
 Status Scrub::Step() {
   if (part_ == kRecords) return StepInRecords();
   if (part_ == kChunks) {

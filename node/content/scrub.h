@@ -3,7 +3,7 @@
 // still has a good copy. What it finds goes to Repairs.
 //
 // A pass reads the files of the three databases from the disk, then all records with their tree
-// nodes, and then all chunks. It begins when a third of `node.scrub_every_s` has passed since the
+// nodes, and then all packs. It begins when a third of `node.scrub_every_s` has passed since the
 // last one began, and is paced to take another third. The file DATA/scrub says how far it has come.
 //
 // Thread-safety: every method from any thread; Start and Stop by one.
@@ -65,10 +65,11 @@ class Scrub {
   // Only the thread of `thread_` uses these, until it is stopped.
   int64_t begun_us_ = 0;  // when this pass began; 0: none is under way
   unsigned part_ = kLogFiles;
-  std::string place_;   // the last file, the log or the last chunk; empty: the part has not begun
-  uint64_t index_ = 0;  // the last record of that log that was read
-  uint64_t last_ = 0;   // where that log ended when its turn came; 0: not known yet
-  uint64_t bytes_ = 0;  // the size of the directory; 0: not measured in this pass
+  std::string
+      place_;  // the last file, the log, or a place among the chunks; empty: the part has not begun
+  uint64_t index_ = 0;         // the last record of that log that was read
+  uint64_t last_ = 0;          // where that log ended when its turn came; 0: not known yet
+  uint64_t bytes_ = 0;         // the size of the directory; 0: not measured in this pass
   int64_t read_until_us_ = 0;  // what was read so far is paid for at this time
   int64_t save_at_ms_ = 0;
   std::string failed_;  // the error that was logged last

@@ -6,11 +6,13 @@
 #include <algorithm>
 #include <vector>
 
+#include "node/content/chunk_index.h"
 #include "node/migrate/format1.h"
 #include "node/migrate/from_copy.h"
 #include "node/migrate/owner.h"
 #include "node/migrate/steps.h"
 #include "node/migrate/swap.h"
+#include "node/migrate/unpack.h"
 #include "node/store/format.h"
 
 namespace kembar::migrate {
@@ -24,6 +26,7 @@ struct Part {
   Families families;  // those that the steps use
   std::string current;
   std::vector<FormatStep> steps;
+  std::string also_current = {};  // an older format that the store opens as it is
 };
 
 // A new format adds its step here, and a frozen example in tests/formats.
@@ -42,7 +45,8 @@ Part ChunksPart(const std::string& dir) {
           .families = {Family::kUnnamed, Family::kChunkSizes, Family::kChunks, Family::kAside,
                        Family::kLedger},
           .current = kChunksFormat,
-          .steps = {}};
+          .steps = {},
+          .also_current = kChunksFormatWithoutPacks};
 }
 
 bool HoldsDatabase(const Part& part) {
@@ -90,8 +94,8 @@ Status NeedsConversion(const std::string& dir) {
 
 // Whether a node starts with this stored format.
 Status JudgeFormat(const Part& part, const std::string& format) {
-  if (format.empty() || format == part.current || NextStep(part.steps, format) != nullptr)
-    return {};
+  const bool current = format.empty() || format == part.current || format == part.also_current;
+  if (current || NextStep(part.steps, format) != nullptr) return {};
   return UnknownFormat(part.dir, format, part.current);
 }
 
@@ -196,6 +200,24 @@ Status Migrate(const std::string& dir, const std::string& node,
     say("Data directory " + dir + " has format " + kLogFormat +
         (converts || has_steps ? " now. Start the node." : " already. Nothing was changed."));
   }
+  return {};
+}
+
+Status MigrateBack(const std::string& dir,
+                   const std::function<void(const std::string& line)>& say) {
+  RETURN_IF_ERROR(CheckDirectoryOwner(dir));
+  const Part chunks = ChunksPart(dir);
+  if (!HoldsDatabase(chunks)) {
+    say("There is no store of documents in " + dir + ". Nothing was changed.");
+    return {};
+  }
+  ASSIGN_OR_RETURN(const std::string format, ReadFormat(chunks));
+  RETURN_IF_ERROR(JudgeFormat(chunks, format));
+  RETURN_IF_ERROR(BecomeOwnerOf(dir));
+  ASSIGN_OR_RETURN(const auto lock, LockDirectory(dir));
+  RETURN_IF_ERROR(Unpack(chunks.dir));
+  say("The documents in " + dir + " have format " + kChunksFormatWithoutPacks +
+      " now. Install the older programs, and start the node.");
   return {};
 }
 

@@ -17,6 +17,7 @@
 namespace kembar::migrate {
 
 inline constexpr char kMigrateOption[] = "--migrate";
+inline constexpr char kMigrateBackOption[] = "--migrate-back";
 
 // Call this before the store is opened. kPrecondition: the directory has format 1, or a restore
 // into it has not ended.
@@ -30,5 +31,8 @@ Check CheckFormatOf(const std::string& dir);
 // node uses the directory. kFull: there is no room for the copy. kInvalid: an unknown format.
 Status Migrate(const std::string& dir, const std::string& node,
                const std::function<void(const std::string& line)>& say);
+
+// For `kembard --migrate-back`: makes the directory fit for programs that know no packs (unpack.h).
+Status MigrateBack(const std::string& dir, const std::function<void(const std::string& line)>& say);
 
 }  // namespace kembar::migrate

@@ -48,9 +48,14 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
                                                  request->chunks().end());
       size_t bytes = 0;
       for (const std::string_view chunk : chunks) bytes += chunk.size();
-      if (bytes <= kPutBytesMax) return parts.blobs->Put(log, chunks).status();
-      return Status(Code::kInvalid,
-                    "chunks: more than " + std::to_string(kPutBytesMax) + " bytes together");
+      if (bytes > kPutBytesMax) {
+        return Status(Code::kInvalid,
+                      "chunks: more than " + std::to_string(kPutBytesMax) + " bytes together");
+      }
+      ASSIGN_OR_RETURN(std::vector<Digest> digests, parts.blobs->Put(log, chunks));
+      // After a small Put, the caller's Ensure comes at once.
+      if (bytes > kPutBytesMax / 2) parts.runner->OfferAhead(log, std::move(digests));
+      return Status();
     });
   }
 

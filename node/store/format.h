@@ -21,9 +21,9 @@
 namespace kembar {
 
 // The formats of the log's database and of the database of chunks. A number is raised whenever
-// stored bytes change; node/migrate then gets the step from the number before.
+// stored bytes change. If the old bytes cannot stay, node/migrate gets a step from the old number.
 inline constexpr char kLogFormat[] = "5";
-inline constexpr char kChunksFormat[] = "2";
+inline constexpr char kChunksFormat[] = "3";
 
 namespace keys {
 

@@ -229,7 +229,7 @@ class Verifier {
     const auto [known, is_new] = chunks_.try_emplace(digest);
     std::string& trouble = known->second;
     if (!is_new) return trouble;
-    const Status status = range_.blobs->Get(range_.log, digest).status();
+    const Status status = range_.blobs->Get(range_.log, digest, PackRead::kFresh).status();
     const std::string damage = range_.blobs->TakeDamage(range_.log, digest);
     if (!damage.empty()) {
       trouble = damage + "; it will be fetched again";

@@ -14,8 +14,8 @@ HARM = ("missing", "truncated", "altered")
 DOCUMENTS = {"dokumen.pdf": 2_500_000, "kecil.txt": 100}
 
 
-def blob_files(node):
-    return set(glob.glob(os.path.join(node.data, "blobs", "*.blob")))
+def packs(node):
+    return glob.glob(os.path.join(node.data, "blobs", "packs", "*", "*.pack"))
 
 
 def flip_inside(path, content):
@@ -36,8 +36,7 @@ class DocumentsVerifyTest(DocumentsCase):
         self.agent = self.start_agent(self.cluster)
 
     def write_generations(self):
-        """Writes one package for each kind of damage, each in a blob file of its own at both nodes. A restart moves
-        the contents from the write-ahead log into a blob file."""
+        """Writes one package for each kind of damage, each in a pack of its own at both nodes."""
         files = {}
         for harm in HARM:
             contents = [self.content(size) for size in DOCUMENTS.values()]
@@ -45,12 +44,12 @@ class DocumentsVerifyTest(DocumentsCase):
                 self.write(f"paket/{harm}/{name}", content)
             self.identical(self.cluster)
             for node in self.cluster:
-                before = blob_files(node)
                 self.assertEqual(node.terminate(), 0)
+                pack, = (path for path in packs(node) if path.endswith(".open.pack"))
+                sealed = pack.replace(".open.pack", ".pack")
+                os.rename(pack, sealed)
+                files[node.name, harm] = (sealed, contents)
                 node.start()
-                new = blob_files(node) - before
-                self.assertEqual(len(new), 1, f"{node.name}, {harm}")
-                files[node.name, harm] = (new.pop(), contents)
             self.cluster.wait_level()
         return files
 
@@ -86,13 +85,15 @@ class DocumentsVerifyTest(DocumentsCase):
         nodes = self.verify(code=1)
         self.assertEqual(nodes[other]["errors"], [])
         errors = nodes[site]["errors"]
-        self.assertEqual(len([e for e in errors if ".blob" in e and " package " not in e]), 1, errors)
+        self.assertEqual([e for e in errors if ".pack" not in e], [])
         for harm in HARM:
             for name in DOCUMENTS:
                 told = [e for e in errors if f"package paket/{harm} document paket/{harm}/{name} " in e]
                 # A chunk that lies before the cut is not lost.
                 self.assertIn(len(told), (0, 1) if (harm, name) == ("truncated", "kecil.txt") else (1,), errors)
         self.wait_whole(site)
+        wait_for("the damaged packs to be replaced",
+                 lambda: not any(os.path.exists(files[site, harm][0]) for harm in HARM))
         nodes = self.verify(code=0)
         self.assertEqual(nodes[site]["blobs"], nodes[other]["blobs"])
         self.assertEqual([n["errors"] for n in nodes.values()], [[], []])

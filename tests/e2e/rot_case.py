@@ -16,7 +16,7 @@ DAMAGE_ALARMS = {"files-damaged", "data-damaged", "peer-damaged", "peer-trouble"
 def flip_where(node, pattern, content):
     """Flips a bit of `content` in the file of the node that holds it."""
     piece = content[len(content) // 2:][:24]
-    path, = [path for path in glob.glob(os.path.join(node.data, pattern)) if piece in read(path)]
+    path, = [path for path in glob.glob(os.path.join(node.data, pattern), recursive=True) if piece in read(path)]
     at = read(path).index(piece)
     with open(path, "r+b") as file:
         file.seek(at)
@@ -40,7 +40,7 @@ class RotCase(DocumentsCase):
         self.restart_all()
 
     def restart_all(self):
-        """A start moves the write-ahead logs into tables and blob files."""
+        """A start moves the write-ahead logs into tables."""
         self.cluster.wait_level()
         for node in self.cluster:
             self.assertEqual(node.terminate(), 0)

@@ -25,9 +25,9 @@ class RandomRot(RotCase):
         kinds = collections.defaultdict(list)
         for folder, _, names in os.walk(node.data):
             for name in names:
-                kinds[os.path.relpath(folder, node.data), re.sub(r"\d", "", name)].append(os.path.join(folder, name))
-        # Nearly all bytes of a real directory are in tables and blob files.
-        choices = [kind for kind in sorted(kinds) for _ in range(4 if kind[1] in (".sst", ".blob") else 1)]
+                kinds[os.path.relpath(folder, node.data), re.sub(r"^\w+(\.open)?(?=\.pack)|\d", "", name)].append(os.path.join(folder, name))
+        # Nearly all bytes of a real directory are in tables and packs.
+        choices = [kind for kind in sorted(kinds) for _ in range(4 if kind[1] in (".sst", ".pack") else 1)]
         path = self.random.choice(sorted(kinds[self.random.choice(choices)]))
         how = self.random.choice(["flip", "zero", "shorten", "delete"])
         try:

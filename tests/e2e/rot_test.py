@@ -15,7 +15,7 @@ class Rot(RotCase):
         self.start_office(records=8)
         for node, record, document in ((self.tebo, 2, 0), (self.jambi, 5, 1)):
             flip_where(node, "*.sst", self.payloads[f"tender/{record}"])
-            flip_where(node, "blobs/*.blob", self.documents[document])
+            flip_where(node, "blobs/**/*.pack", self.documents[document])
         for node in self.cluster:
             self.append(100)
             self.wait_scrubbed(node)
@@ -35,7 +35,7 @@ class Rot(RotCase):
         for node in self.cluster:
             self.assertEqual(node.terminate(), 0)
             flip_where(node, "*.sst", self.payloads["tender/3"])
-            flip_where(node, "blobs/*.blob", self.documents[2])
+            flip_where(node, "blobs/**/*.pack", self.documents[2])
         self.cluster.start()
 
         def names_all(node, name):

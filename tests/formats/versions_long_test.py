@@ -81,8 +81,13 @@ class VersionsTest(PgTest):
             with using(versions[lost]):
                 cluster[lost].start()
             wait_for(f"{lost} to count again", lambda: (cluster.status() or {}).get("left_out") == [], 60)
-        # The way back: the old programs open what today's have written.
-        self.restart(cluster["tebo"], old)
+        # The way back: the old programs refuse packs, and open everything else that today's have written.
+        self.assertEqual(cluster["tebo"].terminate(), 0)
+        with using(old):
+            self.assert_one_line_error(cluster["tebo"].start_refused(), "blobs has format 3", "another version")
+        self.assertEqual(kembard(cluster["tebo"], "--migrate-back").code, 0)
+        with using(old):
+            cluster["tebo"].start()
         self.restart(office.agent, old)
         with using(old):
             self.work(office, "kembali")

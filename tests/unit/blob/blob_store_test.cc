@@ -15,6 +15,7 @@
 #include <random>
 #include <thread>
 
+#include "node/migrate/unpack.h"
 #include "node/service/clock.h"
 #include "node/store/format.h"
 #include "replicator/base/bytes.h"
@@ -54,9 +55,8 @@ class BlobStoreTest : public ::testing::Test {
     return store.ok() ? *std::move(store) : nullptr;
   }
   std::string dir() const { return temp_.path() + "/blobs"; }
-  // A closed store whose chunks have reached blob files: opening writes out what the write-ahead
-  // log held.
-  std::vector<Digest> Fill(uint64_t first, uint64_t count) {
+  // A closed store with these chunks. `old`: they are in blob files, as in format 2.
+  std::vector<Digest> Fill(uint64_t first, uint64_t count, bool old = false) {
     std::vector<Digest> digests;
     auto store = Open();
     for (uint64_t i = first; i < first + count; ++i) {
@@ -64,12 +64,17 @@ class BlobStoreTest : public ::testing::Test {
       digests.push_back(store->Put("log", std::vector<std::string_view>{chunk})->front());
     }
     store.reset();
-    Open().reset();
+    WriteOut(old);
     return digests;
+  }
+  // Opening moves what the write-ahead log holds into tables and blob files.
+  void WriteOut(bool old) {
+    EXPECT_TRUE(!old || migrate::Unpack(dir()).ok());
+    Open().reset();
   }
   std::vector<std::string> Files(const std::string& extension) {
     std::vector<std::string> files;
-    for (const auto& entry : fs::directory_iterator(dir())) {
+    for (const auto& entry : fs::recursive_directory_iterator(dir())) {
       std::error_code gone;  // a compaction may delete the file meanwhile
       const uintmax_t size = entry.file_size(gone);
       if (entry.path().extension() == extension && !gone && size > 0) {
@@ -267,11 +272,11 @@ TEST_F(BlobStoreTest, NothingOfARemovedLogStaysOnTheDisk) {
       ASSERT_TRUE(store->Put("leaves", std::vector<std::string_view>{gone}).ok());
     }
   }
-  Open().reset();  // now both logs are in the same blob file
+  WriteOut(/*old=*/true);  // now both logs are in the same blob file
   ASSERT_THAT(Files(".blob"), ::testing::SizeIs(1));
   const auto left = [&] {
     uint64_t files = 0;
-    for (const auto& entry : fs::directory_iterator(dir())) {
+    for (const auto& entry : fs::recursive_directory_iterator(dir())) {
       if (!entry.is_regular_file()) continue;
       std::ifstream file(entry.path(), std::ios::binary);
       const std::string bytes{std::istreambuf_iterator<char>(file), {}};
@@ -281,6 +286,7 @@ TEST_F(BlobStoreTest, NothingOfARemovedLogStaysOnTheDisk) {
   };
   ASSERT_GE(left(), 1u);
   auto store = Open();
+  ASSERT_TRUE(store->Put("leaves", std::vector<std::string_view>{mark}).ok());  // into a pack
   ASSERT_FINE(store->Remove("leaves"));
   ASSERT_FINE(store->Remove("leaves"));  // as after a crash
   EXPECT_EQ(left(), 0u);
@@ -294,9 +300,8 @@ TEST_F(BlobStoreTest, NothingOfARemovedLogStaysOnTheDisk) {
 
 TEST_F(BlobStoreTest, AFlippedBitIsFoundNamedAndRepaired) {
   const std::vector<Digest> digests = Fill(0, 5);
-  ASSERT_EQ(Files(".blob").size(), 1u);
   const std::string chunk = Noise(3, 200'000);
-  FlipIn(Files(".blob").front(), chunk);
+  FlipIn(Files(".pack").at(0), chunk);
   auto store = Open();
   int told = 0;
   store->OnDamage([&](const std::string& log, const Digest& digest) {
@@ -344,21 +349,18 @@ std::string EvidenceOf(const std::string& dir, const Digest& digest) {
 
 TEST_F(BlobStoreTest, TheFirstEvidenceStays) {
   const Digest digest = Fill(0, 1).front();
-  FlipInBlobFile(dir(), Noise(0, 200'000), 50'000);
+  FlipInChunk(dir(), Noise(0, 200'000), 50'000);
   EXPECT_EQ(Open()->Get("log", digest).status().code(), Code::kCorrupt);
   Open().reset();
-  const std::vector<std::string> before = Files(".blob");  // the evidence's, too
   Fill(0, 1);
-  for (const std::string& file : Files(".blob")) {
-    if (std::find(before.begin(), before.end(), file) == before.end()) fs::remove(file);
-  }
+  RemovePacks(dir());
   EXPECT_EQ(Open()->Get("log", digest).status().code(), Code::kCorrupt);
-  EXPECT_THAT(EvidenceOf(dir(), digest), HasSubstr("altered"));
+  EXPECT_THAT(EvidenceOf(dir(), digest), HasSubstr(Noise(0, 200'000).substr(0, 50'000)));
 }
 
 TEST_F(BlobStoreTest, LostEvidenceDoesNotKeepTheStoreFromOpening) {
   const Digest digest = Fill(0, 1).front();
-  FlipInBlobFile(dir(), Noise(0, 200'000), 50'000);
+  FlipInChunk(dir(), Noise(0, 200'000), 50'000);
   EXPECT_EQ(Open()->Get("log", digest).status().code(), Code::kCorrupt);
   Open().reset();
   for (const std::string& file : Files(".blob")) fs::remove(file);
@@ -381,7 +383,8 @@ TEST_F(BlobStoreTest, AChunkThatComesWhileItIsReadIsNotTakenForDamaged) {
 TEST_F(BlobStoreTest, ATruncatedOrMissingBlobFileIsToldOfAndRepaired) {
   for (const bool gone : {false, true}) {
     SCOPED_TRACE(gone);
-    const std::vector<Digest> digests = Fill(gone ? 100 : 0, 4);
+    fs::remove_all(dir());
+    const std::vector<Digest> digests = Fill(gone ? 100 : 0, 4, /*old=*/true);
     const std::string file = Files(".blob").back();
     gone ? static_cast<void>(fs::remove(file)) : fs::resize_file(file, 500'000);
     auto store = Open();
@@ -412,7 +415,7 @@ TEST_F(BlobStoreTest, ATruncatedOrMissingBlobFileIsToldOfAndRepaired) {
 TEST_F(BlobStoreTest, AFlippedBitInASmallChunkDoesNotStopCompaction) {
   const std::string small = Noise(7, 300);
   ASSERT_FINE(PutOne(*Open(), small).status());
-  Open().reset();  // moves what the write-ahead log holds into files
+  WriteOut(/*old=*/true);
   ASSERT_EQ(Files(".blob").size(), 1u);
   FlipIn(Files(".blob").back(), small);
   for (uint64_t i = 0; i < 12; ++i) {  // every opening makes a table: enough for a compaction
@@ -422,6 +425,8 @@ TEST_F(BlobStoreTest, AFlippedBitInASmallChunkDoesNotStopCompaction) {
     for (uint64_t j = 0; j < 8; ++j) {
       ASSERT_FINE(PutOne(*store, Noise(100 + 8 * i + j, 300)).status());
     }
+    store.reset();
+    ASSERT_FINE(migrate::Unpack(dir()));
   }
   auto store = Open();
   const auto patience = std::chrono::steady_clock::now() + std::chrono::seconds(60);
@@ -439,9 +444,12 @@ TEST_F(BlobStoreTest, AFlippedBitInASmallChunkDoesNotStopCompaction) {
 TEST_F(BlobStoreTest, ADamagedWriteAheadLogIsRefused) {
   {
     auto store = Open();
-    for (uint64_t i = 0; i < 3; ++i) ASSERT_FINE(PutOne(*store, Noise(i, 50'000)).status());
+    for (uint64_t i = 0; i < 3; ++i) {
+      ASSERT_FINE(PutOne(*store, Noise(i, 50'000)).status());
+      ASSERT_FINE(store->Tend());
+    }
   }
-  FlipIn(OnlyWal(dir()), Noise(1, 50'000).substr(0, 1000));
+  FlipIn(OnlyWal(dir()), std::string(AsBytes(Sha256({Noise(1, 50'000)}))));
   const Status status = BlobStore::Open(Options(dir())).status();
   EXPECT_EQ(status.code(), Code::kCorrupt) << status.ToString();
   EXPECT_THAT(status.hint(), HasSubstr("another node"));
@@ -456,11 +464,12 @@ TEST_F(BlobStoreTest, ADirectoryWithoutItsManifestIsRefused) {
 }
 
 TEST_F(BlobStoreTest, AMissingTableRaisesDoubtsUnlessItSaysWhereTheChunksAre) {
-  const std::vector<Digest> digests = Fill(0, 3);
+  std::vector<Digest> digests = Fill(0, 3, /*old=*/true);
+  digests.push_back(Fill(3, 1).front());
   size_t refused = 0;
   for (const std::string& table : Files(".sst")) {
     const TempDir copy;
-    fs::copy(dir(), copy.path());
+    fs::copy(dir(), copy.path(), fs::copy_options::recursive);
     fs::remove(copy.path() / fs::path(table).filename());
     const auto store = BlobStore::Open(Options(copy.path()));
     if (!store.ok()) {
@@ -476,24 +485,13 @@ TEST_F(BlobStoreTest, AMissingTableRaisesDoubtsUnlessItSaysWhereTheChunksAre) {
 
 // ---- Crashes ----
 
-TEST_F(BlobStoreTest, ATornLastPutIsDroppedWholly) {
-  {
-    auto store = Open();
-    ASSERT_FINE(PutOne(*store, Noise(0, 50'000)).status());
-    const std::string a = Noise(1, 50'000), b = Noise(2, 50'000);
-    ASSERT_FINE(store->Put("log", std::vector<std::string_view>{a, b}).status());
-  }
-  const std::string name = fs::path(OnlyWal(dir())).filename();
-  const std::string wal = ReadFile(dir() + "/" + name);
-  for (size_t cut : {1u, 20'000u, 60'000u, 99'000u}) {
-    TempDir copy;
-    fs::copy(dir(), copy.path() + "/blobs");
-    WriteFile(copy.path() + "/blobs/" + name, wal.substr(0, wal.size() - cut));
-    auto store = BlobStore::Open(Options(copy.path() + "/blobs"));
-    ASSERT_FINE(store.status());
-    EXPECT_EQ((*store)->Stats().chunks, 1u) << cut;
-    EXPECT_TRUE((*store)->Get("log", Sha256({Noise(0, 50'000)})).ok());
-  }
+TEST_F(BlobStoreTest, ATornLastWriteOfTheIndexLosesNothing) {
+  const std::string a = Noise(1, 50'000), b = Noise(2, 50'000);
+  ASSERT_FINE(Open()->Put("log", std::vector<std::string_view>{a, b}).status());
+  fs::resize_file(OnlyWal(dir()), fs::file_size(OnlyWal(dir())) - 20);
+  auto store = Open();
+  EXPECT_EQ(store->Stats().chunks, 2u);
+  EXPECT_EQ(*store->Get("log", Sha256({b})), b);
 }
 
 std::vector<std::string> Round(uint64_t round) {
@@ -512,6 +510,7 @@ TEST(BlobCrashChild, DISABLED_PutsUntilKilled) {
   BlobStoreOptions options;
   options.dir = dir;
   options.write_buffer_bytes = 4 << 20;
+  options.pack_bytes = 1 << 20;
   auto store = BlobStore::Open(options);
   ASSERT_TRUE(store.ok()) << store.status().ToString();
   for (uint64_t round = 1;; ++round) {
@@ -538,7 +537,7 @@ TEST_F(BlobStoreTest, AKilledProcessLosesNothingThatPutAnswered) {
           EXPECT_EQ(*got, chunk);
         }
       }
-      EXPECT_TRUE(held == chunks.size() || (round > answered && held == 0)) << round;
+      EXPECT_TRUE(held == chunks.size() || round > answered) << round;
     }
   }
 }

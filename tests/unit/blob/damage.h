@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// damage.h — damages the blob files of a chunk store, also while the store is open.
+// damage.h — damages the files with the contents of a chunk store, also while the store is open.
 #pragma once
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -14,38 +15,38 @@
 
 namespace kembar {
 
-// Opens and closes a store. This moves the contents of its write-ahead log into blob files.
-inline void WriteOutBlobs(const std::string& dir) {
-  BlobStoreOptions options;
-  options.dir = dir;
-  EXPECT_TRUE(BlobStore::Open(options).ok());
-}
-
-inline std::vector<std::filesystem::path> BlobFiles(const std::string& dir) {
+// The files below `dir` with this extension, sorted.
+inline std::vector<std::filesystem::path> FilesBelow(const std::string& dir,
+                                                     const std::string& extension) {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(dir)) {
-    if (entry.path().extension() == ".blob") files.push_back(entry.path());
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(dir)) {
+    if (entry.path().extension() == extension) files.push_back(entry.path());
   }
+  std::sort(files.begin(), files.end());
   return files;
 }
 
-inline void RemoveBlobFiles(const std::string& dir) {
-  for (const auto& file : BlobFiles(dir)) std::filesystem::remove(file);
+inline void RemovePacks(const std::string& dir) {
+  for (const auto& file : FilesBelow(dir, ".pack")) std::filesystem::remove(file);
 }
 
-// Flips a bit of `chunk` in the blob file, this many bytes after its beginning. The file is changed
-// in place, so that an open store reads the damage.
-inline void FlipInBlobFile(const std::string& dir, const std::string& chunk, size_t behind) {
-  for (const auto& entry : std::filesystem::directory_iterator(dir)) {
-    if (entry.path().extension() != ".blob") continue;
-    const size_t at = ReadFile(entry.path()).find(chunk);
-    if (at == std::string::npos) continue;
-    std::fstream file(entry.path(), std::ios::binary | std::ios::in | std::ios::out);
-    file.seekp(static_cast<std::streamoff>(at + behind));
-    file.put(static_cast<char>(chunk[behind] ^ 1));
-    return;
+// The file is changed in place, so that an open store reads the damage.
+inline void FlipByteAt(const std::filesystem::path& path, size_t at) {
+  const char old = ReadFile(path).at(at);
+  std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
+  file.seekp(static_cast<std::streamoff>(at));
+  file.put(static_cast<char>(old ^ 1));
+}
+
+// Flips a bit of `chunk`, this many bytes after its beginning, in a pack or else in a blob file.
+inline void FlipInChunk(const std::string& dir, const std::string& chunk, size_t behind) {
+  for (const char* extension : {".pack", ".blob"}) {
+    for (const auto& file : FilesBelow(dir, extension)) {
+      const size_t at = ReadFile(file).find(chunk);
+      if (at != std::string::npos) return FlipByteAt(file, at + behind);
+    }
   }
-  FAIL() << "no blob file holds it";
+  FAIL() << "no file holds it";
 }
 
 }  // namespace kembar

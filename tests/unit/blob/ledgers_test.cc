@@ -64,7 +64,6 @@ class LedgersTest : public ::testing::Test {
   void Restart(const std::function<void()>& meanwhile, LedgersOptions options = {}) {
     Stop();
     blobs_.reset();
-    WriteOutBlobs(blob_dir());
     meanwhile();
     OpenBlobs();
     Start(std::move(options));
@@ -138,7 +137,7 @@ TEST_F(LedgersTest, AfterARestartAllIsKnownAtOnceAlsoWhatCameAndWentMeanwhile) {
   ASSERT_TRUE(Checked(c));
   ASSERT_TRUE(node_.store.CorruptFrame("log", a));  // would be seen if it was read again
   Restart([&] {
-    FlipInBlobFile(blob_dir(), "lost", 1);
+    FlipInChunk(blob_dir(), "lost", 1);
     OpenBlobs();
     EXPECT_EQ(blobs_->Get("log", Sha256({"lost"})).status().code(), Code::kCorrupt);
     Put("comes");
@@ -157,7 +156,7 @@ TEST_F(LedgersTest, ADamagedChunkIsMissingAtOnceInItsDocuments) {
   const uint64_t c = Record("c", "one");
   Start();
   ASSERT_TRUE(Checked(c));
-  Restart([&] { FlipInBlobFile(blob_dir(), "one", 1); });
+  Restart([&] { FlipInChunk(blob_dir(), "one", 1); });
   Put("two");
   EXPECT_THAT(Missing(), IsEmpty());
   ASSERT_EQ(blobs_->Get("log", Sha256({"one"})).status().code(), Code::kCorrupt);
@@ -171,7 +170,7 @@ TEST_F(LedgersTest, WithoutItsFilesTheStoreOfChunksClaimsNothingUntilItIsChecked
   Start();
   ledgers_->PeerConnected("jambi");
   ASSERT_TRUE(Checked(a) && Says("jambi/log", {}));
-  Restart([&] { RemoveBlobFiles(blob_dir()); });
+  Restart([&] { RemovePacks(blob_dir()); });
   ASSERT_TRUE(blobs_->doubtful());
   EXPECT_EQ(ledgers_->Documents("log").checked_to, 0u);
   ASSERT_TRUE(blobs_->CheckAll([] { return true; }).ok());

@@ -47,7 +47,6 @@ class RunnerTest : public ::testing::Test {
   void PutAndClose(const std::vector<std::string_view>& chunks) {
     digests_ = *blobs_->Put("log", chunks);
     blobs_.reset();
-    WriteOutBlobs(blob_dir());
   }
   void Start() {
     LedgersOptions ledgers_options{.turn_ms = 5, .ask_again_ms = 60'000};
@@ -186,7 +185,7 @@ TEST_F(RunnerTest, WhatNobodyCanBeAskedForIsAskedForAsSoonAsSomebodyIsLinked) {
 
 TEST_F(RunnerTest, WhatADamagedStoreHasLostIsSetAsideAtTheStart) {
   PutAndClose({"one", "two", "three"});
-  RemoveBlobFiles(blob_dir());
+  RemovePacks(blob_dir());
   OpenBlobs();
   EXPECT_EQ(blobs_->Missing("log", digests_)->size(), 0u);
   Start();
@@ -198,13 +197,14 @@ TEST_F(RunnerTest, ADamagedStoreThatCannotBeReadIsCheckedAgainUntilItCan) {
   std::vector<std::string> chunks = {"one", "two"};
   if (Sha256({chunks[1]}) < Sha256({chunks[0]})) std::swap(chunks[0], chunks[1]);
   PutAndClose({chunks[0]});
-  const std::vector<fs::path> unreadable = BlobFiles(blob_dir());
+  const std::vector<fs::path> unreadable = FilesBelow(blob_dir(), ".pack");
+  RemovePacks(blob_dir());
   OpenBlobs();
   PutAndClose({chunks[1]});
-  RemoveBlobFiles(blob_dir());
+  RemovePacks(blob_dir());
+  OpenBlobs();
   // Reading it is an error that does not tell of damage.
   for (const fs::path& file : unreadable) fs::create_symlink(file, file);
-  OpenBlobs();
   Start();
   // Chunks are checked in order of name, so by then reading the other has failed.
   ASSERT_TRUE(WaitUntil([&] { return blobs_->Missing("log", digests_)->size() == 1; }));

@@ -5,7 +5,10 @@
 #include <google/protobuf/descriptor.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "node/content/blob_store.h"
+#include "node/content/local_packs.h"
 #include "node/rpc/convert_link.h"
 #include "proto/wire/release.h"
 #include "replicator/schema/document.h"
@@ -120,7 +123,17 @@ TEST(FrozenBytes, TheChunksAndTheirLedger) {
     const LogWrite write = TestLog("tebo").Append(FixedRecords());
     ASSERT_OK((*store)->SaveLedger("tebo", StepOf({}, *ViewRecords(*write.batch), Sha256({"r"}))));
   }
-  ExpectFrozen(std::string("chunks-") + kChunksFormat, AllKeysOf(dir.path()));
+  // The number of a pack is a time. Keys have it big-endian, and its header little-endian.
+  const PackId pack = (*OpenLocalPacks(dir.path() + kPacksFolder))->ListLocal().at(0).id;
+  std::string path = PackPath(pack), number = keys::WithNumber({}, pack.number);
+  path.insert(path.rfind('.'), ".open");
+  std::string text = AllKeysOf(dir.path()) + "file " + path + "\n" +
+                     ToHex(ReadFile(dir.path() + kPacksFolder + "/" + path)) + "\n";
+  for (const char* name : {"NUMBER", "REBMUN"}) {
+    for (size_t at = 0; (at = text.find(ToHex(number))) != text.npos;) text.replace(at, 16, name);
+    std::ranges::reverse(number);
+  }
+  ExpectFrozen(std::string("chunks-") + kChunksFormat, text);
 }
 
 // Every peer gets these messages, so they belong to the oldest protocol.

@@ -14,11 +14,11 @@
 #include "kembar/v1/blob.grpc.pb.h"
 #include "kembar/v1/log.grpc.pb.h"
 #include "kembar/v1/tender.grpc.pb.h"
-#include "node/content/blob_store.h"
 #include "node/node.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/bytes.h"
+#include "tests/unit/blob/damage.h"
 #include "tests/unit/blob/noise.h"
 #include "tests/unit/node/engine_fixture.h"
 #include "tests/unit/node/tcp_proxy.h"
@@ -214,12 +214,8 @@ class NodeBlobTest : public ::testing::Test {
     EXPECT_TRUE(done);
     return errors;
   }
-  // Ends with everything in blob files.
   static void Restart(Site& site, const std::function<void()>& meanwhile) {
     site.Stop();
-    BlobStoreOptions options;
-    options.dir = site.blobs();
-    ASSERT_TRUE(BlobStore::Open(options).ok());
     meanwhile();
     site.Start();
   }
@@ -328,23 +324,17 @@ TEST_F(NodeBlobTest, DocumentsLeaveTheDiskToRecords) {
 
 TEST_F(NodeBlobTest, WhatWasFoundLostAtTheStartIsMendedUnaskedAndNamedAllTheSame) {
   const auto digests = Record("file_prod/a.pdf", 1, 2);
-  Restart(jambi_, [&] {
-    for (const auto& entry : std::filesystem::directory_iterator(jambi_.blobs())) {
-      if (entry.path().extension() == ".blob") std::filesystem::remove(entry.path());
-    }
-  });
+  Restart(jambi_, [&] { RemovePacks(jambi_.blobs()); });
   const auto mended = [&] {
-    for (const auto& entry : std::filesystem::directory_iterator(jambi_.blobs())) {
-      if (entry.path().extension() == ".log" && entry.file_size() > kChunkBytesMax) return true;
-    }
-    return false;
+    const auto packs = FilesBelow(jambi_.blobs(), ".pack");
+    return !packs.empty() && std::filesystem::file_size(packs.back()) > kChunkBytesMax + 100'000;
   };
   ASSERT_TRUE(WaitUntil([&] { return mended() && Missing(jambi_, digests) == 0; }));
   uint64_t blobs = 0;
   const std::vector<std::string> errors = Verify(jambi_, &blobs);
-  ASSERT_EQ(errors.size(), 2u);
-  EXPECT_THAT(errors[0], HasSubstr(".blob is missing"));
-  EXPECT_THAT(errors[1], HasSubstr("package paket/1 document file_prod/a.pdf"));
+  ASSERT_EQ(errors.size(), 1u);
+  EXPECT_THAT(errors[0], HasSubstr(".pack is missing"));
+  EXPECT_THAT(errors[0], HasSubstr("package paket/1 document file_prod/a.pdf"));
   EXPECT_THAT(Verify(jambi_, &blobs), IsEmpty());
 }
 
@@ -352,16 +342,7 @@ TEST_F(NodeBlobTest, VerifyNamesADamagedDocumentAndItIsRepairedFromTheOtherSite)
   const auto digests = Record("file_prod/a.pdf", 1, 2);
   Record("file_prod/b.pdf", 50, 1);
   for (Site* site : {&jambi_, &tebo_}) {
-    Restart(*site, [&] {
-      for (const auto& entry : std::filesystem::directory_iterator(site->blobs())) {
-        if (entry.path().extension() != ".blob") continue;
-        std::string bytes = ReadFile(entry.path());
-        const size_t at = bytes.find(Noise(2, 100'000));
-        if (at == std::string::npos) continue;
-        bytes[at + 5] = static_cast<char>(bytes[at + 5] ^ 4);
-        WriteFile(entry.path(), bytes);
-      }
-    });
+    Restart(*site, [&] { FlipInChunk(site->blobs(), Noise(2, 100'000), 5); });
     uint64_t blobs = 0;
     std::vector<std::string> errors = Verify(*site, &blobs);
     EXPECT_EQ(blobs, 3u);

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/migrate/unpack.h"
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "node/content/chunk_index.h"
+#include "node/content/local_packs.h"
+#include "node/content/pack_format.h"
+#include "node/content/pack_recovery.h"
+
+namespace kembar::migrate {
+namespace {
+
+constexpr size_t kUnpackBufferBytes = size_t{32} << 20;
+
+Status CannotUnpack(const std::string& why) {
+  return {Code::kPrecondition, why,
+          "start this version of the node, let kembarctl verify pass, and try again; a node that "
+          "keeps its packs in a bucket cannot go back"};
+}
+
+Status CheckAllPacksAreHere(const ChunkIndex& index, const std::vector<PackInfo>& local) {
+  ASSIGN_OR_RETURN(const bool unlisted, PackRecovery::IsUnlisted(index.db()));
+  if (unlisted) return CannotUnpack("the node does not know all its packs yet");
+  for (const IndexedPack& pack : index.Packs()) {
+    // An earlier run may have been killed just after it had deleted a pack. That one is wasteful.
+    if (pack.wasteful || std::ranges::binary_search(local, pack.id, {}, &PackInfo::id)) continue;
+    return CannotUnpack("pack " + PackPath(pack.id) + " is not on this machine");
+  }
+  return {};
+}
+
+Status UnpackEntry(ChunkIndex* index, const blob::ChunkId& chunk, std::string_view content) {
+  ASSIGN_OR_RETURN(const auto before, index->Find(chunk));
+  if (!before) index->MarkUnnamed(chunk);
+  index->Change(chunk, before, ChunkPlace{.size = content.size()});
+  index->Add([&](rocksdb::WriteBatch* batch) {
+    batch->Put(index->db().family(Family::kChunks), ChunkKey(chunk), content);
+  });
+  return {};
+}
+
+// A flaw behind the part that the index covers is a write that a crash has torn.
+Status UnpackOne(ChunkIndex* index, PackStore* packs, const PackInfo& pack) {
+  const uint64_t needed = pack.bytes + 4 * kUnpackBufferBytes;
+  ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(index->db().dir()));
+  if (free < needed) {
+    return {Code::kFull, "the work needs " + std::to_string(needed >> 20) + " MiB of free room",
+            "make room, and type the command again"};
+  }
+  const uint64_t covered = index->FindPack(pack.id).value_or(IndexedPack()).bytes;
+  std::string bytes;
+  for (uint64_t at = 0; at < std::max(covered, pack.bytes);) {
+    const uint64_t end = at < covered ? covered : pack.bytes;
+    ASSIGN_OR_RETURN(const pack::Piece piece, pack::ReadPiece(packs, pack.id, at, end, &bytes));
+    if (piece.flawed && (at < covered || pack.sealed)) {
+      return CannotUnpack("pack " + PackPath(pack.id) + " is damaged");
+    }
+    for (const pack::Entry& entry : piece.entries) {
+      RETURN_IF_ERROR(UnpackEntry(index, {pack.id.log, entry.digest},
+                                  std::string_view(bytes).substr(entry.offset - at, entry.size)));
+    }
+    RETURN_IF_ERROR(index->Save());
+    at = piece.next;
+  }
+  RETURN_IF_ERROR(packs->Delete(pack.id));
+  index->ForgetPack(pack.id);
+  return index->Save();
+}
+
+}  // namespace
+
+Status Unpack(const std::string& dir) {
+  ASSIGN_OR_RETURN(const auto db,
+                   RocksDatabase::Open(ChunkDatabaseOptions(dir, kUnpackBufferBytes)));
+  ChunkIndex index(db.get());
+  RETURN_IF_ERROR(index.Load(/*rescued=*/false));
+  ASSIGN_OR_RETURN(const auto packs, OpenLocalPacks(dir + kPacksFolder));
+  const std::vector<PackInfo> local = packs->ListLocal();
+  RETURN_IF_ERROR(CheckAllPacksAreHere(index, local));
+  for (const PackInfo& pack : local) RETURN_IF_ERROR(UnpackOne(&index, packs.get(), pack));
+  Status left;
+  RETURN_IF_ERROR(index.Scan({}, {}, [&left](const HeldChunk& chunk) {
+    if (chunk.place.pack == 0) return true;
+    left = CannotUnpack("pack " + PackPath({chunk.id.log, chunk.place.pack}) + " is missing");
+    return false;
+  }));
+  RETURN_IF_ERROR(left);
+  for (const IndexedPack& pack : index.Packs()) index.ForgetPack(pack.id);
+  return index.ForbidPacks();
+}
+
+}  // namespace kembar::migrate
