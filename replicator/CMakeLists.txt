@@ -19,7 +19,7 @@ add_library(kembar_log STATIC ${LOG_SOURCES})
 target_link_libraries(kembar_log PUBLIC kembar_schema)
 
 # The state machines that decide.
-file(GLOB REPLICATOR_SOURCES CONFIGURE_DEPENDS core/*.cc link/*.cc content/*.cc failover/*.cc
+file(GLOB REPLICATOR_SOURCES CONFIGURE_DEPENDS core/*.cc checkpoints/*.cc link/*.cc content/*.cc failover/*.cc
   health/*.cc)
 add_library(kembar_replicator STATIC ${REPLICATOR_SOURCES})
 target_link_libraries(kembar_replicator PUBLIC kembar_log)

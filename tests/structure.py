@@ -32,7 +32,7 @@ LAYERS = {
     "replicator/content": [*RECORDS, "replicator/core", "replicator/link"],
     "replicator/health": [*RECORDS, "replicator/core"],
     "replicator/proof": RECORDS,
-    "replicator/checkpoints": [*RECORDS, "replicator/health"],
+    "replicator/checkpoints": [*RECORDS, "replicator/core", "replicator/health"],
     # What both ends of a connection share.
     "proto/wire": ["replicator", "kembar/v1"],
     # The floors of a node: each knows only those above it in this list.
@@ -42,7 +42,7 @@ LAYERS = {
     "node/store": [*RECORDS, "node/service"],
     "node/engine": ["replicator", "node/service"],
     "node/content": ["replicator", "node/service", "node/objects", "node/store", "node/engine"],
-    "node/migrate": [*RECORDS, "replicator/core", "node/copy", "node/service", "node/store", "node/content"],
+    "node/migrate": [*RECORDS, "node/signing", "replicator/core", "node/copy", "node/service", "node/store", "node/content"],
     "node/view": ["replicator", "node/service", "node/engine", "node/content"],
     "node/signing": ["replicator", "node/service", "node/store", "node/engine"],
     "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", "node/signing", *WIRE],
@@ -59,7 +59,8 @@ LAYERS = {
     "tools/archive": [*TOOL, "node/objects", "node/copy"],
     "tools/agent": [*TOOL, "tools/client", "tools/capture", "tools/documents", "tools/postgres",
                     "tools/restore", "tools/incidents", "replicator/health", *WIRE],
-    "tools/kembarctl": [*TOOL, "replicator/failover", "replicator/health", "tools/client", "tools/import", "tools/capture",
+    "tools/kembarctl": [*TOOL, "replicator/checkpoints",
+                        "replicator/failover", "replicator/health", "tools/client", "tools/import", "tools/capture",
                         "tools/documents", "tools/postgres", "tools/propose", "tools/restore", "tools/incidents", *WIRE,
                         "tools/archive", "node/objects", "replicator/proof"],
     "tools/notify": [*TOOL, "replicator/health", "tools/client", "tools/kembarctl", *WIRE],
