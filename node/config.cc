@@ -138,6 +138,8 @@ std::vector<ConfigKey> LimitKeys(NodeConfig* c) {
        "how long an append waits to be committed when its client sets no deadline"},
       {"source_silence_s", &c->source_silence_s, Between(0, 31'536'000),
        "after this time without progress, a capture raises an alarm; 0: no alarm"},
+      {"checkpoint_ms", &c->checkpoint_ms, Between(1'000, 60'000),
+       "a primary signs new records at most once in this time"},
       {"stop_ms", &c->stop_ms, Between(100, 15'000),
        "how long calls may go on after the node begins to stop"},
       {"queue_max", &c->queue_max, Between(64, 10'000'000),
@@ -301,9 +303,10 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config) {
 
 std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) {
   NodeConfig before = running;
-  return KeepFixed(NodeTables(&before), NodeTables(next),
-                   {"node.disk_reserve", "node.log_level", "node.scrub_every_s",
-                    "limits.source_silence_s", "limits.stop_ms", "mirror.accept_logs", "page"});
+  return KeepFixed(
+      NodeTables(&before), NodeTables(next),
+      {"node.disk_reserve", "node.log_level", "node.scrub_every_s", "limits.checkpoint_ms",
+       "limits.source_silence_s", "limits.stop_ms", "mirror.accept_logs", "page"});
 }
 
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer) {

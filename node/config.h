@@ -64,6 +64,7 @@ struct NodeConfig {
   int64_t silence_ms = kDefaultSilenceMs;
   int64_t append_wait_ms = 30'000;
   int64_t source_silence_s = 1'800;
+  int64_t checkpoint_ms = 1'000;
   int64_t stop_ms = 3'000;
   uint64_t queue_max = 65'536;
   uint64_t sources_per_log = 10'000;

@@ -24,6 +24,7 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   } else {
     *unreadable = quarantines.status().ToString();
   }
+  facts.signing = notary->FactsOf(log, facts);
   facts.damage = repairs->DamageOf(log);
   facts.lost_end = store->lost_ends()->Of(log);
   if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;

@@ -13,6 +13,7 @@
 #include "node/parts.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
+#include "proto/wire/signed_order.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
 #include "replicator/health/disk_space.h"
@@ -103,6 +104,9 @@ Status Parts::MakeLinks() {
     const std::optional<Release> release = up ? links->Peers().at(peer).release : std::nullopt;
     release ? repairs->PeerConnected(peer, release->newest_protocol >= kRepairsProtocol)
             : repairs->PeerDisconnected(peer);
+    const bool signs = release && release->newest_protocol >= kCheckpointsProtocol;
+    signs ? notary->PeerConnected(peer, links->Peers().at(peer).institution)
+          : notary->PeerDisconnected(peer);
   };
   options.on_documents = [this](const std::string& peer, const std::string& log,
                                 LinkPayload payload) {
@@ -112,6 +116,8 @@ Status Parts::MakeLinks() {
       ledgers->Receive(peer, log, std::move(*holding));
     } else if (auto* check = std::get_if<SpotCheck>(&payload)) {
       spot_checks->Receive(peer, log, std::move(*check));
+    } else if (auto* checkpoint = std::get_if<CheckpointMessage>(&payload)) {
+      notary->Receive(peer, log, std::move(*checkpoint));
     } else if (auto* repair = std::get_if<RepairMessage>(&payload)) {
       repairs->Receive(peer, log, std::move(*repair));
     }
@@ -131,6 +137,30 @@ void Parts::MakeRepairs() {
   scrub = std::make_unique<Scrub>(
       ScrubOptions{config.data, [this] { return Current()->scrub_every_s; }}, engine.get(),
       store.get(), blobs.get(), repairs.get());
+}
+
+void Parts::MakeNotary() {
+  NotaryOptions options{.data = config.data,
+                        .rebuilt_from = rebuilt_from,
+                        .node = config.name,
+                        .institution = access ? OwnIdentity()->institution : ""};
+  options.send = [this](const std::string& peer, const std::string& log, CheckpointMessage note) {
+    links->Send(peer, log, std::move(note));
+  };
+  options.every_ms = [this] { return Current()->checkpoint_ms; };
+  options.institution_of = [this](const std::string& peer) {
+    return links->Peers()[peer].institution;
+  };
+  // This node cannot know which people of another institution may give orders.
+  options.ordered_by = [this](const std::string& log, uint64_t epoch, const ControlState& control) {
+    const Result<Identity> who = SignerOfOrder(control.order.value_or(""),
+                                               OrderText(control.log_uuid, epoch, control.primary));
+    if (!who.ok() || who->kind != Identity::Kind::kPerson) return std::string();
+    const bool may = who->institution != OwnIdentity()->institution ||
+                     access->Judge(*who, {.right = Right::kAdminister, .log = log}).allowed;
+    return may ? who->institution : std::string();
+  };
+  notary = std::make_unique<Notary>(std::move(options), engine.get());
 }
 
 Status Parts::StartEngine() {
@@ -179,6 +209,7 @@ Status Parts::StartEngine() {
   });
   blobs->OnDamage(std::bind_front(&Ledgers::OnDamage, ledgers.get()));
   MakeRepairs();
+  MakeNotary();
   RETURN_IF_ERROR(MakeLinks());
   RETURN_IF_ERROR(engine->Start());
   RETURN_IF_ERROR(ledgers->Start());
@@ -186,6 +217,7 @@ Status Parts::StartEngine() {
   scrub->Start();
   runner->Start();
   spot_checks->Start();
+  notary->Start();
   follower->Start();
   package_counter->Start();
   CheckDisk();
@@ -206,6 +238,7 @@ Status Parts::StartServer() {
                            .runner = runner.get(),
                            .ledgers = ledgers.get(),
                            .repairs = repairs.get(),
+                           .notary = notary.get(),
                            .node = config.name,
                            .address = address,
                            .peers = std::bind_front(&Links::Peers, links.get()),
@@ -215,8 +248,8 @@ Status Parts::StartServer() {
                            .statement = std::bind_front(&Web::WriteStatement, web.get()),
                            .serving = std::bind_front(&Parts::IsServing, this),
                            .wait_ms = config.append_wait_ms};
-  for (const auto make :
-       {NewLogService, NewAdminService, NewTenderService, NewBlobService, NewHealthService}) {
+  for (const auto make : {NewLogService, NewAdminService, NewTenderService, NewBlobService,
+                          NewCheckpointsService, NewHealthService}) {
     server.builder()->RegisterService(services.emplace_back(make(parts)).get());
   }
   std::function<void(int)> take =
@@ -321,6 +354,7 @@ Status Parts::Stop() {
   if (http) http->Stop();
   if (listener) listener->Stop();
   // These parts ask the engine, so they stop first. The runner answers every waiting Ensure.
+  if (notary) notary->Stop();
   if (scrub) scrub->Stop();
   if (repairs) repairs->Stop();
   if (follower) follower->Stop();
@@ -356,8 +390,9 @@ class Node final : public Daemon {
   std::string LogLevel() const override { return config_.log_level; }
 
   Result<std::string> Start(const std::set<std::string>& options) override {
+    std::string aside;
     if (options.contains(kRebuildOption)) {
-      ASSIGN_OR_RETURN(const std::string aside, SetDataAside(config_, WallUs() / 1'000'000));
+      ASSIGN_OR_RETURN(aside, SetDataAside(config_, WallUs() / 1'000'000));
       std::fprintf(stderr,
                    "kembard rebuild: %s was moved to %s; node %s starts as an empty mirror and "
                    "fetches everything from its peers\n",
@@ -367,6 +402,7 @@ class Node final : public Daemon {
     grpc::reflection::InitProtoReflectionServerBuilderPlugin();  // before the server is made
     auto parts = std::make_unique<Parts>(config_, on_failure_);
     parts->salvage = options.contains(kSalvageOption);
+    parts->rebuilt_from = aside;
     if (const Status started = parts->Start(); !started.ok()) {
       parts.reset();
       return started.hint().ends_with(kDamageHint) ? WithWayOut(config_, started) : started;

@@ -16,6 +16,7 @@
 #include "node/service/clock.h"
 #include "node/service/http_server.h"
 #include "node/service/listener.h"
+#include "node/signing/notary.h"
 #include "node/store/rocks_store.h"
 #include "node/view/data_directory.h"
 #include "node/view/follower.h"
@@ -42,6 +43,7 @@ struct Parts {
   Status OpenStore();
   Status MakeLinks();
   void MakeRepairs();
+  void MakeNotary();
   Status StartEngine();
   Status StartServer();
   std::shared_ptr<const NodeConfig> Current() const {
@@ -67,6 +69,7 @@ struct Parts {
   const std::function<void()> on_failure;
   std::string address;  // where others reach this node
   bool salvage = false;
+  std::string rebuilt_from;  // the directory that --rebuild has set aside; empty: none
   const int64_t started_ms = MonoMs();
 
   mutable Mutex mutex;
@@ -98,6 +101,7 @@ struct Parts {
   std::unique_ptr<Follower> follower;
   std::unique_ptr<Repairs> repairs;
   std::unique_ptr<Scrub> scrub;
+  std::unique_ptr<Notary> notary;
   std::unique_ptr<Links> links;
   std::unique_ptr<Web> web;
   std::unique_ptr<Hooks> hooks;

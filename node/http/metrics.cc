@@ -161,6 +161,10 @@ void AddPeer(const MetricGroup& m, const ReplicaStatus& s, const PeerStatus& pee
 
 void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
   m.Gauge("quarantines", "Sets of divergent records in quarantine.", log.quarantines);
+  const SigningFacts& signing = log.signing;
+  m.Gauge("signed_index", "The newest checkpoint covers records up to this.", signing.signed_index);
+  m.Gauge("cosigned_index", "The same for one that a mirror has cosigned.", signing.cosigned_index);
+  m.Gauge("cosigned_timestamp_seconds", "When that was; 0: never.", signing.cosigned_s);
   m.Gauge("damaged_records", "Records that cannot be read here.", log.damage.here.records);
   if (const auto& counts = log.packages) {
     const char* const help = "Packages by state, as this node knows them.";

@@ -11,15 +11,18 @@
 
 #include "kembar/v1/admin.grpc.pb.h"
 #include "node/rpc/lost_records.h"
+#include "node/rpc/own_people.h"
 #include "node/rpc/services.h"
 #include "node/service/mutex.h"
 #include "node/service/random.h"
+#include "node/signing/notary.h"
 #include "node/view/verify.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/proof.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
+#include "proto/wire/signed_order.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/items.h"
 
@@ -103,17 +106,8 @@ void HideOtherPeers(const ServerContext& call, PeerViews* peers, NodeFacts* fact
   std::erase_if(facts->clocks_apart_ms, hidden);
 }
 
-// Only people of this node's institution may remove data from it, whatever rights others have.
-Status CheckOwnPerson(const ServerContext& call) {
-  if (OwnIdentity() == nullptr) return {};  // without certificates, nobody is known
-  const Result<Identity> caller = CertifiedPeer(*call.auth_context());
-  const bool is_person = caller.ok() && caller->kind == Identity::Kind::kPerson;
-  if (is_person && ForeignInstitution(call).empty()) return {};
-  return {Code::kDenied,
-          "only people of " + OwnIdentity()->institution +
-              " may remove a log or records from this node",
-          "somebody of that site types this command"};
-}
+// What only people of this node's institution may do to it; see CheckOwnPerson.
+constexpr char kRemovesData[] = "remove a log or records from";
 
 // Gives an order, and waits for its reply. It may still be carried out after the wait has ended.
 Result<Reply> AwaitReply(const ServerContext& call,
@@ -210,6 +204,7 @@ class AdminService final : public v1::Admin::Service {
       // Epoch 0 asks for no promise: the node says only what it holds.
       if (request->epoch() != 0) {
         RETURN_IF_ERROR(ValidateNodeName(request->candidate()).Prepend("candidate"));
+        NoteOrder(*call, log, request->epoch(), request->candidate());
       }
       const FenceRequest order{.epoch = request->epoch(), .candidate = request->candidate()};
       ASSIGN_OR_RETURN(const Reply reply, Order(*call, log, order));
@@ -239,6 +234,10 @@ class AdminService final : public v1::Admin::Service {
       RETURN_IF_ERROR(FromProto(request->control(), &order.state).Prepend("control"));
       order.state.actor = gate_.Actor(*call, order.state.actor);
       order.state.approved_by.clear();
+      if (request->signed_order().size() > kSignedOrderBytesMax) {
+        return kembar::Status(Code::kInvalid, "signed_order: too long");
+      }
+      if (!request->signed_order().empty()) order.state.order = request->signed_order();
       ASSIGN_OR_RETURN(const auto before, engine_->ReadStatus(log));
       // A repeated order begins no epoch, so it needs no approval.
       if (gate_.knows_callers() && order.epoch > before.at(log).history.LastEpoch()) {
@@ -247,7 +246,11 @@ class AdminService final : public v1::Admin::Service {
           ASSIGN_OR_RETURN(order.state.approved_by, SecondPerson(*call, log, Act::kLoss));
         }
       }
-      return Order(*call, log, std::move(order), response);
+      NoteOrder(*call, log, order.epoch, parts_.node);
+      const bool chooses_history = order.state.lossy && CheckOwnPerson(*call, {}).ok();
+      RETURN_IF_ERROR(Order(*call, log, std::move(order), response));
+      if (chooses_history) SettleSignatures(log);
+      return kembar::Status();
     });
   }
 
@@ -303,19 +306,21 @@ class AdminService final : public v1::Admin::Service {
   grpc::Status Repair(ServerContext* call, const v1::RepairRequest* request,
                       v1::OrderResponse* response) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
-      RETURN_IF_ERROR(CheckOwnPerson(*call));
+      RETURN_IF_ERROR(CheckOwnPerson(*call, kRemovesData));
       RepairRequest order{.actor = gate_.Actor(*call, request->actor()),
                           .reason = request->reason()};
       RETURN_IF_ERROR(CheckText("actor", order.actor));
       RETURN_IF_ERROR(CheckText("reason", order.reason));
-      return Order(*call, log, std::move(order), response);
+      RETURN_IF_ERROR(Order(*call, log, std::move(order), response));
+      SettleSignatures(log);
+      return kembar::Status();
     });
   }
 
   grpc::Status RemoveLog(ServerContext* call, const v1::RemoveLogRequest* request,
                          v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
-      RETURN_IF_ERROR(CheckOwnPerson(*call));
+      RETURN_IF_ERROR(CheckOwnPerson(*call, kRemovesData));
       RETURN_IF_ERROR(SecondPerson(*call, log, Act::kRemoval).status());
       if (request->root().size() != sizeof(Digest)) {
         return kembar::Status(Code::kInvalid, "root: not a SHA-256");
@@ -326,6 +331,9 @@ class AdminService final : public v1::Admin::Service {
                    gate_.Actor(*call, call->peer()));
       RETURN_IF_ERROR(
           AwaitReply(*call, [&](auto done) { engine_->Remove(log, order, done); }).status());
+      const kembar::Status forgotten =
+          parts_.notary ? parts_.notary->Forget(log) : kembar::Status();
+      if (!forgotten.ok()) spdlog::error("checkpoints_left error=\"{}\"", forgotten.ToString());
       const MutexLock lock(&mutex_);
       approvals_.erase(log);
       return kembar::Status();
@@ -390,6 +398,20 @@ class AdminService final : public v1::Admin::Service {
     EventLoop::Clock::time_point until = EventLoop::Clock::now() + std::chrono::hours(1);
   };
   using Approvals = std::map<std::pair<Act, std::string>, Approval>;  // by act and person
+
+  // Tells the notary who orders a change of the primary, before that change can happen.
+  void NoteOrder(const ServerContext& call, const std::string& log, uint64_t epoch,
+                 const std::string& primary) const {
+    if (parts_.notary == nullptr || !gate_.knows_callers()) return;
+    const Result<Identity> caller = CertifiedPeer(*call.auth_context());
+    if (caller.ok()) parts_.notary->NoteOrder(log, {epoch, primary, caller->institution});
+  }
+
+  // The order itself has succeeded. If this fails, an alarm stays, and can be acknowledged.
+  void SettleSignatures(const std::string& log) const {
+    const kembar::Status settled = parts_.notary ? parts_.notary->Settle(log) : kembar::Status();
+    if (!settled.ok()) spdlog::error("signatures_unsettled error=\"{}\"", settled.ToString());
+  }
 
   // Returns the person who has agreed that the caller destroys data. Without TLS none is needed.
   Result<std::string> SecondPerson(const ServerContext& call, const std::string& log, Act act) {

@@ -270,6 +270,26 @@ Status Read(v1::SpotCheck* in, SpotCheck* out) {
   return {Code::kInvalid, "chunk: not a digest"};
 }
 
+// ---- Checkpoints -------------------------------------------------------------------------------
+
+void Write(const CheckpointMessage& in, v1::CheckpointMessage* out) {
+  if (in.note) out->set_note(FormatNote(in.note->note));
+  for (const NoteKey& key : in.keys) out->add_keys(FormatNoteKey(key));
+}
+
+Status Read(v1::CheckpointMessage* in, CheckpointMessage* out) {
+  if (in->note().size() > kSentNoteBytesMax) return {Code::kInvalid, "note: too long"};
+  if (static_cast<size_t>(in->keys_size()) > kSiteKeysMax)
+    return {Code::kInvalid, "keys: too many"};
+  for (const std::string& line : in->keys()) {
+    RETURN_IF_ERROR(CheckNames({&line}));
+    ASSIGN_OR_RETURN(out->keys.emplace_back(), ParseNoteKey(line).Prepend("keys"));
+  }
+  if (in->note().empty()) return {};
+  ASSIGN_OR_RETURN(out->note, ParseCheckpointNote(in->note()).Prepend("note"));
+  return {};
+}
+
 // ---- Repairs -----------------------------------------------------------------------------------
 
 void WriteRepair(RepairMessage* in, v1::LinkMessage* out) {
@@ -388,6 +408,7 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
         to->set_chunk(m.chunk);
         to->set_proof(m.proof);
       },
+      [&](const CheckpointMessage& m) { Write(m, out->mutable_checkpoint()); },
       [&](const Ping& m) {
         out->mutable_ping()->set_wall_us(m.wall_us);
         out->mutable_ping()->set_ahead_us(m.ahead_us);
@@ -429,6 +450,7 @@ Result<LinkPayload> FromProto(v1::LinkMessage* in) {
     case Body::kBlobDiskFull: return LinkPayload(blob::DiskFull{});
     case Body::kBlobHolding: return ReadAs<Holding>(in->mutable_blob_holding());
     case Body::kSpotCheck: return ReadAs<SpotCheck>(in->mutable_spot_check());
+    case Body::kCheckpoint: return ReadAs<CheckpointMessage>(in->mutable_checkpoint());
     case Body::kDamageReport: return ReadAs<DamageReport>(in->mutable_damage_report());
     case Body::kMendRequest: return ReadAs<MendRequest>(in->mutable_mend_request());
     case Body::kMendAnswer: return ReadAs<MendAnswer>(in->mutable_mend_answer());

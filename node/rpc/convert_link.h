@@ -15,6 +15,7 @@
 
 #include "node/content/repairs.h"
 #include "node/content/spot_checks.h"
+#include "replicator/checkpoints/message.h"
 #include "replicator/content/ledger.h"
 #include "replicator/content/message.h"
 #include "replicator/core/message.h"
@@ -32,8 +33,10 @@ struct Ping {
 };
 
 // Everything that two linked nodes send to each other: messages about a log's records, messages
-// about chunks, the documents that are whole at the sender, spot checks, pings and repairs.
-using LinkPayload = std::variant<Message, blob::Message, Holding, SpotCheck, Ping, RepairMessage>;
+// about chunks, the documents that are whole at the sender, spot checks, pings, repairs and
+// checkpoints.
+using LinkPayload = std::variant<Message, blob::Message, Holding, SpotCheck, Ping, RepairMessage,
+                                 CheckpointMessage>;
 
 // Entries of at least `compress_from` bytes are compressed if that helps; 0: never. A message that
 // names chunks carries its own log, which replaces `log`.

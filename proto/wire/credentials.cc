@@ -27,6 +27,8 @@
 #include <utility>
 #include <vector>
 
+#include "proto/wire/signed_order.h"
+
 namespace kembar {
 namespace {
 
@@ -171,6 +173,9 @@ class Tls {
     options->set_check_call_host(false);  // PeerVerifier checks the identity instead
   }
 
+  // The key and the certificate.
+  Result<std::string> Pair() const { return ReadFile(pair_.path()); }
+
   Identity self;  // it never changes after Open
   std::atomic<int64_t> valid_until_s = 0;
   const std::shared_ptr<Trust> trust = std::make_shared<Trust>();
@@ -245,6 +250,18 @@ Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {
       connection.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
   if (shown.size() == 1 && Current()) return Current()->trust->Recognise(TextOf(shown.front()));
   return Status(Code::kInvalid, "the other end has shown no certificate");
+}
+
+Result<std::string> SignOrder(std::string_view text) {
+  if (!Current()) return std::string();
+  ASSIGN_OR_RETURN(const std::string pair, Current()->Pair());
+  return SignOrderWith(pair, text);
+}
+
+Result<Identity> SignerOfOrder(std::string_view order, std::string_view text) {
+  if (!Current()) return Status(Code::kInvalid, "without TLS, no certificate is trusted");
+  ASSIGN_OR_RETURN(const std::string certificate, CertificateOfOrder(order, text));
+  return Current()->trust->Recognise(certificate);
 }
 
 std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(

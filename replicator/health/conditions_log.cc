@@ -48,8 +48,9 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kSigningFails, "signing-fails", kWarning, 0,
         {"this site cannot sign new records: {}",
          "situs ini tidak dapat menandatangani catatan baru: {}"},
-        {"check the disk of this site; the records are still copied",
-         "periksa disk situs ini; catatan tetap disalin"}),
+        {"check the disk of this site. If the log lacks signed records: kembarctl acknowledge",
+         "periksa disk situs ini. Bila log kehilangan catatan bertanda tangan: kembarctl "
+         "acknowledge"}),
     Row(kNotCosigned, "not-cosigned", kWarning, 0,
         {"{} holds new records, but has not signed them",
          "{} menyimpan catatan baru, tetapi belum menandatanganinya"},

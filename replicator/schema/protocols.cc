@@ -19,6 +19,8 @@ constexpr Feature kFeatures[] = {
     {"repairs", 2},
     // A link sends small pieces by priority, compresses new records, and goes on after a cut.
     {"packets", kPacketsProtocol},
+    // A primary sends signed checkpoints, and its mirrors cosign them.
+    {"checkpoints", 3},
 };
 
 std::string NameWithVersion(const std::string& name, const Release& release) {

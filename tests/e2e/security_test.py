@@ -162,13 +162,13 @@ class SecurityTest(ClusterTest):
 
     def every_method_for_every_role(self, tebo, _jambi):
         """The calls name a log that does not exist, so those that are allowed change nothing."""
-        reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/Get"
+        reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/Get|/Checkpoints/Get"
         reader, nobody = (self.make(TEBO, "person", TEBO, name) for name in ("pembaca", "agus"))
         self.grant("tebo", (f"{TEBO}/person/pembaca", '["read"]', ""), (f"{TEBO}/person/agus", "[]", ""))
         wait_for("the new rights", lambda: "may not call" in self.refusal(tebo, "/kembar.v1.Admin/Status", b"", nobody))
         for certificate, allowed in ((self.path("jambi.certificate"), "/Status|/Link"),
                                      (self.make(TEBO, "agent", TEBO, "spse"), f"/Status|/Raise|/Log/|/Blob/|{reads}"),
-                                     (self.siti, "/(Admin|Log|Blob|Tender)/"), (self.budi, "/Status"),
+                                     (self.siti, "/(Admin|Log|Blob|Tender|Checkpoints)/"), (self.budi, "/Status"),
                                      (self.make(JAMBI, "agent", JAMBI, "spse"), "/Status"),
                                      (reader, reads), (nobody, "^$")):
             for path in methods():
@@ -182,8 +182,8 @@ class SecurityTest(ClusterTest):
         wait_for("the new rights", lambda: "no right" in self.refusal(
             tebo, "/kembar.v1.Log/Append", data(1, LOG), self.budi))
         for path in methods():
-            # A link wants a hello first. Join is for kembarctl init; no node answers it.
-            if path.startswith(("/kembar.v1.Replication/Link", "/kembar.v1.Join/")):
+            # A link wants a hello first. Join is for kembarctl init; no node answers it. Keys are of no log.
+            if path.startswith(("/kembar.v1.Replication/Link", "/kembar.v1.Join/")) or path.endswith("/RotateKeys"):
                 continue
             self.assertIn("has no right here to", self.refusal(tebo, path, data(1, LOG), self.budi), path)
         # Nobody hears the names of logs on which he has no right.

@@ -219,7 +219,7 @@ constexpr char kTail[] = R"bash(  )
   case "$path ${word/#[^-]*/}" in
     *" --log") word="$(_kembarctl_values log log list)" ;;
     *" --at"|*" --of"|*" --without"|"failover --to"|"switchover --to"|"repair --node"|\
-    "acknowledge "|"member remove ") word="$(_kembarctl_values name status)" ;;
+    "acknowledge "|"rotate-keys "|"member remove ") word="$(_kembarctl_values name status)" ;;
     *" --package"|"package show "|"package history "|"report ")
       word="$(_kembarctl_values package package list)" ;;
     *" --source"|"source retire "|"source move "|"source resume ")
@@ -323,8 +323,8 @@ int Main(int argc, char** argv) {
   for (AddCommands* add :
        {AddInitCommands, AddLogCommands, AddStatusCommands, AddSourceMoveCommands,
         AddImportCommands, AddExportCommands, AddPackageCommands, AddRestoreCommands,
-        AddIncidentCommands, AddCompareCommands, AddAuditCommands, AddDrillCommands,
-        AddFailoverCommands, AddQuarantineCommands, AddMappingCommands}) {
+        AddIncidentCommands, AddCheckpointCommands, AddCompareCommands, AddAuditCommands,
+        AddDrillCommands, AddFailoverCommands, AddQuarantineCommands, AddMappingCommands}) {
     add(&line);
   }
   line.Add("completion", "Completion for a shell");

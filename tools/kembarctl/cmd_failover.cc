@@ -8,6 +8,7 @@
 #include <future>
 
 #include "proto/wire/convert.h"
+#include "proto/wire/signed_order.h"
 #include "replicator/failover/proposer.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
@@ -345,6 +346,9 @@ class FailoverRun {
     request.set_epoch(action.epoch);
     request.set_emergency(request_.emergency);
     ToProto(action.state, request.mutable_control());
+    const auto order = SignOrder(OrderText(action.state.log_uuid, action.epoch, action.node));
+    if (order.ok()) request.set_signed_order(*order);
+    if (!order.ok()) Note("note: the order is not signed: {}", {order.status().message()});
     const auto promoted = Call(action.node, "promote", &v1::Admin::Stub::Promote, request);
     return failover::Promoted{promoted.status(), promoted.ok() ? promoted->index() : 0};
   }

@@ -9,7 +9,9 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/escape.h"
+#include "replicator/health/signing.h"
 #include "replicator/log/record.h"
+#include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/status_verdict.h"
@@ -261,13 +263,19 @@ Result<Answer> RunAcknowledge(Context* context, const std::string& typed) {
   }
   Json alarms = Json::array();
   std::set<std::string> keys;
-  const v1::StatusResponse status = view->status;  // Appending may refresh the views.
-  for (const v1::Alarm& alarm : status.alarms()) {
+  std::vector<std::string> items;
+  for (const v1::Alarm& alarm : view->status.alarms()) {
     if (alarm.key().empty() || alarm.log() != context->log()) continue;
-    RETURN_IF_ERROR(AppendStatement(context, AcknowledgedItem(node, alarm.key())).status());
+    if (alarm.key().starts_with(kSignedAlarmKeys)) {
+      RETURN_IF_ERROR(AcknowledgeAtNode(context, view->address, alarm.key()));
+    } else {
+      items.push_back(AcknowledgedItem(node, alarm.key()));
+    }
     alarms.push_back({{"id", alarm.id()}, {"text", alarm.text()}});
     keys.insert(alarm.key());
   }
+  // These come last, because a log that is stopped takes no records.
+  for (const std::string& item : items) RETURN_IF_ERROR(AppendStatement(context, item).status());
   WaitUntilEnded(context, node, keys);
   return Answer{{{"node", node}, {"acknowledged", std::move(alarms)}},
                 Stack({Each("acknowledged", Line("acknowledged: {text}")),

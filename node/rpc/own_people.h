@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// own_people.h — what only people of a node's own institution may do, whatever rights others have.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include <string>
+
+#include "node/rpc/gate.h"
+#include "proto/wire/credentials.h"
+
+namespace kembar {
+
+// `act` completes the sentence "only people of … may ACT this node".
+inline Status CheckOwnPerson(const grpc::ServerContextBase& call, const std::string& act) {
+  if (OwnIdentity() == nullptr) return {};  // without certificates, nobody is known
+  const Result<Identity> caller = CertifiedPeer(*call.auth_context());
+  const bool is_person = caller.ok() && caller->kind == Identity::Kind::kPerson;
+  if (is_person && ForeignInstitution(call).empty()) return {};
+  return {Code::kDenied,
+          "only people of " + OwnIdentity()->institution + " may " + act + " this node",
+          "somebody of that site types this command"};
+}
+
+}  // namespace kembar

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/signing/sealed_lines.h"
+
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+
+#include "node/service/files.h"
+#include "replicator/base/base64.h"
+#include "replicator/base/digest.h"
+
+namespace kembar {
+namespace {
+
+constexpr size_t kLineSealDigits = 16;
+constexpr uint64_t kSealedMapSlackBytes = uint64_t{256} << 10;
+
+std::string SealOfLine(std::string_view text) {
+  return ToHex(Sha256({text})).substr(0, kLineSealDigits);
+}
+
+Status MakeFolderOf(const std::string& path) {
+  const std::filesystem::path folder = std::filesystem::path(path).parent_path();
+  if (::mkdir(folder.c_str(), 0700) == 0) return SyncDirectory(folder.parent_path());
+  return errno == EEXIST ? Status() : SystemError("create " + folder.string());
+}
+
+}  // namespace
+
+std::string SealedLine(std::string_view name, std::string_view value) {
+  const std::string text = std::string(name) + " " + ToBase64(value);
+  return text + " " + SealOfLine(text) + "\n";
+}
+
+Result<size_t> ReadSealedLines(
+    const std::string& path,
+    const std::function<void(std::string_view name, std::string value)>& each) {
+  size_t damaged = 0;
+  std::ifstream file(path, std::ios::binary);
+  if (!file && errno == ENOENT) return damaged;
+  if (!file) return SystemError("open " + path);
+  for (std::string whole; std::getline(file, whole);) {
+    if (whole.empty()) continue;
+    const std::string_view line = whole;
+    const size_t first = line.find(' '), last = line.rfind(' ');
+    std::optional<std::string> value;
+    if (first != last && SealOfLine(line.substr(0, last)) == line.substr(last + 1)) {
+      value = FromBase64(line.substr(first + 1, last - first - 1));
+    }
+    if (value) {
+      each(line.substr(0, first), *std::move(value));
+    } else {
+      ++damaged;
+    }
+  }
+  if (file.bad()) return SystemError("read " + path);
+  return damaged;
+}
+
+Status AppendSealedLines(const std::string& path, std::string_view lines) {
+  const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  if (!file.ok() && errno == ENOENT) return ReplaceSealedLines(path, lines);
+  const off_t end = file.ok() ? ::lseek(file.get(), 0, SEEK_END) : -1;
+  if (end < 0) return SystemError("open " + path);
+  // The line break ends what a torn write may have left.
+  RETURN_IF_ERROR(WriteAt(file.get(), path, static_cast<uint64_t>(end), "\n" + std::string(lines)));
+  return ::fdatasync(file.get()) == 0 ? Status() : SystemError("sync " + path);
+}
+
+Status ReplaceSealedLines(const std::string& path, std::string_view lines) {
+  RETURN_IF_ERROR(MakeFolderOf(path));
+  return WriteSynced(path, lines, 0600);
+}
+
+Result<size_t> SealedMap::Load() {
+  return ReadSealedLines(path_, [this](std::string_view name, std::string value) {
+    if (value.empty()) {
+      values_.erase(std::string(name));
+    } else {
+      values_[std::string(name)] = std::move(value);
+    }
+  });
+}
+
+std::string SealedMap::Get(const std::string& name) const {
+  const auto found = values_.find(name);
+  return found == values_.end() ? std::string() : found->second;
+}
+
+void SealedMap::Set(const std::string& name, std::string value) {
+  if (Get(name) == value) return;
+  behind_ = true;
+  if (file_.ok()) unwritten_ += SealedLine(name, value);
+  if (value.empty()) {
+    values_.erase(name);
+  } else {
+    values_[name] = std::move(value);
+  }
+}
+
+Status SealedMap::Sync() {
+  if (!behind_) return {};
+  std::string lines = std::exchange(unwritten_, {});
+  Fd file = std::exchange(file_, Fd());
+  if (file.ok() && file_bytes_ + lines.size() <= replace_at_bytes_) {
+    RETURN_IF_ERROR(WriteAt(file.get(), path_, file_bytes_, lines));
+    if (::fdatasync(file.get()) != 0) return SystemError("sync " + path_);
+    file_bytes_ += lines.size();
+  } else {
+    lines.clear();
+    for (const auto& [name, value] : values_) lines += SealedLine(name, value);
+    RETURN_IF_ERROR(ReplaceSealedLines(path_, lines));
+    file = Fd(::open(path_.c_str(), O_WRONLY | O_CLOEXEC));
+    file_bytes_ = lines.size();
+    replace_at_bytes_ = 2 * file_bytes_ + kSealedMapSlackBytes;
+  }
+  file_ = std::move(file);
+  behind_ = false;
+  return {};
+}
+
+}  // namespace kembar

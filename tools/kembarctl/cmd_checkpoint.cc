@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_checkpoint.cc — `checkpoint` prints signed notes, public keys and evidence, and `rotate-keys`
+// replaces the keys of a node (docs/checkpoints.md).
+#include <algorithm>
+#include <utility>
+
+#include "replicator/checkpoints/message.h"
+#include "replicator/log/checkpoint.h"
+#include "tools/kembarctl/checkpoints.h"
+#include "tools/kembarctl/commands.h"
+
+namespace kembar::ctl {
+namespace {
+
+struct CheckpointOptions {
+  bool keys = false, evidence = false, cosigned = false;
+  uint64_t covering = 0;
+  std::string node;
+};
+
+// A node of an older protocol does not know the service. With TLS it says that nobody may call it.
+Status CheckSigns(const client::NodeView& node) {
+  if (node.status.release().newest_protocol() >= kCheckpointsProtocol) return {};
+  return {Code::kUnimplemented, "the version of " + node.name + " signs no checkpoints",
+          "upgrade that site"};
+}
+
+Result<v1::CheckpointsResponse> AskForCheckpoints(Context* context, const client::NodeView& node,
+                                                  uint64_t covering) {
+  RETURN_IF_ERROR(node.error);
+  RETURN_IF_ERROR(CheckSigns(node));
+  auto request = client::RequestFor<v1::CheckpointsRequest>(context->log());
+  request.set_covering(covering);
+  return Call(context->cluster()->Stubs(node.address)->checkpoints.get(),
+              &v1::Checkpoints::Stub::Get, request, context->timeout(),
+              "read the checkpoints of " + node.name);
+}
+
+// Asks the node that --at names, or else all nodes, the primary first. Fails only if none answers.
+Result<std::vector<v1::CheckpointsResponse>> AskAllForCheckpoints(Context* context,
+                                                                  uint64_t covering) {
+  const std::string& at = context->selected.at;
+  ASSIGN_OR_RETURN(const client::NodeView* const first,
+                   at.empty() ? context->BestNode() : context->Site(at));
+  std::vector<client::NodeView> nodes = {*first};
+  for (const client::NodeView& node : client::OfLog(context->cluster()->nodes(), context->log())) {
+    if (at.empty() && node.address != first->address) nodes.push_back(node);
+  }
+  std::vector<v1::CheckpointsResponse> answers;
+  std::vector<std::pair<std::string, Status>> failures;
+  for (const client::NodeView& node : nodes) {
+    Result<v1::CheckpointsResponse> answer = AskForCheckpoints(context, node, covering);
+    if (answer.ok()) {
+      answers.push_back(*std::move(answer));
+      answers.back().set_node(node.name);  // this name is that of its certificate
+    } else {
+      failures.emplace_back(node.label(), answer.status());
+    }
+  }
+  if (answers.empty()) return failures.front().second;
+  for (const auto& [name, why] : failures) {
+    Note("note: {} could not be asked: {}", {name, why.message()});
+  }
+  return answers;
+}
+
+Result<std::vector<NoteKey>> KeysOfAnswer(const v1::CheckpointsResponse& answer) {
+  std::vector<NoteKey> keys;
+  for (const std::string& line : answer.keys()) {
+    ASSIGN_OR_RETURN(NoteKey key, ParseNoteKey(line).Prepend("a key from " + answer.node()));
+    keys.push_back(std::move(key));
+  }
+  return keys;
+}
+
+// A site could make up a key in the name of another one. So the reader hears of each key that its
+// own site has not listed.
+Result<Answer> ShowCheckpointKeys(const std::vector<v1::CheckpointsResponse>& answers) {
+  std::map<std::string, Json> found;  // by line
+  for (const v1::CheckpointsResponse& answer : answers) {
+    ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, KeysOfAnswer(answer));
+    for (const NoteKey& key : keys) {
+      const std::string line = FormatNoteKey(key);
+      const bool own = key.Site() == answer.node();
+      if (found.contains(line) && !own) continue;
+      found[line] = {{"key", line},
+                     {"site", key.Site()},
+                     {"institution", OrNull(!key.Institution().empty(), key.Institution())},
+                     {"use", key.type == NoteKeyType::kSigning ? "signing" : "cosigning"},
+                     {"listed_by", answer.node()}};
+    }
+  }
+  std::string text;
+  Json list = Json::array();
+  std::set<std::pair<std::string, std::string>> hearsay;
+  for (const auto& [line, key] : found) {
+    text += line + "\n";
+    list.push_back(key);
+    if (key["site"] == key["listed_by"]) continue;
+    hearsay.emplace(key["site"].get<std::string>(), key["listed_by"].get<std::string>());
+  }
+  for (const auto& [site, lister] : hearsay) {
+    Note("note: keys of {} are listed on the word of {}", {site, lister});
+  }
+  return Answer{std::move(list), Fixed(text)};
+}
+
+Result<Answer> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers) {
+  std::string text;
+  Json list = Json::array();
+  for (const v1::CheckpointsResponse& answer : answers) {
+    for (const v1::TwoHistories& one : answer.evidence()) {
+      for (const std::string* note : {&one.first(), &one.second()}) {
+        RETURN_IF_ERROR(ParseCheckpointNote(*note).status().Prepend(answer.node()));
+        text += (text.empty() ? "" : "\n") + *note;
+      }
+      Note("At {}, {} found that {} shows two histories.",
+           {FormatMoment(one.found_us()), answer.node(), one.primary()});
+      list.push_back({{"found_by", answer.node()},
+                      {"primary", one.primary()},
+                      {"time", JsonTime(one.found_us())},
+                      {"acknowledged", one.acknowledged()},
+                      {"first", one.first()},
+                      {"second", one.second()}});
+    }
+  }
+  if (list.empty()) Note("No site that was asked has seen two histories.");
+  return Answer{std::move(list), Fixed(text)};
+}
+
+Result<Answer> ShowCheckpointNote(const v1::CheckpointsResponse& answer, const std::string& text) {
+  ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, KeysOfAnswer(answer));
+  ASSIGN_OR_RETURN(const VerifiedCheckpoint verified,
+                   VerifyCheckpoint(text, keys).Prepend("the checkpoint of " + answer.node()));
+  const auto describe = [](const GoodSignature& one) -> Json {
+    const bool has_time = one.key.type == NoteKeyType::kCosigning;
+    const int64_t time_s = std::min<int64_t>(one.time_s, INT64_MAX / 1'000'000);
+    return {{"site", one.key.Site()},
+            {"key", FormatNoteKey(one.key)},
+            {"time", OrNull(has_time, JsonTime(time_s * 1'000'000))}};
+  };
+  return Answer{{{"log", answer.log()},
+                 {"node", answer.node()},
+                 {"origin", verified.checkpoint.origin},
+                 {"size", verified.checkpoint.size},
+                 {"root", ToHex(verified.checkpoint.root)},
+                 {"signatures", ListOf(verified.signatures, describe)},
+                 {"note", text}},
+                Fixed(text)};
+}
+
+// The newest note is that of the first node that has one. The oldest one may be at any node.
+Result<Answer> RunCheckpoint(Context* context, const CheckpointOptions& options) {
+  const bool modes[] = {options.keys, options.evidence, options.cosigned, options.covering != 0};
+  if (std::ranges::count(modes, true) > 1) {
+    return context->WrongUsage("--keys, --evidence, --cosigned and --covering exclude each other",
+                               "give one of them");
+  }
+  ASSIGN_OR_RETURN(const auto answers, AskAllForCheckpoints(context, options.covering));
+  if (options.keys) return ShowCheckpointKeys(answers);
+  if (options.evidence) return ShowEvidence(answers);
+  const v1::CheckpointsResponse* best = nullptr;
+  std::string best_text;
+  uint64_t best_size = UINT64_MAX;
+  for (const v1::CheckpointsResponse& answer : answers) {
+    std::string text = options.cosigned ? answer.cosigned() : answer.newest();
+    if (options.covering != 0) text = answer.covering();
+    if (text.empty()) continue;
+    ASSIGN_OR_RETURN(const CheckpointNote note, ParseCheckpointNote(text).Prepend(answer.node()));
+    if (best != nullptr && (options.covering == 0 || note.checkpoint.size >= best_size)) continue;
+    best = &answer;
+    best_size = note.checkpoint.size;
+    best_text = std::move(text);
+  }
+  if (best != nullptr) return ShowCheckpointNote(*best, best_text);
+  std::string lacks = "nothing of log " + context->log() + " is signed yet";
+  if (options.cosigned || options.covering != 0) {
+    lacks = "no mirror has cosigned such a checkpoint of log " + context->log() + " yet";
+  }
+  return Status(Code::kNotFound, lacks, "wait a few seconds; if it lasts, see kembarctl status");
+}
+
+Result<Answer> RunRotateKeys(Context* context, const CheckpointOptions& options) {
+  ASSIGN_OR_RETURN(client::Cluster* const cluster, context->Connect());
+  const client::NodeView* const node = cluster->Find(cluster->NameOf(options.node));
+  if (node == nullptr) return Status(Code::kNotFound, "no site is called " + options.node);
+  RETURN_IF_ERROR(node->error.Prepend(node->label()));
+  RETURN_IF_ERROR(CheckSigns(*node));
+  ASSIGN_OR_RETURN(
+      const v1::RotateKeysResponse answer,
+      Call(cluster->Stubs(node->address)->checkpoints.get(), &v1::Checkpoints::Stub::RotateKeys,
+           v1::RotateKeysRequest(), context->timeout(), "replace the keys of " + node->name));
+  const std::vector<std::string> keys(answer.keys().begin(), answer.keys().end());
+  return Answer{{{"node", node->name}, {"keys", keys}},
+                Stack({Line("{node} signs with new keys. Its old public keys stay listed."),
+                       Each("keys", Line("{}"))})};
+}
+
+}  // namespace
+
+Status AcknowledgeAtNode(Context* context, const std::string& address, const std::string& key) {
+  auto request = client::RequestFor<v1::AcknowledgeRequest>(context->log());
+  request.set_key(key);
+  request.set_reason(context->selected.reason);
+  const Status status =
+      Call(context->cluster()->Stubs(address)->checkpoints.get(),
+           &v1::Checkpoints::Stub::Acknowledge, request, context->timeout(), "acknowledge")
+          .status();
+  return status.code() == Code::kNotFound ? Status() : status;  // it has ended meanwhile
+}
+
+void AddCheckpointCommands(CommandLine* line) {
+  const auto o = std::make_shared<CheckpointOptions>();
+  line->Add("checkpoint", "Print the newest signed checkpoint of the log", RunCheckpoint, o)
+      .Option("--keys", &o->keys, "Print the public keys of all sites, the old ones too")
+      .Option("--cosigned", &o->cosigned, "Print the newest one that a mirror has signed too")
+      .Option("--covering", &o->covering,
+              "Print the oldest kept one that covers this record, and that a mirror has signed",
+              {.min = 1})
+      .Option("--evidence", &o->evidence, "Print the checkpoints that show two histories")
+      .Shared({"--at"});
+  line->Add("rotate-keys", "Give your site's node new keys for signing checkpoints", RunRotateKeys,
+            o)
+      .Option("node", &o->node, "The node of your site", kRequired);
+}
+
+}  // namespace kembar::ctl
