@@ -116,6 +116,9 @@ def parse():
           bytes=(500_000_000, "bytes of the log's records"), size=(1000, "bytes of a record"),
           seconds=(2.0, "how long each load is measured in each round"),
           rounds=(7, "how often each is measured; medians are shown"))
+    local("signatures", "what appends lose while the sites sign checkpoints", size=(1000, "bytes of a record"),
+          seconds=(1.2, "how long each load is measured in each round"),
+          rounds=(9, "how often each is measured; medians are shown"))
     local("length", "how a node with a long log starts and answers, beside a log with a hundredth of the records",
           records=(10_000_000, "records of the long log"))
     local("site-failover",
@@ -167,6 +170,7 @@ def main():
     # import the harness only here, because that takes time
     modules = {"compare": "compare", "hub": "compare", "length": "compare", "catch-up": "transfer",
                "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
+    modules["signatures"] = "signatures"
     modules["line"] = "line_rows"
     module = __import__(modules.get(args.command, "measure"))
     try:

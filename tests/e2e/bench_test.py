@@ -75,6 +75,10 @@ class Bench(ClusterTest):
         self.assertEqual([(row["calls"], row["ratio"] > 0) for row in figures],
                          [("unary", True), ("unary", True), ("stream", True)])
 
+    def test_signatures(self):
+        figures = self.bench("signatures", "--seconds", "0.2", "--rounds", "1")
+        self.assertEqual([(row["calls"], row["ratio"] > 0) for row in figures], [("unary", True), ("stream", True)])
+
     def test_length(self):
         short, long = self.bench("length", "--records", "400000")
         self.assertEqual((short["records"], long["records"]), (4000, 400_000))
