@@ -4,10 +4,35 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <semaphore>
+#include <thread>
+
+#include "replicator/schema/limits.h"
 #include "tests/unit/documents/fake_node.h"
 
 namespace kembar::documents {
 namespace {
+
+// Answers a Put with `fault`, if that is an error.
+class NodeWithFaults : public fixture::FakeNode {
+ public:
+  grpc::Status Put(grpc::ServerContext* context, const v1::PutRequest* request,
+                   v1::PutResponse* response) override {
+    const kembar::Status error = fault ? fault(context) : kembar::Status();
+    return error.ok() ? FakeNode::Put(context, request, response) : ToGrpc(error, context);
+  }
+  std::function<kembar::Status(grpc::ServerContext*)> fault;
+};
+
+// Adds chunks of the largest size. Four of them fill a window, which travels in the background.
+Status AddLargeChunks(Uploader* uploader, int count) {
+  for (int i = 0; i < count; ++i) {
+    const std::string chunk(kChunkBytesMax, static_cast<char>(i));
+    RETURN_IF_ERROR(uploader->Add(Sha256({chunk}), chunk));
+  }
+  return {};
+}
 
 class UploadTest : public ::testing::Test {
  protected:
@@ -19,7 +44,8 @@ class UploadTest : public ::testing::Test {
     }
   }
 
-  fixture::FakeNode node_;
+  std::atomic<int> puts_ = 0;
+  NodeWithFaults node_;
   client::Cluster cluster_{{node_.address()}};
   client::PrimaryFollower follower_{&cluster_, "tebo"};
   Uploader uploader_{&follower_, {}, {}};
@@ -45,6 +71,38 @@ TEST_F(UploadTest, SaysWhenThePrimaryLacksWhatWasPut) {
   AddWindow();
   EXPECT_TRUE(uploader_.Ensure().ok());
   EXPECT_EQ(uploader_.totals().sent, 4'097u);
+}
+
+TEST_F(UploadTest, AWindowThatFailsInTheBackgroundIsSentAgain) {
+  node_.AddChunk(std::string(kChunkBytesMax, 5));
+  node_.fault = [this](grpc::ServerContext*) {
+    return ++puts_ == 2 ? Status(Code::kUnavailable, "not now") : Status();
+  };
+  ASSERT_TRUE(AddLargeChunks(&uploader_, 22).ok());
+  ASSERT_TRUE(uploader_.Ensure().ok());
+  EXPECT_EQ(uploader_.totals().sent, 21u);
+  EXPECT_EQ(uploader_.totals().bytes_sent, 21 * kChunkBytesMax);
+  EXPECT_EQ(node_.bytes_put(), 21 * kChunkBytesMax);
+}
+
+TEST_F(UploadTest, ALastingErrorInTheBackgroundIsReported) {
+  node_.fault = [](grpc::ServerContext*) { return Status(Code::kDenied, "not you"); };
+  ASSERT_TRUE(AddLargeChunks(&uploader_, 5).ok());
+  EXPECT_EQ(uploader_.Ensure().message(), "send chunks: not you");
+}
+
+TEST_F(UploadTest, TheCallerGoesOnWhileAWindowTravelsAndMayAbandonIt) {
+  std::binary_semaphore arrived(0);
+  node_.fault = [&arrived](grpc::ServerContext* context) {
+    arrived.release();
+    while (!context->IsCancelled()) std::this_thread::yield();
+    return Status(Code::kCancelled, "the caller is gone");
+  };
+  Uploader patient(&follower_, {.timeout = std::chrono::hours(1)}, {});
+  ASSERT_TRUE(AddLargeChunks(&patient, 8).ok());
+  arrived.acquire();
+  patient.Clear();
+  EXPECT_EQ(patient.totals().sent, 0u);
 }
 
 }  // namespace

@@ -308,6 +308,20 @@ TEST_F(NodeBlobTest, AMirrorThatLostItsChunksFetchesThemAgain) {
   EXPECT_TRUE(Becomes(jambi_, v1::PACKAGE_STATE_COMPLETE));
 }
 
+TEST_F(NodeBlobTest, ALargePutGoesToTheMirrorBeforeAnybodyWaitsForIt) {
+  Record("file_prod/a.pdf", 1, 1);  // now the mirror is linked and has the log
+  Context context;
+  v1::PutRequest request;
+  std::vector<Digest> digests;
+  for (uint64_t seed = 7; seed < 10; ++seed) {
+    request.add_chunks(Noise(seed, kChunkBytesMax));
+    digests.push_back(Sha256({*request.chunks().rbegin()}));
+  }
+  v1::PutResponse response;
+  ASSERT_TRUE(tebo_.blob->Put(&context, request, &response).ok());
+  EXPECT_TRUE(WaitUntil([&] { return Missing(jambi_, digests) == 0; }));
+}
+
 TEST_F(NodeBlobTest, DocumentsLeaveTheDiskToRecords) {
   tebo_.Stop();
   tebo_.FillDisk();
