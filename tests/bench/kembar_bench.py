@@ -152,10 +152,18 @@ def append(args, rest):
     os.execv(LOAD, [LOAD, *given, *rest])
 
 
+def cell(value):
+    if isinstance(value, dict):
+        return ", ".join(f"{key} {part}" for key, part in value.items())
+    return " ".join(f"{part:.0f}" for part in value) if isinstance(value, list) else str(value)
+
+
 def print_table(rows):
-    """Prints Markdown, as in docs/performance.md."""
+    """Prints Markdown, as in docs/performance.md. A single result gets one line for each of its figures."""
+    if isinstance(rows, dict):
+        rows = [{"figure": key, "value": value} for key, value in rows.items()]
     keys = list(dict.fromkeys(key for row in rows for key in row))
-    lines = [keys, ["---"] * len(keys), *([str(row.get(key, "")) for key in keys] for row in rows)]
+    lines = [keys, ["---"] * len(keys), *([cell(row.get(key, "")) for key in keys] for row in rows)]
     widths = [max(map(len, column)) for column in zip(*lines)]
     for line in lines:
         print("|", " | ".join(cell.ljust(width) for cell, width in zip(line, widths)), "|")
@@ -181,7 +189,7 @@ def main():
     if getattr(args, "output", "table") == "json":
         print(json.dumps(result))
     else:
-        print_table(result if isinstance(result, list) else result.get("figures", [result]))
+        print_table(result if isinstance(result, list) else result.get("figures", result))
     return 0
 
 

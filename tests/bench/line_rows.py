@@ -163,6 +163,13 @@ def commits(shape: Shape, args: Namespace) -> list[Row]:
 class Latency:
     median_ms: float
     p99_ms: float
+    line_percent: float  # how busy the line was: a transfer that leaves it idle delays nothing
+
+
+def use_of(line: Line) -> Callable[[], float]:
+    """Returns a function that says which percentage of the line's rate has been used since now."""
+    began, before = time.monotonic(), line.carried()
+    return lambda: 100 * line.carried().since(before).bytes / (time.monotonic() - began) / (line.shape.mbit * 125_000)
 
 
 def warm_up(line: Line) -> None:
@@ -171,17 +178,18 @@ def warm_up(line: Line) -> None:
     wait_for("the transfer to be under way", lambda: line.carried().bytes > enough, 120)
 
 
-def commit_latency(server: PgServer, seconds: int) -> Latency:
+def commit_latency(line: Line, server: PgServer, seconds: int) -> Latency:
     script, prefix = os.path.join(server.folder, "insert.sql"), os.path.join(server.folder, "latency")
     with open(script, "w", encoding="ascii") as out:
         out.write(f"INSERT INTO records VALUES (repeat('x', {RECORD_BYTES}))\n")
+    used = use_of(line)
     server.pgbench("postgres", "-n", "-f", script, "-T", str(seconds), "-l", f"--log-prefix={prefix}",
                    seconds=seconds + 120)
     path, = glob.glob(prefix + ".*")
     with open(path, encoding="ascii") as log:
         times = sorted(int(entry.split()[2]) / 1000 for entry in log)
     os.remove(path)
-    return Latency(statistics.median(times), times[len(times) * 99 // 100])
+    return Latency(statistics.median(times), times[len(times) * 99 // 100], used())
 
 
 def peer_latencies(line: Line, upload: str, seconds: int) -> tuple[Latency, Latency]:
@@ -189,17 +197,18 @@ def peer_latencies(line: Line, upload: str, seconds: int) -> tuple[Latency, Late
     with line_peers.primary(line) as server:
         server.sql("postgres", "CREATE TABLE records (value text)")
         with line_peers.standby(line, server), line_peers.rsync_to_far_site(line, upload) as command:
-            idle = commit_latency(server, max(1, seconds // 2))
+            idle = commit_latency(line, server, max(1, seconds // 2))
             with line_peers.background(*command) as rsync:
                 warm_up(line)
-                busy = commit_latency(server, seconds)
+                busy = commit_latency(line, server, seconds)
                 assert rsync.poll() is None, "rsync has ended before the measurement"
     return idle, busy
 
 
-def record_latency(cluster: Cluster, seconds: int) -> Latency:
+def record_latency(line: Line, cluster: Cluster, seconds: int) -> Latency:
+    used = use_of(line)
     load = Kembar("", cluster, "--log", "live").load(1, seconds, RECORD_BYTES)
-    return Latency(load["p50_ms"], load["p99_ms"])
+    return Latency(load["p50_ms"], load["p99_ms"], used())
 
 
 def import_plans(cluster: Cluster, size: int) -> None:
@@ -224,11 +233,11 @@ def delay(shape: Shape, args: Namespace) -> list[Row]:
         with Line(shape) as line, nodes_on(line, os.path.join(folder, "a")) as cluster:
             create_log(cluster, "live")
             Kembar("", cluster, "--log", "live", "--records", 1).load(1, 60, RECORD_BYTES)  # this waits for the mirror
-            idle = record_latency(cluster, max(1, seconds // 2))
+            idle = record_latency(line, cluster, max(1, seconds // 2))
             with watching(cluster) as (agent, put):
                 put(upload)
                 warm_up(line)
-                uploading = record_latency(cluster, seconds)
+                uploading = record_latency(line, cluster, seconds)
                 assert cluster["jambi"].metric("kembar_blob_bytes") < size, "the upload has ended too soon"
             peaks = [*map(memory_of, cluster)]
         with Line(shape) as line, nodes_on(line, os.path.join(folder, "b"), "--mode", "max-performance") as cluster:
@@ -239,7 +248,7 @@ def delay(shape: Shape, args: Namespace) -> list[Row]:
             wait_at_rest([tebo])
             jambi.start()
             warm_up(line)
-            catching_up = record_latency(cluster, seconds)
+            catching_up = record_latency(line, cluster, seconds)
             has, needs = (node.labelled("kembar_log_durable_index", log=cluster.log) for node in (jambi, tebo))
             assert has < needs, "the catch-up has ended too soon"
             peaks += map(memory_of, cluster)
@@ -250,7 +259,11 @@ def delay(shape: Shape, args: Namespace) -> list[Row]:
         rows += [row(f"delay that an upload adds, {how}", f"{STANDBY} and rsync", theirs, "ms", theirs),
                  *(row(f"delay that {what} adds, {how}", "Kembar", getattr(busy, key) - idle.median_ms, "ms", theirs)
                    for what, busy in (("an upload", uploading), ("a catch-up", catching_up)))]
-    return rows + [memory("delay", peaks)]
+    full = peer_busy.line_percent
+    return [*rows, *beside("use of the line during the upload", "%", f"{STANDBY} and rsync", full,
+                           uploading.line_percent),
+            row("use of the line during the catch-up", "Kembar", catching_up.line_percent, "%", full),
+            memory("delay", peaks)]
 
 
 # -- documents on a line
