@@ -17,8 +17,8 @@ std::string KeyOfChange(const PrimaryChange& change) {
   return std::string(kSignedAlarmKeys) + "primary-changed/" + std::to_string(change.epoch);
 }
 
-Result<bool> IsOrderedChange(uint64_t epoch, const ControlState& control, const PrimaryFacts& facts,
-                             const PrimariesSeen& seen) {
+bool IsOrderedChange(uint64_t epoch, const ControlState& control, const PrimaryFacts& facts,
+                     const PrimariesSeen& seen) {
   std::vector<std::string> givers = {facts.ordered_by(epoch, control)};
   for (const PrimaryOrder& order : seen.orders) {
     if (order.epoch == epoch && order.primary == control.primary) {
@@ -26,8 +26,9 @@ Result<bool> IsOrderedChange(uint64_t epoch, const ControlState& control, const 
     }
   }
   if (std::ranges::count(givers, facts.institution) > 0) return true;
-  ASSIGN_OR_RETURN(const ControlState first, facts.control_at(1));
-  const std::string office = facts.institution_of(first.primary);
+  // If the first record is lost for good, an alarm that can be acknowledged is the best answer.
+  const Result<ControlState> first = facts.control_at(1);
+  const std::string office = first.ok() ? facts.institution_of(first->primary) : std::string();
   return !office.empty() && std::ranges::count(givers, office) > 0;
 }
 
@@ -58,11 +59,10 @@ Status JudgePrimaries(const ReplicaStatus& status, const PrimaryFacts& facts, in
     }
     // The node that sends the records is the primary, whatever its record says.
     if (next->epoch == status.epoch && !status.primary.empty()) control.primary = status.primary;
-    if (!seen->primary.empty() && control.primary != seen->primary) {
-      ASSIGN_OR_RETURN(const bool ordered, IsOrderedChange(next->epoch, control, facts, *seen));
-      if (!ordered && seen->unordered.size() < kUnorderedChangesMax) {
-        seen->unordered.push_back({next->epoch, control.primary, now_us});
-      }
+    const bool changed = !seen->primary.empty() && control.primary != seen->primary;
+    if (changed && seen->unordered.size() < kUnorderedChangesMax &&
+        !IsOrderedChange(next->epoch, control, facts, *seen)) {
+      seen->unordered.push_back({next->epoch, control.primary, now_us});
     }
     seen->epoch = next->epoch;
     seen->primary = control.primary;

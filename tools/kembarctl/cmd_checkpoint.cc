@@ -75,14 +75,20 @@ Result<std::vector<NoteKey>> KeysOfAnswer(const v1::CheckpointsResponse& answer)
 
 // A site could make up a key in the name of another one. So the reader hears of each key that its
 // own site has not listed.
-Result<Answer> ShowCheckpointKeys(const std::vector<v1::CheckpointsResponse>& answers) {
-  std::map<std::string, Json> found;  // by line
+Result<Answer> ShowCheckpointKeys(const client::Cluster& cluster,
+                                  const std::vector<v1::CheckpointsResponse>& answers) {
+  std::map<std::string, Json> found;                                   // by line
+  std::map<std::string, std::pair<std::string, std::string>> hearsay;  // its name, and who lists it
   for (const v1::CheckpointsResponse& answer : answers) {
     ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, KeysOfAnswer(answer));
+    const std::string own_name =
+        SiteKeyName(cluster.Find(answer.node())->institution, answer.node());
     for (const NoteKey& key : keys) {
       const std::string line = FormatNoteKey(key);
-      const bool own = key.Site() == answer.node();
+      const bool own = key.name == own_name || key.name == SiteKeyName("", answer.node());
       if (found.contains(line) && !own) continue;
+      hearsay[line] = {key.name, answer.node()};
+      if (own) hearsay.erase(line);
       found[line] = {{"key", line},
                      {"site", key.Site()},
                      {"institution", OrNull(!key.Institution().empty(), key.Institution())},
@@ -92,15 +98,14 @@ Result<Answer> ShowCheckpointKeys(const std::vector<v1::CheckpointsResponse>& an
   }
   std::string text;
   Json list = Json::array();
-  std::set<std::pair<std::string, std::string>> hearsay;
   for (const auto& [line, key] : found) {
     text += line + "\n";
     list.push_back(key);
-    if (key["site"] == key["listed_by"]) continue;
-    hearsay.emplace(key["site"].get<std::string>(), key["listed_by"].get<std::string>());
   }
-  for (const auto& [site, lister] : hearsay) {
-    Note("note: keys of {} are listed on the word of {}", {site, lister});
+  std::set<std::pair<std::string, std::string>> told;
+  for (const auto& [line, said] : hearsay) {
+    if (!told.insert(said).second) continue;
+    Note("note: keys of {} are listed on the word of {}", {said.first, said.second});
   }
   return Answer{std::move(list), Fixed(text)};
 }
@@ -157,7 +162,7 @@ Result<Answer> RunCheckpoint(Context* context, const CheckpointOptions& options)
                                "give one of them");
   }
   ASSIGN_OR_RETURN(const auto answers, AskAllForCheckpoints(context, options.covering));
-  if (options.keys) return ShowCheckpointKeys(answers);
+  if (options.keys) return ShowCheckpointKeys(*context->cluster(), answers);
   if (options.evidence) return ShowEvidence(answers);
   const v1::CheckpointsResponse* best = nullptr;
   std::string best_text;
