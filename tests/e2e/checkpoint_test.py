@@ -97,6 +97,22 @@ class CheckpointTest(CheckpointCase):
         self.assertEqual(len(self.checkpoint("--keys", "--at", "jambi").split()), 10)
         wait_for("no alarm", lambda: not self.alarms("tebo") | self.alarms("jambi"))
 
+    def test_a_signature_that_is_not_durable_does_not_leave_its_node(self):
+        self.cluster = self.start_cluster("tebo", "jambi")
+        tebo, jambi = self.cluster
+        before = self.cosigned("tebo", "jambi")
+        jambi.terminate()
+        blocked = os.path.join(jambi.data, "checkpoints", "state.new")  # the node writes its state there first
+        os.mkdir(blocked)
+        jambi.start()
+        last = self.append("appends do not wait for signatures")
+        wait_for("jambi to cosign in its memory", lambda: jambi.metric("kembar_log_signed_index") >= last)
+        self.assertNotEqual(self.cluster.try_ctl("checkpoint", "--covering", last).code, 0)
+        self.assertEqual(tebo.metric("kembar_log_cosigned_index"), before)
+        self.assertIn("signing_fails", jambi.log_tail(100))
+        os.rmdir(blocked)
+        self.cosigned("tebo", "jambi")
+
     def test_a_primary_with_an_old_disk_shows_two_histories(self):
         self.cluster = self.make_cluster("tebo", "jambi")
         tebo, jambi = self.cluster
@@ -181,6 +197,9 @@ class TwoInstitutionsTest(CheckpointCase):
         self.assertEqual(self.changed_at(), [])
         self.assertEqual(self.signers(self.checkpoint(), self.checkpoint("--keys")),
                          {(f"{TEBO}/tebo", 1), (f"{TEBO}/tebo", 4), (f"{JAMBI}/jambi", 4)})
+        self.assertEqual(self.cluster.ctl("checkpoint", "--keys").err, "")
+        self.assertEqual(self.cluster.ctl("checkpoint", "--keys", "--at", "jambi").err,
+                         f"note: keys of {TEBO}/tebo are listed on the word of jambi\n")
         self.assert_one_line_error(self.cluster.try_ctl("rotate-keys", "jambi"), f"only people of {JAMBI}")
         self.fail_over_while_tebo_is_away()
         self.assertEqual(self.changed_at(), [])

@@ -58,6 +58,7 @@ class VersionsTest(PgTest):
                 self.assertIn("Jambi has the older version 0.1.0.\nUntil it is upgraded", cluster.try_ctl("status").out)
         load.stop()
         self.work(office, "baru")
+        wait_for("both sites to sign", lambda: cluster.try_ctl("checkpoint", "--covering", 1).code == 0)
         self.assertEqual(self.features(cluster), {(True,)})
         self.assertNotIn("older version", cluster.try_ctl("status").out)
         for site in ("tebo", "jambi"):

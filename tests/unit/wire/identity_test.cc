@@ -14,6 +14,7 @@
 #include <iterator>
 
 #include "proto/wire/credentials.h"
+#include "proto/wire/signed_order.h"
 
 namespace kembar {
 namespace {
@@ -62,6 +63,26 @@ class CertificateTest : public ::testing::Test {
   std::string folder_;
   std::string authorities_;
 };
+
+TEST_F(CertificateTest, ASignedOrderHoldsForOneChangeAndOnePerson) {
+  Make("tebo.go.id", "person tebo.go.id siti");
+  Make("jambi.go.id", "person jambi.go.id budi");
+  const std::string text = OrderText("uuid", 7, "jambi");
+  const std::string of_siti = *SignOrderWith(Read("tebo.go.id/person-siti.pem"), text);
+  const std::string of_budi = *SignOrderWith(Read("jambi.go.id/person-budi.pem"), text);
+  EXPECT_EQ(Identify(*CertificateOfOrder(of_siti, text), authorities_)->name, "siti");
+  for (const std::string& other : {OrderText("other", 7, "jambi"), OrderText("uuid", 8, "jambi"),
+                                   OrderText("uuid", 7, "bungo")}) {
+    EXPECT_FALSE(CertificateOfOrder(of_siti, other).ok()) << other;
+  }
+  const std::string mixed =
+      of_siti.substr(0, of_siti.find(' ')) + of_budi.substr(of_budi.find(' '));
+  for (const std::string& order :
+       {mixed, std::string(), std::string(" "), std::string("AAAA AAAA")}) {
+    EXPECT_FALSE(CertificateOfOrder(order, text).ok()) << order;
+  }
+  EXPECT_FALSE(SignOrderWith(authorities_, text).ok());
+}
 
 TEST_F(CertificateTest, AnAuthorityVouchesForItsOwnInstitutionOnly) {
   Make("tebo.go.id", "node tebo.go.id tebo");
