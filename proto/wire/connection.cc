@@ -22,7 +22,6 @@ namespace {
 static_assert((kAppendBytesMax + (size_t{4} << 20)) / kFrameOverheadMax <= kMessageElementsMax);
 
 constexpr int kMessageBytes = static_cast<int>(kMessageBytesMax);
-constexpr int kWindowBytes = 8 << 20;
 constexpr int kKeepaliveMs = 3'000;  // a ping is sent after this time without data
 // The connection ends if a ping is not answered within this time. A busy client, such as a restore
 // that waits for its database, reads nothing and answers no ping meanwhile. On a slow line, a ping
@@ -49,9 +48,10 @@ void SetCommon(const Set& set) {
   set(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   // Otherwise gRPC would stop its pings on a connection that carries no data.
   set(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  // The window is fixed. If gRPC measured the bandwidth, it would begin at 64 KiB and cost pings.
-  set(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kWindowBytes);
-  set(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  // With this, gRPC lets 4 MiB be in flight, and more if it measures that a line holds more.
+  // Without it, a connection has 64 KiB and one message in flight, whatever the window of a stream
+  // is.
+  set(GRPC_ARG_HTTP2_BDP_PROBE, 1);
   // gRPC would decompress a message of any size before it checks the limit.
   set(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   set(GRPC_ARG_ENABLE_CHANNELZ, 0);  // nobody reads these statistics
