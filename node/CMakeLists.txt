@@ -55,6 +55,7 @@ target_link_libraries(kembar_daemon PUBLIC kembar_service
   PRIVATE PkgConfig::GRPC PkgConfig::SYSTEMD CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json)
 
 kembar_floor(kembar_rpc rpc kembar_view kembar_signing kembar_wire)
+target_link_libraries(kembar_rpc PRIVATE PkgConfig::ZSTD)
 target_precompile_headers(kembar_rpc REUSE_FROM kembar_grpc_pch)
 
 add_library(kembar_node STATIC checks.cc config.cc facts.cc node.cc web.cc)

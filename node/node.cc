@@ -99,9 +99,10 @@ Status Parts::MakeLinks() {
   ASSIGN_OR_RETURN(options.known, store->Peers());
   options.remember = std::bind_front(&RocksStore::SavePeer, store.get());
   options.on_link = [this](const std::string& peer, bool up) {
-    up ? runner->PeerConnected(peer) : runner->PeerDisconnected(peer);
-    up ? ledgers->PeerConnected(peer) : ledgers->PeerDisconnected(peer);
     const std::optional<Release> release = up ? links->Peers().at(peer).release : std::nullopt;
+    release ? runner->PeerConnected(peer, release->newest_protocol >= kPacketsProtocol)
+            : runner->PeerDisconnected(peer);
+    up ? ledgers->PeerConnected(peer) : ledgers->PeerDisconnected(peer);
     release ? repairs->PeerConnected(peer, release->newest_protocol >= kRepairsProtocol)
             : repairs->PeerDisconnected(peer);
     const bool signs = release && release->newest_protocol >= kCheckpointsProtocol;

@@ -9,6 +9,7 @@
 
 #include "kembar/v1/replication.pb.h"
 #include "node/service/compression.h"
+#include "proto/wire/bounded_parse.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
@@ -225,6 +226,7 @@ void WriteList(const List& in, v1::LinkMessage* message, v1::BlobDigests* out) {
   std::string* bytes = out->mutable_digests();
   bytes->reserve(in.digests.size() * sizeof(Digest));
   for (const Digest& digest : in.digests) bytes->append(AsBytes(digest));
+  if constexpr (requires { in.offset; }) out->set_offset(in.offset);
 }
 
 template <class List>
@@ -238,6 +240,7 @@ Result<LinkPayload> ReadList(const std::string& log, const v1::BlobDigests& in) 
   for (size_t at = 0; at < bytes.size(); at += sizeof(Digest)) {
     out.digests.push_back(DigestFromBytes(bytes.substr(at, sizeof(Digest))));
   }
+  if constexpr (requires { out.offset; }) out.offset = in.offset();
   return LinkPayload(std::move(out));
 }
 
@@ -421,6 +424,21 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
                  [&](auto& m) { write(m); },
              },
              payload);
+}
+
+Status ParseFromPacket(const std::string& bytes, v1::LinkMessage* out) {
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(bytes.data()),
+                                            static_cast<int>(bytes.size()));
+  int64_t left = kMessageElementsMax;
+  const bool has_few = bytes.size() <= 2 * kMessageElementsMax ||
+                       CountElements(&in, *v1::LinkMessage::descriptor(), &left);
+  if (!has_few || !out->ParseFromString(bytes)) {
+    return {Code::kInvalid, "packet: a message is malformed, or has too many elements"};
+  }
+  if (out->more_size() != 0 || !out->entries().frames_zstd().empty()) {
+    return {Code::kInvalid, "packet: a message is compressed twice, or carries others"};
+  }
+  return {};
 }
 
 Result<LinkPayload> FromProto(v1::LinkMessage* in) {

@@ -44,5 +44,8 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
              v1::LinkMessage* out);
 // For every body except hello. Frames are moved out of `in`.
 Result<LinkPayload> FromProto(v1::LinkMessage* in);
+// Parses a message that came in a packet, within the same limits as one that gRPC parses. It may
+// not be compressed a second time, and may not carry other messages.
+Status ParseFromPacket(const std::string& bytes, v1::LinkMessage* out);
 
 }  // namespace kembar

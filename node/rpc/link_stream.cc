@@ -32,7 +32,27 @@ size_t AnswerBytes(const blob::Message& answer) {
 
 bool IsCompressed(const v1::LinkMessage& in) { return !in.entries().frames_zstd().empty(); }
 
-RateLimit::Time RateTime() { return {.mono_ms = MonoMs(), .minute_of_day = MinuteOfDay(WallUs())}; }
+// Finds the kind and the size of a message. Its `what` stays empty.
+template <class T>
+typename SendQueue<T>::Item ItemFor(const std::string& log, const LinkPayload& payload) {
+  if (const auto* message = std::get_if<Message>(&payload)) {
+    return SendQueue<T>::MakeItem(log, *message, {});
+  }
+  typename SendQueue<T>::Item item{.log = log};
+  const auto* chunks = std::get_if<blob::Message>(&payload);
+  if (std::get_if<blob::Piece>(chunks) != nullptr) {
+    item.kind = SendKind::kChunkContent;
+  } else if (chunks != nullptr) {
+    const bool offer = std::holds_alternative<blob::Offer>(*chunks);
+    item.kind = offer ? SendKind::kLargeAnswer : SendKind::kChunkAnswer;
+    item.bytes = AnswerBytes(*chunks);
+  } else if (std::get_if<MendAnswer>(std::get_if<RepairMessage>(&payload)) != nullptr) {
+    // Only a few may wait, because one frame may be very large. The peer asks again.
+    item.kind = SendKind::kLargeAnswer;
+    item.bytes = SendLimits().answer_bytes / 8;
+  }
+  return item;
+}
 
 }  // namespace
 
@@ -69,7 +89,7 @@ void LinkStream::Open() {
   OnTimer();
 }
 
-// The peer's pings wait behind a large message, so the bytes of that message count in their place.
+// An older peer's pings wait behind a large message, so the bytes of that message count instead.
 void LinkStream::ListenToLine() {
   if (!line_) line_.emplace(dialled() ? dial_context_.peer() : context.peer());
   const int64_t ping_ms = links_->options_.ping_ms;
@@ -84,6 +104,7 @@ void LinkStream::OnTimer() {
     if (line_) line_->Break();
     return;
   }
+  if (endpoint_) endpoint_->KeepAlive();
   Send({}, Ping{.wall_us = WallUs(), .ahead_us = peer_ahead_us_});
   const std::chrono::milliseconds pause(links_->options_.ping_ms);
   SetTimer(EventLoop::Clock::now() + pause, [this] { OnTimer(); });
@@ -95,6 +116,7 @@ void LinkStream::Close(const Status& why) {
   if (std::exchange(closed_, true)) return;
   why_ = why;
   queue_ = Queue({});
+  if (const auto endpoint = std::exchange(endpoint_, nullptr)) endpoint->Cut();
   const bool last_word = dialled() ? peer_ended_ : why.code() != Code::kTimeout;
   const auto now = EventLoop::Clock::now();
   SetTimer(last_word ? now + kLastWordWait : now,
@@ -135,55 +157,74 @@ void LinkStream::SayHello() {
   Write(message);
 }
 
-void LinkStream::BecomeLink(const v1::LinkHello& hello) {
+void LinkStream::BecomeLink(const v1::LinkHello& hello, std::shared_ptr<link::Endpoint> endpoint) {
   peer_ = hello.node();
   hello_ = hello;
-  if (!dialled()) SayHello();
+  endpoint_ = std::move(endpoint);
+  dialled() ? WriteSoon() : SayHello();
 }
 
 void LinkStream::Send(const std::string& log, LinkPayload payload) {
   if (closed_ || !was_link()) return;
-  Queue::Item item{.log = log};
-  if (const auto* message = std::get_if<Message>(&payload)) {
-    item = Queue::MakeItem(log, *message, {});
-  } else if (const auto* chunks = std::get_if<blob::Message>(&payload)) {
-    const bool content = std::holds_alternative<blob::Piece>(*chunks) ||
-                         std::holds_alternative<blob::Offer>(*chunks);
-    item.kind = content ? SendKind::kChunkContent : SendKind::kChunkAnswer;
-    item.bytes = content ? 0 : AnswerBytes(*chunks);
-  } else if (std::get_if<MendAnswer>(std::get_if<RepairMessage>(&payload)) != nullptr) {
-    // Only a few may wait, because one frame may be very large. The peer asks again.
-    item.kind = SendKind::kChunkAnswer;
-    item.bytes = SendLimits().answer_bytes / 8;
+  const size_t waiting_bytes =
+      endpoint_ ? endpoint_->sender().queue().entries_bytes() : queue_.entries_bytes();
+  if (waiting_bytes == 0) told_full_ = false;
+  const bool entries = std::get_if<Entries>(std::get_if<Message>(&payload)) != nullptr;
+  bool added = false;
+  if (endpoint_) {
+    auto item = ItemFor<link::Sender::Encode>(log, payload);
+    item.what = [this, log, what = std::move(payload)]() mutable {
+      return Encode(log, std::move(what));
+    };
+    added = endpoint_->Add(std::move(item));
+  } else {
+    auto item = ItemFor<LinkPayload>(log, payload);
+    item.what = std::move(payload);
+    added = queue_.Add(std::move(item));
   }
-  item.what = std::move(payload);
-  if (queue_.entries_bytes() == 0) told_full_ = false;
-  const bool entries = item.first_index != 0;
-  if (queue_.Add(std::move(item))) {
-    // The other messages of the engine's turn come first, so that they share one write.
-    if (!std::exchange(writing_, true)) Later([this] { WriteDone(true); });
-    return;
-  }
+  if (added) return WriteSoon();
   if (entries && !std::exchange(told_full_, true)) {
-    spdlog::warn("link_queue_full peer={} waiting_bytes={} entries=dropped", peer_,
-                 queue_.entries_bytes());
+    spdlog::warn("link_queue_full peer={} waiting_bytes={} entries=dropped", peer_, waiting_bytes);
   }
+}
+
+RateLimit::Time LinkStream::RateTime() {
+  return {.mono_ms = MonoMs(), .minute_of_day = MinuteOfDay(WallUs())};
+}
+
+// Whether records may go to a mirror that catches up. If not, WriteMore is called when they may.
+bool LinkStream::RateAllows() {
+  const int64_t wait_ms = links_->rate_.WaitMs(RateTime());
+  if (wait_ms != 0) WriteAt(MonoUs() + wait_ms * 1'000);
+  return wait_ms == 0;
+}
+
+// There is one timer. It stays as it is, unless this time is at least a millisecond earlier.
+void LinkStream::WriteAt(int64_t mono_us) {
+  if (mono_us >= write_at_us_ - 1'000) return;
+  write_at_us_ = mono_us;
+  const EventLoop::Clock::time_point when{std::chrono::microseconds(mono_us)};
+  loop()->Cancel(write_timer_);
+  write_timer_ = loop()->At(when, IfAlive([this] {
+                              write_at_us_ = INT64_MAX;
+                              WriteMore();
+                            }));
+}
+
+// The other messages of the engine's turn come first, so that they share one write.
+void LinkStream::WriteSoon() {
+  if (!std::exchange(writing_, true)) Later([this] { WriteDone(true); });
 }
 
 // Begins the next write if there is one and none is under way.
 void LinkStream::WriteMore() {
-  if (closed_ || writing_) return;
-  const int64_t wait_ms = queue_.has_catch_up() ? links_->rate_.WaitMs(RateTime()) : 0;
-  const bool catch_up_may_go = wait_ms == 0;
+  if (!closed_ && !writing_) endpoint_ ? WritePacket() : WriteWholeMessages();
+}
+
+void LinkStream::WriteWholeMessages() {
+  const bool catch_up_may_go = !queue_.has_catch_up() || RateAllows();
   const Queue::Item* next = queue_.Next(catch_up_may_go);
-  if (next == nullptr) {
-    if (catch_up_may_go || std::exchange(waits_for_rate_, true)) return;
-    loop()->After(std::chrono::milliseconds(wait_ms), IfAlive([this] {
-                    waits_for_rate_ = false;
-                    WriteMore();
-                  }));
-    return;
-  }
+  if (next == nullptr) return;
   writing_ = true;
   // One write takes one large message, or many small ones.
   std::vector<Queue::Item> items;
@@ -191,11 +232,11 @@ void LinkStream::WriteMore() {
   do {
     bytes += next->bytes;
     if (next->kind == SendKind::kCatchUp) links_->rate_.Take(next->bytes, RateTime());
-    items.push_back(queue_.Take(catch_up_may_go));
+    items.push_back(queue_.Take(*next));
     next = queue_.Next(catch_up_may_go);
   } while (next != nullptr && next->kind < SendKind::kCatchUp &&
            bytes + next->bytes <= kLightBytes && items.size() < kWriteMessagesMax);
-  const bool heavy = items.front().first_index != 0 && items.front().bytes > kLightBytes;
+  const bool heavy = items.front().has_records() && items.front().bytes > kLightBytes;
   auto write = [this, items = std::move(items)]() mutable {
     v1::LinkMessage message;
     for (size_t i = 0; i < items.size(); ++i) {
@@ -223,9 +264,10 @@ void LinkStream::WriteDone(bool ok) {
 
 void LinkStream::ReadMore() {
   if (closed_) return FinishWhenIdle();
-  if (reading_ || inbox_bytes_ > links_->options_.inbox_bytes_max) return;
+  if (reading_ || !HasRoomInInbox()) return;
   reading_ = true;
   heard_ms_ = MonoMs();
+  if (endpoint_ && endpoint_->receiver().has_message()) return TakeMessages();
   void* const tag = Then([this](bool ok) { OnRead(ok); });
   dialled() ? dialled_->Read(&in_, tag) : accepted_.Read(&in_, tag);
 }
@@ -240,6 +282,7 @@ void LinkStream::OnRead(bool ok) {
     Close({Code::kInvalid, "more: too many messages, or a compressed one"});
   }
   if (closed_ || !was_link()) return TakeAll(Status(Code::kInvalid, "the stream is not a link"));
+  if (endpoint_ && in_.has_packet()) return TakePacket();
   if (!IsCompressed(in_)) return TakeAll(FromProto(&in_));
   links_->workers_.Run(Kept(
       [this] { Later([this, first = FromProto(&in_)]() mutable { TakeAll(std::move(first)); }); }));
@@ -303,6 +346,9 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
     own_ahead_us_ = ping->ahead_us;
   } else {
     if (auto* entries = std::get_if<Entries>(std::get_if<Message>(&*read))) Count(entries);
+    if (auto* position = std::get_if<Position>(std::get_if<Message>(&*read))) {
+      position->overtook = endpoint_ && endpoint_->sender().Overtook(log);
+    }
     links_->OnMessage(peer_, log, *std::move(read));
   }
 }

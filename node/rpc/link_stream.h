@@ -4,10 +4,9 @@
 //
 // A message about a log that the peer may not replicate is dropped.
 //
-// SendQueue decides the order of sending, and what is dropped when the peer is too slow
-// (replicator/core/send_queue.h). The node's rate limit delays only records for mirrors that catch
-// up. The exchange decides how much of the documents' contents is sent at a time
-// (replicator/content/exchange.h).
+// If both nodes speak protocol 3, a link::Endpoint makes packets of the messages, and decides when
+// they leave (link_stream_packets.cc). An older peer gets whole messages, in the order of
+// SendQueue. The node's rate limit delays only records for mirrors that catch up.
 //
 // Thread-safety: only the server's loop uses it.
 #pragma once
@@ -20,6 +19,7 @@
 #include "node/service/clock.h"
 #include "proto/wire/tcp_line.h"
 #include "replicator/core/send_queue.h"
+#include "replicator/link/endpoint.h"
 
 namespace kembar {
 
@@ -33,8 +33,9 @@ class LinkStream final : public Call {
   void Begin() override;
   void OnCancel() override { Close({Code::kCancelled, "the peer is gone or ended the link"}); }
 
-  // The peer's hello was accepted. Before this, Send drops its messages.
-  void BecomeLink(const v1::LinkHello& hello);
+  // The peer's hello was accepted. Before this, Send drops its messages. `endpoint` is null
+  // if the peer speaks an older protocol.
+  void BecomeLink(const v1::LinkHello& hello, std::shared_ptr<link::Endpoint> endpoint);
   void Send(const std::string& log, LinkPayload payload);
   // Ends the stream. If there are several reasons, the first one counts.
   void Close(const Status& why);
@@ -60,12 +61,23 @@ class LinkStream final : public Call {
   void FinishWhenIdle();
 
   void SayHello();
+  static RateLimit::Time RateTime();
+  bool RateAllows();
+  void WriteAt(int64_t mono_us);
+  void WriteSoon();
   void WriteMore();
+  void WriteWholeMessages();
+  std::string Encode(const std::string& log, LinkPayload payload);
+  void WritePacket();
   void Write(const v1::LinkMessage& message);
   void WriteDone(bool ok);
 
+  bool HasRoomInInbox() const { return inbox_bytes_ <= links_->options_.inbox_bytes_max; }
   void ReadMore();
   void OnRead(bool ok);
+  void TakePacket();
+  void TakeMessages();
+  void RefusePackets(const Status& why);
   void TakeAll(Result<LinkPayload> first);
   void Take(const v1::LinkMessage& message, Result<LinkPayload> read);
   bool MaySpeak(const std::string& log);
@@ -83,14 +95,17 @@ class LinkStream final : public Call {
   int64_t peer_ahead_us_ = 0, own_ahead_us_ = 0;
 
   v1::LinkMessage in_;
-  bool reading_ = false;
+  bool reading_ = false;  // a read is under way, or what it has brought is being handed on
   bool peer_ended_ = false;
   size_t inbox_bytes_ = 0;
 
-  Queue queue_{{}};
+  std::shared_ptr<link::Endpoint> endpoint_;  // null: the peer is older, or the stream is closed
+  uint64_t pieces_left_to_ = 0;  // blob::Piece::sent of the last piece that the next packet begins
+  Queue queue_{{}};              // only for an older peer
   bool writing_ = false;         // a message is being encoded or written
   bool told_full_ = false;       // a full queue was logged; reset when the queue is empty
-  bool waits_for_rate_ = false;  // a timer will call WriteMore when the rate limit allows it
+  int64_t write_at_us_ = INT64_MAX;  // a timer will call WriteMore then
+  uint64_t write_timer_ = 0;
 
   bool closed_ = false;
   bool finishing_ = false;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/rpc/link_codec.h"
 #include "node/rpc/link_stream.h"
 #include "node/service/clock.h"
 #include "node/service/data_mount.h"
@@ -27,6 +28,10 @@ constexpr int64_t kSettledMs = 2'000;
 // The texts of a hello are stored, logged and shown, so their size is limited.
 constexpr size_t kHelloBytesMax = 4'096;
 constexpr size_t kUuidBytesMax = 64;
+// The limit for the parts of messages that have arrived, on all links together.
+constexpr size_t kAllPartsBytesMax = size_t{128} << 20;
+// After a cut, both nodes keep the records that were under way for this time.
+constexpr std::chrono::minutes kEndpointKept{30};
 
 }  // namespace
 
@@ -152,6 +157,23 @@ bool Links::MayReplicate(const Identity& peer, const std::string& log) const {
          options_.access->Judge(peer, {.right = Right::kReplicate, .log = log}).allowed;
 }
 
+Status Links::MakeRoomFor(const link::Endpoint& endpoint) {
+  if (endpoint.receiver().parts_bytes() <= kAllPartsBytesMax / peers_.size()) return {};
+  const auto all_fit = [this] {
+    size_t bytes = 0;
+    for (const auto& [name, peer] : peers_) {
+      if (peer.endpoint) bytes += peer.endpoint->receiver().parts_bytes();
+    }
+    return bytes <= kAllPartsBytesMax;
+  };
+  if (all_fit()) return {};
+  for (auto& [name, peer] : peers_) {
+    if (!peer.link) peer.endpoint.reset();
+  }
+  if (all_fit()) return {};
+  return {Code::kFull, "node " + options_.node + " receives too many large messages at a time"};
+}
+
 // ---- Hellos ------------------------------------------------------------------------------------
 
 // Makes the stream the link to its peer, or says why it cannot be that. A kPrecondition raises an
@@ -189,7 +211,8 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
     peer.link->Close({Code::kExists, "replaced by another stream"});
     SetLink(name, nullptr);
   }
-  stream->BecomeLink(hello);
+  RenewEndpoint(&peer, hello);
+  stream->BecomeLink(hello, peer.endpoint);
   SetLink(name, stream);
   spdlog::info("link_up peer={} dialled_by={} identity={} version={}", name,
                stream->dialled() ? options_.node : name, now.uuid, hello.program_version());
@@ -280,9 +303,25 @@ Status Links::CheckAgainstLink(const LinkStream& stream, const v1::LinkHello& he
 
 // ---- Peers -------------------------------------------------------------------------------------
 
+// What was under way goes on only with the same run of the peer's program.
+void Links::RenewEndpoint(Peer* peer, const v1::LinkHello& hello) {
+  if (std::exchange(peer->endpoint_run, hello.run()) != hello.run()) peer->endpoint.reset();
+  if (ReleaseOf(hello).newest_protocol < kPacketsProtocol) {
+    peer->endpoint.reset();
+  } else if (!peer->endpoint) {
+    peer->endpoint = std::make_shared<link::Endpoint>(std::make_unique<LinkCodec>(), MonoUs());
+  }
+}
+
 void Links::SetLink(const std::string& name, Stream link) {
   const bool up = link != nullptr;
-  peers_.at(name).link = std::move(link);
+  Peer* const peer = &peers_.at(name);
+  peer->link = std::move(link);
+  server_->loop()->Cancel(peer->endpoint_timer);
+  if (!up) {
+    peer->endpoint_timer =
+        server_->loop()->After(kEndpointKept, [peer] { peer->endpoint.reset(); });
+  }
   up ? engine_->PeerConnected(name) : engine_->PeerDisconnected(name);
   options_.on_link(name, up);
 }

@@ -75,6 +75,9 @@ struct PeerView {
 using PeerViews = std::map<std::string, PeerView>;
 
 class LinkStream;
+namespace link {
+class Endpoint;
+}
 
 class Links final : public v1::Replication::AsyncService {
  public:
@@ -100,6 +103,11 @@ class Links final : public v1::Replication::AsyncService {
     std::optional<Release> release;
     std::shared_ptr<grpc::Channel> channel;
     Stream link, dialling;
+    // The end of its link with packets. It is kept for a while after a cut, for this run of the
+    // peer.
+    std::shared_ptr<kembar::link::Endpoint> endpoint;
+    std::string endpoint_run;
+    uint64_t endpoint_timer = 0;
     bool dial_scheduled = false;
     int64_t backoff_ms = 0;
     std::string refused;  // why this node or the peer refuses the link; empty: neither does
@@ -118,11 +126,15 @@ class Links final : public v1::Replication::AsyncService {
   void OnEnd(const Stream& stream, const Status& why);
   // Whether the node with this certificate may speak about a log; empty: about any log.
   bool MayReplicate(const Identity& peer, const std::string& log) const;
+  // kFull: all links together hold too many parts of messages, and this one more than its share.
+  Status MakeRoomFor(const link::Endpoint& endpoint);
+  void ForgetEndpoint(const std::string& name) { peers_.at(name).endpoint.reset(); }
 
   Status CheckName(const LinkStream& stream, const v1::LinkHello& hello) const;
   Status CheckDirectory(const v1::LinkHello& hello) const;
   Status CheckAgainstLink(const LinkStream& stream, const v1::LinkHello& hello) const;
   Status Admit(const Stream& stream, const v1::LinkHello& hello);
+  void RenewEndpoint(Peer* peer, const v1::LinkHello& hello);
   void SetLink(const std::string& name, Stream link);
   bool NoteFailure(const std::string& name, const Status& why);
   void ScheduleDial(Peer* peer, int64_t delay_ms);

@@ -7,84 +7,27 @@
 #include <set>
 #include <utility>
 
+#include "replicator/link/window.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar::blob {
 
-// How many bytes may be in flight on one link. The window grows while pieces are acknowledged about
-// as fast as on the quiet link, and is halved when they are not.
-class Window {
- public:
-  explicit Window(const ExchangeOptions& options)
-      : min_(options.window_min), max_(options.window_max), bytes_(min_) {}
-
-  size_t bytes() const { return bytes_; }
-
-  // `taken` more bytes were acknowledged. The last of them were sent at `sent_us`.
-  void Acknowledged(size_t taken, int64_t sent_us, int64_t now_us) {
-    const int64_t delay_us = now_us - sent_us;
-    delays_.push_back(delay_us);
-    if (delays_.size() > kDelays) delays_.pop_front();
-    if (now_us >= minute_ends_us_) {
-      last_minute_us_ = std::exchange(this_minute_us_, INT64_MAX);
-      minute_ends_us_ = now_us + kMinuteUs + 1;
-    }
-    this_minute_us_ = std::min(this_minute_us_, delay_us);
-    if (sent_us >= changed_us_) {
-      delay_sum_ += delay_us;
-      ++delay_count_;
-    }
-    const int64_t quiet_us = std::min(last_minute_us_, this_minute_us_);
-    if (std::ranges::min(delays_) - quiet_us <= std::max(kDelayTargetUs, quiet_us / 2)) {
-      bytes_ = std::min(max_, bytes_ + taken / 8);
-    } else if (delay_count_ >= kSamples) {
-      Shrink(delay_sum_ / delay_count_, now_us);
-    }
-  }
-
- private:
-  // A PieceAck may take this much longer than on the quiet link, or half as long again if that is
-  // more. A record's acknowledgement takes about as long as a PieceAck, so it is delayed little.
-  static constexpr int64_t kDelayTargetUs = 600;
-  static constexpr size_t kDelays = 3;    // the shortest of this many delays counts
-  static constexpr int64_t kSamples = 4;  // a change is judged after this many delays
-  static constexpr int64_t kMinuteUs = 60'000'000;
-
-  // Halving the window must shorten the delay. If it does not, the delay has another cause: busy
-  // processors, or jitter on the line. Then the window may become larger than before.
-  void Shrink(int64_t mean_us, int64_t now_us) {
-    if (before_ > 0 && mean_us > before_us_ * 7 / 8) {
-      bytes_ = std::min(max_, before_ + before_ / 4);
-      before_ = 0;
-    } else {
-      before_ = bytes_;
-      before_us_ = mean_us;
-      bytes_ = std::max(min_, bytes_ / 2);
-    }
-    changed_us_ = now_us;
-    delay_sum_ = delay_count_ = 0;
-  }
-
-  size_t min_, max_, bytes_;
-  std::deque<int64_t> delays_;  // the delays of the last acknowledged pieces
-  // The shortest delays of two minutes. The shorter one counts as that of the quiet link.
-  int64_t last_minute_us_ = INT64_MAX, this_minute_us_ = INT64_MAX, minute_ends_us_ = 0;
-  // Delays of the pieces that were sent since the window was last reduced or restored.
-  int64_t changed_us_ = 0, delay_sum_ = 0, delay_count_ = 0;
-  // The window before it was reduced, and the mean delay then; 0: the window was restored.
-  size_t before_ = 0;
-  int64_t before_us_ = 0;
-};
-
 struct Exchange::Impl {
   explicit Impl(ExchangeOptions options) : options_(options) {}
 
-  static constexpr size_t kAskedMax = 8;      // chunks that we ask one peer for at a time
-  static constexpr size_t kServedMax = 64;    // chunks that one peer may ask us for at a time
-  static constexpr size_t kLoadedMax = 2;     // one is being sent, the next is being read
+  // Chunks that we ask one peer for at a time. The number grows with each chunk that arrives.
+  static constexpr size_t kAskedMin = 8, kAskedMax = 32;
+  static constexpr size_t kServedMax = 64;  // chunks that one peer may ask us for at a time
+  // Chunks in memory for one peer: one is being sent, and the next ones are being read.
+  static constexpr size_t kLoadedMin = 2, kLoadedMax = 4;
+  // Bytes of pieces that wait in a link with packets.
+  static constexpr size_t kSupplyMin = size_t{64} << 10, kSupplyMax = size_t{1} << 20;
+  static constexpr size_t kPeersAtMax = 4;    // with more peers, each gets less of these three
+  static constexpr size_t kPartsMax = 64;     // chunks of which a part is kept after a cut
   static constexpr size_t kOfferedMax = 512;  // chunks offered to a mirror at a time, per Ensure
-  static constexpr size_t kPieceBytesMin = size_t{1} << 10;
+  static constexpr int64_t kPartKeptUs = 1'800'000'000;
   static constexpr int64_t kOfferAgainUs = 5'000'000;
+  static constexpr int64_t kOfferAgainBusyUs = 60'000'000;  // while the peer is getting chunks
   static constexpr int64_t kStallUs = 30'000'000;  // after this, a request or piece counts as lost
   static constexpr int64_t kFullWaitUs = 10'000'000;  // the pause after a chunk was not saved
   static constexpr int64_t kSavedUs = 100'000;  // unused rate is saved up for at most this time
@@ -95,32 +38,25 @@ struct Exchange::Impl {
     bool loading = false;         // a Load was requested
     SharedChunk chunk = nullptr;  // null: no answer yet
     size_t offset = 0;            // bytes of the chunk that were sent
+    uint64_t round = 0;           // each log sends one chunk in a round
   };
   struct Outgoing {
-    // A window holds several pieces: one is always on the wire, and the delay is measured often.
-    size_t NextPieceBytes() const {
-      const size_t most = std::clamp(window.bytes() / 4, kPieceBytesMin, kPieceBytesMax);
-      return std::min(most, asked.front().chunk->size() - asked.front().offset);
-    }
-    // Whether a piece is ready and the window has room for it. The rate is checked apart.
-    bool MaySend() const {
-      if (asked.empty() || asked.front().chunk == nullptr) return false;
-      return sent == taken || sent - taken + NextPieceBytes() <= window.bytes();
-    }
-
-    Window window;
-    std::deque<Asked> asked;       // the first is being sent, and the next is read
+    link::Window window;           // only for a link without packets
+    std::deque<Asked> asked;       // the first is being sent, and the next ones are read
     uint64_t sent = 0, taken = 0;  // bytes of pieces: sent, and acknowledged
     uint64_t end_said = 0;         // `sent` when the last empty Piece (the end mark) was sent
-    // For each piece in flight: `sent` after it, and the time.
-    std::deque<std::pair<uint64_t, int64_t>> flights;
+    int64_t moved_us = 0;          // when `taken` last grew, or sending began
+    std::deque<std::pair<uint64_t, link::Flight>> flights;  // each with `sent` after it
   };
   // The chunks that come from a peer.
   struct Incoming {
-    std::set<ChunkId> assigned;   // all chunks that this peer should send
-    std::deque<ChunkId> pending;  // not yet asked for; some may no longer be wanted
+    std::set<ChunkId> assigned;  // all chunks that this peer should send
+    // By log, the chunks that were not yet asked for; some may no longer be wanted. None is empty.
+    std::map<std::string, std::deque<Digest>> pending;
+    std::string last_log;  // the log whose turn was last
     // Chunks that were requested and are not saved yet, each with the bytes received so far.
     std::map<ChunkId, std::string> asked;
+    size_t asked_max = kAskedMin;
     uint64_t seen = 0;  // highest Piece::sent that has arrived
     int64_t heard_us = 0;
     std::deque<Offer> offered;  // not yet looked up
@@ -128,9 +64,14 @@ struct Exchange::Impl {
   };
   struct Peer {
     std::string name;
+    bool packets = false;
     Outgoing out;
     Incoming in;
     bool disk_full = false;  // it refused chunks and has not stored any since
+  };
+  struct Part {  // the first bytes of a chunk, from a link that was cut
+    std::string data;
+    int64_t cut_us = 0;
   };
   struct Wanted {
     std::vector<std::string> sources;  // the peers that were not asked yet
@@ -157,12 +98,17 @@ struct Exchange::Impl {
     return it == peers_.end() ? nullptr : &it->second;
   }
   void Emit(Action action) { actions_.push_back(std::move(action)); }
+  // One peer's share of memory.
+  size_t Share(size_t least, size_t most) const {
+    return std::clamp(most * kPeersAtMax / peers_.size(), least, most);
+  }
 
   // ---- Links -----------------------------------------------------------------------------------
 
   void On(PeerUp& event) {
     On(PeerDown{event.peer});  // the end of the old link may not have been reported yet
-    peers_.emplace(event.peer, Peer{.name = event.peer, .out = {.window = Window(options_)}});
+    const link::Window window(options_.window_min, options_.window_max);
+    peers_[event.peer] = {.name = event.peer, .packets = event.packets, .out = {.window = window}};
     for (auto& [id, push] : pushes_) {
       if (!push.mirrors.contains(event.peer)) continue;
       // All chunks are offered once more, because the mirror may have come back without them.
@@ -174,6 +120,9 @@ struct Exchange::Impl {
   void On(const PeerDown& event) {
     const auto gone = peers_.extract(event.peer);
     if (!gone) return;
+    for (auto& [id, data] : gone.mapped().in.asked) {
+      if (!data.empty() && parts_.size() < kPartsMax) parts_[id] = {std::move(data), now_us_};
+    }
     for (const ChunkId& id : gone.mapped().in.assigned) Failed(id, event.peer);
   }
 
@@ -241,7 +190,7 @@ struct Exchange::Impl {
       if (peer == nullptr || peer->in.assigned.size() >= options_.wanted_max) continue;
       wanted.assigned = peer->name;
       peer->in.assigned.insert(id);
-      peer->in.pending.push_back(id);
+      peer->in.pending[id.log].push_back(id.digest);
       return AskMore(peer);
     }
     wanted_.erase(it);
@@ -263,6 +212,7 @@ struct Exchange::Impl {
 
   // Sends `news`, if there is any, to all peers that have offered the chunk.
   void Finish(const ChunkId& id, const std::optional<Message>& news) {
+    parts_.erase(id);
     const auto done = wanted_.extract(id);
     if (!done) return;
     for (const std::string& peer : done.mapped().tell) {
@@ -275,11 +225,18 @@ struct Exchange::Impl {
     Incoming& in = peer->in;
     if (now_us_ < full_until_us_) return;
     if (in.asked.empty()) in.heard_us = now_us_;
-    while (in.asked.size() < kAskedMax && !in.pending.empty()) {
-      const ChunkId id = std::move(in.pending.front());
-      in.pending.pop_front();
-      if (!in.assigned.contains(id)) continue;
-      if (in.asked.try_emplace(id).second) Emit(Send{peer->name, Request{id.log, {id.digest}}});
+    while (in.asked.size() < Share(kAskedMin, in.asked_max) && !in.pending.empty()) {
+      auto turn = in.pending.upper_bound(in.last_log);
+      if (turn == in.pending.end()) turn = in.pending.begin();
+      const ChunkId id{turn->first, turn->second.front()};
+      in.last_log = id.log;
+      turn->second.pop_front();
+      if (turn->second.empty()) in.pending.erase(turn);
+      if (!in.assigned.contains(id) || in.asked.contains(id)) continue;
+      std::string& data = in.asked[id];
+      const auto part = parts_.extract(id);
+      if (part && peer->packets) data = std::move(part.mapped().data);
+      Emit(Send{peer->name, Request{id.log, {id.digest}, data.size()}});
     }
   }
 
@@ -299,7 +256,7 @@ struct Exchange::Impl {
     // This is the first piece of this link. Earlier numbers belong to the link that it replaced.
     if (piece.sent == piece.data.size()) in.seen = 0;
     in.seen = std::max(in.seen, piece.sent);
-    Emit(Send{peer->name, PieceAck{in.seen}});
+    if (!peer->packets) Emit(Send{peer->name, PieceAck{in.seen}});
     if (piece.data.empty()) return AskAgain(peer);
     counters_.received_bytes += piece.data.size();
     const auto asked = in.asked.find(piece.id);
@@ -314,12 +271,13 @@ struct Exchange::Impl {
     data.reserve(piece.total);
     data += piece.data;
     if (data.size() < piece.total) return;
-    auto chunk = std::make_shared<const std::string>(std::move(data));
+    auto chunk = std::make_shared<const std::string>(std::exchange(data, {}));
     if (Sha256({*chunk}) != piece.id.digest) {
       ++counters_.bad_chunks;
       return Failed(piece.id, peer->name);
     }
     ++counters_.received_chunks;
+    in.asked_max = std::min(in.asked_max + 1, kAskedMax);
     wanted_.at(piece.id).saving = true;
     Emit(Save{piece.id, std::move(chunk)});
   }
@@ -328,6 +286,7 @@ struct Exchange::Impl {
   void On(Saved& event) {
     if (event.status.ok()) return Finish(event.id, Held{event.id.log, {event.id.digest}});
     full_until_us_ = now_us_ + kFullWaitUs;
+    for (auto& [name, peer] : peers_) peer.in.asked_max = kAskedMin;
     const bool full = event.status.code() == Code::kFull;
     Finish(event.id, full ? std::optional<Message>(DiskFull{}) : std::nullopt);
   }
@@ -344,16 +303,22 @@ struct Exchange::Impl {
     std::deque<Asked>& asked = peer->out.asked;
     for (const Digest& digest : message.digests) {
       const ChunkId id{message.log, digest};
-      const bool known = std::ranges::count(asked, id, &Asked::id) != 0;
-      if (!known && asked.size() < kServedMax) asked.push_back({id});
+      if (std::ranges::count(asked, id, &Asked::id) != 0 || asked.size() >= kServedMax) continue;
+      Asked next{.id = id, .offset = message.offset};
+      for (const Asked& other : asked) {
+        if (other.id.log == id.log) next.round = std::max(next.round, other.round + 1);
+        if (other.loading) next.round = std::max(next.round, other.round);
+      }
+      const auto place = std::ranges::upper_bound(asked, next.round, {}, &Asked::round);
+      asked.insert(place, std::move(next));
     }
     LoadMore(peer);
   }
 
-  // While one chunk is sent, the next one is read.
+  // While one chunk is sent, the next ones are read.
   void LoadMore(Peer* peer) {
     std::deque<Asked>& asked = peer->out.asked;
-    for (size_t i = 0; i < std::min(kLoadedMax, asked.size()); ++i) {
+    for (size_t i = 0; i < std::min(Share(kLoadedMin, kLoadedMax), asked.size()); ++i) {
       if (!std::exchange(asked[i].loading, true)) Emit(Load{peer->name, asked[i].id});
     }
   }
@@ -370,8 +335,23 @@ struct Exchange::Impl {
       LoadMore(peer);
     } else {
       chunk->chunk = std::move(event.chunk);
+      if (chunk->offset >= chunk->chunk->size()) chunk->offset = 0;
     }
     SendInTurn();
+  }
+
+  static size_t NextPieceBytes(const Peer& peer) {
+    const Asked& first = peer.out.asked.front();
+    const size_t most = peer.packets ? kPieceBytesMax : peer.out.window.piece_bytes();
+    return std::min({most, kPieceBytesMax, first.chunk->size() - first.offset});
+  }
+
+  // Whether a piece is ready and the link has room for it. The rate is checked apart.
+  bool MaySend(const Peer& peer) const {
+    const Outgoing& out = peer.out;
+    if (out.asked.empty() || out.asked.front().chunk == nullptr) return false;
+    const size_t room = peer.packets ? Share(kSupplyMin, kSupplyMax) : out.window.bytes();
+    return out.sent == out.taken || out.sent - out.taken + NextPieceBytes(peer) <= room;
   }
 
   // Sends what the windows and the rate allow. The peers take turns, one piece each.
@@ -381,7 +361,7 @@ struct Exchange::Impl {
       if (next == peers_.end()) next = peers_.begin();
       Peer& peer = next++->second;
       ++passed;
-      if (!peer.out.MaySend()) continue;
+      if (!MaySend(peer)) continue;
       SendPiece(&peer);
       served_ = peer.name;
       passed = 0;
@@ -391,9 +371,11 @@ struct Exchange::Impl {
   void SendPiece(Peer* peer) {
     Outgoing& out = peer->out;
     Asked& chunk = out.asked.front();
-    const size_t bytes = out.NextPieceBytes();
+    const size_t bytes = NextPieceBytes(*peer);
+    if (out.sent == out.taken) out.moved_us = now_us_;
     out.sent += bytes;
-    out.flights.emplace_back(out.sent, now_us_);
+    const link::Flight flight{bytes, out.sent - out.taken, now_us_};
+    if (!peer->packets) out.flights.emplace_back(out.sent, flight);
     Emit(Send{peer->name, Piece{.id = chunk.id,
                                 .offset = chunk.offset,
                                 .total = chunk.chunk->size(),
@@ -414,14 +396,12 @@ struct Exchange::Impl {
   void Take(Peer* peer, PieceAck& message) {
     Outgoing& out = peer->out;
     if (message.sent <= out.taken || message.sent > out.sent) return;
-    const size_t bytes = message.sent - out.taken;
     out.taken = message.sent;
-    int64_t sent_at = -1;
-    while (!out.flights.empty() && out.flights.front().first <= out.taken) {
-      sent_at = out.flights.front().second;
-      out.flights.pop_front();
+    out.moved_us = now_us_;
+    for (; !out.flights.empty() && out.flights.front().first <= out.taken;
+         out.flights.pop_front()) {
+      out.window.Acknowledged(out.flights.front().second, now_us_);
     }
-    if (sent_at >= 0) out.window.Acknowledged(bytes, sent_at, now_us_);
     SendInTurn();
   }
 
@@ -523,13 +503,13 @@ struct Exchange::Impl {
     for (auto& [name, peer] : peers_) {
       Outgoing& out = peer.out;
       // If no PieceAck arrives in time, the piece or its PieceAck was lost.
-      if (!out.flights.empty() && now_us_ - out.flights.front().second > kStallUs) {
+      if (out.sent != out.taken && now_us_ - out.moved_us > kStallUs) {
         out.flights.clear();
         out.taken = out.sent;
         out.asked.clear();
       }
       // Without the end mark, the peer would notice a lost last piece only by a timeout.
-      if (out.asked.empty() && out.end_said != out.sent) {
+      if (!peer.packets && out.asked.empty() && out.end_said != out.sent) {
         out.end_said = out.sent;
         Emit(Send{name, Piece{.sent = out.sent}});
       }
@@ -539,11 +519,15 @@ struct Exchange::Impl {
       peer.in.heard_us = now_us_;
     }
     for (const auto& [name, id] : lost) Failed(id, name);
+    std::erase_if(parts_,
+                  [this](auto& part) { return now_us_ - part.second.cut_us > kPartKeptUs; });
     SendInTurn();
     for (auto& [id, push] : pushes_) {
       for (auto& [name, target] : push.mirrors) {
-        const bool due = now_us_ - target.progress_us >= kOfferAgainUs;
-        if (!due || target.offered.empty() || Find(name) == nullptr) continue;
+        const Peer* peer = Find(name);
+        if (peer == nullptr || target.offered.empty()) continue;
+        const bool busy = peer->packets && now_us_ - peer->out.moved_us < kOfferAgainUs;
+        if (now_us_ - target.progress_us < (busy ? kOfferAgainBusyUs : kOfferAgainUs)) continue;
         target.progress_us = now_us_;
         Emit(Send{name, Offer{push.log, {target.offered.begin(), target.offered.end()}}});
       }
@@ -558,6 +542,7 @@ struct Exchange::Impl {
   int64_t free_at_us_ = 0;  // the rate limit allows no piece before this time
   std::string served_;      // the peer that got the last piece
   std::map<ChunkId, Wanted> wanted_;
+  std::map<ChunkId, Part> parts_;
   Pushes pushes_;
   int64_t full_until_us_ = 0;
   ExchangeCounters counters_;
@@ -585,7 +570,7 @@ std::map<std::string, size_t> Exchange::wanted_of() const {
 int64_t Exchange::WakeAt(int64_t now_us) const {
   const int64_t tick = now_us + 1'000'000;
   // A peer may be waiting until the rate allows the next piece.
-  const auto waits = [](const auto& peer) { return peer.second.out.MaySend(); };
+  const auto waits = [this](const auto& peer) { return impl_->MaySend(peer.second); };
   if (impl_->rate_ == 0 || std::ranges::none_of(impl_->peers_, waits)) return tick;
   return std::clamp(impl_->free_at_us_, now_us + 1'000, tick);
 }

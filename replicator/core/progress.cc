@@ -73,11 +73,12 @@ void Progress::Acknowledged(uint64_t index, const Moment& at) {
 }
 
 // A mirror that misses records sends a position with seq 0. A position that answers the last
-// heartbeat shows which records were sent before that heartbeat and have not arrived.
+// heartbeat shows which records were sent before that heartbeat and have not arrived, unless
+// the heartbeat has overtaken them.
 bool Progress::MustResend(const Position& position, uint64_t received, int64_t now_ms) {
   const bool asks = position.seq == 0;
-  const bool missing =
-      asks ? received + 1 < next_ : position.seq == beat_.seq && received + 1 < beat_.next;
+  const bool proves = position.seq == beat_.seq && !position.overtook;
+  const bool missing = asks ? received + 1 < next_ : proves && received + 1 < beat_.next;
   const bool due = asks ? now_ms - asked_ms_ >= heartbeat_ms_ : now_ms - progress_ms_ >= resend_ms_;
   if (state_ != State::kReplicating || !missing || !due) return false;
   if (asks) asked_ms_ = now_ms;

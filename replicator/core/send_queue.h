@@ -1,24 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
-// send_queue.h — the queue of messages for one link. It decides in which order they are sent, and
-// which are dropped when the peer does not keep up.
+// send_queue.h — the messages that wait for one link. The queue decides in which order they begin,
+// and which are dropped when the peer does not keep up.
 //
-// Order: small messages first, then live Entries, then Entries of logs that catch up, one log after
-// the other in turn, and contents of documents last. While a log catches up, its live Entries wait
-// behind that, so that they arrive in order.
+// Messages wait in *lanes*, and those of one lane keep their order. There is a lane for control
+// messages, one for the records of each log, one for large answers, and one for contents of
+// documents. The first message of a lane gives the lane its rank. So while a log catches up, its
+// new records wait behind that. Lanes of one rank take turns.
 //
 // The queue drops Entries when it is full, and messages that are repeated anyway. The protocol
-// recovers from both. Waiting catch-up Entries are replaced when the same records are read again.
+// recovers from both. Waiting Entries are replaced when the same records come again.
 //
-// T is what is sent; the queue does not look into it. The owner sends one item at a time. The
-// simulator uses this class too.
+// T is what is sent; the queue does not look into it. A link of protocol 3 sends the messages in
+// pieces (replicator/link/sender.h). An older link and the simulator send one after the other.
 //
 // Thread-safety: none.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -32,8 +35,12 @@ enum class SendKind : uint8_t {
   kChunkAnswer,   // small; dropped when too many bytes of them wait: a peer may ask without reading
   kEntries,       // Entries that were just appended
   kCatchUp,       // Entries that were read back from disk
-  kChunkContent,  // pieces and offers of documents
+  kLargeAnswer,   // offers of chunks, and mended records; dropped like kChunkAnswer
+  kChunkContent,  // pieces of documents
 };
+
+enum class SendRank : uint8_t { kControl, kNew, kCatchUp, kContents };  // the first goes first
+inline constexpr size_t kSendRanks = 4;
 
 struct SendLimits {
   size_t entries_bytes = size_t{256} << 20;  // the limit for waiting Entries; one always fits
@@ -42,15 +49,32 @@ struct SendLimits {
   size_t contents = 256;
 };
 
+// The records that Entries carry. All is 0 for any other message.
+struct RecordRange {
+  uint64_t first = 0;
+  uint64_t last = 0;
+  uint64_t epoch = 0;  // of the primary that sends them
+  bool operator==(const RecordRange&) const = default;
+};
+
 template <typename T>
 class SendQueue {
  public:
   struct Item {
     SendKind kind = SendKind::kSmall;
-    std::string log;
-    size_t bytes = 0;          // the size; set only for Entries and for answers about chunks
-    uint64_t first_index = 0;  // set only for Entries
-    T what;
+    std::string log = {};
+    size_t bytes = 0;  // the size; set only for Entries and for answers
+    RecordRange records = {};
+    bool in_backlog = false;  // Add sets it: many Entries of this log wait before this one
+    T what = {};
+
+    bool has_records() const { return records.first != 0; }
+    std::string_view lane() const { return has_records() ? std::string_view(log) : ""; }
+    SendRank rank() const {
+      if (kind < SendKind::kEntries) return SendRank::kControl;
+      if (kind == SendKind::kEntries) return SendRank::kNew;
+      return kind == SendKind::kChunkContent ? SendRank::kContents : SendRank::kCatchUp;
+    }
   };
 
   // Wraps a message of the replication core.
@@ -60,7 +84,7 @@ class SendQueue {
     if (const auto* entries = std::get_if<Entries>(&message)) {
       item.kind = entries->catch_up ? SendKind::kCatchUp : SendKind::kEntries;
       item.bytes = entries->batch->bytes;
-      item.first_index = entries->batch->first_index;
+      item.records = {entries->batch->first_index, entries->batch->last_index(), entries->epoch};
     }
     return item;
   }
@@ -74,82 +98,100 @@ class SendQueue {
       case SendKind::kCatchUp: return AddEntries(std::move(item));
       case SendKind::kChunkContent:
         if (contents_.size() >= limits_.contents) return false;
-        contents_.push_back(std::move(item));
-        return true;
+        break;
       case SendKind::kHeartbeat:
-        if (small_.size() >= limits_.small_messages) return false;
+        if (control_.size() >= limits_.small_messages) return false;
         break;
       case SendKind::kChunkAnswer:
+      case SendKind::kLargeAnswer:
         if (answer_bytes_ + item.bytes > limits_.answer_bytes) return false;
         answer_bytes_ += item.bytes;
         break;
       case SendKind::kSmall: break;
     }
-    small_.push_back(std::move(item));
-    return true;
-  }
-
-  // Returns the next item to send; null if there is none. `catch_up_may_go` is false while a rate
-  // limit holds back Entries that were read from disk. It holds back nothing else.
-  const Item* Next(bool catch_up_may_go) {
-    const Lane* lane = NextLane(catch_up_may_go);
-    return lane == nullptr ? nullptr : &lane->front();
-  }
-  // Removes and returns the item that Next returns; there must be one.
-  Item Take(bool catch_up_may_go) {
-    Lane* lane = NextLane(catch_up_may_go);
-    Item item = std::move(lane->front());
-    lane->pop_front();
-    if (item.kind == SendKind::kChunkAnswer) answer_bytes_ -= item.bytes;
-    if (item.first_index == 0) return item;
-    entries_bytes_ -= item.bytes;
-    if (lane != &live_) {
-      last_caught_up_ = item.log;
-      if (lane->empty()) catch_up_.erase(item.log);
-    }
-    return item;
-  }
-
-  bool has_catch_up() const { return !catch_up_.empty(); }
-  size_t entries_bytes() const { return entries_bytes_; }
-
- private:
-  using Lane = std::deque<Item>;
-
-  bool AddEntries(Item item) {
-    if (entries_bytes_ != 0 && entries_bytes_ + item.bytes > limits_.entries_bytes) return false;
-    entries_bytes_ += item.bytes;
-    if (item.kind == SendKind::kEntries && !catch_up_.contains(item.log)) {
-      live_.push_back(std::move(item));
-      return true;
-    }
-    // A primary that has begun to read again from an earlier record sends all that follows once
-    // more: what still waits from there on would arrive twice.
-    Lane& lane = catch_up_[item.log];
-    while (!lane.empty() && lane.back().first_index >= item.first_index) {
-      entries_bytes_ -= lane.back().bytes;
-      lane.pop_back();
-    }
+    Lane& lane = LaneOf(item);
     lane.push_back(std::move(item));
     return true;
   }
 
-  Lane* NextLane(bool catch_up_may_go) {
-    if (!small_.empty()) return &small_;
-    if (!live_.empty()) return &live_;
-    auto next = catch_up_.upper_bound(last_caught_up_);
-    for (size_t i = 0; i < catch_up_.size(); ++i, ++next) {
-      if (next == catch_up_.end()) next = catch_up_.begin();
-      const bool limited = next->second.front().kind == SendKind::kCatchUp;
-      if (catch_up_may_go || !limited) return &next->second;
+  // Returns the next item of this rank for which `may_go` is true; null if there is none.
+  template <class MayGo>
+  const Item* Next(SendRank rank, const MayGo& may_go) const {
+    if (rank == SendRank::kControl || rank == SendRank::kContents) {
+      const Lane& lane = rank == SendRank::kControl ? control_ : contents_;
+      return !lane.empty() && may_go(lane.front()) ? &lane.front() : nullptr;
     }
-    return contents_.empty() ? nullptr : &contents_;
+    auto next = lanes_.upper_bound(last_turn_[static_cast<size_t>(rank)]);
+    for (size_t i = 0; i < lanes_.size(); ++i, ++next) {
+      if (next == lanes_.end()) next = lanes_.begin();
+      const Item& first = next->second.front();
+      if (first.rank() == rank && may_go(first)) return &first;
+    }
+    return nullptr;
+  }
+  // Returns the next item of any rank; null if there is none. `catch_up_may_go` is false while a
+  // rate limit holds back Entries that were read from disk. It holds back nothing else.
+  const Item* Next(bool catch_up_may_go) const {
+    const auto may_go = [catch_up_may_go](const Item& item) {
+      return catch_up_may_go || item.kind != SendKind::kCatchUp;
+    };
+    for (size_t rank = 0; rank < kSendRanks; ++rank) {
+      if (const Item* next = Next(static_cast<SendRank>(rank), may_go)) return next;
+    }
+    return nullptr;
+  }
+  // Removes and returns the item that Next has just returned.
+  Item Take(const Item& next) {
+    Lane& lane = LaneOf(next);
+    Item item = std::move(lane.front());
+    lane.pop_front();
+    if (item.kind == SendKind::kChunkAnswer || item.kind == SendKind::kLargeAnswer) {
+      answer_bytes_ -= item.bytes;
+    }
+    if (item.has_records()) entries_bytes_ -= item.bytes;
+    if (&lane == &control_ || &lane == &contents_) return item;
+    std::string& last_turn = last_turn_[static_cast<size_t>(item.rank())];
+    last_turn = item.lane();
+    if (lane.empty()) lanes_.erase(last_turn);
+    return item;
+  }
+
+  bool empty() const { return control_.empty() && lanes_.empty() && contents_.empty(); }
+  bool HasRecords(const std::string& log) const { return lanes_.contains(log); }
+  bool has_catch_up() const {
+    const auto is_limited = [](const Item& item) { return item.kind == SendKind::kCatchUp; };
+    return Next(SendRank::kCatchUp, is_limited) != nullptr;
+  }
+  size_t entries_bytes() const { return entries_bytes_; }
+
+ private:
+  using Lane = std::deque<Item>;
+  static constexpr size_t kBacklogItems = 8;
+
+  Lane& LaneOf(const Item& item) {
+    if (item.rank() == SendRank::kControl) return control_;
+    return item.rank() == SendRank::kContents ? contents_ : lanes_[std::string(item.lane())];
+  }
+
+  bool AddEntries(Item item) {
+    if (entries_bytes_ != 0 && entries_bytes_ + item.bytes > limits_.entries_bytes) return false;
+    entries_bytes_ += item.bytes;
+    // A primary that has begun again from an earlier record sends all that follows once more: what
+    // still waits from there on would arrive twice.
+    Lane& lane = LaneOf(item);
+    while (!lane.empty() && lane.back().records.first >= item.records.first) {
+      entries_bytes_ -= lane.back().bytes;
+      lane.pop_back();
+    }
+    item.in_backlog = lane.size() >= kBacklogItems;
+    lane.push_back(std::move(item));
+    return true;
   }
 
   SendLimits limits_;
-  Lane small_, live_, contents_;
-  std::map<std::string, Lane> catch_up_;  // by log; no lane is empty
-  std::string last_caught_up_;            // the log whose turn was last
+  Lane control_, contents_;
+  std::map<std::string, Lane> lanes_;  // by log, and "" for large answers; none is empty
+  std::array<std::string, kSendRanks> last_turn_;  // for each rank, the lane whose turn was last
   size_t entries_bytes_ = 0;
   size_t answer_bytes_ = 0;
 };

@@ -57,3 +57,5 @@ target_link_libraries(text_fuzz PRIVATE kembar_ctl kembar_node)
 target_link_libraries(wire_fuzz PRIVATE kembar_rpc kembar_client)
 set_source_files_properties(${PROJECT_SOURCE_DIR}/node/rpc/convert_link.cc TARGET_DIRECTORY kembar_rpc
   PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
+target_sources(packet_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/node/rpc/link_codec.cc)
+target_link_libraries(packet_fuzz PRIVATE kembar_service PkgConfig::ZSTD)

@@ -19,7 +19,7 @@ Event Choose(FuzzedDataProvider* bytes, uint64_t* ensures) {
   const std::string content(1 + below(6), 'x');
   const Digest digest = Sha256({content});
   switch (below(16)) {
-    case 0: return PeerUp{peer};
+    case 0: return PeerUp{peer, bytes->ConsumeBool()};
     case 1: return PeerDown{peer};
     case 2: return Tick{below(3)};
     case 3: return Fetch{log, {digest}, {"tebo", "padang"}};
@@ -30,7 +30,7 @@ Event Choose(FuzzedDataProvider* bytes, uint64_t* ensures) {
     case 8:
       return Saved{{log, digest}, bytes->ConsumeBool() ? Status() : Status(Code::kFull, "full")};
     case 9: return Received{peer, Offer{log, {digest}}};
-    case 10: return Received{peer, Request{log, {digest}}};
+    case 10: return Received{peer, Request{log, {digest}, number()}};
     case 11: return Received{peer, NotHeld{log, {digest}}};
     case 12: return Received{peer, Held{log, {digest}}};
     case 13: return Received{peer, PieceAck{number()}};

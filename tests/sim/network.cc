@@ -103,7 +103,7 @@ void Network::SendWaiting(const std::string& from, const std::string& to) {
       });
       return;
     }
-    auto item = line.queue.Take(true);
+    auto item = line.queue.Take(*line.queue.Next(true));
     if (speed != 0) {
       line.free_us = world_->now_us() + static_cast<int64_t>(item.bytes * 1'000'000 / speed);
     }

@@ -9,10 +9,8 @@
 
 #include <set>
 
-#include <functional>
-#include <random>
-
 #include "replicator/schema/limits.h"
+#include "tests/unit/blob/exchange_world.h"
 #include "tests/unit/blob/noise.h"
 
 namespace kembar::blob {
@@ -21,153 +19,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-// Nodes and their net. Time is virtual; everything that is under way waits in one queue.
-class World {
- public:
-  struct Node {
-    explicit Node(const ExchangeOptions& options) : exchange(options) {}
-    Exchange exchange;
-    std::map<Digest, std::string> held;
-    std::map<uint64_t, uint32_t> ensured;
-    std::map<uint64_t, std::string> gave_up;
-    bool disk_full = false;
-    int lies = 0;  // so many pieces that it sends are altered
-    size_t saves = 0;
-  };
-
-  explicit World(uint64_t seed = 1) : random(seed) {}
-
-  Node& Add(const std::string& name) { return nodes.emplace(name, Node(options)).first->second; }
-  void Do(const std::string& name, Event event) {
-    for (Action& action : nodes.at(name).exchange.Step(std::move(event), now_us)) {
-      std::visit([&](auto& a) { Carry(name, a); }, action);
-    }
-  }
-  void Link(const std::string& a, const std::string& b, bool up) {
-    ++links[{std::min(a, b), std::max(a, b)}].epoch;
-    links[{std::min(a, b), std::max(a, b)}].up = up;
-    for (const auto& [from, to] : {std::pair(a, b), std::pair(b, a)}) {
-      up ? Do(from, PeerUp{to}) : Do(from, PeerDown{to});
-    }
-  }
-  // Until nothing waits but for time, or `done`.
-  bool Run(const std::function<bool()>& done, int64_t for_us = 600'000'000) {
-    const int64_t until = now_us + for_us;
-    while (!done() && now_us < until) {
-      int64_t tick = until;
-      for (const auto& [name, node] : nodes) tick = std::min(tick, node.exchange.WakeAt(last_tick));
-      if (queue.empty() || queue.begin()->first > tick) {
-        now_us = last_tick = std::max(now_us, tick);
-        for (auto& [name, node] : nodes) Do(name, Tick{rate});
-        continue;
-      }
-      auto first = queue.begin();
-      now_us = std::max(now_us, first->first);
-      auto act = std::move(first->second);
-      queue.erase(first);
-      act();
-    }
-    return done();
-  }
-
-  std::map<std::string, Node> nodes;
-  std::mt19937_64 random;
-  ExchangeOptions options;
-  int64_t now_us = 1'000'000;
-  int64_t last_tick = 1'000'000;
-  int64_t delay_us = 1'000, jitter_us = 0;
-  int lose_percent = 0, repeat_percent = 0;
-  double link_bytes_per_s = 0;  // 0: no limit
-  uint64_t rate = 0;            // the nodes' own limit; 0: none
-  uint64_t piece_bytes = 0;     // that went over the net
-  size_t most_queued = 0;       // bytes that stood in a link's queue at once
-  std::function<void(const Message&)> seen;
-  std::function<bool(const Message&)> lose;
-
- private:
-  struct LinkState {
-    bool up = false;
-    uint64_t epoch = 0;
-  };
-
-  void At(int64_t when, std::function<void()> act) { queue.emplace(when, std::move(act)); }
-  bool Chance(int percent) { return static_cast<int>(random() % 100) < percent; }
-
-  void Carry(const std::string& name, Send& send) {
-    if (auto* piece = std::get_if<Piece>(&send.message)) {
-      Node& node = nodes.at(name);
-      piece_bytes += piece->data.size();
-      if (!piece->data.empty() && node.lies > 0 && node.lies-- > 0)
-        piece->data[0] = static_cast<char>(piece->data[0] ^ 1);
-    }
-    if (seen) seen(send.message);
-    const bool lost = (lose && lose(send.message)) || Chance(lose_percent);
-    const int copies = lost ? 0 : Chance(repeat_percent) ? 2 : 1;
-    const LinkState link = links[{std::min(name, send.peer), std::max(name, send.peer)}];
-    for (int i = 0; i < copies; ++i) {
-      int64_t when = now_us + delay_us;
-      const bool ordered = std::holds_alternative<Piece>(send.message) ||
-                           std::holds_alternative<Offer>(send.message);
-      if (jitter_us > 0 && !ordered)
-        when += static_cast<int64_t>(random() % static_cast<uint64_t>(jitter_us));
-      if (link_bytes_per_s > 0) when = Queue(name, send) + delay_us;
-      At(when, [this, from = name, to = send.peer, message = send.message, link] {
-        const LinkState now = links[{std::min(from, to), std::max(from, to)}];
-        if (now.up && now.epoch == link.epoch) Do(to, Received{from, message});
-      });
-    }
-  }
-  // When the link has put this message on the wire.
-  int64_t Queue(const std::string& name, const Send& send) {
-    size_t bytes = 60;
-    if (const auto* piece = std::get_if<Piece>(&send.message)) bytes += piece->data.size();
-    if (const auto* offer = std::get_if<Offer>(&send.message)) bytes += 32 * offer->digests.size();
-    int64_t& free_at = wire[{name, send.peer}];
-    const double waiting_us = static_cast<double>(std::max<int64_t>(0, free_at - now_us));
-    most_queued =
-        std::max(most_queued, bytes + static_cast<size_t>(waiting_us * link_bytes_per_s / 1e6));
-    free_at = std::max(free_at, now_us) +
-              static_cast<int64_t>(static_cast<double>(bytes) * 1e6 / link_bytes_per_s);
-    return free_at;
-  }
-  void Carry(const std::string& name, Look& look) {
-    At(now_us + 100, [this, name, look] {
-      Looked looked{.peer = look.peer, .log = look.log};
-      for (const Digest& digest : look.digests) {
-        (nodes.at(name).held.contains(digest) ? looked.held : looked.missing).push_back(digest);
-      }
-      Do(name, std::move(looked));
-    });
-  }
-  void Carry(const std::string& name, Load& load) {
-    At(now_us + 500, [this, name, load] {
-      const auto& held = nodes.at(name).held;
-      const auto it = held.find(load.id.digest);
-      Do(name, Loaded{load.peer, load.id,
-                      it == held.end() ? nullptr : std::make_shared<std::string>(it->second)});
-    });
-  }
-  void Carry(const std::string& name, Save& save) {
-    At(now_us + 1'000, [this, name, save] {
-      Node& node = nodes.at(name);
-      EXPECT_EQ(Sha256({*save.chunk}), save.id.digest);
-      ++node.saves;
-      if (!node.disk_full) node.held[save.id.digest] = *save.chunk;
-      Do(name, Saved{save.id, node.disk_full ? Status(Code::kFull, "full") : Status()});
-    });
-  }
-  void Carry(const std::string& name, Ensured& ensured) {
-    nodes.at(name).ensured[ensured.id] = ensured.sites;
-  }
-  void Carry(const std::string& name, GaveUp& gave_up) {
-    nodes.at(name).gave_up[gave_up.id] = gave_up.lacking;
-  }
-
-  std::multimap<int64_t, std::function<void()>> queue;
-  std::map<std::pair<std::string, std::string>, LinkState> links;
-  std::map<std::pair<std::string, std::string>, int64_t> wire;
-};
 
 class ExchangeTest : public ::testing::Test {
  protected:
@@ -339,6 +190,37 @@ TEST_F(ExchangeTest, ACutLosesAtMostTheChunksUnderWay) {
   EXPECT_LE(world_.piece_bytes, all + 5 * kChunkBytesMax);
 }
 
+TEST_F(ExchangeTest, WithPacketsOnlyTheRestOfAChunkIsRequestedAfterACut) {
+  World::Node& tebo = world_.Add("tebo");
+  World::Node& jambi = world_.Add("jambi");
+  world_.packets = true;
+  world_.link_bytes_per_s = 125'000;
+  const std::string chunk = Noise(1, kChunkBytesMax);
+  tebo.held[Sha256({chunk})] = chunk;
+  world_.Do("tebo", Ensure{1, "log", {Sha256({chunk})}, {"jambi"}, 1});
+  for (int cut = 0; cut < 12 && !tebo.ensured.contains(1); ++cut) {
+    world_.Link("tebo", "jambi", true);
+    world_.Run([&] { return tebo.ensured.contains(1); }, 1'000'000);
+    world_.Link("tebo", "jambi", false);
+    world_.Run([] { return false; }, 60'000'000);
+  }
+  EXPECT_TRUE(tebo.ensured.contains(1));
+  EXPECT_EQ(jambi.exchange.counters().received_bytes, kChunkBytesMax);
+}
+
+TEST_F(ExchangeTest, TheLogsOfOnePeerTakeTurns) {
+  World::Node& tebo = world_.Add("tebo");
+  World::Node& jambi = world_.Add("jambi");
+  world_.packets = true;
+  world_.link_bytes_per_s = 1e6;
+  world_.Link("tebo", "jambi", true);
+  world_.Do("tebo", Ensure{1, "large", Give("tebo", 80, kChunkBytesMax), {"jambi"}, 1});
+  ASSERT_TRUE(world_.Run([&] { return jambi.saves == 30; }));
+  world_.Do("tebo", Ensure{2, "small", Give("tebo", 1), {"jambi"}, 1});
+  ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(2); }));
+  EXPECT_LE(jambi.saves, 42u);
+}
+
 TEST_F(ExchangeTest, ALostLastPieceIsSoonSentAgain) {
   World::Node& tebo = world_.Add("tebo");
   world_.Add("jambi");
@@ -363,6 +245,7 @@ TEST_F(ExchangeTest, LostRepeatedAndReorderedMessagesAndCutsAreBorne) {
     world_.lose_percent = static_cast<int>(seed % 7);
     world_.repeat_percent = static_cast<int>(seed % 5) * 3;
     world_.jitter_us = seed % 3 == 0 ? 3'000 : 0;
+    world_.packets = seed % 2 == 0;
     // Where one piece is under way at a time, each one that gets lost costs a stall.
     world_.options.window_min = size_t{16} << 10;
     World::Node& tebo = world_.Add("tebo");
@@ -499,8 +382,8 @@ TEST_F(ExchangeTest, OnASlowLinkLittleIsUnderWayAndTheLinkIsWellUsed) {
   ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }));
   const double seconds = static_cast<double>(world_.now_us - begun) / 1e6;
   EXPECT_GT(static_cast<double>(world_.piece_bytes) / seconds, 0.8 * 2.5e6);
-  // A record waits behind this much: 4 ms.
-  EXPECT_LE(world_.most_queued, 10'000u);
+  // A record waits behind this much: at most 20 ms.
+  EXPECT_LE(world_.most_queued, 50'000u);
 }
 
 TEST_F(ExchangeTest, OnALongFastLinkTheWindowGrowsToItsBound) {

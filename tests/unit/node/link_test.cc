@@ -10,15 +10,20 @@
 #include "node/service/clock.h"
 #include "node/service/refusals.h"
 #include "proto/wire/connection.h"
+#include "replicator/link/packet.h"
 #include "tests/unit/node/engine_fixture.h"
+#include "tests/unit/node/linked_node.h"
 #include "tests/unit/node/tcp_proxy.h"
 
 namespace kembar {
 namespace {
 
+using fixture::AddressOf;
 using fixture::FreePort;
+using fixture::LinkedNode;
 using fixture::MakeAppend;
 using fixture::MakeControl;
+using fixture::More;
 using fixture::TcpProxy;
 using fixture::WaitUntil;
 using std::chrono::system_clock;
@@ -27,105 +32,6 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Pair;
-
-std::string AddressOf(int port) { return "127.0.0.1:" + std::to_string(port); }
-
-struct More {
-  int64_t created_us = 0;
-  std::map<std::string, PeerIdentity> known;
-  std::vector<LinkLimit> limits;
-  decltype(LinkOptions::on_link) on_link = [](auto...) {};
-  decltype(LinkOptions::on_documents) on_documents = [](auto...) {};
-  size_t inbox_bytes_max = size_t{64} << 20;
-};
-
-// A node with engine, links and a server.
-class LinkedNode {
- public:
-  LinkedNode(const std::string& name, int port, const std::vector<PeerConfig>& peers,
-             const std::string& uuid = {}, More more = {})
-      : store_("uuid-" + (uuid.empty() ? name : uuid)) {
-    EngineOptions engine;
-    engine.node = name;
-    engine.address = AddressOf(port);
-    engine.heartbeat_ms = 50;
-    engine.loop = server_.loop();
-    engine.accept_log = [](const std::string&, const std::string&) { return true; };
-    engine_ = std::make_unique<Engine>(
-        engine, &store_, [this](const std::string& to, const std::string& log, Message message) {
-          links_->Send(to, log, std::move(message));
-        });
-    LinkOptions options;
-    options.node = name;
-    options.identity = {store_.node_uuid(), more.created_us};
-    options.address = AddressOf(port);
-    options.ping_ms = 100;
-    options.silence_ms = 600;
-    options.known = std::move(more.known);
-    options.on_link = more.on_link;
-    options.on_documents = more.on_documents;
-    options.inbox_bytes_max = more.inbox_bytes_max;
-    options.remember = [this](const std::string& peer, const PeerIdentity& identity) {
-      std::lock_guard lock(mutex_);
-      remembered_[peer] = identity;
-      return Status();
-    };
-    links_ = std::make_unique<Links>(&server_, options, engine_.get());
-    EXPECT_TRUE(engine_->Start().ok());
-    int bound = 0;
-    Listen(AddressOf(port), server_.builder(), &bound);
-    links_->Configure(peers, more.limits);
-    EXPECT_TRUE(server_.Start().ok());
-  }
-  ~LinkedNode() {
-    engine_->Stop();
-    links_->Stop();
-    server_.Stop(std::chrono::seconds(2));
-  }
-
-  Engine& engine() { return *engine_; }
-  // The address of each peer that has a link.
-  std::map<std::string, std::string> Linked() const {
-    std::map<std::string, std::string> addresses;
-    for (const auto& [name, peer] : links_->Peers()) {
-      if (peer.linked) addresses[name] = peer.address;
-    }
-    return addresses;
-  }
-  std::map<std::string, std::string> Refused() const {
-    std::map<std::string, std::string> reasons;
-    for (const auto& [name, peer] : links_->Peers()) {
-      if (!peer.refused.empty()) reasons[name] = peer.refused;
-    }
-    return reasons;
-  }
-  int64_t ClocksApartMs(const std::string& peer) const {
-    return links_->Peers()[peer].clocks_apart_ms;
-  }
-  MemoryStore& store() { return store_; }
-  PeerIdentity Remembered(const std::string& peer) {
-    std::lock_guard lock(mutex_);
-    return remembered_[peer];
-  }
-  Reply Do(const std::string& log, Event order) {
-    std::promise<Reply> promise;
-    engine_->Order(log, std::move(order), [&](const Reply& r) { promise.set_value(r); });
-    return promise.get_future().get();
-  }
-  std::future<Reply> Append(const std::string& log, AppendRequest request) {
-    auto promise = std::make_shared<std::promise<Reply>>();
-    engine_->Append(log, std::move(request), [promise](const Reply& r) { promise->set_value(r); });
-    return promise->get_future();
-  }
-
- private:
-  std::mutex mutex_;
-  std::map<std::string, PeerIdentity> remembered_;
-  MemoryStore store_;
-  RpcServer server_;
-  std::unique_ptr<Engine> engine_;
-  std::unique_ptr<Links> links_;
-};
 
 bool Linked(LinkedNode& a, LinkedNode& b) {
   return WaitUntil([&] { return a.Linked().size() == 1 && b.Linked().size() == 1; });
@@ -458,6 +364,64 @@ TEST(Link, AMalformedMessageEndsTheLink) {
   const grpc::Status status = link.End();
   EXPECT_THAT(status.error_message(), HasSubstr("frames_bytes"));
   EXPECT_TRUE(WaitUntil([&] { return tebo.Linked().empty(); }));
+}
+
+// The first packet of a link, with these pieces.
+v1::LinkMessage FirstPacket(const std::vector<link::Piece>& pieces) {
+  v1::LinkMessage message;
+  link::AppendHead({.kept = link::Parts(), .resumed = link::Parts(), .body = link::Body::kPieces},
+                   message.mutable_packet());
+  for (const link::Piece& piece : pieces) link::AppendPiece(piece, message.mutable_packet());
+  return message;
+}
+
+v1::LinkMessage HelloWithPackets(const std::string& node) {
+  v1::LinkMessage message = Hello(node, "uuid-of-" + node);
+  message.mutable_hello()->set_newest_protocol(kPacketsProtocol);
+  return message;
+}
+
+TEST(Link, AMalformedPacketEndsTheLink) {
+  const int port = FreePort();
+  LinkedNode tebo("tebo", port, {{"jambi", ""}});
+  v1::LinkMessage nested;
+  nested.add_more()->mutable_ping();
+  const std::string carrier = nested.SerializeAsString();
+  const std::pair<link::Piece, const char*> cases[] = {
+      {{1, 0, 0, "x"}, "has no beginning"},
+      {{1, 7, 1'000, "rubbish"}, "not zstd"},
+      {{1, 1, 0, "\xff"}, "a message is malformed"},
+      {{1, carrier.size(), 0, carrier}, "carries others"}};
+  for (const auto& [piece, why] : cases) {
+    OwnLink own(port);
+    own.stream->Write(HelloWithPackets("jambi"));
+    own.stream->Write(FirstPacket({piece}));
+    EXPECT_THAT(own.End().error_message(), HasSubstr(why));
+  }
+}
+
+TEST(Link, AllPeersTogetherCannotFillTheMemoryWithPartsOfMessages) {
+  const int port = FreePort();
+  LinkedNode hub("hub", port, {{"a", ""}, {"b", ""}}, "", {.silence_ms = 600'000});
+  const std::string part(size_t{45} << 20, 'x');
+  OwnLink modest(port), greedy(port);
+  modest.stream->Write(HelloWithPackets("a"));
+  greedy.stream->Write(HelloWithPackets("b"));
+  v1::LinkMessage packet = FirstPacket({{1, link::kParcelBytesMax, 0, part}});
+  modest.stream->Write(packet);
+  // It has arrived when the hub acknowledges it.
+  for (v1::LinkMessage heard; modest.stream->Read(&heard);) {
+    std::string_view bytes = heard.packet();
+    if (heard.has_packet() && link::ReadHead(&bytes)->acknowledged != 0) break;
+  }
+  greedy.stream->Write(packet);
+  packet.clear_packet();
+  link::AppendHead({.body = link::Body::kPieces}, packet.mutable_packet());
+  link::AppendPiece({2, link::kParcelBytesMax, 0, part}, packet.mutable_packet());
+  greedy.stream->Write(packet);
+  EXPECT_THAT(greedy.End().error_message(), HasSubstr("too many large messages at a time"));
+  EXPECT_TRUE(hub.Linked().contains("a"));
+  modest.Cancel();
 }
 
 TEST(Link, ANewStreamOfTheSameNodeReplacesItsOldOne) {

@@ -126,6 +126,9 @@ TEST(Progress, WhatHasNotArrivedIsSentAgainAfterAWhile) {
   const Position position{.seq = 7, .durable_index = 10};
   EXPECT_FALSE(progress.MustResend(position, 10, kResendMs - 1));  // it may be on its way
   EXPECT_FALSE(progress.MustResend(position, 15, kResendMs));      // it has arrived
+  Position overtook = position;
+  overtook.overtook = true;
+  EXPECT_FALSE(progress.MustResend(overtook, 10, kResendMs));  // the link still has it
   EXPECT_TRUE(progress.MustResend(position, 10, kResendMs));
   progress.BecomeReplicating(10, At(kResendMs));
   progress.Sent(15, 10, kResendMs);

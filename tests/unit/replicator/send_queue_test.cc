@@ -16,13 +16,13 @@ Queue::Item Records(SendKind kind, const std::string& log, uint64_t first, size_
   return {.kind = kind,
           .log = log,
           .bytes = bytes,
-          .first_index = first,
+          .records = {first, first, 1},
           .what = log + std::to_string(first)};
 }
 
 std::string All(Queue* queue, bool catch_up_may_go = true) {
   std::string order;
-  while (queue->Next(catch_up_may_go) != nullptr) order += queue->Take(catch_up_may_go).what + " ";
+  while (const auto* next = queue->Next(catch_up_may_go)) order += queue->Take(*next).what + " ";
   return order;
 }
 
@@ -38,6 +38,15 @@ TEST(SendQueue, LiveRecordsPassTheCatchUpOfOtherLogsButNotTheirOwn) {
   EXPECT_EQ(All(&queue), "ack c1 a1 b1 a5 a9 piece ");
 }
 
+TEST(SendQueue, NewRecordsOfSeveralLogsTakeTurns) {
+  Queue queue({});
+  for (uint64_t first : {1u, 2u, 3u}) queue.Add(Records(SendKind::kEntries, "a", first));
+  queue.Add({.kind = SendKind::kLargeAnswer, .log = "a", .what = "mended"});
+  queue.Add(Records(SendKind::kEntries, "b", 1));
+  EXPECT_EQ(All(&queue), "a1 b1 a2 a3 mended ");
+  EXPECT_TRUE(queue.empty());
+}
+
 TEST(SendQueue, TheRateLimitHoldsBackOnlyWhatWasReadFromDisk) {
   Queue queue({});
   queue.Add(Records(SendKind::kCatchUp, "a", 1));
@@ -45,8 +54,8 @@ TEST(SendQueue, TheRateLimitHoldsBackOnlyWhatWasReadFromDisk) {
   queue.Add(Records(SendKind::kEntries, "b", 5));
   queue.Add({.kind = SendKind::kChunkContent, .what = "piece"});
   EXPECT_EQ(All(&queue, false), "piece ");
-  EXPECT_EQ(queue.Take(true).what, "a1");
-  EXPECT_EQ(queue.Take(true).what, "b1");
+  EXPECT_EQ(queue.Take(*queue.Next(true)).what, "a1");
+  EXPECT_EQ(queue.Take(*queue.Next(true)).what, "b1");
   EXPECT_EQ(All(&queue, false), "b5 ");
 }
 
@@ -93,7 +102,7 @@ TEST(SendQueue, MessagesOfTheCoreFindTheirKind) {
   const Queue::Item live = Queue::MakeItem("a", entries, "");
   EXPECT_EQ(live.kind, SendKind::kEntries);
   EXPECT_EQ(live.bytes, 30u);
-  EXPECT_EQ(live.first_index, 7u);
+  EXPECT_EQ(live.records.first, 7u);
   entries.catch_up = true;
   EXPECT_EQ(Queue::MakeItem("a", entries, "").kind, SendKind::kCatchUp);
 }

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+// link_stream_packets.cc — a link of protocol 3. It carries out what its link::Endpoint decides.
+#include <utility>
+
+#include "node/rpc/link_stream.h"
+#include "node/service/refusals.h"
+#include "proto/wire/limits.h"
+
+namespace kembar {
+namespace {
+
+static_assert(link::kParcelBytesMax == kMessageBytesMax);
+
+// One packet may bring many large messages. After this much, the loop does other work first.
+constexpr size_t kTakenAtOnceBytes = size_t{2} << 20;
+
+}  // namespace
+
+// ---- Out ---------------------------------------------------------------------------------------
+
+// The endpoint compresses the message, so ToProto must not.
+std::string LinkStream::Encode(const std::string& log, LinkPayload payload) {
+  if (const auto* piece = std::get_if<blob::Piece>(std::get_if<blob::Message>(&payload))) {
+    pieces_left_to_ = piece->sent;
+  }
+  const auto* entries = std::get_if<Entries>(std::get_if<Message>(&payload));
+  if (entries != nullptr && entries->catch_up)
+    links_->rate_.Take(entries->batch->bytes, RateTime());
+  v1::LinkMessage message;
+  ToProto(log, std::move(payload), /*compress_from=*/0, &message);
+  return message.SerializeAsString();
+}
+
+void LinkStream::WritePacket() {
+  const bool catch_up_may_go = !endpoint_->sender().queue().has_catch_up() || RateAllows();
+  v1::LinkMessage message;
+  message.set_packet(endpoint_->NextPacket(MonoUs(), catch_up_may_go));
+  if (message.packet().empty()) {
+    if (const auto until_us = endpoint_->sender().paused_until_us()) WriteAt(*until_us);
+    return;
+  }
+  writing_ = true;
+  Write(message);
+  // The exchange learns from this that the link needs more pieces.
+  if (const uint64_t sent = std::exchange(pieces_left_to_, 0); sent != 0) {
+    links_->options_.on_documents(peer_, {}, blob::Message(blob::PieceAck{sent}));
+  }
+}
+
+// ---- In ----------------------------------------------------------------------------------------
+
+void LinkStream::TakePacket() {
+  Status taken = endpoint_->Receive(in_.packet(), MonoUs());
+  if (taken.ok()) taken = links_->MakeRoomFor(*endpoint_);
+  v1::LinkMessage().Swap(&in_);  // an idle link holds no buffer
+  if (!taken.ok()) RefusePackets(taken);
+  TakeMessages();
+}
+
+// Hands the messages on that have arrived, as far as the inbox has room. Then it reads more.
+void LinkStream::TakeMessages() {
+  size_t bytes = 0;
+  while (!closed_ && endpoint_->receiver().has_message() && HasRoomInInbox()) {
+    if (bytes >= kTakenAtOnceBytes) return Later([this] { TakeMessages(); });
+    v1::LinkMessage message;
+    Status parsed;
+    if (const Result<std::string> next = endpoint_->NextMessage(); next.ok()) {
+      bytes += next->size();
+      parsed = ParseFromPacket(*next, &message);
+    } else {
+      parsed = next.status();
+    }
+    parsed.ok() ? Take(message, FromProto(&message)) : RefusePackets(parsed);
+  }
+  reading_ = false;
+  // Even if the packet needs no answer, its acknowledgements may have opened the window.
+  if (!closed_) WriteSoon();
+  ReadMore();
+}
+
+// Nothing of this link goes on in the next one.
+void LinkStream::RefusePackets(const Status& why) {
+  ReportRefusal(Refused::kMessage, peer_, why.ToString());
+  Close(why);
+  links_->ForgetEndpoint(peer_);
+}
+
+}  // namespace kembar
