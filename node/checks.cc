@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "kembar/v1/admin.grpc.pb.h"
+#include "node/chunk_bucket.h"
 #include "node/http/https_server.h"
 #include "node/rpc/access.h"
 #include "node/service/clock.h"
@@ -182,6 +183,9 @@ std::vector<Check> CheckNode(const NodeConfig& config) {
     checks.push_back({"certificate of the page", CheckPageCertificate(config.page)});
   }
   checks.push_back({"data directory", CheckData(config)});
+  if (Status bucket = CheckChunkBucket(config); config.blobs.store == "s3" || !bucket.ok()) {
+    checks.push_back({"bucket", std::move(bucket)});
+  }
   for (const PeerConfig& peer : config.peers) {
     if (!peer.address.empty()) checks.push_back({"node " + peer.name, CheckPeer(peer)});
   }

@@ -167,6 +167,33 @@ std::vector<ConfigKey> MirrorKeys(NodeConfig* c) {
            "how many logs of one peer this node mirrors; beyond, new ones are refused"}};
 }
 
+Status CheckBlobsStore(const std::string& store) {
+  if (store == "disk" || store == "s3") return {};
+  return {Code::kInvalid, Quoted(store) + " is neither \"disk\" nor \"s3\""};
+}
+
+std::vector<ConfigKey> BlobsKeys(BlobsConfig* blobs) {
+  std::vector<ConfigKey> keys = {
+      {"store",
+       &blobs->store,
+       {.text = "`\"disk\"` or `\"s3\"`", .check = CheckBlobsStore},
+       "where the contents of documents are kept"},
+      {"local_room", &blobs->local_room_bytes, BytesBetween(32 * kMiB, 1024 * kTiB),
+       "with `\"s3\"`: how much of them may be on the local disk"},
+      {"upload_after_s", &blobs->upload_after_s, Between(1, 31'536'000),
+       "with `\"s3\"`: after this time, a pack goes to the bucket although it is not full"}};
+  for (const ConfigKey& key : BucketKeys(&blobs->bucket)) keys.push_back(key);
+  return keys;
+}
+
+Status ReadBlobs(const ConfigSection& section, const std::string& file, BlobsConfig* blobs) {
+  RETURN_IF_ERROR(section.Read(BlobsKeys(blobs)));
+  RETURN_IF_ERROR(FinishBucketConfig(section, file, &blobs->bucket));
+  if (blobs->store == "disk" || !blobs->bucket.endpoint.empty()) return {};
+  return section.Error("store", "\"s3\" needs a bucket",
+                       "add endpoint, bucket, access_key and secret_key_file");
+}
+
 Status ReadNode(const ConfigSection& section, const std::string& file, NodeConfig* config) {
   RETURN_IF_ERROR(section.Read(NodeKeys(config)));
   config->data = BesideFile(config->data, file);
@@ -259,7 +286,7 @@ Result<NodeConfig> ParseConfig(std::string_view text, const std::string& file) {
   ASSIGN_OR_RETURN(const ConfigFile toml,
                    ConfigFile::Parse(text, file,
                                      {"[node]", "[[peer]]", "[[link_limit]]", "[[log]]", "[[hook]]",
-                                      "[limits]", "[mirror]", "[page]", "[tls]"}));
+                                      "[limits]", "[mirror]", "[blobs]", "[page]", "[tls]"}));
   NodeConfig config;
   RETURN_IF_ERROR(ReadNode(toml.One("node"), file, &config));
   RETURN_IF_ERROR(ReadPeers(toml.All("peer"), &config));
@@ -269,6 +296,7 @@ Result<NodeConfig> ParseConfig(std::string_view text, const std::string& file) {
       ReadEach(toml.All("hook"), HookKeys, "program", &HookConfig::program, &config.hooks));
   RETURN_IF_ERROR(ReadLimits(toml.One("limits"), &config));
   RETURN_IF_ERROR(toml.One("mirror").Read(MirrorKeys(&config)));
+  RETURN_IF_ERROR(ReadBlobs(toml.One("blobs"), file, &config.blobs));
   RETURN_IF_ERROR(ReadPage(toml.One("page"), file, &config.page));
   RETURN_IF_ERROR(toml.One("tls").Read(TlsKeysOf(&config)));
   for (std::string* path :
@@ -296,6 +324,7 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config) {
   for (HookConfig& hook : config->hooks) tables.push_back({"[[hook]]", HookKeys(&hook)});
   tables.push_back({"[limits]", LimitKeys(config)});
   tables.push_back({"[mirror]", MirrorKeys(config)});
+  tables.push_back({"[blobs]", BlobsKeys(&config->blobs)});
   tables.push_back({"[page]", PageKeysOf(&config->page)});
   tables.push_back({"[tls]", TlsKeysOf(config)});
   return tables;
@@ -303,10 +332,10 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config) {
 
 std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) {
   NodeConfig before = running;
-  return KeepFixed(
-      NodeTables(&before), NodeTables(next),
-      {"node.disk_reserve", "node.log_level", "node.scrub_every_s", "limits.checkpoint_ms",
-       "limits.source_silence_s", "limits.stop_ms", "mirror.accept_logs", "page"});
+  return KeepFixed(NodeTables(&before), NodeTables(next),
+                   {"node.disk_reserve", "node.log_level", "node.scrub_every_s",
+                    "limits.checkpoint_ms", "limits.source_silence_s", "limits.stop_ms",
+                    "mirror.accept_logs", "blobs.local_room", "blobs.upload_after_s", "page"});
 }
 
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer) {

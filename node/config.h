@@ -34,7 +34,7 @@ struct BlobsConfig {
   std::string store = "disk";  // or "s3"
   BucketConfig bucket;
   uint64_t local_room_bytes = uint64_t{8} << 30;
-  int64_t upload_after_s = 3'600;
+  int64_t upload_after_s = 86'400;
 };
 
 struct NodeConfig {

@@ -90,6 +90,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   facts.disk_free_bytes = space.free_bytes;
   facts.disk_reserve_bytes = at->disk_reserve_bytes;
   facts.documents_refused = blobs->Stats().disk_full;
+  facts.bucket = bucket.Facts();
   facts.disk_full = space.full;
   facts.disk_health = {repairs->files(), repairs->count(), scrub->scrubbed_us(), at->scrub_every_s};
   facts.disk_full_us = space.full_us;

@@ -2,6 +2,9 @@
 // main.cc — kembard, the program that runs one node of Kembar.
 #include <cstdio>
 
+#include "node/chunk_bucket.h"
+#include "node/content/bucket_claim.h"
+#include "node/migrate/bucket_jobs.h"
 #include "node/migrate/from_copy.h"
 #include "node/migrate/migrate.h"
 #include "node/node.h"
@@ -19,14 +22,30 @@ Status MigrateDirectoryOf(const std::string& file, const std::string& /*value*/)
   return migrate::Migrate(config.data, config.name, SayLine);
 }
 
+migrate::BucketJob BucketJobOf(const NodeConfig& config) {
+  return {config.data, config.name, config.blobs.bucket, kBlobReserves * config.disk_reserve_bytes,
+          SayLine};
+}
+
+Status TakeBucketOf(const std::string& file, const std::string& folder) {
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  return migrate::TakeBucket(BucketJobOf(config), folder);
+}
+
+Status LeaveBucketOf(const std::string& file, const std::string& /*value*/) {
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  return migrate::LeaveBucket(BucketJobOf(config));
+}
+
 Status MigrateBackDirectoryOf(const std::string& file, const std::string& /*value*/) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  RETURN_IF_ERROR(CheckNoBucket(config.data));
   return migrate::MigrateBack(config.data, SayLine);
 }
 
 Status RestoreDirectoryOf(const std::string& file, const std::string& copy) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
-  const auto open_chunks = [&config] { return BlobStore::Open({.dir = config.data + "/blobs"}); };
+  const auto open_chunks = [&config] { return ChunkBucket::OpenForCommand(config); };
   return migrate::RestoreFromCopy({copy, config.data, config.name, open_chunks, SayLine});
 }
 
@@ -51,6 +70,13 @@ int main(int argc, char** argv) {
                  "Bring the data directory to the format of this version, and exit. It needs no "
                  "peer, and the old files are kept",
                  kembar::MigrateDirectoryOf},
+                {kembar::migrate::kTakeBucketOption,
+                 "Make this folder of the bucket in [blobs] that of this node, and exit. Whoever "
+                 "has used the folder until now is shut out",
+                 kembar::TakeBucketOf, "FOLDER"},
+                {kembar::migrate::kLeaveBucketOption,
+                 "Fetch all packs from the bucket in [blobs] to the local disk, and exit",
+                 kembar::LeaveBucketOf},
                 {kembar::migrate::kMigrateBackOption,
                  "Take the documents out of their packs, so that an older version opens the data "
                  "directory, and exit",

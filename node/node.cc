@@ -83,7 +83,7 @@ Status Parts::OpenStore() {
   // The chunks are inside the data directory, so that a copy of that directory is complete.
   ASSIGN_OR_RETURN(
       blobs,
-      BlobStore::Open({.dir = config.data + "/blobs", .quotas = &quotas, .salvage = salvage}));
+      bucket.Open(config, {.dir = config.data + "/blobs", .quotas = &quotas, .salvage = salvage}));
   disk = std::make_unique<DiskWatch>(config.data);
   delays = std::make_unique<DelayHistory>(config.data);
   const BlobStats stats = blobs->Stats();
@@ -217,6 +217,7 @@ Status Parts::StartEngine() {
   repairs->Start();
   scrub->Start();
   runner->Start();
+  bucket.Start();
   spot_checks->Start();
   notary->Start();
   follower->Start();
@@ -271,7 +272,7 @@ void Parts::CheckDisk() {
                                   store->FreeBytes(), [this] { return LogBytes(); });
   const DiskUse space = disk->Space();
   std::map<std::string, std::string> refused = RefusedLogs(space);
-  blobs->SetLimits(kBlobReserves * at->disk_reserve_bytes, refused);
+  blobs->SetLimits(kBlobReserves * at->disk_reserve_bytes, bucket.AddRefused(refused, *engine));
   if (!changed) return;
   spdlog::log(refused.empty() && !space.full ? spdlog::level::info : spdlog::level::err,
               "disk_space full={} free_bytes={} refused_logs={}", space.full, space.free_bytes,
@@ -341,6 +342,7 @@ void Parts::Reload(const NodeConfig& next) {
   }
   links->Configure(next.peers, next.link_limits);
   web->Serve(next.page);
+  bucket.Reload(next.blobs);
 }
 
 Status Parts::Stop() {
@@ -354,6 +356,7 @@ Status Parts::Stop() {
   if (web) web->Stop();
   if (http) http->Stop();
   if (listener) listener->Stop();
+  bucket.Stop();
   // These parts ask the engine, so they stop first. The runner answers every waiting Ensure.
   if (notary) notary->Stop();
   if (scrub) scrub->Stop();

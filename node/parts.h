@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/chunk_bucket.h"
 #include "node/config.h"
 #include "node/content/scrub.h"
 #include "node/rpc/services.h"
@@ -89,6 +90,7 @@ struct Parts {
   std::unique_ptr<Engine> engine;
   std::optional<Gate> gate;
   std::unique_ptr<BlobStore> blobs;
+  ChunkBucket bucket;
   std::unique_ptr<DiskWatch> disk;
   std::unique_ptr<DelayHistory> delays;
   std::unique_ptr<Ledgers> ledgers;

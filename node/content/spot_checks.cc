@@ -108,7 +108,8 @@ void SpotChecks::Receive(const std::string& peer, const std::string& log, SpotCh
     MutexLock lock(&mutex_);
     busy_.erase({log, peer});
     lock.Unlock();
-    send_(peer, log, question);
+    // A bucket that is away has lost nothing. The primary asks again, and notices a long silence.
+    if (proof.status().code() != Code::kUnavailable) send_(peer, log, question);
   });
 }
 

@@ -93,6 +93,19 @@ void AddBlobs(const MetricGroup& m, const BlobStats& s, uint64_t disk_bytes) {
   m.Counter("failed_checks_total", "Chunks found damaged when they were read.", s.failed_checks);
 }
 
+void AddBucket(const MetricGroup& m, const BucketFacts& s) {
+  m.Gauge("away", "Whether the bucket cannot be used.", !s.fault.empty());
+  m.Gauge("room_bytes", "How much the packs on the local disk may take.", s.room_bytes);
+  m.Gauge("local_bytes", "Size of the packs on the local disk.", s.local_bytes);
+  m.Gauge("old_bytes", "Size of the blob files, whose chunks are moved into packs.", s.old_bytes);
+  m.Gauge("packs", "Packs in the bucket.", s.packs);
+  m.Gauge("bytes", "Size of the packs in the bucket.", s.bytes);
+  m.Counter("writes_total", "Packs sent to the bucket.", s.writes);
+  m.Counter("reads_total", "Reads of packs in the bucket.", s.reads);
+  m.Counter("deletions_total", "Packs erased from the bucket.", s.deletions);
+  m.Counter("failures_total", "Attempts to use the bucket that have failed.", s.failures);
+}
+
 void AddExchange(const MetricGroup& m, const blob::ExchangeCounters& s) {
   m.Gauge("wanted", "Chunks expected from other nodes.", s.wanted);
   m.Counter("exchange_sent_bytes_total", "Bytes of chunks sent to other nodes.", s.sent_bytes);
@@ -230,6 +243,7 @@ std::string RenderMetrics(const NodeSnapshot& snapshot) {
   AddAlarms(node, snapshot);
   AddBlobs(blobs, snapshot.blobs, snapshot.blob_disk_bytes);
   AddExchange(blobs, snapshot.exchange);
+  if (snapshot.bucket) AddBucket({&page, "kembar_bucket_"}, *snapshot.bucket);
   for (const auto& [name, facts] : snapshot.logs) {
     const MetricGroup log = logs.With("log", name);
     AddReplica(log, facts);

@@ -67,6 +67,11 @@ class AlarmJudge {
     } else if (facts_.documents_refused) {
       Raise(Condition::kDocumentsRefused, {free});
     }
+    if (const auto& bucket = facts_.bucket; bucket && bucket->room_full) {
+      Raise(Condition::kDocumentsWait, {Mebibytes(bucket->room_bytes), bucket->fault});
+    } else if (bucket && !bucket->fault.empty()) {
+      Raise(Condition::kBucketAway, {bucket->fault});
+    }
     RaiseAll(CertificateAlarms(facts_.certificate_s));
     RaiseAll(DiskHealthAlarms(facts_));
     if (!facts_.access_unreadable.empty()) {

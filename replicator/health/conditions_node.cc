@@ -38,12 +38,12 @@ constexpr ConditionInfo kNodeRows[] = {
     Row(kDiskFillsSoon, "disk-fills-soon", kWarning, 4,
         {"the disk will be full in {} days", "disk akan penuh dalam {} hari"},
         {"enlarge the disk, or order a new one", "perbesar disk, atau pesan yang baru"}),
-    Row(kBucketAway, "bucket-away", kWarning, 4,
+    Row(kBucketAway, "bucket-away", kCritical, 0,
         {"the bucket cannot be used, so the documents in it cannot be read: {}",
          "bucket tidak dapat dipakai, sehingga dokumen di dalamnya tidak dapat dibaca: {}"},
         {"check the S3 server, and [blobs] in kembard.toml; kembard keeps trying by itself",
          "periksa server S3, dan [blobs] di kembard.toml; kembard terus mencoba sendiri"}),
-    Row(kDocumentsWait, "documents-wait", kCritical, 4,
+    Row(kDocumentsWait, "documents-wait", kCritical, 0,
         {"new documents wait, because the local room of {} MiB is full and the bucket takes "
          "nothing: {}",
          "dokumen baru menunggu, karena ruang lokal {} MiB penuh dan bucket tidak menerima apa "

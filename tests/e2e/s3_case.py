@@ -8,9 +8,9 @@ from s3_faults import Faults
 from s3_servers import ACCESS_KEY
 
 
-def run_unit_tests(test, server, name, environment=None, before=(), only="Server/*"):
+def run_unit_tests(test, server, name, environment=None, only="Server/*"):
     """Runs the tests that exist only if a server is named. Returns how they ended; some must have run."""
-    done = run(*before, program(name), f"--gtest_filter={only}", "--gtest_brief=1", seconds=200, env={
+    done = run(program(name), f"--gtest_filter={only}", "--gtest_brief=1", seconds=200, env={
         "KEMBAR_S3_ENDPOINT": server.endpoint, "KEMBAR_S3_ACCESS_KEY": ACCESS_KEY,
         "KEMBAR_S3_SECRET_FILE": server.secret_file, **(environment or {})})
     test.assertRegex(done.out, re.compile(r"^\[=+\] [1-9]\d* tests? from", re.M), str(done))
@@ -35,4 +35,10 @@ def check_client(test, server):
     done = run_unit_tests(test, server, "unit_objects", {
         "KEMBAR_S3_FAULTY": faulty.endpoint, "KEMBAR_S3_TLS": encrypted.endpoint, "KEMBAR_S3_AUTHORITIES": certificate,
         "http_proxy": nobody, "https_proxy": nobody, "no_proxy": "", "NO_PROXY": ""})
+    test.assertEqual(done.code, 0, done.out[-6000:] + done.err[-2000:])
+
+
+def check_packs(test, server):
+    """The tests of packs in a bucket. They need the bucket that check_client makes."""
+    done = run_unit_tests(test, server, "unit_blob", only="Bucket*-*SixHundred*")
     test.assertEqual(done.code, 0, done.out[-6000:] + done.err[-2000:])

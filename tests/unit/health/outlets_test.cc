@@ -120,6 +120,11 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kStatusUnreadable, [](auto* node, auto*) { node->unreadable = "bad block"; }},
       {Condition::kDiskFull, [](auto* node, auto*) { node->disk_full = true; }},
       {Condition::kDocumentsRefused, [](auto* node, auto*) { node->documents_refused = true; }},
+      {Condition::kBucketAway, [](auto* node, auto*) { node->bucket = BucketFacts{"refused"}; }},
+      {Condition::kDocumentsWait,
+       [](auto* node, auto*) {
+         node->bucket = BucketFacts{"no", true};
+       }},
       {Condition::kDiskFillsSoon,
        [](auto* node, auto*) { node->disk_full_us = node->wall_us + int64_t{86'400'000'000} * 7; }},
       {Condition::kStopping, [](auto* node, auto*) { node->stopping = true; }},

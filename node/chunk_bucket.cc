@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/chunk_bucket.h"
+
+#include <spdlog/spdlog.h>
+
+#include <chrono>
+#include <filesystem>
+#include <utility>
+
+#include "node/content/bucket_packs.h"
+#include "node/engine/engine.h"
+#include "node/objects/bucket.h"
+
+namespace kembar {
+namespace {
+
+// The node tries again by itself, so a request gives up early, and the alarm comes soon.
+constexpr BucketOptions kNodeRequests{
+    .connect_ms = 5'000, .stall_ms = 30'000, .attempts = 2, .first_pause_ms = 250};
+constexpr size_t kOldChunksStepBytes = size_t{4} << 20;
+
+RoomLimits RoomOf(const BlobsConfig& config) {
+  return {config.local_room_bytes, config.upload_after_s * 1'000};
+}
+
+uint64_t BlobFileBytes(const std::string& dir) {
+  uint64_t bytes = 0;
+  std::error_code error, gone;
+  for (std::filesystem::directory_iterator it(dir, error), end; !error && it != end;
+       it.increment(error)) {
+    const uint64_t size = it->path().extension() == ".blob" ? it->file_size(gone) : 0;
+    if (size != static_cast<uintmax_t>(-1)) bytes += size;
+  }
+  return bytes;
+}
+
+// Sets `*packs` if the store has a bucket.
+Result<std::unique_ptr<BlobStore>> OpenChunksOf(const NodeConfig& config, BlobStoreOptions options,
+                                                bool patient, BucketPacks** packs) {
+  if (config.blobs.store == "disk") {
+    RETURN_IF_ERROR(CheckNoBucket(config.data));
+    return BlobStore::Open(options);
+  }
+  BucketPacksOptions own{.data = config.data, .node = config.name, .room = RoomOf(config.blobs)};
+  if (patient) own.wait_ms = 3'600'000;
+  BucketPacks* made = nullptr;
+  options.pack_bytes = PackBytesFor(own.room.bytes);
+  options.wrap_packs = [&](std::unique_ptr<PackStore> local) -> Result<std::unique_ptr<PackStore>> {
+    ASSIGN_OR_RETURN(auto bucket,
+                     OpenBucket(config.blobs.bucket, patient ? BucketOptions() : kNodeRequests));
+    ASSIGN_OR_RETURN(auto store, BucketPacks::Open(own, std::move(local), std::move(bucket)));
+    made = store.get();
+    return std::unique_ptr<PackStore>(std::move(store));
+  };
+  ASSIGN_OR_RETURN(std::unique_ptr<BlobStore> blobs, BlobStore::Open(options));
+  made->Start();
+  *packs = made;
+  return blobs;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<BlobStore>> ChunkBucket::Open(const NodeConfig& config,
+                                                     BlobStoreOptions options) {
+  dir_ = options.dir;
+  ASSIGN_OR_RETURN(auto blobs, OpenChunksOf(config, std::move(options), false, &packs_));
+  blobs_ = blobs.get();
+  return blobs;
+}
+
+Result<std::unique_ptr<BlobStore>> ChunkBucket::OpenForCommand(const NodeConfig& config) {
+  BucketPacks* packs = nullptr;
+  ASSIGN_OR_RETURN(auto blobs, OpenChunksOf(config, {.dir = config.data + "/blobs"}, true, &packs));
+  // What the bucket has already need not be written again.
+  if (packs != nullptr) RETURN_IF_ERROR(blobs->EndDoubts([] { return true; }));
+  return blobs;
+}
+
+void ChunkBucket::Start() {
+  if (packs_ == nullptr) return;
+  old_bytes_ = BlobFileBytes(dir_);
+  mover_.emplace("kembar-move").Run([this] { MoveOldChunks(); });
+}
+
+void ChunkBucket::Stop() {
+  if (packs_ != nullptr) packs_->Stop();
+  if (mover_) mover_->Stop();
+}
+
+// New documents come first, so this waits while the bucket has packs to take.
+void ChunkBucket::MoveOldChunks() {
+  std::chrono::milliseconds pause{50};
+  if (packs_->IsAhead()) {
+    const Result<uint64_t> moved = blobs_->MoveOldChunks(kOldChunksStepBytes);
+    if (moved.ok() && *moved == 0) {
+      old_bytes_ = 0;
+      return;
+    }
+    pause = std::chrono::milliseconds(moved.ok() ? 0 : 5'000);
+    if (const std::string error = moved.status().ToString();
+        !moved.ok() && std::exchange(logged_, error) != error) {
+      spdlog::warn("old_chunks_not_moved error=\"{}\"", error);
+    }
+  }
+  mover_->After(pause, [this] { MoveOldChunks(); });
+}
+
+void ChunkBucket::Reload(const BlobsConfig& config) {
+  if (packs_ != nullptr) packs_->SetRoom(RoomOf(config));
+}
+
+std::optional<BucketFacts> ChunkBucket::Facts() const {
+  if (packs_ == nullptr) return std::nullopt;
+  BucketFacts facts = packs_->Facts();
+  facts.old_bytes = old_bytes_;
+  return facts;
+}
+
+ChunkBucket::Refused ChunkBucket::AddRefused(Refused refused, const Engine& engine) const {
+  const std::optional<BucketFacts> facts = Facts();
+  if (!facts || !facts->room_full) return refused;
+  for (const std::string& log : engine.Logs()) {
+    refused.emplace(log, "the local room is full, and the bucket cannot be used: " + facts->fault);
+  }
+  return refused;
+}
+
+Status CheckChunkBucket(const NodeConfig& config) {
+  if (config.blobs.store == "disk") return CheckNoBucket(config.data);
+  ASSIGN_OR_RETURN(const auto bucket, OpenBucket(config.blobs.bucket, kNodeRequests));
+  ASSIGN_OR_RETURN(const auto claim, BucketClaim::Open(config.data, config.name, bucket.get()));
+  return claim->Check();
+}
+
+}  // namespace kembar

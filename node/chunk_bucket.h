@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+// chunk_bucket.h — carries out the section [blobs]: it gives a node's store of chunks its bucket,
+// and moves the chunks of old blob files there. With store = "disk" it does nothing.
+//
+// Thread-safety: Open, Start and Stop by one thread; the other methods from any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/config.h"
+#include "node/content/blob_store.h"
+#include "node/service/workers.h"
+#include "replicator/health/alarms.h"
+
+namespace kembar {
+
+class BucketPacks;
+class Engine;
+
+class ChunkBucket {
+ public:
+  // Opens the store of chunks, which must outlive this object. It needs no answer of the bucket.
+  // kPrecondition: the packs are in a bucket, and the configuration says "disk".
+  Result<std::unique_ptr<BlobStore>> Open(const NodeConfig& config, BlobStoreOptions options);
+  // The same for a command that ends. Its writes wait as long as the bucket makes room for them.
+  static Result<std::unique_ptr<BlobStore>> OpenForCommand(const NodeConfig& config);
+  void Start();  // begins to move old chunks
+  // Ends all requests, so that no thread of the node waits for the bucket.
+  void Stop();
+
+  void Reload(const BlobsConfig& config);
+  std::optional<BucketFacts> Facts() const;
+  // Adds all logs to those that take no chunks, if documents wait for the bucket. Then no office
+  // sends chunks over its thin line in vain.
+  using Refused = std::map<std::string, std::string>;
+  Refused AddRefused(Refused refused, const Engine& engine) const;
+
+ private:
+  void MoveOldChunks();
+
+  std::string dir_;
+  BlobStore* blobs_ = nullptr;
+  BucketPacks* packs_ = nullptr;  // `blobs_` owns it; null: there is no bucket
+  std::atomic<uint64_t> old_bytes_ = 0;
+  std::string logged_;  // the last error of MoveOldChunks
+  std::optional<EventLoop> mover_;
+};
+
+// What `kembard --check` says about [blobs]. It changes nothing.
+Status CheckChunkBucket(const NodeConfig& config);
+
+}  // namespace kembar

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/migrate/bucket_jobs.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <memory>
+#include <vector>
+
+#include "node/content/blob_store.h"
+#include "node/content/bucket_packs.h"
+#include "node/content/local_packs.h"
+#include "node/content/repairs.h"
+#include "node/migrate/migrate.h"
+#include "node/migrate/owner.h"
+#include "node/objects/bucket.h"
+#include "node/service/clock.h"
+#include "node/service/data_mount.h"
+#include "node/service/files.h"
+#include "node/store/rocks_database.h"
+#include "node/store/rocks_store.h"
+
+namespace kembar::migrate {
+namespace {
+
+struct StoppedHub {
+  std::unique_ptr<ObjectStore> bucket;
+  std::unique_ptr<RocksStore> store;  // while it is open, the node cannot start
+};
+
+Result<StoppedHub> OpenStoppedHub(const BucketJob& job) {
+  if (job.bucket.endpoint.empty()) {
+    return Status(Code::kInvalid, "the configuration names no bucket",
+                  "write endpoint, bucket, access_key and secret_key_file into [blobs]");
+  }
+  if (const std::string mount = MissingMount(job.data); !mount.empty()) {
+    return Status(Code::kPrecondition, "the disk of " + job.data + " is not mounted",
+                  "mount " + mount);
+  }
+  StoppedHub hub;
+  ASSIGN_OR_RETURN(hub.bucket, OpenBucket(job.bucket));
+  RETURN_IF_ERROR(BecomeOwnerOf(job.data));
+  RETURN_IF_ERROR(PrepareStart(job.data));
+  ASSIGN_OR_RETURN(hub.store,
+                   RocksStore::Open({.dir = job.data, .node_name = job.node, .now_us = WallUs()}));
+  return hub;
+}
+
+Status DeleteDurably(const std::string& dir, const char* file) {
+  const std::string path = dir + file;
+  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return SystemError("delete " + path);
+  return SyncDirectory(dir);
+}
+
+Status FetchPack(ObjectStore* bucket, const std::string& key, const std::filesystem::path& file) {
+  ASSIGN_OR_RETURN(const std::string bytes, bucket->Get({key}, {}));
+  std::error_code error;
+  std::filesystem::create_directories(file.parent_path(), error);
+  if (error) return FileError("create " + file.parent_path().string(), error);
+  RETURN_IF_ERROR(SyncParentDirectory(file.parent_path()));
+  return WriteSynced(file, bytes, 0600);
+}
+
+}  // namespace
+
+Status TakeBucket(const BucketJob& job, const std::string& folder) {
+  ASSIGN_OR_RETURN(const StoppedHub hub, OpenStoppedHub(job));
+  RETURN_IF_ERROR(BucketClaim::Take(job.data, folder, hub.bucket.get()));
+  // The folder may lack packs. Without this file, the scrub reads everything as if it were late.
+  RETURN_IF_ERROR(DeleteDurably(job.data, kScrubFile));
+  job.say("The folder " + folder + " of " + hub.bucket->where() + " belongs to this node now.");
+  job.say("Start the node. It reads all packs, and fetches what they lack from the other sites.");
+  return {};
+}
+
+Status LeaveBucket(const BucketJob& job) {
+  ASSIGN_OR_RETURN(const StoppedHub hub, OpenStoppedHub(job));
+  ASSIGN_OR_RETURN(const auto claim, BucketClaim::Open(job.data, job.node, hub.bucket.get()));
+  if (!claim->made()) {
+    job.say("This node has no packs in a bucket.");
+    return {};
+  }
+  RETURN_IF_ERROR(claim->Check());
+  ASSIGN_OR_RETURN(std::vector<PackInfo> packs, ListBucketPacks(hub.bucket.get(), *claim));
+  const std::string dir = job.data + "/blobs" + kPacksFolder + "/";
+  std::erase_if(packs, [&dir](const PackInfo& pack) {
+    return ::access((dir + PackPath(pack.id)).c_str(), F_OK) == 0;
+  });
+  uint64_t bytes = 0;
+  for (const PackInfo& pack : packs) bytes += pack.bytes;
+  ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(job.data));
+  if (free < bytes + job.reserve_bytes) {
+    return {Code::kFull,
+            "the packs need " + std::to_string((bytes + job.reserve_bytes) >> 20) +
+                " MiB with the reserve, and only " + std::to_string(free >> 20) +
+                " MiB are free on the disk with " + job.data,
+            "enlarge the disk, or keep the bucket"};
+  }
+  job.say("Fetching " + std::to_string(packs.size()) + " packs with " +
+          std::to_string(bytes >> 20) + " MiB.");
+  for (const PackInfo& pack : packs) {
+    RETURN_IF_ERROR(
+        FetchPack(hub.bucket.get(), claim->prefix() + KeyOfPack(pack.id), dir + PackPath(pack.id)));
+  }
+  RETURN_IF_ERROR(DeleteDurably(job.data, kBucketFile));
+  job.say(
+      "All packs are on the local disk. Write store = \"disk\" into [blobs], and start the node.");
+  job.say("When it is safe again, you may delete " + hub.bucket->where() + "/" + claim->prefix());
+  return {};
+}
+
+}  // namespace kembar::migrate

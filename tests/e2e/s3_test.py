@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Against SeaweedFS: the S3 client, and what an operator does with the bucket of a hub."""
+import os
+import re
+import shutil
+import sys
+
+from cluster import SOURCE, free_port, main, program, run, wait_for
+from documents_case import DocumentsCase, snapshot
+from hub_case import alarms_of, bytes_in, set_blobs, wait_all_sent
+from proxy import Proxy
+from s3_case import check_client, check_packs
+from s3_servers import start_s3
+
+S3 = 'store = "s3"\nupload_after_s = 1\n'
+
+
+def kembard(node, *options):
+    return run(program("kembard"), "--config", node.config_path, *options)
+
+
+class S3Test(DocumentsCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = start_s3(cls)
+
+    def bucket(self, name, endpoint=None):
+        self.server.make_bucket(name)
+        return self.server.toml(name, endpoint)
+
+    def restored(self, cluster, site, name):
+        return snapshot(self.restore_documents(cluster, "--at", site, name=name)[0])
+
+    def test_the_client_and_the_packs(self):
+        check_client(self, self.server)
+        check_packs(self, self.server)
+
+    def test_a_wrong_section_is_named(self):
+        hub = self.make_cluster("hub")["hub"]
+        keys = self.bucket("checked")
+        for lines, words in (('store = "cloud"', "neither"), (S3, "needs a bucket"),
+                             (S3 + keys.replace("127.0.0.1", "s3.example"), "only on loopback"),
+                             (S3 + keys.replace("/secret", "/none"), "secret_key_file")):
+            set_blobs(hub, lines)
+            self.assert_one_line_error(hub.start_refused(), words)
+        set_blobs(hub, S3 + keys.replace("checked", "absent"))
+        self.assertIn("the bucket does not exist", kembard(hub, "--check").out)
+        set_blobs(hub, S3 + keys)
+        self.assertRegex(kembard(hub, "--check").out, "ok +bucket")
+        self.assertEqual(self.server.objects("checked"), {})
+
+    def test_blob_files_move_to_the_bucket_and_come_back_to_the_disk(self):
+        sys.path.append(os.path.join(SOURCE, "tests", "formats"))
+        from frozen import unpack
+        cluster, _ = unpack(self, "b027521b")
+        hub = cluster["jambi"]
+        line = Proxy(free_port(), self.server.address)
+        self.addCleanup(line.stop)
+        keys = self.bucket("moved", f"http://{line.address}")
+        set_blobs(hub, S3 + keys)
+        cluster.start()
+        cluster.wait_level()
+        wait_all_sent(hub)
+        self.assertEqual(bytes_in(hub, "blobs/*.blob") + bytes_in(hub, "blobs/**/*.pack"), 0)
+        files = self.restored(cluster, "tebo", "office")
+        self.assertTrue(files)
+        self.assertEqual(self.restored(cluster, "jambi", "bucket"), files)
+
+        line.cut()
+        self.assertIn("the bucket cannot be used", cluster.try_ctl("verify").out)
+        wait_for("the alarm", lambda: "bucket-away" in alarms_of(hub))
+        self.assertEqual(cluster.append("row", "goes on").code, 0)
+        line.heal()
+        wait_for("the end of the alarm", lambda: "bucket-away" not in alarms_of(hub))
+        self.assertEqual(hub.metric("kembar_blob_failed_checks_total"), 0)
+
+        self.assert_one_line_error(kembard(hub, "--leave-bucket"), "in use")
+        self.assertEqual(hub.terminate(), 0)
+        set_blobs(hub, keys)
+        self.assert_one_line_error(hub.start_refused(), "are in a bucket", "--leave-bucket")
+        self.assert_one_line_error(kembard(hub, "--migrate-back"), "are in a bucket")
+        self.assertIn("All packs are on the local disk", kembard(hub, "--leave-bucket").out)
+        set_blobs(hub, "")
+        line.cut()
+        hub.start()
+        cluster.wait_level()
+        self.assertEqual(self.restored(cluster, "jambi", "disk"), files)
+        self.assertEqual(hub.metric("kembar_blob_exchange_received_bytes_total"), 0)
+
+    def test_a_new_server_takes_the_packs_of_a_lost_one(self):
+        cluster = self.make_cluster("tebo", "hub")
+        hub = cluster["hub"]
+        set_blobs(hub, S3 + self.bucket("taken"))
+        cluster.start()
+        cluster.create_log("tebo")
+        self.write("paket/1/a.pdf", self.content(1_500_000))
+        agent = self.start_agent(cluster)
+        self.identical(cluster)
+        agent.terminate()
+        wait_all_sent(hub)
+        cluster.ctl("export", "--to", self.path("copy"))
+        hub.kill9()
+        shutil.rmtree(hub.data)
+
+        refused = kembard(hub, "--take-bucket", "unknown")
+        self.assert_one_line_error(refused, "has no folder unknown")
+        taken = kembard(hub, "--take-bucket", re.search(r"it has these: ([\w-]+)", refused.err)[1])
+        self.assertEqual(taken.code, 0, str(taken))
+        hub.start()
+        cluster.wait_level()
+        wait_for("the index", lambda: hub.metric("kembar_blob_bytes") == 1_500_000)
+        self.assertEqual(self.restored(cluster, "hub", "restored"), snapshot(self.uploads))
+        self.assertEqual(hub.metric("kembar_blob_exchange_received_bytes_total"), 0)
+
+
+if __name__ == "__main__":
+    main()
