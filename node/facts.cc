@@ -36,6 +36,7 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   if (!followed.ok()) {
     facts.sources.clear();  // they would seem to be silent
     facts.drills = {};
+    facts.archives.clear();
     *unreadable = followed.ToString();
   }
   return facts;

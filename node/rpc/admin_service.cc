@@ -43,6 +43,7 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
   out->set_quota_bytes(in.space.quota_bytes);
   out->set_begun_us(in.drills.log_begun_us);
   if (in.drills.last.time_us != 0) out->set_drill(EncodeDrill(in.drills.last));
+  for (const ArchiveReport& one : in.archives) out->add_archives(EncodeArchiveReport(one));
   for (const SourceSeen& source : in.sources) {
     v1::SourceStatus* to = out->add_sources();
     to->set_source(ReadableText(source.source));

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "node/service/clock.h"
+#include "replicator/base/utf8.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/control.h"
@@ -28,9 +29,10 @@ constexpr char kCanaryItem[] = "document/.kembar-canary";
 static_assert(std::string_view(kCanaryItem).ends_with(kCanaryFile));
 
 // The items that this fold reads.
-constexpr const char* kPrefixes[] = {
-    kProgressPrefix, kStandbyPrefix,      kTroublePrefix, kRetiredPrefix,   kIdentityPrefix,
-    kDrillPrefix,    kAcknowledgedPrefix, kCanaryItem,    kReadinessPrefix, kIncidentItems};
+constexpr const char* kPrefixes[] = {kProgressPrefix,     kStandbyPrefix,  kTroublePrefix,
+                                     kRetiredPrefix,      kIdentityPrefix, kDrillPrefix,
+                                     kAcknowledgedPrefix, kCanaryItem,     kReadinessPrefix,
+                                     kIncidentItems,      kArchivePrefix};
 
 // The institution of the person who has appended as `source`. Empty: that is not a person.
 std::string InstitutionOfPerson(std::string_view source) {
@@ -54,6 +56,27 @@ void TakeReadiness(const Record& record, DrillsSeen* drills) {
   if (record.kind != RecordKind::kPut || drills->unready.size() >= kCapturesMax) return;
   const auto lacks = DecodeReadiness(std::string_view(record.payload).substr(0, kTroubleBytesMax));
   if (!lacks.empty()) drills->unready[site] = lacks.front();
+}
+
+void TakeArchive(const Record& record, std::map<std::string, ArchiveReport>* archives) {
+  constexpr size_t kArchivesMax = 16, kReportBytesMax = size_t{8} << 10;
+  ArchiveReport report =
+      DecodeArchiveReport(std::string_view(record.payload).substr(0, kReportBytesMax));
+  report.name = ReadableText(record.item.substr(sizeof kArchivePrefix - 1));
+  // A clock that is ahead must not put the alarm off.
+  report.begun_us = std::min(report.begun_us, record.time_us);
+  report.written_us = std::min(report.written_us, record.time_us);
+  archives->erase(report.name);
+  if (record.kind != RecordKind::kPut || report.given_up || archives->size() >= kArchivesMax)
+    return;
+  (*archives)[report.name] = report;
+}
+
+std::vector<ArchiveReport> ListArchives(const std::map<std::string, ArchiveReport>& archives) {
+  std::vector<ArchiveReport> list;
+  list.reserve(archives.size());
+  for (const auto& entry : archives) list.push_back(entry.second);
+  return list;
 }
 
 std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
@@ -128,6 +151,7 @@ void Sources::Take(const Record& record, Log* state) const {
   }
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
   if (record.item.starts_with(kReadinessPrefix)) return TakeReadiness(record, &state->drills);
+  if (record.item.starts_with(kArchivePrefix)) return TakeArchive(record, &state->archives);
   if (record.item.starts_with(kStandbyPrefix) ||
       record.item.starts_with(std::string(kRetiredPrefix) + kStandbyPrefix)) {
     return TakeStandby(record, state);
@@ -201,6 +225,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
         return facts->control.config.Find(site.first) == nullptr;  // it was removed
       });
       facts->proof.standbys = StandbysOf(known->second);
+      facts->archives = ListArchives(known->second.archives);
       return AddAcknowledged(log, known->second, facts);
     }
   }
@@ -214,6 +239,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
     }
   }
   facts->proof.standbys = StandbysOf(state);
+  facts->archives = ListArchives(state.archives);
   return AddAcknowledged(log, state, facts);
 }
 

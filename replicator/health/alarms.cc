@@ -164,6 +164,7 @@ class AlarmJudge {
     if (log.packages) JudgeCoverage(log, *log.packages);
     const bool holds_packages = log.packages && log.packages->all() > 0;
     RaiseAll(DrillAlarms(log.drills, holds_packages, facts_.wall_us));
+    for (const ArchiveReport& one : log.archives) RaiseAll(ArchiveAlarms(one, facts_.wall_us));
     RaiseAll(log.refused_writers);
     for (const SourceSeen& source : log.sources) {
       if (!source.retired) JudgeSource(source);

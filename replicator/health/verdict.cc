@@ -30,6 +30,10 @@ constexpr Words kDrillPassed = {"the last restore drill has passed",
                                 "uji pemulihan terakhir berhasil"};
 constexpr Words kDrillNotDue = {"no restore drill is overdue",
                                 "tidak ada uji pemulihan yang terlambat"};
+constexpr Words kArchiveWritten = {"the archive {} holds the log as it was at {}",
+                                   "arsip {} menyimpan log ini sebagaimana pada {}"};
+constexpr Words kArchiveBegun = {"the first run of the archive {} is not overdue",
+                                 "penulisan pertama arsip {} belum terlambat"};
 constexpr Words kNoAlarmOpen = {"no alarm is open", "tidak ada alarm yang aktif"};
 constexpr Words kAlarmsOpen = {"an alarm is open", "ada alarm yang aktif"};
 constexpr Words kSafeAsOfLastRecord = {
@@ -61,6 +65,7 @@ class SafetyJudge {
     JudgeSources();
     JudgeSites();
     JudgeHelpers();
+    for (const ArchiveReport& archive : facts_.archives) JudgeArchive(archive);
     const bool quiet = facts_.alarms.empty() && facts_.other_alarms == Severity::kOk;
     Add("alarms", quiet, 0, quiet ? kNoAlarmOpen : kAlarmsOpen);
     verdict_.safe = std::ranges::all_of(verdict_.evidence, &Evidence::ok);
@@ -188,6 +193,17 @@ class SafetyJudge {
     Add("drill", true, drill_us, drill_us == 0 ? kDrillNotDue : kDrillPassed);
   }
 
+  void JudgeArchive(const ArchiveReport& archive) {
+    const std::string name = "archive/" + archive.name;
+    if (const Alarm* const alarm = FindArchiveAlarm(facts_.alarms, archive.name)) {
+      return AddFailed(name, archive.written_us, *alarm);
+    }
+    if (archive.written_us == 0) return AddNamed(name, true, 0, kArchiveBegun, archive.name);
+    Add(name, true, archive.written_us, kArchiveWritten, [&archive](Language language) {
+      return std::vector{archive.name, MomentText(archive.written_us, 0, language)};
+    });
+  }
+
   const VerdictFacts& facts_;
   LogVerdict verdict_;
   std::vector<Alarm> reasons_;   // missing evidence that is always told
@@ -223,6 +239,7 @@ LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
                      .primary = primary ? node.node : known.primary,
                      .mirrors_needed = primary ? known.control.config.MirrorsOfQuorum() : 1U,
                      .drills = known.drills};
+  facts.archives = known.archives;
   for (const Alarm& alarm : alarms) {
     if (alarm.log.empty() || alarm.log == log) facts.alarms.push_back(alarm);
   }

@@ -119,6 +119,9 @@ VerdictFacts ProofOfNodes(const std::vector<const client::NodeView*>& nodes,
   facts.primary = primary ? best->name : status.primary();
   facts.mirrors_needed = primary ? std::min(config.sync_mirrors(), mirrors) : 1;
   facts.drills = DrillsOf(status);
+  for (const std::string& one : status.archives()) {
+    facts.archives.push_back(DecodeArchiveReport(one));
+  }
   for (const client::NodeView* node : holders) {
     const v1::LogStatus& own = *node->Log(log);
     if (node != best && SamePrimary(own.epoch(), status.epoch())) {

@@ -16,6 +16,7 @@
 #include "replicator/health/conditions.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/schema/protocols.h"
+#include "tests/unit/health/well_node.h"
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/stats.h"
@@ -31,26 +32,7 @@ using ::testing::HasSubstr;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
 
-constexpr char kLogId[] = "lpse";
-
 // ---- What a node sees --------------------------------------------------------------------------
-
-NodeSnapshot WellNode() {
-  NodeSnapshot node;
-  node.node = "tebo";
-  node.wall_us = kNow;
-  node.source_silence_ms = 1'800'000;
-  node.disk_free_bytes = uint64_t{9} << 30;
-  node.disk_reserve_bytes = uint64_t{1} << 30;
-  ReplicaStatus& status = node.logs[kLogId];
-  status.role = Role::kPrimary;
-  status.state = LogState::kProtected;
-  status.durable_index = 100;
-  status.control.config.members = {{"tebo", "tebo:1"}, {"jambi", "jambi:1"}};
-  node.logs[kLogId].proof = {.sites = {{"tebo", kNow, 0, true}, {"jambi", kNow, 0, true}},
-                             .last_record_us = kNow};
-  return node;
-}
 
 void SetSilence(NodeFacts* node, int64_t seconds) {
   node->logs[kLogId].sources = {{.source = "postgres/epns", .silent_ms = seconds * 1'000}};
@@ -64,6 +46,11 @@ void SetDrill(NodeFacts* node, DrillResult result) {
 void MissDrill(NodeFacts* node) {
   node->logs[kLogId].packages = {.complete = 1};
   node->logs[kLogId].drills.log_begun_us = kNow - 41 * kDayUs;
+}
+
+ArchiveReport& OverdueArchive(NodeFacts* node) {
+  node->logs[kLogId].archives = {{.name = "arsip", .written_us = kNow - kDayUs, .overdue_s = 60}};
+  return node->logs[kLogId].archives.front();
 }
 
 void Count(NodeFacts* node, const std::string& source, const PackageCounts& counts) {
@@ -211,6 +198,13 @@ const std::map<Condition, NodeCause>& LogCauses() {
       {Condition::kDrillLate, [](auto* node, auto*) { MissDrill(node); }},
       {Condition::kNotReady,
        [](auto* node, auto*) { node->logs[kLogId].drills.unready["jambi"] = "no <agent>"; }},
+      {Condition::kArchiveDamaged,
+       [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node).damage = "step <7>"; }},
+      {Condition::kArchiveLocksEnd,
+       [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node).locked_until_us = kNow; }},
+      {Condition::kArchiveFails,
+       [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node).failure = "no <answer>"; }},
+      {Condition::kArchiveLate, [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node); }},
   };
   return *causes;
 }
@@ -569,43 +563,6 @@ TEST(Outlets, ShowAtTheNodesWhatACaptureReports) {
       EXPECT_THAT(text, HasSubstr(expected));
     });
   }
-}
-
-TEST(Alarms, EndWhenAPersonOfTheSiteHasAcknowledgedThemButNotWhatFollows) {
-  NodeSnapshot node = WellNode();
-  node.logs[kLogId].quarantines = 1;
-  node.logs[kLogId].history.Append({2 * kFirstEpoch, 1, true});
-  const std::vector<Alarm> alarms = NodeAlarms(node);
-  ASSERT_THAT(alarms, SizeIs(2));
-  for (const Alarm& alarm : alarms) node.logs[kLogId].acknowledged.insert(alarm.key);
-  EXPECT_THAT(NodeAlarms(node), SizeIs(0));
-  node.logs[kLogId].history.Append({3 * kFirstEpoch, 2, true});
-  node.logs[kLogId].quarantines = 2;
-  EXPECT_THAT(NodeAlarms(node), SizeIs(2));
-  node.logs[kLogId].quarantines = 1;
-  node.node_uuid = "a new disk";  // where the sets are counted from 1 again
-  EXPECT_THAT(NodeAlarms(node), SizeIs(2));
-}
-
-TEST(Alarms, NameOnlyTheLatestOfManyLosses) {
-  NodeSnapshot node = WellNode();
-  for (uint64_t i = 1; i <= 1'000; ++i)
-    node.logs[kLogId].history.Append({i * kFirstEpoch, i, true});
-  const std::vector<Alarm> alarms = NodeAlarms(node);
-  ASSERT_THAT(alarms, SizeIs(10));
-  EXPECT_EQ(alarms.back().values.at(0), "1000");
-}
-
-TEST(Alarms, ComeWithTheWorstFirst) {
-  const std::vector<Alarm> alarms = WorstFirst({{Condition::kPaused},
-                                                {Condition::kModeUnknown},
-                                                {Condition::kCatchingUp},
-                                                {Condition::kSolo}});
-  EXPECT_EQ(alarms[0].condition, Condition::kSolo);
-  EXPECT_EQ(alarms[1].condition, Condition::kModeUnknown);
-  EXPECT_EQ(alarms[2].condition, Condition::kPaused);
-  EXPECT_EQ(WorstOf(alarms), Severity::kCritical);
-  EXPECT_EQ(WorstOf({}), Severity::kOk);
 }
 
 }  // namespace
