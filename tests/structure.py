@@ -57,7 +57,7 @@ LAYERS = {
     "tools/propose": [*TOOL, "tools/capture", "replicator/health"],
     "tools/restore": [*TOOL, "tools/client", "tools/capture", "tools/postgres", *WIRE],
     "tools/incidents": [*TOOL, "replicator/health", "tools/client", "tools/capture", "tools/restore", *WIRE],
-    "tools/archive": [*TOOL, "node/objects", "node/copy"],
+    "tools/archive": [*TOOL, "replicator/health", "node/objects", "node/copy"],
     "tools/agent": [*TOOL, "tools/client", "tools/capture", "tools/documents", "tools/postgres",
                     "tools/restore", "tools/incidents", "replicator/health", *WIRE],
     "tools/kembarctl": [*TOOL, "replicator/checkpoints",

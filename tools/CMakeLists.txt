@@ -21,6 +21,11 @@ file(GLOB PROPOSE_SOURCES CONFIGURE_DEPENDS propose/*.cc)
 add_library(kembar_propose STATIC ${PROPOSE_SOURCES})
 target_link_libraries(kembar_propose PUBLIC kembar_capture PRIVATE nlohmann_json::nlohmann_json)
 
+# The archive: an encrypted copy of a log in a store of objects.
+file(GLOB ARCHIVE_SOURCES CONFIGURE_DEPENDS archive/*.cc)
+add_library(kembar_archive STATIC ${ARCHIVE_SOURCES})
+target_link_libraries(kembar_archive PUBLIC kembar_objects kembar_copy PRIVATE OpenSSL::Crypto)
+
 # Messages to people, by mail and webhook.
 add_library(kembar_notify STATIC notify/config.cc notify/letter.cc notify/memory.cc notify/post.cc notify/round.cc)
 target_link_libraries(kembar_notify PUBLIC kembar_service PRIVATE nlohmann_json::nlohmann_json PkgConfig::CURL)
@@ -74,7 +79,7 @@ target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc kembarctl/takeover/*.cc)
 list(REMOVE_ITEM CTL_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kembarctl/main.cc)
 add_library(kembar_ctl STATIC ${CTL_SOURCES})
-target_link_libraries(kembar_ctl PUBLIC kembar_copy kembar_client kembar_import kembar_documents kembar_incidents kembar_propose CLI11::CLI11 nlohmann_json::nlohmann_json
+target_link_libraries(kembar_ctl PUBLIC kembar_archive kembar_copy kembar_client kembar_import kembar_documents kembar_incidents kembar_propose CLI11::CLI11 nlohmann_json::nlohmann_json
   PRIVATE OpenSSL::Crypto fmt::fmt)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)

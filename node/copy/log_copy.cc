@@ -225,9 +225,18 @@ Result<bool> LogCopy::BeginWithoutGaps() {
   return true;
 }
 
-Status LogCopy::AddChunk(std::string_view chunk) {
+Status LogCopy::AddChunk(std::string_view chunk) { return AddChunk(Sha256({chunk}), chunk); }
+
+Status LogCopy::AddChunk(const Digest& digest, std::string_view chunk) {
+  constexpr uint64_t kWriteBackBytes = uint64_t{16} << 20;
+  if (held_.contains(digest)) return {};
+  const uint64_t before = chunks_.bytes;
   RETURN_IF_ERROR(AddPart(&chunks_, chunk));
-  held_[Sha256({chunk})] = {chunks_.bytes - chunk.size(), chunk.size()};
+  held_[digest] = {chunks_.bytes - chunk.size(), chunk.size()};
+  // The disk works while more chunks come, so that Sync is short. Sync reports its errors.
+  if (before / kWriteBackBytes != chunks_.bytes / kWriteBackBytes) {
+    sync_file_range(chunks_.fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+  }
   return {};
 }
 

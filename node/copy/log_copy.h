@@ -61,6 +61,8 @@ class LogCopy {
   // Sync, which refuses other records than the copy had. False: that could not be checked.
   Result<bool> BeginWithoutGaps();
   Status AddChunk(std::string_view chunk);
+  // The same for a caller that has checked the digest. A chunk that the copy holds is skipped.
+  Status AddChunk(const Digest& digest, std::string_view chunk);
   // Writes LOG.end. Returns when everything is on the disk.
   Status Sync();
   // kCorrupt: the copy lacks records that the last finished export had, or has others. The result

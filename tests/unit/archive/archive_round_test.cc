@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+// archive_round_test.cc — runs and restores with cut lines, thieves, lost objects, two histories,
+// and the years going by.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <set>
+
+#include "node/copy/log_copy.h"
+#include "tests/unit/archive/archive_world.h"
+#include "tools/archive/histories.h"
+#include "tools/archive/reader.h"
+#include "tools/archive/round.h"
+
+namespace kembar::archive {
+namespace {
+
+using ::testing::HasSubstr;
+
+class ArchiveRound : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    options_.write = {
+        .now_us = [this] { return bucket_.now_us; }, .lock_us = 100 * kDayUs, .pack_bytes = 3'000};
+    Grow(&log_, 12);
+  }
+  void TearDown() override { std::filesystem::remove_all(dir_); }
+
+  static void Grow(LogInMemory* log, int files) {
+    for (int i = 0; i < files; ++i) {
+      log->Append("row/a", RandomBytes(300), /*batch_end=*/false);
+      log->AppendFile("f" + std::to_string(log->frames.size()), RandomBytes(700));
+    }
+  }
+  Round Run(StartOrders orders = {}) { return RunAs(&log_, &report_, orders); }
+  Round RunAs(LogInMemory* log, ArchiveReport* report, StartOrders orders = {}) {
+    options_.orders = orders;
+    return RunRound(&bucket_, key_, "tebo", log, options_, report);
+  }
+  Round Succeed(StartOrders orders = {}) {
+    Round round = Run(orders);
+    EXPECT_EQ(round.failure.ToString() + round.damage.ToString(), "okok");
+    return round;
+  }
+  Shelf OpenShelf() {
+    Shelf shelf = *Shelf::Open(&bucket_, &key_, "tebo");
+    EXPECT_TRUE(shelf.ListPacks().ok());
+    return shelf;
+  }
+  Histories Found() { return *FindHistories(OpenShelf()); }
+  Reading Restore(const End& end) {
+    std::filesystem::remove_all(dir_);
+    return *RestoreHistory(OpenShelf(), end, dir_, {});
+  }
+  void ExpectCopyOf(const LogInMemory& log, const Reading& read) {
+    EXPECT_EQ(read.damage.ToString(), "ok");
+    EXPECT_EQ(read.signed_records, log.frames.size());
+    const LogCopy copy = *LogCopy::Open(dir_, "tebo", /*write=*/false);
+    EXPECT_TRUE(copy.CheckEnd().ok() && copy.gaps().empty() && copy.Missing().empty());
+    EXPECT_EQ(copy.root(), log.TreeAt(log.frames.size()).Root());
+  }
+  void ExpectWhole() {
+    const Histories found = Found();
+    ASSERT_EQ(found.best.size(), 1U);
+    EXPECT_EQ(found.doubt.ToString(), "ok");
+    ExpectCopyOf(log_, Restore(found.best[0]));
+    const Reading verified = *VerifyHistory(OpenShelf(), found.best[0], {});
+    EXPECT_TRUE(verified.damage.ok() && verified.missing_chunks == 0);
+  }
+
+  const Key key_{RandomBytes(Key::kBytes)};
+  const std::string dir_ = ::testing::TempDir() + "archive-" + RandomUuid();
+  BucketInMemory bucket_;
+  LogInMemory log_;
+  RoundOptions options_;
+  ArchiveReport report_;
+};
+
+TEST_F(ArchiveRound, SendsOnlyWhatIsNew) {
+  const std::string large = RandomBytes(2 * kChunkBytesMax + 5);
+  log_.AppendFile("large", large);
+  EXPECT_GT(Succeed().written.steps, 5U);
+  ExpectWhole();
+  log_.Append("archive/arsip", "its own report");
+  EXPECT_EQ(Succeed().written.steps, 0U);
+  log_.chunks_read = bucket_.gets = 0;
+  log_.AppendFile("the same content", large);
+  const Round again = Succeed();
+  EXPECT_EQ(again.new_records, 2U);
+  EXPECT_EQ(log_.chunks_read, 0U);
+  EXPECT_EQ(bucket_.gets, 1U) << "only the last head";
+  ExpectWhole();
+  std::set<std::string> salts;
+  for (const std::string& name : bucket_.Named(LogFolder(key_, "tebo"))) {
+    EXPECT_TRUE(salts.insert(bucket_.objects[name][0].bytes.substr(8, kSaltBytes)).second);
+  }
+}
+
+TEST_F(ArchiveRound, ContinuesAfterACutAtEveryRequest) {
+  log_.AppendFile("large", RandomBytes(kChunkBytesMax + 5));
+  for (int puts = 0;; ++puts) {
+    bucket_.objects.clear();
+    report_ = {};
+    bucket_.puts_left = puts;
+    const Round cut = Run();
+    bucket_.puts_left = INT32_MAX;
+    if (cut.failure.ok()) break;
+    EXPECT_TRUE(report_.written_us == 0 && report_.damage.empty());
+    const Histories before = Found();
+    ASSERT_LE(before.ends.size(), 1U);
+    for (const End& end : before.ends) {
+      const Reading read = Restore(end);
+      EXPECT_EQ(read.damage.ToString(), "ok");
+      EXPECT_TRUE(ViewRecord(log_.frames[read.records - 1])->batch_end);
+    }
+    Succeed();
+    EXPECT_EQ(Found().ends.size(), 1U) << "it has not begun again";
+    ExpectWhole();
+  }
+}
+
+TEST_F(ArchiveRound, ADocumentThatNoSiteHasComesLater) {
+  const auto lost = log_.chunks.extract(log_.chunks.begin());
+  EXPECT_EQ(Succeed().written.end->head.owed, std::vector{lost.key()});
+  EXPECT_EQ(Restore(Found().best[0]).missing_chunks, 1U);
+  EXPECT_EQ(Succeed().written.steps, 0U);
+  log_.chunks[lost.key()] = "something else";
+  EXPECT_THAT(Run().failure.message(), HasSubstr("wrong part"));
+  log_.chunks[lost.key()] = lost.mapped();
+  Succeed();
+  ExpectWhole();
+}
+
+TEST_F(ArchiveRound, RecordsThatTheNodeHasLostBecomeAGap) {
+  log_.AppendFile("first", "only here");
+  log_.unreadable = log_.frames.size();
+  Grow(&log_, 1);
+  Succeed();
+  log_.AppendFile("second", "only here");
+  Succeed();
+  const Reading read = Restore(Found().best[0]);
+  EXPECT_TRUE(read.damage.ok() && read.gaps == 1 && read.missing_chunks == 0);
+  EXPECT_EQ(read.root, log_.TreeAt(log_.frames.size()).Root());
+}
+
+TEST_F(ArchiveRound, WhatAThiefAddsIsIgnoredAndNotLockedAgain) {
+  Succeed();
+  const std::vector<std::string> names = bucket_.Named(LogFolder(key_, "tebo"));
+  for (size_t i = 0; i < names.size(); ++i) {
+    auto& versions = bucket_.objects[names[i]];
+    const std::string swapped = bucket_.objects[names[(i + 1) % names.size()]].back().bytes;
+    // Also before the real one, as if the server had mixed up their times.
+    versions.insert(versions.begin(), {"a", swapped + "!"});
+    versions.push_back({"b", RandomBytes(versions.back().bytes.size())});
+    bucket_.objects[names[i].substr(0, names[i].size() - 1) + "g"] = {versions[1]};
+  }
+  ExpectWhole();
+  bucket_.now_us += 26 * kDayUs;
+  Grow(&log_, 1);
+  EXPECT_TRUE(Succeed().renewed);
+  for (const std::string& name : names) {
+    const auto& versions = bucket_.objects[name];
+    EXPECT_EQ(versions[0].until_us + versions[2].until_us, 0);
+    EXPECT_EQ(versions[1].until_us, bucket_.now_us + 100 * kDayUs);
+  }
+  ExpectWhole();
+}
+
+TEST_F(ArchiveRound, NoLockEndsInThreeYears) {
+  int renewals = 0;
+  for (int week = 0; week < 156; ++week, bucket_.now_us += 7 * kDayUs) {
+    if (week % 20 == 0) Grow(&log_, 1);
+    renewals += Succeed().renewed ? 1 : 0;
+    ASSERT_GE(report_.locked_until_us, bucket_.now_us + 75 * kDayUs);
+    for (const std::string& name : bucket_.Named(LogFolder(key_, "tebo"))) {
+      ASSERT_GE(bucket_.objects[name][0].until_us, report_.locked_until_us) << week;
+    }
+  }
+  EXPECT_EQ(renewals, 155 / 4);
+}
+
+TEST_F(ArchiveRound, TheDailyCheckBelievesNoServer) {
+  EXPECT_GT(Succeed().sampled_steps, 0U);
+  bucket_.enforces = false;
+  bucket_.now_us += kDayUs / 2;
+  EXPECT_EQ(Succeed().sampled_steps, 0U);
+  bucket_.now_us += kDayUs / 2;
+  EXPECT_THAT(Run().damage.message(), HasSubstr("does not refuse to delete"));
+  EXPECT_THAT(report_.damage, HasSubstr("does not refuse to delete"));
+  bucket_.enforces = true;
+  for (auto& entry : bucket_.objects) {
+    for (auto& version : entry.second) version.until_us = 0;
+  }
+  Succeed();
+  EXPECT_EQ(report_.damage, "");
+  EXPECT_EQ(bucket_.objects[bucket_.Named("packs/")[0]][0].until_us, report_.locked_until_us);
+}
+
+TEST_F(ArchiveRound, DamageIsToldRestoredAroundAndWrittenAgain) {
+  log_.frames.resize(2);
+  for (int run = 0; run < 6; ++run) {
+    Grow(&log_, 2);
+    Succeed();
+  }
+  bucket_.objects.erase(bucket_.Named("packs/0000000002_").at(0));
+  const Reading read = Restore(Found().best[0]);
+  EXPECT_EQ(read.damage.message(), "step 2: its pack is missing");
+  EXPECT_TRUE(read.gaps == 1 && read.records == log_.frames.size());
+  const Reading before = Restore(*FindEnd(OpenShelf(), read.intact_to));
+  EXPECT_TRUE(before.damage.ok() && before.gaps == 0 && before.records > 0);
+  bucket_.now_us += kDayUs;
+  for (int hour = 0; hour < 2; ++hour) EXPECT_THAT(Run().damage.hint(), HasSubstr("--from-step 2"));
+  Succeed({.from_step = 2});
+  ExpectWhole();
+  // One wrong byte costs one block.
+  for (const std::string& name : bucket_.Named("packs/"))
+    bucket_.objects[name][0].bytes.back() ^= 1;
+  const Reading rotten = Restore(Found().best[0]);
+  EXPECT_TRUE(rotten.damaged_step == 1 && rotten.bytes > 5'000);
+}
+
+TEST_F(ArchiveRound, ALostHeadOrALostEndIsToldAndSentAgain) {
+  Succeed();
+  bucket_.objects.erase(bucket_.Named("heads/0000000002_").at(0));
+  const Histories found = Found();
+  ASSERT_EQ(found.best.size(), 1U);
+  EXPECT_THAT(found.doubt.message(), HasSubstr("something before them is missing"));
+  EXPECT_EQ(Restore(found.ends.back()).records, log_.frames.size());
+  EXPECT_THAT(Run().damage.message(), HasSubstr("has lost some"));
+  Succeed();
+  ExpectWhole();
+  Grow(&log_, 1);
+  bucket_.objects[HeadObject(Succeed().written.end->name)][0].bytes = "rotten";
+  EXPECT_THAT(Found().doubt.message(), HasSubstr("its head is damaged"));
+  EXPECT_THAT(Run().damage.message(), HasSubstr("has lost some"));
+  ExpectWhole();
+}
+
+TEST_F(ArchiveRound, TwoHistoriesAreNeverMixedOrChosen) {
+  Succeed();
+  LogInMemory forged = log_;
+  forged.frames.resize(22);
+  ArchiveReport theirs;
+  EXPECT_EQ(RunAs(&forged, &theirs).damage.code(), Code::kDiverged) << "it is shorter";
+  forged.is_primary = false;
+  EXPECT_EQ(RunAs(&forged, &theirs).failure.code(), Code::kUnavailable) << "it may be behind";
+  Grow(&forged, 20);
+  const size_t objects = bucket_.objects.size();
+  EXPECT_EQ(RunAs(&forged, &theirs).damage.code(), Code::kDiverged);
+  EXPECT_EQ(bucket_.objects.size(), objects);
+  const Round left = RunAs(&forged, &theirs, {.new_history = true});
+  EXPECT_TRUE(left.failure.ok() && left.damage.ok());
+  EXPECT_LT(left.new_records, forged.frames.size()) << "the common steps are not sent again";
+  EXPECT_TRUE(RunAs(&forged, &theirs).failure.ok());
+  const Histories found = Found();
+  ASSERT_EQ(found.best.size(), 2U);
+  ExpectCopyOf(log_, Restore(found.best[1]));
+  ExpectCopyOf(forged, Restore(found.best[0]));
+  EXPECT_EQ(RestoreHistory(OpenShelf(), found.best[1], dir_, {}).status().code(), Code::kExists);
+  // The honest site learns of it, and can go on.
+  EXPECT_EQ(Run().damage.code(), Code::kDiverged);
+  EXPECT_EQ(Succeed({.new_history = true}).new_records, 0U);
+  Succeed();
+  EXPECT_EQ(Found().best.size(), 2U);
+}
+
+TEST_F(ArchiveRound, NoHeadOfAnOwnerOfTheKeyHidesTheRealEnd) {
+  const End real = *Succeed().written.end;
+  const auto plant = [this](const StepName* parent, const Head& head, char format) {
+    const std::string bytes = EncodeHead(head), salt = RandomBytes(kSaltBytes);
+    StepName step = NameStep(key_, LogFolder(key_, "tebo"), parent, bytes);
+    std::string object = std::string("KEMBARA") + format + salt;
+    ObjectCipher(key_, object, HeadObject(step)).Seal(0, bytes, &object);
+    bucket_.objects[HeadObject(step)] = {{"h", object}};
+    bucket_.objects[PackObject(key_, step)] = {{"p", SealPack(key_, step, salt, {})}};
+    return step;
+  };
+  // One gap over all records, and one more, with the right hashes.
+  LogInMemory longer = log_;
+  longer.Append("row/a", "");
+  Head gap;
+  gap.log = "tebo";
+  gap.after = longer.TreeAt(longer.frames.size());
+  gap.gaps = {{1, longer.frames.size()}};
+  plant(nullptr, gap, 1);
+  plant(&real.name, real.head, 2);
+  const Histories found = Found();
+  ASSERT_EQ(found.best.size(), 2U) << "the gap cannot be compared, so a person chooses";
+  EXPECT_THAT(found.doubt.message(), HasSubstr("has format 2"));
+  ExpectCopyOf(log_, Restore(found.best[0]));
+  EXPECT_EQ(*FindLogs(&bucket_, key_), std::vector<std::string>{"tebo"});
+}
+
+TEST_F(ArchiveRound, TwoRunsAtOnceMakeOneHistory) {
+  Succeed();
+  const auto before = bucket_.objects;
+  Grow(&log_, 2);
+  Succeed();
+  auto first_run = std::exchange(bucket_.objects, before);
+  Grow(&log_, 4);
+  report_ = {};
+  ++bucket_.now_us;
+  Succeed();
+  bucket_.objects.merge(first_run);
+  ASSERT_EQ(Found().ends.size(), 2U);
+  Grow(&log_, 1);
+  EXPECT_EQ(Succeed().new_records, 2U);
+  ExpectWhole();
+}
+
+TEST_F(ArchiveRound, AnInterruptedRestoreContinues) {
+  Succeed();
+  const End end = Found().best[0];
+  const Reading whole = Restore(end);
+  for (const char* file : {"/tebo.records", "/tebo.chunks"}) {
+    std::filesystem::resize_file(dir_ + file, std::filesystem::file_size(dir_ + file) * 2 / 3);
+  }
+  std::filesystem::remove(dir_ + "/tebo.end");
+  const Reading rest = *RestoreHistory(OpenShelf(), end, dir_, {});
+  EXPECT_LT(rest.bytes, whole.bytes * 3 / 4);
+  ExpectCopyOf(log_, rest);
+}
+
+}  // namespace
+}  // namespace kembar::archive

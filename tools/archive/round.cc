@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/archive/round.h"
+
+#include <algorithm>
+
+#include "node/service/random.h"
+#include "replicator/base/bytes.h"
+#include "tools/archive/histories.h"
+#include "tools/archive/locks.h"
+#include "tools/archive/reader.h"
+
+namespace kembar::archive {
+namespace {
+
+class RoundRunner {
+ public:
+  RoundRunner(ObjectStore* store, const Key& key, const std::string& log, Source* source,
+              const RoundOptions& options, ArchiveReport* report)
+      : store_(store), key_(key), log_(log), source_(source), options_(options), report_(report) {}
+
+  Round Run() {
+    if (report_->place != store_->where()) {
+      *report_ = {.name = report_->name,
+                  .place = store_->where(),
+                  .begun_us = report_->place.empty() ? report_->begun_us : began_us_,
+                  .overdue_s = report_->overdue_s};
+    }
+    // Damage is looked at again in each round, so its alarm lasts as long as its cause.
+    const bool checks = IsSampleDue(report_->sampled_us, began_us_) || !report_->damage.empty();
+    Note(Write());
+    if (checks && round_.written.end) Note(Check());
+    if (round_.failure.ok() || !round_.damage.ok()) report_->damage = round_.damage.message();
+    report_->failure = round_.failure.message();
+    if (round_.failure.ok() && round_.written.end) report_->written_us = began_us_;
+    return std::move(round_);
+  }
+
+ private:
+  // Keeps the first failure and the first damage.
+  void Note(const Status& status) {
+    if (round_.failure.ok()) round_.failure = status;
+    if (status.code() == Code::kDiverged) NoteDamaged(status);
+  }
+  void NoteDamaged(const Status& damage) {
+    if (round_.damage.ok()) round_.damage = damage;
+  }
+  // For the checks, whose kCorrupt is a finding and no failure.
+  Status Judge(const Status& checked) {
+    if (checked.code() != Code::kCorrupt) return checked;
+    NoteDamaged(checked);
+    return {};
+  }
+
+  Status Write() {
+    ASSIGN_OR_RETURN(Shelf shelf, Shelf::Open(store_, &key_, log_));
+    ASSIGN_OR_RETURN(const FoundStart found, FindStart(shelf, source_, options_.orders));
+    const std::optional<End>& last = found.start.end;
+    if (found.most_records < report_->records && HasLocks()) {
+      NoteDamaged({Code::kCorrupt,
+                   "the bucket had " + std::to_string(report_->records) +
+                       " records, and has lost some of them",
+                   "they are sent again; find out why the server did not keep them"});
+    }
+    WriteOptions write = options_.write;
+    write.locked_until_us = shelf.tree().by_id().empty() ? INT64_MAX : 0;
+    if (last) write.locked_until_us = last->head.locked_until_us;
+    if (IsRenewalDue(write.locked_until_us, write.lock_us, began_us_)) {
+      // New records must not wait for a renewal that fails.
+      Note(Renew(&shelf));
+      if (round_.renewed) write.locked_until_us = began_us_ + write.lock_us;
+    }
+    write.must_write = found.leaves || round_.renewed || !last;
+    if (!found.leaves) write.left_why.clear();
+    ASSIGN_OR_RETURN(round_.written, WriteSteps(shelf, source_, found.start, write));
+    if (!round_.written.end) return {};
+    const End& end = *round_.written.end;
+    round_.new_records = end.records() - (last ? last->records() : 0);
+    report_->records = end.records();
+    report_->locked_until_us = end.head.locked_until_us;
+    return {};
+  }
+
+  Status Renew(Shelf* shelf) {
+    RETURN_IF_ERROR(shelf->ListPacks());
+    RETURN_IF_ERROR(RenewLocks(*shelf, began_us_ + options_.write.lock_us));
+    round_.renewed = true;
+    return {};
+  }
+
+  // It lists the store again, because the steps of this round must be there too.
+  Status Check() {
+    if (HasLocks()) RETURN_IF_ERROR(Judge(ProveLock(store_, options_.write.now_us())));
+    ASSIGN_OR_RETURN(Shelf shelf, Shelf::Open(store_, &key_, log_));
+    RETURN_IF_ERROR(shelf.ListPacks());
+    End end = *round_.written.end;
+    const Chain chain = shelf.tree().ChainTo(end.name);
+    end.first_incomplete = shelf.FirstIncomplete(chain);
+    const std::vector<StepName> sample =
+        ChooseSample(chain.steps, report_->damaged_step, ReadBigEndian64(RandomBytes(8)));
+    ASSIGN_OR_RETURN(const Reading read, ReadSample(shelf, end, sample));
+    NoteDamaged(WithRewriteHint(read.damage, read.damaged_step));
+    report_->damaged_step = read.damaged_step;
+    round_.sampled_steps = read.steps;
+    if (HasLocks()) {
+      // A bucket that was copied from another one has lost its locks on the way.
+      const int64_t until_us =
+          std::min(end.head.locked_until_us, began_us_ + options_.write.lock_us);
+      uint64_t failed = 0;
+      Status locked = CheckLocks(shelf, sample, until_us, &failed);
+      if (locked.code() == Code::kCorrupt) {
+        RETURN_IF_ERROR(RenewLocks(shelf, end.head.locked_until_us));
+        locked = CheckLocks(shelf, sample, until_us, &failed);
+      }
+      if (locked.code() == Code::kCorrupt && read.damage.ok()) report_->damaged_step = failed;
+      RETURN_IF_ERROR(Judge(locked));
+    }
+    report_->sampled_us = began_us_;
+    return {};
+  }
+
+  bool HasLocks() const { return options_.write.lock_us != 0; }
+
+  ObjectStore* const store_;
+  const Key& key_;
+  const std::string& log_;
+  Source* const source_;
+  const RoundOptions& options_;
+  ArchiveReport* const report_;
+  const int64_t began_us_ = options_.write.now_us();
+  Round round_;
+};
+
+}  // namespace
+
+Round RunRound(ObjectStore* store, const Key& key, const std::string& log, Source* source,
+               const RoundOptions& options, ArchiveReport* report) {
+  return RoundRunner(store, key, log, source, options, report).Run();
+}
+
+Status WithRewriteHint(const Status& damage, uint64_t step) {
+  return damage.WithHint(
+      "while a site has the log, write it again: kembarctl archive run --from-step " +
+      std::to_string(step));
+}
+
+}  // namespace kembar::archive
