@@ -61,8 +61,9 @@ kembar_install_program(node kembar-notify ${KEMBAR_BIN}/kembar-notify 8 "tells p
 kembar_install_service(node kembard)
 kembar_install_service(node kembar-notify)
 kembar_install_service(node kembar-drill)
+kembar_install_service(node kembar-archive)
 kembar_install_examples(node config/tebo.toml config/jambi.toml config/hub.toml config/hub-access.toml
-  config/drill.toml config/haproxy.cfg notify/notify.toml)
+  config/drill.toml config/archive.toml config/haproxy.cfg notify/notify.toml)
 
 kembar_install_program(agent kembar-agent ${KEMBAR_BIN}/kembar-agent 8
   "records a database and its documents into Kembar")

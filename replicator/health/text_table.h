@@ -15,6 +15,7 @@ namespace kembar::text_table {
 using Part = std::span<const Words>();
 
 // Texts that are translated before their values are filled in.
+Part ArchiveTexts;
 Part DeletedTexts;
 Part CheckpointTexts;
 Part CommandTexts;
@@ -29,20 +30,21 @@ Part StatusTexts;
 Part TakeoverTexts;
 Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
-    CheckpointTexts,  CommandTexts,  HelpTexts,     DeletedTexts, LossTexts,
-    PackageFlawTexts, ProposalTexts, SitesTexts,    PageTexts,    StatusTexts,
-    TakeoverTexts,    VerdictTexts,  IncidentTexts,
+    CheckpointTexts, CommandTexts,     HelpTexts,     ArchiveTexts,  DeletedTexts,
+    LossTexts,       PackageFlawTexts, ProposalTexts, SitesTexts,    PageTexts,
+    StatusTexts,     TakeoverTexts,    VerdictTexts,  IncidentTexts,
 };
 
 // Errors, hints and notes, which come with their values in them.
 Part CheckpointMessages;
+Part ArchiveMessages;
 Part CommandMessages;
 Part CommonMessages;
 Part FindingMessages;
 Part IncidentMessages;
 Part SitesMessages;
 inline constexpr Part* kMessageParts[] = {
-    CheckpointMessages, FindingMessages, CommonMessages,
+    CheckpointMessages, FindingMessages, ArchiveMessages, CommonMessages,
     IncidentMessages,   SitesMessages,   CommandMessages,
 };
 

@@ -17,8 +17,8 @@ from cluster import SOURCE, run, wait_for
 from machine import ADDRESSES, Machine, connect, make_packages
 
 SERVICES = ["kembard.service", "kembar-agent.service", "kembar-guard.service", "kembar-notify.service",
-            "kembar-drill.service"]
-ENABLED = "kembard kembar-agent kembar-guard.timer kembar-notify.timer kembar-drill.timer"
+            "kembar-drill.service", "kembar-archive.service"]
+ENABLED = "kembard kembar-agent kembar-guard.timer kembar-notify.timer kembar-drill.timer kembar-archive.timer"
 # The directives that our units may use. Each is in src/core/load-fragment-gperf.gperf.m4 of CentOS 7's systemd 219
 # (github.com/redhat-plumbers/systemd-rhel7). Look there before you add one.
 SYSTEMD_219 = {
@@ -32,7 +32,8 @@ SYSTEMD_219 = {
 # Values that it ignores or misreads. Prefixes of commands other than - and @ came later, too.
 NOT_IN_219 = r"=(infinity|strict|tmpfs)$|^Exec\w+=[+!:]"
 # `systemd-analyze security` calls these 2.0 and 2.2; the worst is 10. Agent and guard may read every file.
-EXPOSURE_MAX = dict.fromkeys(SERVICES, 20) | {"kembar-agent.service": 22, "kembar-guard.service": 22}
+EXPOSURE_MAX = dict.fromkeys(SERVICES, 20) | {"kembar-agent.service": 22, "kembar-guard.service": 22,
+                                              "kembar-archive.service": 22}
 
 
 class PackageTest(unittest.TestCase):
@@ -96,7 +97,7 @@ class PackageTest(unittest.TestCase):
         machine.shell("man --where kembard kembar-agent kembar-notify kembarctl")
         machine.shell("source /usr/share/bash-completion/completions/kembarctl"
                       " && complete -p kembarctl")
-        self.assertEqual(machine.shell(f"systemctl is-enabled {ENABLED}").split(), ["enabled"] * 5)
+        self.assertEqual(machine.shell(f"systemctl is-enabled {ENABLED}").split(), ["enabled"] * len(ENABLED.split()))
         machine.shell("test -f /usr/share/doc/kembar-node/examples/notify.toml")
         self.assertNotIn("postgresql ", machine.shell("dpkg-query -W -f '${Depends} ${Recommends} ' " + package))
         for service in SERVICES:

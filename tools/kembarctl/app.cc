@@ -6,6 +6,7 @@
 
 #include "node/service/fold_text.h"
 #include "replicator/base/config_text.h"
+#include "tools/kembarctl/cmd_archive.h"
 #include "tools/kembarctl/cmd_mapping.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/examples.h"
@@ -322,9 +323,10 @@ int Main(int argc, char** argv) {
   AddGlobals(&context.globals, &line);
   for (AddCommands* add :
        {AddInitCommands, AddLogCommands, AddStatusCommands, AddSourceMoveCommands,
-        AddImportCommands, AddExportCommands, AddPackageCommands, AddRestoreCommands,
-        AddIncidentCommands, AddCheckpointCommands, AddCompareCommands, AddAuditCommands,
-        AddDrillCommands, AddFailoverCommands, AddQuarantineCommands, AddMappingCommands}) {
+        AddImportCommands, AddExportCommands, AddArchiveCommands, AddPackageCommands,
+        AddRestoreCommands, AddIncidentCommands, AddCheckpointCommands, AddCompareCommands,
+        AddAuditCommands, AddDrillCommands, AddFailoverCommands, AddQuarantineCommands,
+        AddMappingCommands}) {
     add(&line);
   }
   line.Add("completion", "Completion for a shell");
@@ -351,7 +353,10 @@ int Main(int argc, char** argv) {
     return Fail(app, Explain(app, e), kExitUsage);
   }
   const CLI::App* const command = Chosen(&app);
-  const bool drill = PathOf(command) == "kembarctl drill run";
+  // These record their results without a person.
+  const std::string path = PathOf(command);
+  const bool drill = path == "kembarctl drill run" || path == "kembarctl archive run" ||
+                     path == "kembarctl archive verify";
   Status status = UseSavedSites(kSavedSites, &context.globals, drill);
   if (status.ok()) status = UseTls(context.globals.tls);
   // Help is needed most when the configuration or the certificate is broken.

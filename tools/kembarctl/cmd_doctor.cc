@@ -10,6 +10,7 @@
 #include "node/service/program.h"
 #include "proto/wire/identity.h"
 #include "replicator/health/alarms.h"
+#include "tools/kembarctl/cmd_archive.h"
 #include "tools/kembarctl/cmd_mapping.h"
 #include "tools/kembarctl/first_copy.h"
 #include "tools/kembarctl/setup.h"
@@ -155,7 +156,13 @@ Layout InReadersWords(Layout layout) {
 }
 
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
-  ASSIGN_OR_RETURN(Json checks, CheckDaemons(options.dir));
+  Result<Json> daemons = CheckDaemons(options.dir);
+  const Json archive_checks = ArchiveChecks(options.dir);
+  // A server may do nothing but write the archive.
+  if (daemons.status().code() == Code::kNotFound && !archive_checks.empty())
+    daemons = Json::array();
+  ASSIGN_OR_RETURN(Json checks, std::move(daemons));
+  for (const Json& check : archive_checks) checks.push_back(check);
   for (const Json& check : MappingChecks(options.dir + "/agent.toml")) checks.push_back(check);
   checks.push_back(CheckJsonOf("kembarctl", "certificate", CheckOwnCertificate(*context)));
   return WithVerdict(context, FaultsOf(checks));

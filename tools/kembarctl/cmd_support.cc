@@ -160,8 +160,8 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
     add(config, all.ok() ? Result<std::string>(FilterConfig(*all)) : all);
     if (std::string_view(program) == "kembar-agent") add("metrics", DescribeAgent(options.dir));
   }
-  for (const char* unit :
-       {"kembard", "kembar-agent", "kembar-guard", "kembar-notify", "kembar-drill"}) {
+  for (const char* unit : {"kembard", "kembar-agent", "kembar-guard", "kembar-notify",
+                           "kembar-drill", "kembar-archive"}) {
     if (HasSystemd()) add(std::string("journal of ") + unit, DescribeJournal(unit, wording));
   }
   context->wrong_usage = false;  // it is no mistake that no node is known

@@ -226,6 +226,12 @@ std::vector<Cells> Facts(const LogView& view) {
     const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());
     table.push_back({Say("Restore drill"), Say(DrillWord(last.result)), Say("{} ago", {age}), ""});
   }
+  for (const Evidence& one : view.verdict.evidence) {
+    if (!one.name.starts_with(kArchivePrefix)) continue;
+    table.push_back({Say("Archive"), Printable(one.name.substr(sizeof kArchivePrefix - 1)),
+                     one.time_us == 0 ? "" : Say("data up to {}", {FormatMoment(one.time_us)}),
+                     one.ok ? "" : Say("does not work")});
+  }
   return table;
 }
 
