@@ -132,6 +132,9 @@ def parse():
           small=(1_000, "how many small files"), large=(4, "how many large files"),
           bytes=(100_000_000, "bytes in all small files, and in all large ones"),
           rounds=(2, "how often each is measured; medians are shown"))
+    local("archive", "how fast the archive is written and restored, beside restic on the same S3 server",
+          files=(500, "how many files"), bytes=(1_000_000_000, "bytes in all files"),
+          rounds=(2, "how often each is measured; medians are shown"))
     line_options(local(
         "line", "commits, delays and documents on a thin line, beside PostgreSQL's standby, rsync and restic",
         seconds=(12, "how long pgbench runs, and how long the documents fill the line; delays take half of it"),
@@ -179,6 +182,7 @@ def main():
     modules = {"compare": "compare", "hub": "compare", "length": "compare", "catch-up": "transfer",
                "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
     modules["signatures"] = "signatures"
+    modules["archive"] = "archive_speed"
     modules["line"] = "line_rows"
     module = __import__(modules.get(args.command, "measure"))
     try:

@@ -53,6 +53,12 @@ class Bench(ClusterTest):
             self.assertLess(0, figure["records_per_second"], figure)
         say(f"compare: {len(figures)} systems measured")
 
+    def test_archive(self):
+        figures = self.bench("archive", "--files", 3, "--bytes", 3_000_000, "--rounds", 1)
+        self.assertEqual([figure["by"] for figure in figures], ["restic", "Kembar"] * 4)
+        for figure in figures:
+            self.assertLess(0, figure["ratio"], figure)
+
     def test_hub(self):
         figures = self.bench("hub", "--logs", "1", "3", "--seconds", "0.2", "--rounds", "1")
         self.assertEqual([figure["logs"] for figure in figures], [1, 3])

@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The archive on SeaweedFS and on a disk: the way back after the loss of everything, its locks, its part in the
+verdict, an interrupted run, damage, and two histories."""
+import glob
+import os
+import shutil
+import subprocess
+
+import archive_case
+from archive_case import Archive
+from cluster import die_with_parent, main, program, run, wait_for
+from documents_case import DocumentsCase, read, snapshot
+
+
+class OfficeTest(archive_case.OfficeFromArchive):
+    pass
+
+
+class LocksTest(archive_case.LocksOfArchive):
+    pass
+
+
+class DiskTest(DocumentsCase):
+    def setUp(self):
+        super().setUp()
+        self.cluster = self.start_cluster("tebo", "jambi")
+        self.disk = self.path("disk")
+        os.mkdir(self.disk)
+        self.archive = Archive(self.path("etc"), f'directory = "{self.disk}"\n').make_key()
+
+    def objects(self, kind):
+        return sorted(glob.glob(f"{self.disk}/kembar/*/{kind}/*"))
+
+    def wait_alarms(self, *ids):
+        """At both sites, and in the evidence."""
+        def shown():
+            status = self.cluster.status()
+            alarms = [(alarm["id"], sorted(alarm["nodes"])) for alarm in status["alarms"] if "archive" in alarm["id"]]
+            return status if alarms == [(one, ["jambi", "tebo"]) for one in ids] else None
+
+        status = wait_for(f"the alarms {ids}", shown)
+        evidence = [one["ok"] for one in status["evidence"] if one["name"].startswith("archive/")]
+        if ids:
+            self.assertEqual((evidence, status["safe"]), ([False], False))
+        return evidence
+
+    def test_a_key_is_never_overwritten_and_mistakes_are_found(self):
+        paper = read(self.archive.key).decode()
+        self.assertEqual(os.stat(self.archive.key).st_mode & 0o777, 0o600)
+        self.assert_one_line_error(self.cluster.try_ctl("archive", "key", "--to", self.archive.key), "never")
+        self.assertEqual(read(self.archive.key).decode(), paper)
+        self.archive.run(self.cluster)
+        target = ["restore", "--to", self.path("copy")]
+        self.assert_one_line_error(self.archive.type(*target, "--log", "bungo", code=1), "--log: tebo")
+        self.path(self.archive.key, paper[:-2] + ("A" if paper[-2] != "A" else "B"))
+        self.assert_one_line_error(self.archive.type(*target, code=1), "line 4")
+        os.unlink(self.archive.key)
+        self.assert_one_line_error(self.archive.make_key().type(*target, code=1), "no archive with the key")
+        self.assertFalse(os.path.exists(self.path("copy")))
+
+    def test_an_overdue_archive_is_not_safe(self):
+        self.assertEqual(self.cluster.append("a", "isi").code, 0)
+        os.rmdir(self.disk)
+        self.archive.type("run", cluster=self.cluster, code=1)
+        self.wait_alarms("archive-fails")
+        os.mkdir(self.disk)
+        self.archive.run(self.cluster)
+        self.assertEqual(self.wait_alarms(), [True])
+        wait_for("the log to be safe", lambda: self.cluster.status()["safe"], 60)
+        self.archive.configure("overdue_s = 1")
+        self.archive.run(self.cluster)
+        self.cluster["jambi"].kill9()
+        self.cluster.start("jambi")
+        self.wait_alarms("archive-late")
+        self.assertNotEqual(self.cluster.try_ctl("check").code, 0)
+        self.cluster.ctl("--yes", "archive", "give-up")
+        self.assertEqual(self.wait_alarms(), [])
+
+    def test_a_killed_run_continues_and_damage_is_written_again(self):
+        agent = self.start_agent(self.cluster)
+        large = self.content(70_000_000)
+        self.write("paket/1/gambar.zip", large)
+        self.identical(self.cluster)
+        with subprocess.Popen(self.archive.words("run", cluster=self.cluster), stdout=subprocess.DEVNULL,
+                              preexec_fn=die_with_parent) as process:
+            wait_for("the first step", lambda: self.objects("heads"), 60, poll_s=0.005)
+            process.kill()
+        self.assertLess(self.archive.run(self.cluster)["bytes"], len(large) - 30_000_000)
+        self.write("paket/2/salinan.zip", large[:3 << 20])
+        self.identical(self.cluster)
+        agent.stop()
+        self.assertLess(self.archive.run(self.cluster)["bytes"], 500_000, "these chunks are archived already")
+
+        for pack in glob.glob(f"{self.disk}/kembar/*/packs/0000000003_*"):
+            self.path(pack, read(pack)[:-1])
+        copy = self.path("copy")
+        self.assertFalse(self.archive.type("restore", "--to", self.path("part"), code=1).json()["complete"])
+        self.assertIn("--from-step 3", self.archive.type("verify", cluster=self.cluster, code=1).err)
+        self.wait_alarms("archive-damaged")
+        advised = ["archive", "run"]
+        self.assertIn("--from-step 3", self.cluster.try_ctl(*advised, "--config", self.archive.config).err)
+        self.archive.run(self.cluster, "--from-step", "3")
+        self.wait_alarms()
+        self.archive.type("restore", "--to", copy)
+        self.cluster.stop()
+        node = self.cluster["jambi"]
+        node.wipe()
+        self.assertEqual(run(program("kembard"), "--config", node.config_path, "--restore", copy).code, 0)
+        node.start()
+        self.assertEqual(snapshot(self.restore_documents(self.cluster)[0]), snapshot(self.uploads))
+
+    def test_a_failover_with_loss_makes_two_histories(self):
+        tebo, jambi = self.cluster
+        self.archive.run(self.cluster)
+        self.cluster.wait_level()
+        jambi.kill9()
+        shutil.copytree(jambi.data, self.path("earlier"))
+        jambi.start()
+        self.assertEqual(self.cluster.append("penawaran", "hilang").code, 0)
+        old = self.archive.run(self.cluster)
+        self.cluster.stop()
+        jambi.wipe()
+        shutil.copytree(self.path("earlier"), jambi.data)
+        jambi.start()
+        self.cluster.failover("jambi", "tebo", options=["--accept-loss"])
+        tebo.wipe()
+        tebo.start()
+        self.cluster.wait_level()
+        before = self.objects("heads")
+        self.assertIn("--new-history", self.archive.type("run", cluster=self.cluster, code=1).err)
+        self.assertEqual(self.objects("heads"), before)
+        self.wait_alarms("archive-damaged")
+        new = self.archive.run(self.cluster, "--new-history", "--reason", "banjir di Tebo")
+        self.wait_alarms()
+        self.archive.type("verify")
+        refused = self.archive.type("restore", "--to", self.path("copy"), code=1).json()
+        self.assertFalse(os.path.exists(self.path("copy")))
+        because = {one["history"]: one["left_because"] for one in refused["histories"]}
+        self.assertEqual(because.keys(), {old["history"], new["history"]})
+        self.assertIn("banjir di Tebo", because[old["history"]])
+        for one in (old, new):
+            restored = self.archive.type("restore", "--to", self.path(one["history"]), "--history", one["history"])
+            self.assertEqual(restored.json()["root"], one["root"])
+
+
+if __name__ == "__main__":
+    main()
