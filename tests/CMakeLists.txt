@@ -70,6 +70,7 @@ endif()
 kembar_unit(checkpoints kembar_signing)
 kembar_unit(replicator kembar_replicator)
 kembar_unit(schema kembar_replicator)
+kembar_unit(proof kembar_replicator)
 kembar_unit(import kembar_import)
 
 if(KEMBAR_GRPC)

@@ -7,6 +7,7 @@
 
 #include "kembar/v1/tender.grpc.pb.h"
 #include "node/rpc/lost_records.h"
+#include "node/rpc/proof_calls.h"
 #include "node/rpc/services.h"
 #include "node/view/bulk_read.h"
 #include "proto/wire/convert.h"
@@ -229,6 +230,27 @@ class TenderService final : public v1::Tender::Service {
       ToProto(lost ? VersionOfStandIn(*record) : version, response->mutable_item());
       response->mutable_item()->set_payload(std::move(record->payload));
       return Status();
+    });
+  }
+
+  grpc::Status Prove(grpc::ServerContext* call, const v1::ProveRequest* request,
+                     grpc::ServerWriter<v1::ProveResponse>* writer) override {
+    return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
+      ASSIGN_OR_RETURN(const auto slot, parts_.gate->EnterStream(*call));
+      ASSIGN_OR_RETURN(const std::string file, ProvePackage(parts_, log, *request));
+      v1::ProveResponse answer;
+      for (size_t at = 0; at < file.size(); at += kAnswerBytes) {
+        answer.set_part(file.substr(at, kAnswerBytes));
+        if (!writer->Write(answer)) return CallerGone();
+      }
+      return Status();
+    });
+  }
+
+  grpc::Status TreeProof(grpc::ServerContext* call, const v1::TreeProofRequest* request,
+                         v1::TreeProofResponse* response) override {
+    return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
+      return ProveTree(parts_, log, *request, response);
     });
   }
 

@@ -23,6 +23,7 @@ Part HelpTexts;
 Part IncidentTexts;
 Part LossTexts;
 Part PackageFlawTexts;
+Part ProofTexts;
 Part ProposalTexts;
 Part SitesTexts;
 Part PageTexts;
@@ -32,7 +33,7 @@ Part VerdictTexts;
 inline constexpr Part* kTextParts[] = {
     CheckpointTexts, CommandTexts,     HelpTexts,     ArchiveTexts,  DeletedTexts,
     LossTexts,       PackageFlawTexts, ProposalTexts, SitesTexts,    PageTexts,
-    StatusTexts,     TakeoverTexts,    VerdictTexts,  IncidentTexts,
+    StatusTexts,     TakeoverTexts,    VerdictTexts,  IncidentTexts, ProofTexts,
 };
 
 // Errors, hints and notes, which come with their values in them.
@@ -42,10 +43,11 @@ Part CommandMessages;
 Part CommonMessages;
 Part FindingMessages;
 Part IncidentMessages;
+Part ProofMessages;
 Part SitesMessages;
 inline constexpr Part* kMessageParts[] = {
     CheckpointMessages, FindingMessages, ArchiveMessages, CommonMessages,
-    IncidentMessages,   SitesMessages,   CommandMessages,
+    IncidentMessages,   SitesMessages,   CommandMessages, ProofMessages,
 };
 
 }  // namespace kembar::text_table

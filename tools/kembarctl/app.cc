@@ -326,7 +326,7 @@ int Main(int argc, char** argv) {
         AddImportCommands, AddExportCommands, AddArchiveCommands, AddPackageCommands,
         AddRestoreCommands, AddIncidentCommands, AddCheckpointCommands, AddCompareCommands,
         AddAuditCommands, AddDrillCommands, AddFailoverCommands, AddQuarantineCommands,
-        AddMappingCommands}) {
+        AddMappingCommands, AddProofCommands}) {
     add(&line);
   }
   line.Add("completion", "Completion for a shell");
@@ -357,7 +357,9 @@ int Main(int argc, char** argv) {
   const std::string path = PathOf(command);
   const bool drill = path == "kembarctl drill run" || path == "kembarctl archive run" ||
                      path == "kembarctl archive verify";
-  Status status = UseSavedSites(kSavedSites, &context.globals, drill);
+  // An auditor may have no right to read the settings of this server.
+  const bool offline = path == "kembarctl verify-proof";
+  Status status = offline ? Status() : UseSavedSites(kSavedSites, &context.globals, drill);
   if (status.ok()) status = UseTls(context.globals.tls);
   // Help is needed most when the configuration or the certificate is broken.
   if (!status.ok() && !app.got_subcommand("support")) return Fail(app, status, kExitUsage);

@@ -62,6 +62,7 @@ constexpr std::string_view kExamples[] = {
     R"(page set --office "LPSE Kabupaten Tebo" --zone WIB)",
     "page show",
     "protect --database epns_prod --documents /home/file/file_prod",
+    "prove --package 10074391000 --to paket.proof",
     "quarantine export --of tebo --id 1 --file karantina.jsonl",
     "quarantine list",
     "quarantine resubmit --of tebo --id 1",
@@ -84,6 +85,7 @@ constexpr std::string_view kExamples[] = {
     "takeover --dry-run",
     "takeover --to jambi --without tebo",
     "verify",
+    "verify-proof paket.proof --keys keys.txt --file penawaran.rhs",
 };
 // clang-format on
 

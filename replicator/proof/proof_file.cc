@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/proof/proof_file.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "replicator/base/base64.h"
+#include "replicator/base/bytes.h"
+#include "replicator/base/decimal.h"
+#include "replicator/schema/percent.h"
+
+namespace kembar::proof {
+namespace {
+
+constexpr std::string_view kProofVersion = "v1";
+constexpr std::string_view kPlainInProofs = "/.";
+
+// Removes the text up to the next `end` from `rest`, and returns it without that character.
+std::string_view TakeUpTo(char end, std::string_view* rest) {
+  const std::string_view part = rest->substr(0, rest->find(end));
+  rest->remove_prefix(std::min(rest->size(), part.size() + 1));
+  return part;
+}
+
+void AddTied(std::string_view word, const std::vector<Tied>& all, std::string* text) {
+  for (const Tied& tied : all) {
+    text->append(word).append(" ").append(ToBase64(tied.bytes));
+    for (const Digest& hash : tied.path) text->append(" ").append(ToBase64(AsBytes(hash)));
+    text->append("\n");
+  }
+}
+
+bool ReadTied(std::string_view words, std::vector<Tied>* all) {
+  std::optional<std::string> bytes = FromBase64(TakeUpTo(' ', &words));
+  if (!bytes || bytes->empty()) return false;
+  Tied& tied = all->emplace_back();
+  tied.bytes = *std::move(bytes);
+  while (!words.empty()) {
+    const std::optional<std::string> hash = FromBase64(TakeUpTo(' ', &words));
+    if (!hash || hash->size() != sizeof(Digest)) return false;
+    tied.path.push_back(DigestFromBytes(*hash));
+  }
+  return true;
+}
+
+bool ReadProofLine(std::string_view line, ProofFile* file) {
+  const std::string_view word = TakeUpTo(' ', &line);
+  if (word == "made") return ReadNumber(line, &file->made_s);
+  if (word == "unsigned") return ReadNumber(line, &file->unsigned_records);
+  if (word == "unreadable") return ReadNumber(line, &file->unreadable_records);
+  if (word == "checkpoint") return ReadTied(line, &file->checkpoints);
+  if (word == "record") return ReadTied(line, &file->records);
+  if (word == "package") {
+    file->package = PercentToBytes(line);
+    return true;
+  }
+  uint64_t index = 0;
+  if (word != "withheld" || !ReadNumber(TakeUpTo(' ', &line), &index)) return false;
+  file->withheld[index] = PercentToBytes(line);
+  return true;
+}
+
+}  // namespace
+
+std::string FormatProof(const ProofFile& file) {
+  std::string text = std::string(kProofStart).append(kProofVersion);
+  text += "\npackage " + PercentEncode(file.package, kPlainInProofs);
+  text += "\nmade " + std::to_string(file.made_s);
+  text += "\nunsigned " + std::to_string(file.unsigned_records);
+  text += "\nunreadable " + std::to_string(file.unreadable_records) + "\n";
+  AddTied("checkpoint", file.checkpoints, &text);
+  AddTied("record", file.records, &text);
+  for (const auto& [index, item] : file.withheld) {
+    text += "withheld " + std::to_string(index) + " " + PercentEncode(item, kPlainInProofs) + "\n";
+  }
+  return text;
+}
+
+Result<ProofFile> ParseProof(std::string_view text) {
+  if (!text.starts_with(kProofStart)) return Status(Code::kInvalid, "it is not a proof of Kembar");
+  std::string_view rest = text.substr(kProofStart.size());
+  if (TakeUpTo('\n', &rest) != kProofVersion) {
+    return Status(Code::kInvalid, "its format is not known", "use a newer kembarctl");
+  }
+  ProofFile file;
+  for (size_t number = 2; !rest.empty(); ++number) {
+    if (!ReadProofLine(TakeUpTo('\n', &rest), &file)) {
+      return Status(Code::kInvalid, "its line " + std::to_string(number) + " is malformed");
+    }
+  }
+  if (FormatProof(file) != text) {
+    return Status(Code::kInvalid, "its lines are not as Kembar writes them");
+  }
+  return file;
+}
+
+}  // namespace kembar::proof

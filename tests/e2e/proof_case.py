@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Common parts of the tests about proofs: two institutions with their own authorities, and the auditor's commands."""
+import base64
+import os
+from unittest import mock
+
+from cluster import SOURCE, program, run
+from documents_case import DocumentsCase, read
+
+
+def contents_of(proof):
+    """All that a reader can get out of a proof: its text, and its frames and notes."""
+    lines = [line.split(b" ") for line in read(proof).split(b"\n")]
+    return read(proof) + b"".join(base64.b64decode(words[1]) for words in lines
+                                  if words[0] in (b"record", b"checkpoint"))
+
+
+class ProofCase(DocumentsCase):
+    def start_institutions(self):
+        """Tebo and Jambi. Commands are typed by a person of Tebo, who may also administer at Jambi."""
+        cluster = self.cluster = self.make_cluster("tebo", "jambi")
+        access = self.path("access.toml", '[[caller]]\nwho = "spiffe://tebo.go.id/person/siti"\n'
+                                          'may = ["status", "read", "append", "administer"]\n')
+        trusted = self.path("authorities.pem")
+        section = f'[tls]\ncertificate = "{self.folder}/{{}}.pem"\nauthorities = "{trusted}"\n'
+        for node in cluster:
+            home = self.path(node.name)
+            os.mkdir(home)
+            done = run("env", "-C", home, os.path.join(SOURCE, "deploy", "certificates.sh"), "site",
+                       f"{node.name}.go.id", f"node/{node.name}", "person/siti", "agent/uji")
+            self.assertEqual(done.code, 0, str(done))
+            node.tls = section.format(f"{node.name}/node-{node.name}") + f'access = "{access}"\n'
+        self.path("authorities.pem", b"".join(read(self.path(f"{node.name}/authority.pem")) for node in cluster))
+        cluster.agent_tls = section.format("tebo/agent-uji")
+        self.enterContext(mock.patch.dict(os.environ, KEMBAR_TLS_CERT=self.path("tebo/person-siti.pem"),
+                                          KEMBAR_TLS_CA=trusted))
+        cluster.configure()
+        cluster.start()
+        cluster.create_log("tebo")
+        return cluster
+
+    def write(self, path, content, mode=0o640):
+        """In one step, so that a slow machine cannot add a version that is half written."""
+        target = os.path.join(self.uploads, path)
+        os.makedirs(os.path.dirname(target), exist_ok=True)
+        os.replace(super().write("../next", content, mode), target)
+
+    def try_prove(self, package, *options, name="paket.proof"):
+        return self.cluster.try_ctl("prove", "--package", package, "--to", self.path(name), *options, seconds=120)
+
+    def prove(self, package, *options, name="paket.proof"):
+        """Writes the proof, and then the keys. Returns the path of the proof."""
+        done = self.try_prove(package, "--timeout", "90", *options, name=name)
+        self.assertEqual(done.code, 0, str(done))
+        self.path("keys.txt", self.cluster.ctl("checkpoint", "--keys").out)
+        return self.path(name)
+
+    def try_verify(self, proof, *options, keys="keys.txt", language="en"):
+        """As an auditor, who has no node and no certificate."""
+        return run(program("kembarctl"), "verify-proof", proof, "--keys", self.path(keys), *options,
+                   env={"KEMBAR_LANG": language, "KEMBAR_TLS_CERT": "", "KEMBAR_TLS_CA": ""})
+
+    def verified(self, proof, *options):
+        done = self.try_verify(proof, "--output", "json", *options)
+        self.assertEqual(done.code, 0, str(done))
+        return done.json()
+
+    def has(self, proof, content):
+        """Whether the proof shows that a file with this content belonged to its package."""
+        done = self.try_verify(proof, "--output", "json", "--file", self.path("in hand", content))
+        self.assertEqual((done.json()["holds"], done.code), (True, 0 if done.json()["file"]["belonged"] else 1), done)
+        return done.code == 0
+
+    def told(self, proof):
+        """For each document: its state, and the way and the end of each version."""
+        return {one["path"]: (one["state"], [(version["way"], version["end"]) for version in one["versions"]])
+                for one in self.verified(proof)["documents"]}

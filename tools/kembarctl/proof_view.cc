@@ -1,0 +1,302 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/proof_view.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "replicator/proof/story.h"
+#include "replicator/schema/items.h"
+#include "tools/kembarctl/format.h"
+
+namespace kembar::ctl {
+namespace {
+
+// These have the order of their enums in story.h and links.h.
+constexpr const char* kProofWays[] = {"own", "row", "attachment"};
+constexpr const char* kProofEnds[] = {"", "replaced", "deleted", "withheld"};
+constexpr const char* kProofStates[] = {"present", "deleted", "detached", "missing", "withheld"};
+
+Json ProvenVersionJson(const proof::Verified& verified, const proof::FileVersion& version) {
+  const bool belongs = version.belongs_from != 0;
+  const bool ended = version.end != proof::FileVersion::End::kNone;
+  const Document& document = version.document;
+  return {{"sha256", ToHex(document.sha256)},
+          {"size", document.size},
+          {"index", version.index},
+          {"received", JsonTime(document.ReceivedUs(verified.AppendedUs(version.index)))},
+          {"held", JsonTime(verified.HeldUs(version.index))},
+          {"in_package", OrNull(belongs, JsonTime(verified.HeldUs(version.belongs_from)))},
+          {"way", OrNull(belongs, kProofWays[static_cast<size_t>(version.way)])},
+          {"row", OrNull(!version.row.empty(), version.row)},
+          {"unfinished", document.open},
+          {"contradicted", version.contradicted},
+          {"end", OrNull(ended, kProofEnds[static_cast<size_t>(version.end)])},
+          {"end_time", TimeOrNull(verified.AppendedUs(version.end_index))}};
+}
+
+Json ProvenDocumentJson(const proof::Verified& verified, const proof::FileStory& story) {
+  const auto version = [&verified](const proof::FileVersion& one) {
+    return ProvenVersionJson(verified, one);
+  };
+  return {{"path", story.item.substr(std::size(kDocumentPrefix) - 1)},
+          {"state", kProofStates[static_cast<size_t>(story.state)]},
+          {"state_time", TimeOrNull(verified.AppendedUs(story.state_index))},
+          {"replaced", story.replaced},
+          {"withheld", story.withheld},
+          {"versions", ListOf(story.versions, version)}};
+}
+
+Json ProvenCheckpointJson(const proof::HeldCheckpoint& one) {
+  Json signatures = Json::array();
+  for (const GoodSignature& signature : one.signatures) {
+    const std::string institution = signature.key.Institution();
+    signatures.push_back({{"site", signature.key.Site()},
+                          {"institution", OrNull(!institution.empty(), institution)},
+                          {"key", FormatNoteKey(signature.key)}});
+  }
+  return {{"size", one.checkpoint.size},
+          {"root", ToHex(one.checkpoint.root)},
+          {"held", JsonTime(one.held_us)},
+          {"signatures", std::move(signatures)}};
+}
+
+// Adds the package's title, and its items that are no documents, each with all its versions.
+void AddProvenItems(const proof::Verified& verified, Json* json) {
+  std::map<std::string_view, Json> versions;
+  for (const RecordView& record : verified.entries) {
+    if (record.package != verified.file->package) continue;
+    if (!record.title.empty()) (*json)["title"] = std::string(record.title);
+    if (IsDocument(record.item)) continue;
+    Json one = {{"index", record.index},
+                {"time", JsonTime(record.time_us)},
+                {"held", JsonTime(verified.HeldUs(record.index))},
+                {"deleted", record.kind == RecordKind::kDelete},
+                {"source", std::string(record.source)},
+                {"sha256", ToHex(Sha256({record.payload}))}};
+    SetPayload(std::string(record.payload), &one);
+    versions[record.item].push_back(std::move(one));
+  }
+  Json items = Json::array();
+  for (auto& entry : versions) {
+    const Json& all = entry.second;
+    const bool changed = std::any_of(all.begin(), all.end(), [&all](const Json& one) {
+      return one["deleted"] == true || one["sha256"] != all.front()["sha256"];
+    });
+    items.push_back({{"item", std::string(entry.first)},
+                     {"changed", changed},
+                     {"versions", std::move(entry.second)}});
+  }
+  (*json)["items"] = std::move(items);
+}
+
+// An auditor files this text, so each time has its date.
+std::string ProofMoment(const Json& time) {
+  const Result<int64_t> us = ParseTime(time.is_string() ? time.get<std::string>() : "");
+  return us.ok() ? MomentText(*us, 0, ReaderLanguage()) : "?";
+}
+
+std::string ProofLine(size_t indent, std::string_view english,
+                      const std::vector<std::string>& values = {}) {
+  return std::string(indent, ' ') + Printable(Say(english, values)) + "\n";
+}
+
+std::string ProvenVersionText(const Json& version, size_t number) {
+  std::string text = ProofLine(2, "Version {}, {}, received {}",
+                               {FormatCount(number), BytesText(version["size"], ReaderLanguage()),
+                                ProofMoment(version["received"])});
+  text += "    SHA-256 " + version["sha256"].get<std::string>() + "\n";
+  text += ProofLine(4, "Both held it on {}.", {ProofMoment(version["held"])});
+  if (version["in_package"].is_null()) {
+    text += ProofLine(4, "Nothing shows that this version belonged to the package.");
+  } else if (version["in_package"] != version["held"]) {
+    text += ProofLine(4, "Both held it as a part of the package on {}.",
+                      {ProofMoment(version["in_package"])});
+  }
+  if (version["row"].is_string()) text += ProofLine(4, "It is the file of {}.", {version["row"]});
+  if (version["unfinished"] == true) text += ProofLine(4, "It was still being written.");
+  if (version["contradicted"] == true) {
+    text += ProofLine(4, "DIFFERENT: the application has stated another size or hash.");
+  }
+  const std::string ended = ProofMoment(version["end_time"]);
+  if (version["end"] == "replaced") text += ProofLine(4, "REPLACED on {}.", {ended});
+  if (version["end"] == "deleted") text += ProofLine(4, "DELETED on {}.", {ended});
+  return text;
+}
+
+std::string ProvenDocumentText(const Json& document) {
+  std::string text = "\n" + Printable(document["path"].get<std::string>()) + "\n";
+  size_t number = 0;
+  for (const Json& version : document["versions"]) text += ProvenVersionText(version, ++number);
+  if (document["state"] == "detached") {
+    text += document["state_time"].is_null() ? ProofLine(2, "TAKEN OUT of the package.")
+                                             : ProofLine(2, "TAKEN OUT of the package on {}.",
+                                                         {ProofMoment(document["state_time"])});
+  }
+  if (document["state"] == "missing") text += ProofLine(2, "MISSING: the log lacks this file.");
+  if (document["withheld"] != 0) {
+    text += ProofLine(2, "WITHHELD: some of its records concern another package.");
+  }
+  return text;
+}
+
+std::string FileInProofText(const Json& file) {
+  const std::string name = file["name"];
+  if (file["belonged"] == false) {
+    return file["matches"].empty()
+               ? ProofLine(0, "NOT PROVEN: the proof has no file with the content of {}.", {name})
+               : ProofLine(0, "NOT PROVEN: nothing shows that {} belonged to the package.", {name});
+  }
+  std::string text;
+  for (const Json& match : file["matches"]) {
+    if (match["in_package"].is_null()) continue;
+    const std::vector<std::string> values = {
+        name, FormatCount(match["version"]), FormatCount(match["versions"]),
+        match[match["path"].is_null() ? "item" : "path"], ProofMoment(match["in_package"])};
+    text += ProofLine(0, "Proven: {} is version {} of {} of {}. Both held it on {}.", values);
+    if (match["changed"] == true) {
+      text += ProofLine(0, "ATTENTION: that document did not stay the same. Read its versions.");
+    }
+  }
+  return text;
+}
+
+bool HasNotStayed(const Json& document) {
+  return document["replaced"] == true || document["state"] != "present";
+}
+
+std::string ProofSummaryText(const Json& proof) {
+  const auto count = [&proof](const char* list, const char* key, const Json& value) {
+    const auto has = [&](const Json& one) { return one[key] == value; };
+    return FormatCount(
+        static_cast<uint64_t>(std::count_if(proof[list].begin(), proof[list].end(), has)));
+  };
+  std::string signers;
+  for (const Json& name : proof["signers"]) {
+    signers += (signers.empty() ? "" : ", ") + name.get<std::string>();
+  }
+  std::string text = ProofLine(0, "The proof holds. It is about the package {} in the log {}.",
+                               {proof["package"], proof["log"]});
+  if (proof["title"].is_string()) text += Printable(proof["title"].get<std::string>()) + "\n";
+  text += ProofLine(0, "Signed by: {}", {signers});
+  text += ProofLine(0, "Made by {} on {}.", {proof["made_by"], ProofMoment(proof["made"])});
+  text +=
+      ProofLine(0, "Documents: {}. Replaced: {}. Deleted: {}. Taken out: {}. Missing: {}.",
+                {FormatCount(proof["documents"].size()), count("documents", "replaced", true),
+                 count("documents", "state", "deleted"), count("documents", "state", "detached"),
+                 count("documents", "state", "missing")});
+  return text + ProofLine(0, "Rows and other items: {}. Changed or deleted: {}.",
+                          {FormatCount(proof["items"].size()), count("items", "changed", true)});
+}
+
+std::string ChangedItemsText(const Json& items) {
+  std::string text;
+  for (const Json& item : items) {
+    if (item["changed"] == false) continue;
+    const Json& last = item["versions"].back();
+    text +=
+        ProofLine(2, last["deleted"] == true ? "{} was deleted on {}." : "{} last changed on {}.",
+                  {item["item"], ProofMoment(last["time"])});
+  }
+  if (text.empty()) return text;
+  return "\n" + ProofLine(0, "These items have changed; --output json shows each version:") + text;
+}
+
+std::string ProofLimitsText(const Json& proof) {
+  std::string text = "\n" + ProofLine(0, "What this proof does not show:");
+  const auto add = [&text](std::string_view english, const std::vector<std::string>& values = {}) {
+    text += "- " + ProofLine(0, english, values);
+  };
+  add("That nothing was left out. Only {} vouches for that. Ask the other site for a proof, too.",
+      {proof["made_by"]});
+  add("What happened after {}, or before Kembar received a file.", {ProofMoment(proof["until"])});
+  add("That the sites still have the files. They have signed the SHA-256 of each.");
+  if (proof["institutions"] == false) {
+    add("That the sites belong to two institutions. Their keys name none.");
+  }
+  if (proof["unsigned"] != 0) {
+    add("{} newer records of this package. Two institutions had not signed them.",
+        {FormatCount(proof["unsigned"])});
+  }
+  if (proof["withheld"] != 0) {
+    add("{} records that also concern another package. `prove --with-shared` includes them.",
+        {FormatCount(proof["withheld"])});
+  }
+  if (proof["unreadable"] != 0) {
+    add("{} records that the maker's disk has lost. They may belong to any package.",
+        {FormatCount(proof["unreadable"])});
+  }
+  if (proof["after_loss"] == true) add("The records that an operator has once given up as lost.");
+  return text;
+}
+
+}  // namespace
+
+Json ProofJson(const proof::Verified& verified) {
+  const proof::ProofFile& file = *verified.file;
+  std::set<std::string> signers;
+  bool institutions = true;
+  for (const proof::HeldCheckpoint& checkpoint : verified.checkpoints) {
+    for (const GoodSignature& signature : checkpoint.signatures) {
+      signers.insert(signature.key.name);
+      institutions = institutions && !signature.key.Institution().empty();
+    }
+  }
+  const auto document = [&verified](const proof::FileStory& story) {
+    return ProvenDocumentJson(verified, story);
+  };
+  Json json = {{"holds", true},
+               {"log", verified.origin.log},
+               {"log_uuid", verified.origin.log_uuid},
+               {"package", file.package},
+               {"title", nullptr},
+               {"made", JsonTime(static_cast<int64_t>(file.made_s) * 1'000'000)},
+               {"made_by", verified.maker.name},
+               {"signers", signers},
+               {"institutions", institutions},
+               {"until", JsonTime(verified.checkpoints.back().held_us)},
+               {"unsigned", file.unsigned_records},
+               {"unreadable", file.unreadable_records},
+               {"withheld", file.withheld.size()},
+               {"after_loss", verified.origin.loss_epoch != 0},
+               {"checkpoints", ListOf(verified.checkpoints, ProvenCheckpointJson)},
+               {"documents", ListOf(proof::TellFiles(file.package, verified.entries), document)}};
+  AddProvenItems(verified, &json);
+  return json;
+}
+
+Json FileInProof(const Json& proof, const std::string& name, const Digest& sha256) {
+  const std::string hash = ToHex(sha256);
+  Json matches = Json::array();
+  bool belonged = false;
+  // `append --file` makes a file the payload of an item.
+  for (const bool document : {true, false}) {
+    for (const Json& one : proof[document ? "documents" : "items"]) {
+      size_t number = 0;
+      for (const Json& version : one["versions"]) {
+        ++number;
+        if (version["sha256"] != hash || (!document && version["deleted"] == true)) continue;
+        const Json& in_package = version[document ? "in_package" : "held"];
+        belonged = belonged || !in_package.is_null();
+        matches.push_back({{"path", document ? one["path"] : Json()},
+                           {"item", document ? Json() : one["item"]},
+                           {"version", number},
+                           {"versions", one["versions"].size()},
+                           {"in_package", in_package},
+                           {"changed", document ? HasNotStayed(one) : one["changed"] == true}});
+      }
+    }
+  }
+  return {{"name", name}, {"sha256", hash}, {"belonged", belonged}, {"matches", matches}};
+}
+
+std::string ProofText(const Json& proof) {
+  std::string text = proof.contains("file") ? FileInProofText(proof["file"]) + "\n" : "";
+  text += ProofSummaryText(proof);
+  for (const Json& document : proof["documents"]) text += ProvenDocumentText(document);
+  return text + ChangedItemsText(proof["items"]) + ProofLimitsText(proof);
+}
+
+}  // namespace kembar::ctl
