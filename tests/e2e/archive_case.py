@@ -4,11 +4,13 @@ import datetime
 import glob
 import os
 import shutil
+import types
+import unittest
 import uuid
 
 from cluster import program, run, wait_for
 from documents_case import DocumentsCase, read
-from s3_servers import SeaweedFS, start_s3
+from s3_servers import start_s3
 from takeover_case import TakeoverCase
 
 
@@ -43,13 +45,13 @@ class Archive:
         return self.type("run", *more, cluster=cluster).json()["logs"][0]
 
 
-class WithBucket:
-    SERVER = SeaweedFS
+def share_server(kind):
+    """For setUpModule: one server for all tests. Tests without a bucket run while it warms up."""
+    WithBucket.s3 = start_s3(types.SimpleNamespace(addCleanup=unittest.addModuleCleanup), kind)
 
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.s3 = start_s3(cls, cls.SERVER)
+
+class WithBucket:
+    s3 = None
 
     def new_archive(self, name="etc", lock=True):
         self.bucket = f"arsip-{uuid.uuid4().hex[:8]}"

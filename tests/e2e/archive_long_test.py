@@ -6,12 +6,16 @@ from cluster import main
 from s3_servers import Radosgw
 
 
+def setUpModule():
+    archive_case.share_server(Radosgw)
+
+
 class OfficeTest(archive_case.OfficeFromArchive):
-    SERVER = Radosgw
+    pass
 
 
 class LocksTest(archive_case.LocksOfArchive):
-    SERVER = Radosgw
+    pass
 
 
 if __name__ == "__main__":

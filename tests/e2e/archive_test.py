@@ -11,6 +11,11 @@ import archive_case
 from archive_case import Archive
 from cluster import die_with_parent, main, program, run, wait_for
 from documents_case import DocumentsCase, read, snapshot
+from s3_servers import SeaweedFS
+
+
+def setUpModule():
+    archive_case.share_server(SeaweedFS)
 
 
 class OfficeTest(archive_case.OfficeFromArchive):
