@@ -19,7 +19,7 @@ constexpr Words kArchiveTexts[] = {
     {"The archive has {} records of log {}. This run has sent {}.",
      "Arsip berisi {} catatan log {}. Penulisan ini mengirim {}."},
     {"No lock ends before {}.", "Tidak ada kunci hapus yang berakhir sebelum {}."},
-    {"A sample of {} steps was read back.", "Sampel sebanyak {} langkah sudah dibaca kembali."},
+    {"A sample was read back: {} of its steps.", "Sampel sudah dibaca kembali: {} langkah."},
     {"warning: no checkpoint signs the last {} records.",
      "peringatan: {} catatan terakhir belum ditandatangani checkpoint."},
     {"warning: no site could give {} parts of documents.",

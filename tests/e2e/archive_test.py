@@ -64,6 +64,23 @@ class DiskTest(DocumentsCase):
         self.assert_one_line_error(self.archive.make_key().type(*target, code=1), "no archive with the key")
         self.assertFalse(os.path.exists(self.path("copy")))
 
+    def test_each_log_has_an_archive_of_its_own(self):
+        tebo, jambi = self.cluster
+        self.cluster.ctl("log", "create", "bungo", "--primary", f"jambi={jambi.address}", "--mirror",
+                         f"tebo={tebo.address}")
+        wait_for("the second log", lambda: self.cluster.try_ctl("--log", "bungo", "append", "--package", "p/1",
+                                                                "--item", "a", "--file", self.path("a", "a")).code == 0)
+        roots = {one["log"]: one["root"] for one in self.archive.type("run", cluster=self.cluster).json()["logs"]}
+        self.assertEqual(roots.keys(), {"bungo", "tebo"})
+        for kind in ("heads", "packs"):
+            folders, objects = glob.glob(f"{self.disk}/kembar/*/{kind}"), self.objects(kind)
+            for path in objects:
+                shutil.copy(path, next(folder for folder in folders if not path.startswith(folder)))
+        target = ["restore", "--to", self.path("copy")]
+        self.assert_one_line_error(self.archive.type(*target, code=1), "--log: bungo, tebo")
+        for log, root in roots.items():
+            self.assertEqual(self.archive.type(*target, "--log", log).json()["root"], root)
+
     def test_an_overdue_archive_is_not_safe(self):
         self.assertEqual(self.cluster.append("a", "isi").code, 0)
         os.rmdir(self.disk)

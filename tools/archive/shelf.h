@@ -26,8 +26,8 @@ namespace kembar::archive {
 // A step as it was read. What is intact in a damaged step can still be used.
 struct Step {
   Step() = default;
-  Step(Step&&) = default;  // a copy would point into the original
-  Step& operator=(Step&&) = default;
+  Step(Step&&) noexcept = default;  // a copy would point into the original
+  Step& operator=(Step&&) noexcept = default;
 
   StepName name;
   Head head;                             // its log is empty if the head cannot be read

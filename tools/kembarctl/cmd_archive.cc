@@ -170,7 +170,7 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
   const Layout one = Stack(
       {Line("The archive has {records} records of log {log}. This run has sent {bytes:bytes}."),
        If("locked_until", Line("No lock ends before {locked_until:time}.")),
-       If("sampled_steps", Line("A sample of {sampled_steps} steps was read back.")),
+       If("sampled_steps", Line("A sample was read back: {sampled_steps} of its steps.")),
        If("unsigned_records",
           Line("warning: no checkpoint signs the last {unsigned_records} records.")),
        If("missing_chunks",
