@@ -14,6 +14,7 @@
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/service/mutex.h"
+#include "node/store/open_files.h"
 #include "node/store/rocks_database.h"
 #include "replicator/base/bytes.h"
 
@@ -118,6 +119,7 @@ class LocalPacks final : public PackStore {
     }
     RETURN_IF_ERROR(AsFailedSync(SyncDirectory(FolderPath(pack.log))));
     Note({pack, static_cast<uint64_t>(facts.st_size), true});
+    DropOlderFromCache(pack);
     return {};
   }
 
@@ -222,6 +224,15 @@ class LocalPacks final : public PackStore {
                     POSIX_FADV_DONTNEED);
   }
 
+  // Mirrors may still read the pack that was just sealed. Older ones would only push the files of
+  // other programs out of the kernel's cache.
+  void DropOlderFromCache(const PackId& sealed) {
+    MutexLock lock(&mutex_);
+    const PackId older = std::exchange(last_sealed_, sealed);
+    lock.Unlock();
+    if (older.number != 0) DropFromCache(SealedPath(older));
+  }
+
   void Note(const PackInfo& pack) {
     const MutexLock lock(&mutex_);
     File& file = files_[pack.id];
@@ -238,6 +249,7 @@ class LocalPacks final : public PackStore {
   mutable Mutex mutex_;
   std::map<PackId, File> files_ GUARDED_BY(mutex_);
   uint64_t bytes_ GUARDED_BY(mutex_) = 0;
+  PackId last_sealed_ GUARDED_BY(mutex_);
 };
 
 }  // namespace
