@@ -54,7 +54,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       }
       ASSIGN_OR_RETURN(std::vector<Digest> digests, parts.blobs->Put(log, chunks));
       // After a small Put, the caller's Ensure comes at once.
-      if (bytes > kPutBytesMax / 2) parts.runner->OfferAhead(log, std::move(digests));
+      if (bytes > kChunkBytesMax) parts.runner->OfferAhead(log, std::move(digests));
       return Status();
     });
   }

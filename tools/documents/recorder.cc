@@ -2,6 +2,7 @@
 #include "tools/documents/recorder.h"
 
 #include <algorithm>
+#include <span>
 #include <sstream>
 #include <utility>
 
@@ -19,6 +20,8 @@ namespace {
 constexpr size_t kAppendFiles = 256;
 // The most document bytes in one batch. A larger file gets a batch of its own.
 constexpr uint64_t kAppendContentBytes = uint64_t{64} << 20;
+// So much of the next batch is sent while this one waits for a slow line.
+constexpr uint64_t kAheadBytes = uint64_t{8} << 20;
 constexpr size_t kBatchPayload = size_t{2} << 20;
 constexpr int64_t kBatchNs = 5 * kSecondNs;  // after this time no further file is added to a batch
 constexpr client::Millis kPatience(5'000);   // one attempt is short, to notice a stop
@@ -37,6 +40,21 @@ Result<int64_t> ReadDocument(const Tree& tree, const std::string& path, const Ch
   ASSIGN_OR_RETURN(const FileFacts now, tree.Stat(path));
   if (IsAsKnown(KnownFrom(kNoPackage, *document), now)) return before.ctime_ns;
   return Status(Code::kUnavailable, "it changed while it was read");
+}
+
+// A file that cannot be read is skipped here, and is reported when its batch comes.
+Status AddBeginningOf(const Tree& tree, std::span<const std::string> paths, Uploader* uploader) {
+  uint64_t bytes = 0;
+  for (const std::string& path : paths.first(std::min(paths.size(), kAppendFiles))) {
+    ContentReader reader(tree, path);
+    for (auto chunk = reader.Next(); chunk.ok() && !chunk->empty(); chunk = reader.Next()) {
+      bytes += chunk->size();
+      const Digest digest = Sha256({*chunk});
+      RETURN_IF_ERROR(uploader->Add(digest, std::move(*chunk)));
+      if (bytes >= kAheadBytes) return {};
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -178,7 +196,10 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<
     payload += batch.request.drafts().rbegin()->payload().size();
   }
   if (batch.changes.empty()) return outcomes;
-  RETURN_IF_ERROR(uploader_.Ensure());
+  const std::span<const std::string> next = std::span(paths).subspan(outcomes.size());
+  std::function<Status()> add_next;
+  if (!next.empty()) add_next = [&] { return AddBeginningOf(tree, next, &uploader_); };
+  RETURN_IF_ERROR(uploader_.Ensure(add_next));
   RETURN_IF_ERROR(Append(std::move(batch)));
   return outcomes;
 }

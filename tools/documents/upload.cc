@@ -19,6 +19,7 @@ constexpr client::Millis kAttempt(5'000);
 // the line, and all pass their timeout together.
 constexpr client::Millis kQuickWindow(1'000);
 constexpr size_t kWindowsOnFastLine = 3;
+constexpr client::Millis kQuickEnsure(500);
 
 Status Stopped() { return {Code::kCancelled, "stopping"}; }
 
@@ -181,13 +182,38 @@ Status Uploader::Put(Window* window) {
   return {};
 }
 
-Status Uploader::Ensure() {
+Status Uploader::SendAll() {
   RETURN_IF_ERROR(Await(under_way_max_ - 1));
   RETURN_IF_ERROR(Send(TakeWindow()));
-  RETURN_IF_ERROR(Await(0));
-  for (auto next = given_.begin(); next != given_.end();) {
+  return Await(0);
+}
+
+// The mirrors go on fetching when this call has ended without success.
+bool Uploader::IsEnsuredSoon(const v1::ChunksRequest& request) {
+  const client::Deadline deadline = client::Deadline::After(kQuickEnsure);
+  const auto node = follower_->Get(deadline);
+  if (!node.ok()) return false;
+  grpc::ClientContext context;
+  deadline.ApplyTo(&context);
+  v1::EnsureResponse response;
+  return (*node)->blob->Ensure(&context, request, &response).ok();
+}
+
+Status Uploader::Ensure(const std::function<Status()>& add_next) {
+  RETURN_IF_ERROR(SendAll());
+  const std::set<std::string> given = given_;
+  for (auto next = given.begin(); next != given.end();) {
     auto request = client::RequestFor<v1::ChunksRequest>(follower_->log());
-    for (size_t i = 0; i < kDigestsMax && next != given_.end(); ++i) request.add_digests(*next++);
+    for (size_t i = 0; i < kDigestsMax && next != given.end(); ++i) request.add_digests(*next++);
+    if (add_next && next == given.end()) {
+      if (IsEnsuredSoon(request)) break;
+      const uint64_t chunks = totals_.chunks;
+      // An error does not concern the chunks of this call. Whoever adds the others again meets it.
+      if (add_next().ok()) SendAll().IgnoreError();
+      totals_.chunks = chunks;
+      Clear();
+      given_ = given;
+    }
     v1::EnsureResponse response;
     const Status status = Call([&](client::NodeStubs& node, grpc::ClientContext* context) {
       return node.blob->Ensure(context, request, &response);
@@ -199,7 +225,7 @@ Status Uploader::Ensure() {
     RETURN_IF_ERROR(status.Prepend("keep chunks at both sites"));
   }
   Clear();
-  return Status::Ok();
+  return {};
 }
 
 }  // namespace kembar::documents

@@ -14,6 +14,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <future>
 #include <memory>
 #include <set>
@@ -49,7 +50,9 @@ class Uploader {
   // Sends the last window. Returns when all chunks since the last Ensure are durable at the primary
   // and at as many mirrors as an append needs. kGap: the primary has changed and lacks some chunks:
   // add them all again. kUnimplemented: this version of the node stores no documents.
-  Status Ensure();
+  // If the mirrors take a while, `add_next` is called once. It may Add chunks that a later Ensure
+  // will need, so that the line to the mirrors stays busy. They must be added again then.
+  Status Ensure(const std::function<Status()>& add_next = {});
   // Forgets all chunks since the last Ensure. Call it after a failure, before you add others.
   void Clear();
 
@@ -67,6 +70,8 @@ class Uploader {
   Status Send(Window window);
   Status Put(Window* window);
   Window TakeWindow();
+  Status SendAll();
+  bool IsEnsuredSoon(const v1::ChunksRequest& request);
   Status Call(const client::PrimaryFollower::CallFn& call);
 
   client::PrimaryFollower* const follower_;

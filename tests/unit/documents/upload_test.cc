@@ -22,7 +22,13 @@ class NodeWithFaults : public fixture::FakeNode {
     const kembar::Status error = fault ? fault(context) : kembar::Status();
     return error.ok() ? FakeNode::Put(context, request, response) : ToGrpc(error, context);
   }
+  grpc::Status Ensure(grpc::ServerContext* context, const v1::ChunksRequest* request,
+                      v1::EnsureResponse* response) override {
+    if (mirror_is_slow) return ToGrpc({Code::kTimeout, "the mirror lacks some"}, context);
+    return FakeNode::Ensure(context, request, response);
+  }
   std::function<kembar::Status(grpc::ServerContext*)> fault;
+  std::atomic<bool> mirror_is_slow = false;
 };
 
 // Adds chunks of the largest size. Four of them fill a window, which travels in the background.
@@ -83,6 +89,31 @@ TEST_F(UploadTest, AWindowThatFailsInTheBackgroundIsSentAgain) {
   EXPECT_EQ(uploader_.totals().sent, 21u);
   EXPECT_EQ(uploader_.totals().bytes_sent, 21 * kChunkBytesMax);
   EXPECT_EQ(node_.bytes_put(), 21 * kChunkBytesMax);
+}
+
+TEST_F(UploadTest, WhileAMirrorIsSlowTheNextChunksAreSentButNotWaitedFor) {
+  ASSERT_TRUE(uploader_.Add(Sha256({"now"}), "now").ok());
+  node_.mirror_is_slow = true;
+  const auto add_next = [this] {
+    node_.mirror_is_slow = false;
+    return AddLargeChunks(&uploader_, 5);
+  };
+  ASSERT_TRUE(uploader_.Ensure(add_next).ok());
+  EXPECT_EQ(node_.bytes_put(), 3 + 5 * kChunkBytesMax);
+  ASSERT_TRUE(AddLargeChunks(&uploader_, 5).ok());
+  ASSERT_TRUE(uploader_.Ensure().ok());
+  EXPECT_EQ(uploader_.totals().chunks, 6u);
+  EXPECT_EQ(uploader_.totals().sent, 6u);
+
+  node_.fault = [](grpc::ServerContext*) { return Status(Code::kDenied, "no more"); };
+  ASSERT_TRUE(uploader_.Add(Sha256({"now"}), "now").ok());
+  node_.mirror_is_slow = true;
+  EXPECT_TRUE(uploader_
+                  .Ensure([this] {
+                    node_.mirror_is_slow = false;
+                    return uploader_.Add(Sha256({"refused"}), "refused");
+                  })
+                  .ok());
 }
 
 TEST_F(UploadTest, ALastingErrorInTheBackgroundIsReported) {
