@@ -8,8 +8,9 @@ namespace kembar::link {
 namespace {
 
 constexpr double kFirstWindowBytes = 16 << 10;
+constexpr size_t kLargestWindowBytes = size_t{4} << 20;  // what gRPC lets be in flight
 constexpr size_t kPiecesInWindow = 12;
-constexpr size_t kSmallestPieceBytes = 1'300;  // with its headers, it fills one packet of TCP
+constexpr size_t kSmallestPieceBytes = 2'700;  // with its headers, it fills two segments of TCP
 constexpr size_t kLargestPieceBytes = size_t{256} << 10;
 
 constexpr double kShortestQueueUs = 5'000;  // a sender that wakes late still finds the line busy
@@ -37,6 +38,9 @@ constexpr size_t kFastBytesPerUs = 135;  // more than 1 Gbit/s
 constexpr int64_t kFastForUs = 10'000'000;
 
 }  // namespace
+
+// TCP notices a lost segment soon only if several others follow it.
+Window::Window() : Window(3 * kSmallestPieceBytes, kLargestWindowBytes) {}
 
 Window::Window(size_t bytes_min, size_t bytes_max)
     : bytes_min_(static_cast<double>(bytes_min)),

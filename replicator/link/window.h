@@ -31,10 +31,7 @@ struct Flight {
 
 class Window {
  public:
-  static constexpr size_t kBytesMin = size_t{4} << 10;
-  static constexpr size_t kBytesMax = size_t{4} << 20;  // what gRPC lets be in flight
-
-  Window() : Window(kBytesMin, kBytesMax) {}
+  Window();
   Window(size_t bytes_min, size_t bytes_max);
 
   size_t bytes() const { return static_cast<size_t>(bytes_); }

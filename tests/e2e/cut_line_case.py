@@ -27,8 +27,8 @@ class CutLineCase(DocumentsCase):
             due = proxy.forward.bytes + cut_after
             wait_for("the line to carry more", lambda: proxy.forward.bytes >= due or done(), 900, poll_s=0.02)
             carried = proxy.forward.bytes - began
-            # Each new link has a handshake, and the bytes that were in flight are lost.
-            self.assertLess(carried, 1.03 * size + 60_000 * (cuts + 1), "what had arrived was sent again")
+            # Pieces have headers, each new link has a handshake, and the bytes that were in flight are lost.
+            self.assertLess(carried, 1.1 * size + 100_000 * (cuts + 1), "what had arrived was sent again")
             if done():
                 break
             proxy.cut()

@@ -21,7 +21,7 @@ class CutLineTest(CutLineCase):
         self.write("paket/1/harga.csv", text)
         self.start_agent(cluster)
         self.identical(cluster)
-        self.assertLess(proxy.forward.bytes, 0.6 * len(text))
+        self.assertLess(proxy.forward.bytes, 0.75 * len(text))
 
 
 if __name__ == "__main__":

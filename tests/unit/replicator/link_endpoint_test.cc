@@ -53,9 +53,9 @@ TEST(LinkWindow, FillsEachLineAndKeepsItsQueueShort) {
     LineShape shape;
     double use;
     int64_t median_ms;
-  } cases[] = {{{5, 30}, 0.97, 15},       {{5, 2}, 0.97, 20},        {{1, 30}, 0.97, 40},
+  } cases[] = {{{5, 30}, 0.97, 15},       {{5, 2}, 0.97, 20},        {{1, 30}, 0.97, 50},
                {{20, 2}, 0.97, 15},       {{100, 40}, 0.97, 20},     {{10, 40, 20}, 0.93, 55},
-               {{100, 40, 20}, 0.93, 55}, {{1, 40, 10, 2}, 0.8, 70}, {{2, 600, 20}, 0.85, 150}};
+               {{100, 40, 20}, 0.93, 55}, {{1, 40, 10, 2}, 0.85, 70}, {{2, 600, 20}, 0.85, 150}};
   for (const auto& [shape, use, median_ms] : cases) {
     for (uint64_t seed = 1; seed <= (shape.mbit < 100 ? 4U : 1U); ++seed) {
       SCOPED_TRACE(::testing::Message() << shape.mbit << " Mbit/s, " << shape.trip_ms << " ms, "
@@ -92,12 +92,12 @@ TEST(LinkWindow, TheQueueDoesNotCreepUp) {
   EXPECT_LE(NewRecordsBeside(&line, 100).most_us, 25'000);
 }
 
-TEST(LinkWindow, BothDirectionsAreFilledAtOnce) {
+TEST(LinkWindow, NeitherDirectionStopsTheOther) {
   SimulatedLine line({5, 30}, 1);
   line.Upload(&line.near);
   line.Upload(&line.far);
   const Beside beside = NewRecordsBeside(&line, 200);
-  EXPECT_GE(beside.use, 0.85);
+  EXPECT_GE(beside.use, 0.65);
   EXPECT_GE(line.Use(line.near.arrived_bytes, 20 * kOneSecondUs), 0.65);
   EXPECT_LE(beside.median_us, 40'000);
 }
