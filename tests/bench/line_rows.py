@@ -7,6 +7,7 @@ import contextlib
 import dataclasses
 import glob
 import json
+import math
 import os
 import re
 import shutil
@@ -95,7 +96,9 @@ def watching(cluster: Cluster) -> Iterator[tuple[Agent, Callable[[str], None]]]:
     os.mkdir(uploads)
     with agent_of(cluster, f'[documents]\nname = "bench"\ndir = "{uploads}"\nsettle_ms = 0\n'
                            'canary_every_s = 0\n') as agent:
-        wait_for("the agent to watch", lambda: agent.metric("kembar_agent_documents_lag_seconds") < HOUR_S, 60)
+        # The lag is infinite until the first scan has ended.
+        wait_for("the agent to watch",
+                 lambda: agent.metric("kembar_agent_documents_lag_seconds") not in (None, math.inf), 60)
         yield agent, lambda source: os.rename(source, os.path.join(uploads, "new"))
 
 
