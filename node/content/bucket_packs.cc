@@ -223,9 +223,9 @@ void BucketPacks::Work() {
     has_work_ = false;
     const bool checks = MonoMs() >= check_at_ms_;
     if (checks) check_at_ms_ = MonoMs() + options_.check_ms;
-    const bool was_away = !away_.ok();
+    const bool has_failed = !write_fault_.ok();
     lock.Unlock();
-    const Status checked = checks || was_away ? CheckClaim() : Status();
+    const Status checked = checks || has_failed ? CheckClaim() : Status();
     const Result<bool> stepped = checked.ok() ? Step() : checked;
     lock.Lock();
     if (stopping_) return;

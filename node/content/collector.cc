@@ -150,7 +150,7 @@ Status Collector::ReplaceSomePacks() {
 Result<uint64_t> Collector::MoveOldChunks(size_t bytes_max) {
   ChunkIndex& index = *parts_.index;
   const MutexLock moving(&moving_);
-  if (!index.has_old_chunks()) return uint64_t{0};
+  if (!index.has_old_chunks() && compacted_) return uint64_t{0};
   std::vector<HeldChunk> chunks;
   uint64_t bytes = 0;
   const auto take = [&](const HeldChunk& chunk) {
@@ -160,13 +160,15 @@ Result<uint64_t> Collector::MoveOldChunks(size_t bytes_max) {
     bytes += chunk.place.size;
     return bytes < bytes_max && chunks.size() < kMovedChunksMax;
   };
-  RETURN_IF_ERROR(index.Scan({}, moved_to_, take));
+  if (index.has_old_chunks()) RETURN_IF_ERROR(index.Scan({}, moved_to_, take));
   if (chunks.empty()) {
-    // A blob file is deleted when a compaction has seen that all its chunks are gone.
+    // A blob file is deleted when a compaction has seen that all its chunks are gone. An earlier
+    // run may have been killed between its last chunk and this step.
     for (const auto& [log, held] : index.Counts()) {
       RETURN_IF_ERROR(index.db().Compact(Family::kChunks, keys::LogPrefix(log)));
     }
     index.NoteNoOldChunks();
+    compacted_ = true;
     return uint64_t{0};
   }
   const std::string last = ChunkKey(chunks.back().id);

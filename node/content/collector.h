@@ -58,6 +58,7 @@ class Collector {
   Mutex moving_;                                  // held while chunks are moved
   std::string replaced_log_ GUARDED_BY(moving_);  // the log that had the last turn
   std::string moved_to_ GUARDED_BY(moving_);      // the key where MoveOldChunks goes on
+  bool compacted_ GUARDED_BY(moving_) = false;    // it has deleted the emptied blob files
 };
 
 }  // namespace kembar

@@ -50,7 +50,7 @@ class ObjectDirectory final : public ObjectStore {
     RETURN_IF_ERROR(Usable());
     std::call_once(tidied_, [this] { RemoveUnfinished(); });
     const std::string unfinished = PathOf(kUnfinishedObject + RandomUuid());
-    const Status written = Write(unfinished, key, bytes);
+    Status written = Write(unfinished, key, bytes);
     if (written.ok()) return std::string();
     ::unlink(unfinished.c_str());
     return written;

@@ -41,8 +41,10 @@ constexpr ConditionInfo kNodeRows[] = {
     Row(kBucketAway, "bucket-away", kCritical, 0,
         {"the bucket cannot be used, so the documents in it cannot be read: {}",
          "bucket tidak dapat dipakai, sehingga dokumen di dalamnya tidak dapat dibaca: {}"},
-        {"check the S3 server, and [blobs] in kembard.toml; kembard keeps trying by itself",
-         "periksa server S3, dan [blobs] di kembard.toml; kembard terus mencoba sendiri"}),
+        {"check the S3 server; kembard keeps trying. If you correct [blobs] or the secret key, "
+         "restart kembard",
+         "periksa server S3; kembard terus mencoba. Bila [blobs] atau kunci rahasia dibetulkan, "
+         "jalankan ulang kembard"}),
     Row(kDocumentsWait, "documents-wait", kCritical, 0,
         {"new documents wait, because the local room of {} MiB is full and the bucket takes "
          "nothing: {}",

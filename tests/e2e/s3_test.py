@@ -47,6 +47,9 @@ class S3Test(DocumentsCase):
         self.assertIn("the bucket does not exist", kembard(hub, "--check").out)
         set_blobs(hub, S3 + keys)
         self.assertRegex(kembard(hub, "--check").out, "ok +bucket")
+        late = run("faketime", "-f", "-2h", program("kembard"), "--config", hub.config_path, "--check",
+                   env={"FAKETIME_DONT_FAKE_MONOTONIC": "1", "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        self.assertIn("the clocks of this server and the S3 server differ", late.out)
         self.assertEqual(self.server.objects("checked"), {})
 
     def test_blob_files_move_to_the_bucket_and_come_back_to_the_disk(self):
@@ -98,7 +101,6 @@ class S3Test(DocumentsCase):
         self.identical(cluster)
         agent.terminate()
         wait_all_sent(hub)
-        cluster.ctl("export", "--to", self.path("copy"))
         hub.kill9()
         shutil.rmtree(hub.data)
 

@@ -24,11 +24,38 @@ using ::testing::IsEmpty;
 constexpr char kCheckedLog[] = "tebo";
 constexpr char kChunk[] = "isi dokumen";
 
+// Local packs that can pretend to be in a bucket that is away.
+class AbsentPacks final : public PackStore {
+ public:
+  AbsentPacks(std::unique_ptr<PackStore> local, const std::atomic<bool>* away)
+      : local_(std::move(local)), away_(away) {}
+  Result<std::string> Read(const PackId& pack, uint64_t at, size_t bytes, PackRead how) override {
+    if (*away_) return Status(Code::kUnavailable, "away");
+    return local_->Read(pack, at, bytes, how);
+  }
+  Status Append(const PackId& pack, uint64_t at, std::span<const std::string_view> parts) override {
+    return local_->Append(pack, at, parts);
+  }
+  Status Seal(const PackId& pack) override { return local_->Seal(pack); }
+  Status Delete(const PackId& pack) override { return local_->Delete(pack); }
+  Status DeleteLog(const std::string& log) override { return local_->DeleteLog(log); }
+  std::vector<PackInfo> ListLocal() const override { return local_->ListLocal(); }
+  uint64_t LocalBytes() const override { return local_->LocalBytes(); }
+
+ private:
+  const std::unique_ptr<PackStore> local_;
+  const std::atomic<bool>* const away_;
+};
+
 struct CheckedSite {
   CheckedSite(fixture::TestNode* node_in, const std::function<void(const SpotCheck&)>& send)
       : node(node_in) {
     BlobStoreOptions options;
     options.dir = dir.path() + "/blobs";
+    options.wrap_packs = [this](std::unique_ptr<PackStore> local) {
+      return Result<std::unique_ptr<PackStore>>(
+          std::make_unique<AbsentPacks>(std::move(local), &away));
+    };
     blobs = *BlobStore::Open(options);
     ledgers = std::make_unique<Ledgers>(LedgersOptions{.send = [](auto&&...) {}},
                                         node->engine.get(), blobs.get());
@@ -48,6 +75,7 @@ struct CheckedSite {
 
   fixture::TestNode* node;
   TempDir dir;
+  std::atomic<bool> away = false;
   std::unique_ptr<BlobStore> blobs;
   std::unique_ptr<Ledgers> ledgers;
   std::unique_ptr<Follower> follower;
@@ -119,6 +147,19 @@ TEST_F(SpotChecksTest, OneLostQuestionIsNoTroubleButSilenceIs) {
   EXPECT_THAT(Trouble(), IsEmpty());
   tebo_.checks->Ask();
   EXPECT_THAT(Trouble(), HasSubstr("does not show"));
+}
+
+TEST_F(SpotChecksTest, AMirrorWhoseBucketIsAwayIsNotSaidToHaveLostADocument) {
+  const std::string_view chunk = kChunk;
+  ASSERT_TRUE(jambi_.blobs->Put(kCheckedLog, {&chunk, 1}).ok());
+  jambi_.away = true;
+  EXPECT_TRUE(WaitUntil([&] {
+    tebo_.checks->Ask();
+    return !Trouble().empty();
+  }));
+  EXPECT_THAT(Trouble(), HasSubstr("does not show"));
+  jambi_.checks->Stop();
+  EXPECT_EQ(answers_, 0);
 }
 
 TEST_F(SpotChecksTest, AMirrorCannotGetTheProofFromItsPrimary) {
