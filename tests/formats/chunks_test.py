@@ -56,9 +56,10 @@ class ChunksTest(DocumentsCase):
         agent = self.start_agent(self.cluster)
         wait_for("the new document", lambda: agent.documents("files") == 1)
         agent.terminate()
+        wait_for("one pack at each site", lambda: all(
+            [os.path.getsize(path) // 1_000 for path in packs(node)] == [50] for node in self.cluster))
         for node in self.cluster:
             self.assertEqual(node.terminate(), 0)
-            self.assertEqual([os.path.getsize(path) // 1_000 for path in packs(node)], [50])
             self.assertIn("ok   data format 5\n", kembard(node, "--check").out)
         self.check_whole()
 
