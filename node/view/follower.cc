@@ -80,7 +80,10 @@ Status Follower::BeginRemovals() {
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> removed, engine_->store()->Removed());
   if (removed.empty()) return {};
-  for (const std::string& log : removed) due_.erase(log);
+  for (const std::string& log : removed) {
+    due_.erase(log);
+    rushes_.erase(log);
+  }
   if (!removing_.valid()) {
     removing_ = std::async(std::launch::async, &Follower::FinishRemovals, this, removed);
   }
@@ -96,9 +99,24 @@ Status Follower::FinishRemovals(const std::vector<std::string>& logs) {
   return {};
 }
 
+// Whether the folds of this log wait, because a catch-up needs the processors.
+bool Follower::GivesWay(const std::string& log, uint64_t commit) {
+  return rushes_[log].IsOn(commit, MonoMs(), [&]() -> uint64_t {
+    const Result<Engine::Statuses> statuses = engine_->ReadStatus(log);
+    if (!statuses.ok()) return 0;  // the node stops, or the log is gone
+    const ReplicaStatus& replica = statuses->begin()->second;
+    if (replica.role != Role::kMirror) return 0;
+    return replica.primary_last_index - std::min(replica.primary_last_index, replica.last_index);
+  });
+}
+
 // Gives the next records of a log to the folds. Returns true if more can be read at once.
 Result<bool> Follower::Turn(const std::string& log, bool compare) {
   const uint64_t commit = engine_->CommitIndex(log);
+  if (GivesWay(log, commit)) {
+    due_.try_emplace(log, compare);
+    return false;
+  }
   std::map<uint64_t, std::vector<Fold*>> places;
   Status failed;  // the error of one fold; the others go on
   for (Fold* fold : folds_) {

@@ -23,6 +23,7 @@
 #include "node/engine/engine.h"
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
+#include "replicator/core/rush.h"
 #include "replicator/log/fold.h"
 
 namespace kembar {
@@ -54,6 +55,7 @@ class Follower {
   void Run();
   Status BeginRemovals();
   Status FinishRemovals(const std::vector<std::string>& logs);
+  bool GivesWay(const std::string& log, uint64_t commit);
   Result<bool> Turn(const std::string& log, bool compare);
   Result<uint64_t> PlaceOf(Fold* fold, const std::string& log, uint64_t commit, bool compare);
   Result<std::vector<SharedBatch>> Read(const std::string& log, uint64_t from,
@@ -66,7 +68,8 @@ class Follower {
   std::map<std::string, bool> due_;  // logs for the next turn; true: their roots are compared, too
   uint64_t seen_ = 0;                // the cursor for LogsSince
   std::set<std::pair<std::string, Fold*>> to_rewind_;
-  int64_t compare_at_ms_ = 0;     // when roots are compared next; monotonic clock
+  std::map<std::string, Rush> rushes_;  // by log
+  int64_t compare_at_ms_ = 0;           // when roots are compared next; monotonic clock
   std::future<Status> removing_;  // FinishRemovals runs on its own thread, because it may take long
   Status removal_;                // the last result of FinishRemovals
 
