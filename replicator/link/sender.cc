@@ -14,6 +14,10 @@ constexpr size_t kBeyondWindowMin = size_t{8} << 10;
 constexpr size_t kHeadersBytes = 40;  // what gRPC, HTTP/2 and TLS add to a packet
 constexpr size_t kPassedPiecesMax = 4;
 
+// On a line as short as this, compressing so few bytes costs more time than it saves.
+constexpr int64_t kShortLineUs = 1'000;
+constexpr size_t kFewBytes = size_t{2} << 10;
+
 // These bound the memory of both ends. Only one large parcel is open at a time.
 constexpr size_t kOpenInRankMax = 4;
 constexpr size_t kLargeParcelBytes = size_t{2} << 20;
@@ -146,7 +150,9 @@ Body Sender::AppendWhole(Load load, int64_t now_us, std::string* packet) {
   take([&] { return NextWhole(!prompt); }, 1);
   take(control, 1);
   if (count == 0) return Body::kNone;
-  if (!streams_ || plain.size() > kStreamedBytesMax || window_.IsFast(now_us)) {
+  const bool in_vain =
+      window_.IsFast(now_us) || (line_is_short_ && in_flight_ + plain.size() <= kFewBytes);
+  if (!streams_ || in_vain || plain.size() > kStreamedBytesMax) {
     *packet += plain;
     return Body::kMessages;
   }
@@ -222,6 +228,7 @@ Status Sender::Acknowledged(uint64_t packets, int64_t now_us) {
   for (; packets > 0; --packets) {
     const SentPacket& sent = flights_.front();
     in_flight_ -= sent.flight.bytes;
+    line_is_short_ = line_is_short_ || now_us - sent.flight.sent_us < kShortLineUs;
     if (sent.answer_now) window_.Acknowledged(sent.flight, now_us);
     flights_.pop_front();
   }
@@ -238,7 +245,7 @@ void Sender::Cut() {
   for (Parcel& parcel : unsure_) parcel.last_packet = UINT64_MAX;
   queue_ = Queue({});
   window_ = Window();
-  streams_ = knows_kept_ = false;
+  streams_ = knows_kept_ = line_is_short_ = false;
   resumed_.clear();
   overtaken_.clear();
   passed_ = {};

@@ -53,8 +53,8 @@ TEST(LinkWindow, FillsEachLineAndKeepsItsQueueShort) {
     LineShape shape;
     double use;
     int64_t median_ms;
-  } cases[] = {{{5, 30}, 0.97, 15},       {{5, 2}, 0.97, 20},        {{1, 30}, 0.97, 50},
-               {{20, 2}, 0.97, 15},       {{100, 40}, 0.97, 20},     {{10, 40, 20}, 0.93, 55},
+  } cases[] = {{{5, 30}, 0.97, 15},       {{5, 2}, 0.97, 20},         {{1, 30}, 0.97, 50},
+               {{20, 2}, 0.97, 15},       {{100, 40}, 0.97, 20},      {{10, 40, 20}, 0.93, 55},
                {{100, 40, 20}, 0.93, 55}, {{1, 40, 10, 2}, 0.85, 70}, {{2, 600, 20}, 0.85, 150}};
   for (const auto& [shape, use, median_ms] : cases) {
     for (uint64_t seed = 1; seed <= (shape.mbit < 100 ? 4U : 1U); ++seed) {
@@ -249,6 +249,27 @@ TEST(LinkSender, BeginsAgainIfOneEndHasForgotten) {
     line.Run(3 * kOneSecondUs);
     EXPECT_THAT(NamesAt(line.far), ElementsAre("new"));
   }
+}
+
+TEST(LinkSender, CompressesNewRecordsExceptAFewOnAShortLine) {
+  const auto body_of = [](int64_t trip_ms, SendKind kind, size_t bytes) {
+    SimulatedLine line({100, trip_ms}, 1);
+    line.Send(&line.near, SendKind::kChunkContent, "", 0, "acknowledged", 100);
+    line.Run(kOneSecondUs);
+    const uint64_t index = kind == SendKind::kEntries ? 1 : 0;
+    line.near.endpoint->Add(
+        {.kind = kind, .log = "a", .records = {index, index, 1}, .what = [bytes] {
+           return std::string(bytes, 'x');
+         }});
+    const std::string packet = line.near.endpoint->NextPacket(line.now_us, true);
+    std::string_view rest = packet;
+    return ReadHead(&rest)->body;
+  };
+  EXPECT_EQ(body_of(30, SendKind::kEntries, 1'000), Body::kStream);
+  EXPECT_EQ(body_of(0, SendKind::kEntries, 1'000), Body::kMessages);
+  EXPECT_EQ(body_of(0, SendKind::kEntries, 4'000), Body::kStream);
+  // So a hub, which sends no records, needs no compressor for each of its links.
+  EXPECT_EQ(body_of(30, SendKind::kSmall, 1'000), Body::kMessages);
 }
 
 std::string PacketOf(const Head& head, const std::vector<Piece>& pieces = {}) {
