@@ -66,21 +66,22 @@ void PackRoom::RemoveLog(const std::string& log) {
 std::vector<PackId> PackRoom::ToSeal(int64_t now_ms) const {
   const bool crowded = open_bytes_ > limits_.bytes / 2;
   std::vector<PackId> chosen;
-  std::vector<std::pair<uint64_t, PackId>> young;
+  std::vector<std::pair<double, PackId>> young;  // with the product of size and age
   uint64_t staying = 0;
   for (const auto& [pack, open] : open_) {
     if (now_ms - open.since_ms >= limits_.open_ms) {
       chosen.push_back(pack);
     } else if (crowded) {
-      young.emplace_back(open.bytes, pack);
+      young.emplace_back(
+          static_cast<double>(open.bytes) * static_cast<double>(1 + now_ms - open.since_ms), pack);
       staying += open.bytes;
     }
   }
   std::ranges::sort(young, std::greater<>());
-  for (const auto& [bytes, pack] : young) {
+  for (const auto& [weight, pack] : young) {
     if (staying <= limits_.bytes / 2) break;
     chosen.push_back(pack);
-    staying -= bytes;
+    staying -= open_.at(pack).bytes;
   }
   return chosen;
 }

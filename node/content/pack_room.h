@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // pack_room.h — decides how the packs of a hub share the room on its own disk.
 //
-// Open packs may take half of the room, however many logs there are. Beyond that the largest are
-// sealed early. The other half is for sealed packs on their way to the bucket.
+// Open packs may take half of the room, however many logs there are. Beyond that some are sealed
+// early: first those that have taken most room for the longest time, so that a busy log still fills
+// its packs. The other half is for sealed packs on their way to the bucket.
 //
 // Pure: the caller passes the time in. Thread-safety: none.
 #pragma once

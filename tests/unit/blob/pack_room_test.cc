@@ -25,6 +25,14 @@ TEST(PackRoomTest, SealsTheLargestPacksUntilOpenOnesTakeHalfOfTheRoom) {
   EXPECT_THAT(room.ToSeal(1'000), ElementsAre(PackId{"a", 1}, grown));
 }
 
+TEST(PackRoomTest, IdleLogsMakeRoomForABusyOne) {
+  PackRoom room(kRoomOf100, {{{"a", 1}, 16}, {{"b", 1}, 15}}, 0);
+  const PackId busy{"c", 1};
+  room.Begin(30);
+  room.End(30, &busy, 500);
+  EXPECT_THAT(room.ToSeal(510), ElementsAre(PackId{"a", 1}));
+}
+
 TEST(PackRoomTest, CountsWhatIsBeingWritten) {
   PackRoom room(kRoomOf100, {{{"a", 1}, 60, true}, {{"a", 2}, 10}, {{"ab", 1}, 5}}, 0);
   room.Begin(20);
