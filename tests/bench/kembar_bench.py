@@ -112,6 +112,9 @@ def parse():
           size=(1000, "bytes of a record"), seconds=(3.0, "how long each number of logs is measured in each round"),
           rounds=(3, "how often each is measured; medians are shown")
           ).add_argument("--logs", type=int, nargs="+", default=[1, 10, 100, 1000], help="(1 10 100 1000)")
+    local("bucket", "memory, local room, index and requests of a hub that keeps its documents in SeaweedFS",
+          logs=(600, "logs of the hub; each gets one document"), files=(2_000, "more documents, in one log"),
+          bytes=(200_000_000, "bytes in these"), room=(64, "the hub's local room in MiB"))
     local("scrub", "what appends lose while the scrub reads at its default rate",
           bytes=(500_000_000, "bytes of the log's records"), size=(1000, "bytes of a record"),
           seconds=(2.0, "how long each load is measured in each round"),
@@ -184,6 +187,7 @@ def main():
     modules["signatures"] = "signatures"
     modules["archive"] = "archive_speed"
     modules["line"] = "line_rows"
+    modules["bucket"] = "bucket"
     module = __import__(modules.get(args.command, "measure"))
     try:
         result = getattr(module, args.command.replace("-", "_"))(args)

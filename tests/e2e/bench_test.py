@@ -59,6 +59,12 @@ class Bench(ClusterTest):
         for figure in figures:
             self.assertLess(0, figure["ratio"], figure)
 
+    def test_bucket(self):
+        figures = self.bench("bucket", "--logs", 3, "--files", 20, "--bytes", 2_000_000, seconds=200)
+        value = {figure["what"]: figure["value"] for figure in figures}
+        self.assertEqual((value["logs"], value["documents"]), (3, 23))
+        self.assertGreater(value["packs sent"], 0)
+
     def test_hub(self):
         figures = self.bench("hub", "--logs", "1", "3", "--seconds", "0.2", "--rounds", "1")
         self.assertEqual([figure["logs"] for figure in figures], [1, 3])
