@@ -99,6 +99,16 @@ class MoreIncidents(IncidentCase):
         self.wait_warm(contents(self.uploads))
         self.assertEqual(self.incidents(), [])
 
+    def test_uploads_on_a_disk_that_is_mounted_while_the_agent_runs(self):
+        disk = self.small_disk(4)
+        self.open_office(database=False)
+        covered = os.path.join(self.uploads, "paket", "3")
+        self.assertEqual(run("mount", "--bind", disk, covered).code, 0)
+        self.addCleanup(run, "umount", "-l", covered)
+        self.upload("paket/3/baru.pdf", "penawaran")
+        wait_for("the new upload to be recorded", lambda: any(
+            record["item"] == "document/paket/3/baru.pdf" for record in self.cluster.records()), 40)
+
     def test_a_mount_hides_a_few_uploads(self):
         disk = self.small_disk(4)
         self.open_office(database=False)

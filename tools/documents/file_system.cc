@@ -43,6 +43,14 @@ std::set<std::string> MountsBelow(std::string_view mountinfo, const std::string&
   return mounts;
 }
 
+std::set<std::string> MountsBelow(int root) {
+  std::error_code error;
+  const auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(root), error);
+  std::ostringstream text;
+  if (!error) text << std::ifstream("/proc/self/mountinfo").rdbuf();
+  return MountsBelow(text.str(), path.string());
+}
+
 // statx tells it since Linux 5.8. It is better than the list, which also has hidden mounts.
 bool MountFinder::IsMounted(const std::string& path, int directory) {
   struct statx facts {};
@@ -50,14 +58,7 @@ bool MountFinder::IsMounted(const std::string& path, int directory) {
       (facts.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) != 0) {
     return (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
   }
-  if (!listed_) {
-    std::error_code error;
-    const auto root =
-        std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(root_), error);
-    std::ostringstream text;
-    if (!error) text << std::ifstream("/proc/self/mountinfo").rdbuf();
-    listed_ = MountsBelow(text.str(), root.string());
-  }
+  if (!listed_) listed_ = MountsBelow(root_);
   return listed_->contains(path);
 }
 

@@ -20,6 +20,9 @@ bool IsRemote(int fd);
 // paths that are relative to it.
 std::set<std::string> MountsBelow(std::string_view mountinfo, const std::string& root);
 
+// The same for the open directory `root`, as it is now.
+std::set<std::string> MountsBelow(int root);
+
 class MountFinder {
  public:
   // `root` is the open root of the tree, and stays open.

@@ -18,6 +18,7 @@
 #include "tools/documents/canary.h"
 #include "tools/documents/deletion_gate.h"
 #include "tools/documents/directory_writer.h"
+#include "tools/documents/file_system.h"
 #include "tools/documents/horizon.h"
 #include "tools/documents/place_keeper.h"
 #include "tools/documents/recorder.h"
@@ -152,6 +153,8 @@ class DocumentsSource::Capture {
       reconcile_at_ns_ = 0;
       writer_.LookAgain();
     }
+    const std::set<std::string> mounts = MountsBelow(tree.root());
+    if (std::exchange(last_mounts_, mounts) != mounts) reconcile_at_ns_ = 0;
   }
 
   Status CheckWriter(const Tree& tree) {
@@ -544,6 +547,7 @@ class DocumentsSource::Capture {
   std::set<std::string> unreadable_;
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
   std::optional<Tree::Id> last_root_;  // the last turn's directory; unset: scan again
+  std::set<std::string> last_mounts_;  // what was mounted below it
   bool other_root_ = false;            // the path leads to a directory other than root_
   std::set<std::string> unmounted_;    // directories where a file system was mounted before
   std::optional<FileFacts> spent_;     // the confirmation file that was already used
