@@ -65,6 +65,7 @@ class RestorePackageTest(AttachmentsCase):
         self.check_newer_data_stays()
 
     def check_a_whole_package(self):
+        self.sql("INSERT INTO lelang_seleksi (lls_id, pkt_id, lls_versi_lelang) VALUES (10074391000, 1, 2)")
         self.sql("INSERT INTO peserta (psr_id, lls_id, rkn_id) VALUES (9, 1, 2)")
         self.sql("DELETE FROM peserta WHERE psr_id = 9")  # he has withdrawn, and must not come back
         self.wait_recorded()
@@ -76,7 +77,8 @@ class RestorePackageTest(AttachmentsCase):
         self.wait_recorded()
         deleted = self.state()
 
-        self.assertIn("paket/1", self.cluster.ctl("package", "find", "Paket 1").out)
+        for word in ("Paket 1", "10074391000"):
+            self.assertIn("paket/1", self.cluster.ctl("package", "find", word).out)
         told = self.cluster.ctl("package", "show", "1").out
         self.assertRegex(told, r"^This package was deleted at \d\d:\d\d:\d\d")
         self.assertNotIn("Whole", told)
@@ -85,7 +87,7 @@ class RestorePackageTest(AttachmentsCase):
         self.assertNotIn("repaired", old_way.out)
         self.assertIn("kembarctl restore package paket/1", old_way.err)
 
-        self.assertIn("gets back 9 rows and 2 files", self.restore("1", "--dry-run").out)
+        self.assertIn("gets back 10 rows and 2 files", self.restore("1", "--dry-run").out)
         self.assertEqual(self.state(), deleted)
         self.sql("ALTER TABLE kontrak ADD CONSTRAINT ditutup CHECK (false)")
         self.assert_one_line_error(self.restore("1"), "ditutup", "nothing was written")

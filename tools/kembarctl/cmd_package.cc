@@ -143,6 +143,23 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
   return packages;
 }
 
+// Finds the packages that have had a tender with this code, although its row is deleted.
+Result<std::set<std::string>> FindDeletedTender(Context* context, const v1::AsOf& as_of,
+                                                const std::string& code) {
+  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  std::set<std::string> packages;
+  for (const char* table : kTenderTables) {
+    const std::string item = kRowPrefix + std::string(table) + "/" + code;
+    const auto take = [&](const v1::ItemVersion& row) {
+      if (row.item() == item) packages.insert(row.package());
+      return true;
+    };
+    RETURN_IF_ERROR(
+        client::ListItems(node.get(), client::ItemsRequest(context->log(), as_of, "", item), take));
+  }
+  return packages;
+}
+
 Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
   ASSIGN_OR_RETURN(Answer answer, RunPackageList(context, filter));
   if (!answer.json.empty()) return answer;
@@ -154,6 +171,12 @@ Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
   ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
   ASSIGN_OR_RETURN(const auto deleted, DeletedPackages(context, as_of));
   answer = ListAnswer(deleted, filter);
+  ASSIGN_OR_RETURN(const auto had_it, FindDeletedTender(context, as_of, filter.text));
+  if (answer.json.empty() && !had_it.empty()) {
+    ASSIGN_OR_RETURN(answer, RunPackageList(context, {.packages = had_it}));
+    if (!answer.json.empty()) return answer;
+    answer = ListAnswer(deleted, {.packages = had_it});
+  }
   if (!answer.json.empty()) {
     Note(Say("This list has packages that were deleted in SPSE."));
     return answer;
