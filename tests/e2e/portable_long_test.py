@@ -5,7 +5,6 @@ agent records rows and private files in Tebo, and Jambi alone gives them back.
 
 No systemd runs here. The test starts each service with the command, the user and the capabilities of its unit.
 """
-import glob
 import os
 import platform
 import sys
@@ -15,6 +14,7 @@ import unittest
 import systems
 from cluster import run, tail_of, wait_for
 from machine import ADDRESSES, Machine, connect, make_packages
+from printed import INSTALL, printed
 
 OLD_KERNEL = [sys.executable, "-BS", os.path.join(os.path.dirname(os.path.abspath(__file__)), "old_kernel.py")]
 PSQL = "/usr/pgsql-10/bin/psql -XAtq -v ON_ERROR_STOP=1 -h localhost"
@@ -133,8 +133,8 @@ class PortableTest(unittest.TestCase):
         self.assertRegex(tebo.shell("uname -r"), r"^2\.6\.")
         tebo.shell("tar -xzf /mnt/kembar-portable-*.tar.gz -C / && /opt/kembar/bin/kembar-setup")
         # That system has no rpm, so ours installs into it. The package's scripts run there.
-        installed = run("nsenter", "--target", jambi.pid, "--mount", "--pid", "rpm", "--root", jambi.root, "--nodeps",
-                        "--install", *glob.glob(os.path.join(self.packages, "*.rpm")))
+        rpm = f'rpm() {{ nsenter --target {jambi.pid} --mount --pid --wd=. rpm --root {jambi.root} --nodeps "$@"; }}; '
+        installed = run("env", "-C", self.packages, "sh", "-c", rpm + printed(INSTALL, "rpm *"))
         self.assertIn("Kembar is installed", installed.out, str(installed))
         self.round_trip(tebo, jambi)
 

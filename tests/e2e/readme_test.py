@@ -9,6 +9,7 @@ import signal
 import subprocess
 
 from cluster import BIN, SOURCE, ClusterTest, die_with_parent, main, run, wait_for
+from printed import README, printed
 
 
 def read(*path):
@@ -18,8 +19,10 @@ def read(*path):
 
 class Readme(ClusterTest):
     def test_commands(self):
-        start, test, ask = re.findall(r"^```sh\n(.*?)^```", read(SOURCE, "README.md"), re.M | re.S)
-        self.assertIn(test.strip(), read(SOURCE, ".ci", "run"))
+        start = printed(README, "deploy/*")
+        ask = "\n".join([printed(README, "export *"), printed(README, "* status"), printed(README, "* package list"),
+                         printed(README, "* verify")])
+        self.assertIn(printed(README, "tests/*"), read(SOURCE, ".ci", "run"))
         root = os.geteuid() == 0
         network = ["unshare", "--net", *([] if root else ["--map-root-user"])]
         if (done := run(*network, "ip", "link", "set", "lo", "up")).code != 0:

@@ -10,6 +10,8 @@ from cluster import SOURCE
 
 FILES = {"en": "runbook.md", "id": "runbook.id.md"}
 DISASTER, WAY_HOME = 1, 2
+# The steps that takeover_long_test.py follows.
+TYPED_STEPS = {(DISASTER, 2), (DISASTER, 3), (WAY_HOME, 1), (WAY_HOME, 3), (WAY_HOME, 4), (WAY_HOME, 5), (WAY_HOME, 6)}
 
 
 def section(language, number):

@@ -12,6 +12,7 @@ from application import DATABASE, PASSWORD, TITLE, UPLOADS, USER
 from cluster import main, wait_for
 from guide import accept_site
 from office import DebianPostgres, OfficeTest
+from printed import INSTALL, printed
 from servers import Terminal
 
 CODE = "7KQP-2MXD-9RTE"
@@ -59,7 +60,7 @@ class InstallTest(OfficeTest):
         for server in self.servers.values():
             self.wait_safe(server)
         self.tebo.shell("systemctl stop kembar-agent")
-        told = self.tebo.try_shell("kembarctl doctor")
+        told = self.tebo.try_shell(printed(INSTALL, "kembarctl doctor"))
         self.assertEqual(told.code, 1, str(told))
         self.assertNotIn("Safe", told.out)
         self.assertRegex(told.out, r"The agent does not run.*\n +sudo kembarctl protect\n")
@@ -87,6 +88,7 @@ class InstallTest(OfficeTest):
                      "kembar_agent_retained_wal_bytes", "reconciled tables=", "kembard, running: ok"):
             self.assertIn(fact, text)
         self.assertIn("File exists", self.tebo.try_shell("kembarctl support --to bantuan.txt").err)
+        self.assertIn("support.txt", self.tebo.shell(printed(INSTALL, "kembarctl support *")))
         broken = self.tebo.shell("kembarctl --tls-cert /nowhere --output json support --to rusak.txt")
         self.assertEqual(json.loads(broken)["unread"], ["status"])
         self.application.as_postgres(f'DROP TABLE "{TITLE} 987654321"', DATABASE)
@@ -126,7 +128,7 @@ class InstallTest(OfficeTest):
     def check_protect_goes_on(self):
         before = self.application.as_postgres(POSTGRES_STATE)
         self.assertIn("no terminal", self.tebo.try_shell("yes yes | kembarctl protect").err)
-        person = Terminal(self.tebo, "kembarctl protect")
+        person = Terminal(self.tebo, printed(INSTALL, "kembarctl protect"))
         person.answer(r"SPSE's database.*: ", "epns\n")
         person.answer(r"(?s)has no database epns.*epns_latihan, epns_prod.*SPSE's database.*: ", "\n")
         person.answer(r"SPSE's uploads.*: ", "\n")

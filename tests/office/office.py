@@ -25,6 +25,7 @@ import unittest
 from application import DATABASE, SELDOM, UPLOADS, Application, file_sums, row_sums
 from cluster import BIN, SOURCE, Awaited, die_with_parent, run, wait_for
 from guide import Reader
+from printed import INSTALL, printed
 from roots import debian_root
 from servers import Network, Server, require_servers
 
@@ -81,7 +82,7 @@ class OfficeTest(unittest.TestCase):
     def make_packages(self, systems):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="kembar-packages-"))
         os.chmod(folder, 0o755)
-        made = run(os.path.join(SOURCE, "deploy", "package.sh"), folder, seconds=300,
+        made = run("env", "-C", SOURCE, "sh", "-c", printed(INSTALL, "deploy/package.sh *", DIR=folder), seconds=300,
                    env={"KEMBAR_BIN": os.path.abspath(BIN), "KEMBAR_COMPRESSION": "fast",
                         "KEMBAR_PACKAGES": " ".join({PACKAGES[system] for system in systems.values()})})
         self.assertEqual(made.code, 0, str(made))

@@ -224,6 +224,15 @@ class Terminal:
         self.expect(question)
         os.write(self.keyboard, keys.encode())
 
+    def interrupt(self):
+        """Presses Ctrl-C, and waits for the end."""
+        os.write(self.keyboard, b"\x03")
+        deadline = time.monotonic() + 60 * PATIENCE
+        while self._read(deadline):
+            pass
+        os.close(self.keyboard)
+        self.process.wait()
+
     def finish(self, code=0, seconds=240):
         """Waits for the end, and says yes if apt asks. Returns all that the command has shown."""
         deadline = time.monotonic() + seconds * PATIENCE

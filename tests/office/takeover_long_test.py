@@ -13,7 +13,7 @@ from application import DATABASE, PASSWORD, ROLE, TENDER, UPLOADS, USER, Applica
 from cluster import main, wait_for
 from guide import install_command
 from office import ADDRESSES, DebianPostgres, OfficeTest
-from runbook import DISASTER, WAY_HOME, commands
+from runbook import DISASTER, TYPED_STEPS, WAY_HOME, commands
 from servers import Server, Terminal
 
 WARM_DIR = "/home/file/file_siaga"
@@ -90,6 +90,7 @@ class TakeoverTest(OfficeTest):
         self.store_bid(self.tebo, UPLOADS, "di rumah")
         self.wait_captured(self.tebo, UPLOADS)
         wait_for("no alarm of the takeover", lambda: set(self.alarms(self.jambi)) <= {"loose-documents"}, 60, poll_s=1)
+        self.assertEqual({*self.shown, (WAY_HOME, 1)}, TYPED_STEPS)
         self.step("the office is at home")
 
     def sums(self, server, folder):

@@ -1,0 +1,291 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""One bad week in the office: each smaller accident of the runbook happens, and its commands are typed as printed.
+
+takeover_long_test.py follows the first two sections. The servers take long to make, so this is one test.
+"""
+import json
+import os
+import re
+import shlex
+
+from application import DATABASE, PASSWORD, TENDER, UPLOADS, USER, file_sums, row_sums
+from cluster import SOURCE, main, wait_for
+from office import DebianPostgres, OfficeTest
+from printed import INSTALL, RUNBOOK, printed
+from servers import Terminal
+
+TENDER_CODE, BID = 10074391000, "2026/07/penawaran.pdf"
+PACKAGE = f"""
+ALTER TABLE lelang_seleksi ALTER lls_id TYPE bigint; ALTER TABLE peserta ALTER lls_id TYPE bigint;
+ALTER SEQUENCE lelang_seleksi_lls_id_seq AS bigint;
+INSERT INTO paket VALUES (4711, 'Jalan desa', 5000000, 2); INSERT INTO lelang_seleksi VALUES ({TENDER_CODE}, 4711, 1);
+SELECT setval('paket_pkt_id_seq', 5000), setval('lelang_seleksi_lls_id_seq', {TENDER_CODE})
+"""
+UPLOAD = f"""cd {UPLOADS}; mkdir -p 2026/07 4711; echo bid >{BID}; for n in $(seq 150); do echo $n >4711/$n.pdf; done"""
+COLLEAGUE = "KEMBAR_TLS_CERT=/etc/kembar/person-budi.pem "
+
+
+class RunbookTest(OfficeTest):
+    def test_each_accident(self):
+        self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
+        self.prepare()
+        self.follow_the_guide()
+        self.jambi.shell(f"useradd --create-home {USER}")  # as the installation of SPSE does
+        self.assign_documents()
+        self.tebo.shell(UPLOAD, USER)
+        for accident in (self.an_ordinary_day, self.a_package_is_missing, self.the_agent_and_the_drill,
+                         self.files_are_lost, self.a_disk_hides_uploads, self.files_are_deleted_on_purpose,
+                         self.rows_are_lost, self.rows_are_deleted_on_purpose, self.certificates,
+                         self.a_disk_with_errors, self.a_damaged_write_ahead_log, self.the_primary_is_right,
+                         self.the_mirror_is_right, self.postgresql_is_prepared_by_hand, self.tables_are_dropped,
+                         self.a_source_ends):
+            accident()
+            self.step(accident.__name__)
+
+    def prepare(self):
+        self.application.stop()
+        self.application.sql("DROP TABLE IF EXISTS migrasi;" + PACKAGE)
+
+    def type(self, server, line, agree=None):
+        """Types a line at a terminal, and `agree` at its question. Returns what it has shown."""
+        terminal = Terminal(server, f"stty rows 50 cols 200; {line}")
+        if agree:
+            terminal.answer(r"(?i)type [^:]*: $", f"{agree}\n")
+        return terminal.finish()
+
+    def until(self, server, line, pattern):
+        """Types a line again until it shows this."""
+        shown = []
+
+        def shows():
+            done = server.try_shell(line)
+            shown[:] = [done.out + done.err]
+            return re.search(pattern, shown[0])
+
+        try:
+            return wait_for(f"`{line}` to show {pattern!r}", shows, 120, poll_s=1)
+        except AssertionError as error:
+            raise AssertionError(f"{error}\n{shown[0]}") from error
+
+    def wait_safe(self):
+        self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), r"\ASafe: ")
+
+    def wait_captured(self):
+        for line in (printed(RUNBOOK, "kembarctl compare postgres *"), printed(RUNBOOK, "kembarctl compare doc*")):
+            wait_for(line, lambda line=line: self.tebo.try_shell(line).code == 0, 90, poll_s=1)
+
+    def wait_incident(self, kind):
+        def found():
+            return [one for one in self.incidents() if one["kind"] == kind]
+
+        number = wait_for(f"the incident {kind}", found, 120, poll_s=1)[0]["id"]
+        self.assertIn(str(number), self.type(self.tebo, printed(RUNBOOK, "kembarctl incident list")).replace(",", ""))
+        return number
+
+    def incidents(self):
+        return [one for one in json.loads(self.tebo.shell("kembarctl --output json incident list")) if one["open"]]
+
+    def wait_no_incident(self):
+        wait_for("the incident to end", lambda: not self.incidents(), 120, poll_s=1)
+
+    def an_ordinary_day(self):
+        self.wait_captured()
+        self.wait_safe()
+        elsewhere = [printed(RUNBOOK, "export KEMBAR_NODE=*"), printed(RUNBOOK, "export KEMBAR_LOG=*")]
+        self.until(self.jambi, "; ".join([*elsewhere, printed(RUNBOOK, "kembarctl check")]), r"\A\w* ?OK")
+        self.assertIn("Time zone", self.tebo.shell(printed(INSTALL, "timedatectl *")))
+        self.assertIn("--code", self.tebo.shell(printed(INSTALL, "kembarctl init --help")))
+        self.assertIn("revoke", self.tebo.shell(printed(INSTALL, "kembar-certificates --help")))
+
+    def a_package_is_missing(self):
+        rows, files = row_sums(self.tebo, "psql", DATABASE), file_sums(self.tebo, UPLOADS)
+        self.application.sql("DELETE FROM lelang_seleksi WHERE pkt_id = 4711; DELETE FROM paket WHERE pkt_id = 4711")
+        self.tebo.shell(f"rm {UPLOADS}/{BID}")
+        self.until(self.tebo, printed(RUNBOOK, "kembarctl package show *"), "was deleted at")
+        for word in (TENDER_CODE, "desa"):
+            self.assertIn("paket/4711", self.type(self.tebo, printed(RUNBOOK, "kembarctl package find *", WORD=word)))
+        self.assertIn("delete", self.type(self.tebo, printed(RUNBOOK, "kembarctl package history *")))
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore package *"))
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore documents * --path *"))
+        self.assertEqual((row_sums(self.tebo, "psql", DATABASE), file_sums(self.tebo, UPLOADS)), (rows, files))
+        with open(os.path.join(SOURCE, "deploy", "sample", "manual-procurement.csv"), encoding="utf-8") as sample:
+            self.tebo.write("kontrak.csv", sample.read())
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl import manual *", FILE="kontrak.csv"))
+        self.assertIn("027/SPK", self.tebo.shell("kembarctl manual list"))
+        self.wait_captured()
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl verify"))
+
+    def the_agent_and_the_drill(self):
+        self.assertIn("running", self.tebo.shell(printed(RUNBOOK, "systemctl status kembar-agent")))
+        self.until(self.tebo, printed(RUNBOOK, "kembarctl doctor"), r"\ASafe: ")
+        self.tebo.shell("systemctl kill --signal=USR1 kembar-agent")
+        audit = printed(RUNBOOK, "kembarctl audit")
+        wait_for("the audits", lambda: self.tebo.try_shell(audit).code == 0, 90, poll_s=1)
+        self.jambi.shell("systemctl disable --now kembar-drill.timer")
+        self.type(self.jambi, printed(RUNBOOK, "systemctl enable * kembar-drill.timer"))
+        self.jambi.shell("systemctl is-active kembar-drill.timer")
+        self.assertIn("passed", self.type(self.jambi, printed(RUNBOOK, "kembarctl drill list")))
+
+    def files_are_lost(self):
+        files = file_sums(self.tebo, UPLOADS)
+        self.tebo.shell(f"for file in {UPLOADS}/4711/*; do echo encrypted >$file; done", USER)
+        self.wait_incident("files-lost")
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore documents * --overwrite *"))
+        self.assertEqual(file_sums(self.tebo, UPLOADS), files)
+        self.wait_no_incident()
+
+    def a_disk_hides_uploads(self):
+        files = file_sums(self.tebo, UPLOADS)
+        self.tebo.shell(f"mount -t tmpfs -o mode=755,uid={USER} none {UPLOADS}/7")
+        self.wait_incident("directory-hidden")
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore documents * --as-of newest"))
+        self.assertEqual(file_sums(self.tebo, UPLOADS), files)
+        self.wait_no_incident()
+
+    def files_are_deleted_on_purpose(self):
+        self.tebo.shell(f"rm {UPLOADS}/4711/*", USER)
+        self.wait_incident("files-lost")
+        self.type(self.tebo, printed(RUNBOOK, "touch *"))
+        self.wait_captured()
+        self.wait_no_incident()
+
+    def rows_are_deleted_on_purpose(self):
+        self.application.sql("DELETE FROM peserta WHERE psr_id % 2 = 0")
+        number = self.wait_incident("rows-lost")
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl incident close *", N=number, TEXT="wanted"), agree=number)
+        self.assertEqual(self.incidents(), [])
+        self.assertIn("raise no incident", self.type(self.tebo, printed(RUNBOOK, "kembarctl incident expect *")))
+        self.tebo.shell("kembarctl incident expect --for 0")
+
+    def rows_are_lost(self):
+        rows = row_sums(self.tebo, "psql", DATABASE)
+        self.application.sql("DELETE FROM peserta")
+        self.wait_incident("rows-lost")
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore postgres * --table *"))
+        self.assertEqual(row_sums(self.tebo, "psql", DATABASE), rows)
+        self.wait_no_incident()
+
+    def postgresql_is_prepared_by_hand(self):
+        self.tebo.shell("systemctl stop kembar-agent")
+        self.application.as_postgres("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots;"
+                                     "DROP OWNED BY kembar CASCADE; DROP ROLE kembar; ALTER SYSTEM RESET ALL", DATABASE)
+        self.application.as_postgres(printed(INSTALL, "CREATE ROLE *"))
+        self.tebo.shell("systemctl restart postgresql@15-main")
+        self.assertNotIn("CREATE ROLE", self.type(self.tebo, printed(INSTALL, "kembarctl protect --yes *")))
+        self.type(self.tebo, printed(INSTALL, "kembarctl protect --port *", PORT=5432))
+        self.application.sql(TENDER)
+        self.wait_captured()
+
+    def tables_are_dropped(self):
+        rows = row_sums(self.tebo, "psql", DATABASE)
+        self.wait_captured()
+        self.application.sql("DROP TABLE peserta")
+        self.wait_incident("rows-lost")
+        self.type(self.tebo, printed(RUNBOOK, "systemctl stop kembar-agent"))
+        self.type(self.tebo, printed(RUNBOOK, "*pg_drop_replication_slot*"))
+        self.type(self.tebo, printed(RUNBOOK, "sudo -u postgres createdb *"))
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore postgres *epns_baru*", PASSWORD=PASSWORD))
+        self.assertEqual(row_sums(self.tebo, "psql", "epns_baru"), rows)
+        move = printed(RUNBOOK, "kembarctl source move postgres/*")
+        self.assertEqual(move, printed(RUNBOOK, "kembarctl source move NAME", NAME="postgres/epns_prod"))
+        self.type(self.tebo, move, agree="postgres/epns_prod")
+        self.tebo.shell("sed -i s/dbname=epns_prod/dbname=epns_baru/ /etc/kembar/agent.toml")
+        self.type(self.tebo, printed(RUNBOOK, "systemctl start kembar-agent"))
+        self.wait_no_incident()
+        self.application.as_postgres("INSERT INTO rekap VALUES (4711, 1)", "epns_baru")
+        self.until(self.tebo, "kembarctl package history paket/4711", "row/public.rekap/4711")
+
+    def certificates(self):
+        def in_folder(line):
+            return self.type(self.jambi, f"cd /etc/kembar; {line}")
+
+        line = re.search(r"revoked \S+ \S+", in_folder(printed(RUNBOOK, "kembar-certificates revoke *"))).group(0)
+        self.tebo.shell(f"echo '{line}' >>/etc/kembar/authorities.pem")
+        self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Jambi cannot be asked")
+        in_folder(printed(RUNBOOK, "kembar-certificates node *"))
+        in_folder(printed(RUNBOOK, "kembar-certificates person *", NAME="budi"))
+        self.wait_safe()
+        self.type(self.jambi, COLLEAGUE + printed(RUNBOOK, "kembarctl status"))
+
+    def in_the_foreground(self, server, line, until):
+        """Runs a node in a terminal until `status` shows this. Then Ctrl-C ends it, and its service takes over."""
+        terminal = Terminal(server, f"exec setsid --ctty --wait bash -c {shlex.quote(line)}")
+        terminal.expect("kembard ready")
+        self.until(server, printed(RUNBOOK, "kembarctl status"), until)
+        terminal.interrupt()
+        self.type(server, printed(RUNBOOK, "systemctl start kembard"))
+
+    def a_disk_with_errors(self):
+        self.wait_safe()
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl switchover *"), agree="jambi")
+        self.type(self.tebo, printed(RUNBOOK, "systemctl stop kembard"))
+        self.in_the_foreground(self.tebo, printed(RUNBOOK, "runuser * --rebuild"), r"\ASafe: ")
+        self.tebo.shell("ls -d /var/lib/kembar/*.damaged-*")
+        self.wait_safe()
+        self.tebo.shell("kembarctl --yes switchover --to tebo")
+
+    def a_damaged_write_ahead_log(self):
+        for item in ("one", "two"):
+            self.append(self.tebo, item)
+        self.jambi.shell("systemctl kill --signal=STOP kembard; cd /var/lib/kembar/*/index/..;"
+                         "printf X | dd of=$(ls *.log | tail -1) bs=1 seek=13 conv=notrunc;"
+                         "systemctl kill --signal=KILL kembard")
+        self.until(self.jambi, "journalctl -u kembard", "is damaged")
+        self.type(self.jambi, printed(RUNBOOK, "systemctl stop kembard"))
+        self.in_the_foreground(self.jambi, printed(RUNBOOK, "runuser * --salvage"), "Jambi.* lost")
+        self.until(self.jambi, printed(RUNBOOK, "kembarctl acknowledge jambi") + "; kembarctl status", "(?m)^Safe: ")
+
+    def a_source_ends(self):
+        self.tebo.shell("systemctl stop kembar-agent")
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl source retire *", NAME="documents/file_prod"))
+        self.assertRegex(self.tebo.shell("kembarctl source list"), "(?im)^documents/file_prod .* yes")
+
+    def append(self, server, item):
+        server.shell(f"echo {item} | kembarctl append --package uji/1 --item {item} --file -")
+
+    def items(self):
+        return self.tebo.shell("kembarctl package history uji/1")
+
+    def split(self, name):
+        """The line is down, and Jambi does what the runbook forbids. Jambi then has the alarm."""
+        self.wait_safe()
+        self.network.cut(self.jambi)
+        self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Jambi has not answered since")
+        for _ in range(2):  # so that Tebo's epoch is the higher one
+            self.type(self.tebo, printed(RUNBOOK, "kembarctl failover --to tebo *"), agree="tebo")
+        self.type(self.jambi, printed(RUNBOOK, "kembarctl failover --to jambi --without *"), agree="jambi")
+        for server in self.servers.values():
+            self.append(server, f"{name}-{server.name}")
+        self.network.mend(self.jambi)
+        index = self.until(self.jambi, printed(RUNBOOK, "kembarctl status"),
+                           r"Jambi: this site takes no more data.* records? (\d+)").group(1)
+        self.assertNotEqual(self.type(self.jambi, printed(RUNBOOK, "kembarctl log read * --at tebo", N=index)),
+                            self.type(self.jambi, printed(RUNBOOK, "kembarctl log read * --at jambi", N=index)))
+
+    def the_primary_is_right(self):
+        self.split("first")
+        self.type(self.jambi, printed(RUNBOOK, "kembarctl repair --node jambi *", TEXT="Tebo is right"), agree="jambi")
+        self.until(self.jambi, printed(RUNBOOK, "kembarctl status"), "set aside")
+        self.type(self.jambi, printed(RUNBOOK, "kembarctl acknowledge jambi"))
+        self.wait_safe()
+        self.assertEqual(re.findall(r"first-\w+", self.items()), ["first-tebo"])
+
+    def the_mirror_is_right(self):
+        self.split("second")
+        self.type(self.jambi, COLLEAGUE + printed(RUNBOOK, "kembarctl approve *"))
+        self.type(self.jambi, printed(RUNBOOK, "kembarctl failover * --accept-loss"), agree="jambi")
+        self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Tebo: this site takes no more data")
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl repair --node tebo"), agree="tebo")
+        self.until(self.tebo, printed(RUNBOOK, "kembarctl quarantine list"), "(?im)^tebo")
+        self.assertIn("second-tebo", self.type(self.tebo, printed(RUNBOOK, "kembarctl quarantine show *")))
+        self.assertNotIn("second-tebo", self.items())
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl quarantine resubmit *"))
+        self.assertCountEqual(re.findall(r"second-\w+", self.items()), ["second-jambi", "second-tebo"])
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl acknowledge tebo *", TEXT="seen"))
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl report *"))
+        self.assertIn("Jambi", self.tebo.shell("cat berita-acara.md"))
+
+
+if __name__ == "__main__":
+    main()
