@@ -4,6 +4,7 @@
 verdict, an interrupted run, damage, and two histories."""
 import glob
 import os
+import shlex
 import shutil
 import subprocess
 
@@ -11,6 +12,7 @@ import archive_case
 from archive_case import Archive
 from cluster import die_with_parent, main, program, run, wait_for
 from documents_case import DocumentsCase, read, snapshot
+from printed import RUNBOOK, printed
 from s3_servers import SeaweedFS
 
 
@@ -96,7 +98,7 @@ class DiskTest(DocumentsCase):
         self.cluster.start("jambi")
         self.wait_alarms("archive-late")
         self.assertNotEqual(self.cluster.try_ctl("check").code, 0)
-        self.cluster.ctl("--yes", "archive", "give-up")
+        self.cluster.ctl("--yes", *shlex.split(printed(RUNBOOK, "sudo kembarctl archive give-up"))[2:])
         self.assertEqual(self.wait_alarms(), [])
 
     def test_a_killed_run_continues_and_damage_is_written_again(self):
@@ -120,7 +122,7 @@ class DiskTest(DocumentsCase):
         self.assertFalse(self.archive.type("restore", "--to", self.path("part"), code=1).json()["complete"])
         self.assertIn("--from-step 3", self.archive.type("verify", cluster=self.cluster, code=1).err)
         self.wait_alarms("archive-damaged")
-        advised = ["archive", "run"]
+        advised = shlex.split(printed(RUNBOOK, "sudo kembarctl archive run"))[2:]
         self.assertIn("--from-step 3", self.cluster.try_ctl(*advised, "--config", self.archive.config).err)
         self.archive.run(self.cluster, "--from-step", "3")
         self.wait_alarms()
