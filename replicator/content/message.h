@@ -12,7 +12,7 @@
 //                    ◀──   PieceAck …
 //                    ◀──   Held, or DiskFull
 //
-// Pieces and offers arrive in the order in which they were sent. Any message may get lost.
+// Pieces arrive in the order in which they were sent. Any message may get lost.
 // On the wire: proto/kembar/v1/replication.proto.
 #pragma once
 

@@ -206,7 +206,7 @@ Body Sender::AppendPieces(SendRank rank, Turn turn, std::string* packet) {
   return count == 0 ? Body::kNone : Body::kPieces;
 }
 
-void Sender::Begin(SendRank rank, Queue::Item item, int64_t now_us) {
+void Sender::Begin(SendRank rank, const Queue::Item& item, int64_t now_us) {
   Parcel parcel{.id = next_parcel_++,
                 .rank = rank,
                 .lane = std::string(item.lane()),

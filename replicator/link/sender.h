@@ -4,10 +4,9 @@
 // Control messages and small batches of new records go first, and whole. They are compressed as one
 // stream. Everything else is a parcel: it is compressed by itself, and travels in pieces. New
 // records come before catch-up, and catch-up before contents of documents. Parcels of one rank take
-// turns, piece by piece. Small batches that wait in a long row come
-// after the parcels of new records. A rank that was passed by four pieces' worth of bytes sends one
-// piece, so that nothing starves. The messages of one lane (replicator/core/send_queue.h) arrive in
-// order.
+// turns, piece by piece. Small batches of a log that has a backlog come between the parcels of new
+// records and catch-up. What was passed by four pieces' worth of bytes sends one piece, so that
+// nothing starves. The messages of one lane (replicator/core/send_queue.h) arrive in order.
 //
 // One window (window.h) counts all bytes. Pieces fill it. Whole messages may exceed it a little, so
 // that they need not wait for an acknowledgement.
@@ -99,7 +98,7 @@ class Sender {
   bool Send(Load load, const Turn& turn, std::string* packet);
   Body AppendWhole(Load load, int64_t now_us, std::string* packet);
   Body AppendPieces(SendRank rank, Turn turn, std::string* packet);
-  void Begin(SendRank rank, Queue::Item item, int64_t now_us);
+  void Begin(SendRank rank, const Queue::Item& item, int64_t now_us);
 
   Codec* const codec_;
   uint64_t next_parcel_;
