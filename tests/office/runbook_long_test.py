@@ -226,6 +226,7 @@ class RunbookTest(OfficeTest):
         self.tebo.shell("kembarctl --yes switchover --to tebo")
 
     def a_damaged_write_ahead_log(self):
+        self.jambi.shell("systemctl restart kembard")  # a start moves the older records into tables
         for item in ("one", "two"):
             self.append(self.tebo, item)
         self.jambi.shell("systemctl kill --signal=STOP kembard; cd /var/lib/kembar/*/index/..;"
