@@ -313,6 +313,12 @@ Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions 
   db->has_blank_blocks_ = ::access((db->dir() + kBlankBlocksMark).c_str(), F_OK) == 0;
   RETURN_IF_ERROR(db->OpenRocks());
   RETURN_IF_ERROR(db->CopyMeta());
+  // RocksDB keeps a write-ahead log from which it has recovered nothing, and the next start would
+  // refuse it again. An empty database is flushed when it gets its format.
+  if (db->options_.salvage && db->options_.use == DatabaseUse::kWrite &&
+      db->rocks_->GetLatestSequenceNumber() != 0) {
+    RETURN_IF_ERROR(db->RenewOpenFiles());
+  }
   return db;
 }
 
@@ -385,7 +391,7 @@ Status RocksDatabase::CheckFormat(Family in, const std::string& key, const std::
   }
   first.Put(family(in), key, format);
   RETURN_IF_ERROR(Write(&first));
-  return options_.logged ? Status() : Flush();
+  return options_.logged && !options_.salvage ? Status() : Flush();
 }
 
 Status RocksDatabase::Map(const rocksdb::Status& status, std::string_view doing) const {

@@ -75,6 +75,16 @@ class LostEnd(ClusterTest):
             self.assertIn(b"content of new3", kept.read())
         self.assert_loss_must_be_accepted(["old0", "old1", "new0", "new1"])
 
+    def test_one_salvage_is_enough_also_if_the_first_write_is_damaged(self):
+        self.cluster.stop()
+        with open(live_wal(self.jambi), "r+b") as wal:
+            wal.seek(13)
+            wal.write(b"X")
+        self.assert_one_line_error(self.jambi.start_refused(), "is damaged")
+        self.jambi.start("--salvage").terminate()
+        self.jambi.start()
+        self.assert_loss_must_be_accepted(["old0", "old1"])
+
     def test_the_other_site_sends_the_end_again(self):
         for node in (self.jambi, self.tebo):
             items = self.items("tebo")
