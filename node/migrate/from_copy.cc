@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/migrate/from_copy.h"
 
+#include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <map>
 #include <utility>
@@ -12,8 +14,10 @@
 #include "node/migrate/owner.h"
 #include "node/service/clock.h"
 #include "node/service/data_mount.h"
+#include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/service/listener.h"
+#include "node/signing/checkpoint_files.h"
 #include "node/store/rocks_database.h"
 #include "node/store/rocks_store.h"
 #include "replicator/base/time.h"
@@ -32,6 +36,7 @@ struct CopiedLog {
   int64_t time_us = 0;   // the time of the last of them
   uint64_t epoch = 0;    // its epoch, which began with `control`
   ControlState control = {};
+  std::string checkpoints = {};  // the file LOG.checkpoints; empty: the copy has none
 };
 
 Result<std::vector<std::string>> LogsOfCopy(const std::string& dir) {
@@ -47,6 +52,16 @@ Result<std::vector<std::string>> LogsOfCopy(const std::string& dir) {
   }
   std::ranges::sort(logs);
   return logs;
+}
+
+Result<std::string> CheckpointsOfCopy(const std::string& path) {
+  const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file.ok() && errno == ENOENT) return std::string();
+  const off_t size = file.ok() ? ::lseek(file.get(), 0, SEEK_END) : -1;
+  if (size < 0) return SystemError("read " + path);
+  std::string text;
+  RETURN_IF_ERROR(ReadAt(file.get(), path, 0, static_cast<size_t>(size), &text).status());
+  return text;
 }
 
 // Accepts only what a mirror would accept from its primary.
@@ -83,6 +98,7 @@ Result<CopiedLog> OpenCopiedLog(const std::string& dir, const std::string& name)
   }
   CopiedLog log{name, std::move(copy)};
   RETURN_IF_ERROR(SurveyCopy(&log));
+  ASSIGN_OR_RETURN(log.checkpoints, CheckpointsOfCopy(dir + "/" + name + ".checkpoints"));
   if (log.records == 0) return Status(Code::kCorrupt, "the copy has no record");
   return log;
 }
@@ -156,8 +172,18 @@ void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root
           " --accept-loss");
 }
 
-// Returns how many chunks the copy lacks.
-Result<size_t> RestoreLogs(const RestoreJob& job, std::vector<CopiedLog>* logs) {
+// Adds to `lacks` what the copy could not give. Damaged signatures do not hold the data back.
+Status RestoreSignatures(const RestoreJob& job, const CopiedLog& log,
+                         std::vector<std::string>* lacks) {
+  if (log.checkpoints.empty()) return {};
+  Status restored = RestoreCheckpoints(job.data, log.name, log.checkpoints);
+  if (restored.code() != Code::kInvalid && restored.code() != Code::kCorrupt) return restored;
+  lacks->push_back("the signed checkpoints of log " + log.name + " (" + restored.message() + ")");
+  return {};
+}
+
+// Returns what the copy lacks.
+Result<std::vector<std::string>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLog>* logs) {
   const std::string marker = job.data + kRestoringFile;
   const bool continues = !CheckNotRestoring(job.data).ok();
   if (!continues) RETURN_IF_ERROR(PrepareStart(job.data));
@@ -175,12 +201,15 @@ Result<size_t> RestoreLogs(const RestoreJob& job, std::vector<CopiedLog>* logs) 
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<BlobStore> chunks, job.open_chunks());
   RETURN_IF_ERROR(WriteSynced(marker, "kembard --restore has not ended.\n"));
-  size_t missing = 0;
+  std::vector<std::string> lacks;
   for (CopiedLog& log : *logs) {
     RETURN_IF_ERROR(FillFromCopy(store.get(), chunks.get(), std::move(held[log.name]), &log)
                         .Prepend("restore log " + log.name)
                         .WithHint("remove the cause, and type the command again: it continues"));
-    missing += log.copy.Missing().size();
+    if (const size_t missing = log.copy.Missing().size(); missing > 0) {
+      lacks.push_back(std::to_string(missing) + " parts of documents of log " + log.name);
+    }
+    RETURN_IF_ERROR(RestoreSignatures(job, log, &lacks));
   }
   // An earlier restore from another copy may have left a part of another log.
   ASSIGN_OR_RETURN(const std::vector<std::string> names, store->Logs());
@@ -196,7 +225,7 @@ Result<size_t> RestoreLogs(const RestoreJob& job, std::vector<CopiedLog>* logs) 
     ASSIGN_OR_RETURN(const Digest root, store->RootAt(log.name, log.records));
     SayRestored(job, log, root);
   }
-  return missing;
+  return lacks;
 }
 
 }  // namespace
@@ -215,11 +244,10 @@ Status RestoreFromCopy(const RestoreJob& job) {
   }
   // The files of the copy are open now, so the node's user need not be able to open them.
   RETURN_IF_ERROR(BecomeOwnerOf(job.data));
-  ASSIGN_OR_RETURN(const size_t missing, RestoreLogs(job, &logs));
-  if (missing == 0) return {};
+  ASSIGN_OR_RETURN(const std::vector<std::string> lacks, RestoreLogs(job, &logs));
+  if (lacks.empty()) return {};
   return {Code::kNotFound,
-          "the copy lacks " + std::to_string(missing) +
-              " parts of documents; everything else was restored",
+          "the copy lacks " + Join(lacks, ", and ") + "; everything else was restored",
           "start the node; kembarctl package list shows which packages are not complete"};
 }
 

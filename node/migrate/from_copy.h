@@ -31,7 +31,7 @@ struct RestoreJob {
 // Checks all logs of the copy before it writes anything. If root calls it, the process becomes the
 // owner of the data directory, or of the folder above it. kExists: the node holds other records of
 // such a log. kCorrupt: the copy is damaged. kNotFound: there is no copy, or the copy lacks
-// documents; in the second case everything else was restored.
+// documents or signatures; in the second case everything else was restored.
 Status RestoreFromCopy(const RestoreJob& job);
 
 // kPrecondition: a restore into this directory has not ended.

@@ -23,7 +23,8 @@ class NodeRestoreTest(DocumentsCase):
         self.identical(self.cluster)
         agent.stop()
         self.cluster.ctl("--yes", "switchover", "--to", "jambi")
-        self.cluster.wait_level()
+        last = self.cluster.wait_level()["last_index"]
+        wait_for("both signatures", lambda: (self.jambi.metric("kembar_log_cosigned_index") or 0) >= last)
         self.copy = self.path("copy")
         self.exported = self.cluster.ctl_json("export", "--to", self.copy)
         self.records = self.cluster.records()[:self.exported["records"]]
@@ -48,6 +49,8 @@ class NodeRestoreTest(DocumentsCase):
         self.assertEqual(snapshot(target), snapshot(self.uploads))
 
     def test_both_sites_come_back_by_the_printed_command(self):
+        keys = self.cluster.ctl("checkpoint", "--keys").out.split()
+        signed = self.cluster.ctl("checkpoint", "--covering", "1").out
         self.lose(self.tebo, self.jambi)
         printed = shlex.split(self.restored(self.jambi).out.splitlines()[-1])
         self.restored(self.jambi)  # typed twice, it does no harm
@@ -55,6 +58,8 @@ class NodeRestoreTest(DocumentsCase):
         # The old primary had this name. The new directory must not go on as if it were the old one.
         self.assertEqual(self.cluster.status()["state"], "no-primary")
         self.assert_holds_the_copy(self.jambi)
+        self.assertLessEqual(set(keys), set(self.cluster.ctl("checkpoint", "--keys").out.split()))
+        self.assertEqual(self.cluster.ctl("checkpoint", "--covering", "1").out, signed)
         self.assert_one_line_error(self.restore(self.jambi), "in use")
         self.assertEqual(printed[0], "kembarctl")
         self.cluster.ctl("--yes", *printed[1:])
@@ -90,7 +95,11 @@ class NodeRestoreTest(DocumentsCase):
             done = self.restore(self.tebo, damaged)
             self.assertEqual(done.code, 1, str(done))
             self.assertIn(words, done.err)
-        self.restored(self.tebo)  # a whole copy adds what was missing
+        shutil.copy(os.path.join(self.copy, "tebo.chunks"), damaged)  # a whole copy adds what was missing
+        self.path(os.path.join(damaged, "tebo.checkpoints"), "rusak\n")
+        done = self.restore(self.tebo, damaged)
+        self.assertEqual(done.code, 1, str(done))
+        self.assertIn("the copy lacks the signed checkpoints of log tebo", done.err)
         self.tebo.start()
         self.assert_holds_the_copy(self.tebo)
 

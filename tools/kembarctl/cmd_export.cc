@@ -151,6 +151,17 @@ Status NoteLostDocuments(LogCopy* copy, client::Losses* losses) {
   });
 }
 
+// A node of an older version signs nothing.
+Status CopyCheckpoints(Context* context, client::NodeStubs* node, const std::string& path) {
+  auto request = client::RequestFor<v1::CheckpointsRequest>(context->log());
+  request.set_with_kept(true);
+  const auto answer = Call(node->checkpoints.get(), &v1::Checkpoints::Stub::Get, request,
+                           context->timeout(), "copy the signed checkpoints");
+  if (answer.status().code() == Code::kUnimplemented) return {};
+  RETURN_IF_ERROR(answer.status());
+  return answer->kept().empty() ? Status() : WriteSynced(path, answer->kept());
+}
+
 // Brings the copy up to date with the node, and verifies it by reading it again from the disk.
 Result<Answer> RunExport(Context* context, const CopyOptions& options) {
   const std::string& dir = options.dir;
@@ -167,6 +178,7 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
     RETURN_IF_ERROR(WriteSynced(dir + "/" + log + ".quarantine.jsonl", quarantine));
   }
   RETURN_IF_ERROR(copy.Sync());
+  RETURN_IF_ERROR(CopyCheckpoints(context, node.get(), dir + "/" + log + ".checkpoints"));
   ASSIGN_OR_RETURN(const LogCopy proven, LogCopy::Open(dir, log, /*write=*/false));
   if (proven.root() != copy.root() || proven.Missing() != copy.Missing()) {
     return Status(Code::kCorrupt, dir + " does not hold what was written to it",
