@@ -87,6 +87,14 @@ def _coming_back() -> Iterator[None]:
             _check(LIBC.setns(home.fileno(), CLONE_NEWNET))
 
 
+@contextlib.contextmanager
+def in_network_of(pid: int) -> Iterator[None]:
+    """Sockets that this thread makes meanwhile belong to the network namespace of that process."""
+    with _coming_back(), open(f"/proc/{pid}/ns/net", "rb") as theirs:
+        _check(LIBC.setns(theirs.fileno(), CLONE_NEWNET))
+        yield
+
+
 class Host:
     """A network namespace of its own."""
 

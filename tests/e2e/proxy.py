@@ -83,9 +83,9 @@ class _Pump(threading.Thread):
 
 
 class Proxy:
-    """Listens on `listen_port` and connects to `target`; `forward` is client to target."""
+    """Listens on `listen_port`, or with `listener`, and connects to `target`; `forward` is client to target."""
 
-    def __init__(self, listen_port, target):
+    def __init__(self, listen_port, target, listener=None):
         self.address = f"127.0.0.1:{listen_port}"
         self.forward, self.backward = Direction(), Direction()
         self._target = target
@@ -93,7 +93,7 @@ class Proxy:
         self._connections = set()  # functions that close one connection each
         self._refusing = False
         self._stopped = threading.Event()
-        self._listener = socket.create_server(("127.0.0.1", listen_port))
+        self._listener = listener or socket.create_server(("127.0.0.1", listen_port))
         self._listener.setblocking(False)
         self._thread = threading.Thread(target=self._accept, daemon=True)
         self._thread.start()
