@@ -4,13 +4,14 @@
 
 takeover_long_test.py follows the first two sections. The servers take long to make, so this is one test.
 """
+import contextlib
 import json
 import os
 import re
 import shlex
 
 from application import DATABASE, PASSWORD, TENDER, UPLOADS, USER, file_sums, row_sums
-from cluster import SOURCE, main, wait_for
+from cluster import SOURCE, Awaited, main, wait_for
 from office import DebianPostgres, OfficeTest
 from printed import INSTALL, RUNBOOK, printed
 from servers import Terminal
@@ -71,9 +72,23 @@ class RunbookTest(OfficeTest):
     def wait_safe(self):
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), r"\ASafe: ")
 
+    def repeat(self, server, line):
+        """Types a line again until it succeeds. The runbook allows that for each step."""
+        wait_for(f"`{line}` to succeed", lambda: server.try_shell(line).code == 0, 90, poll_s=1)
+
+    def acknowledge_until_safe(self):
+        def safe():
+            self.jambi.try_shell(printed(RUNBOOK, "kembarctl acknowledge jambi"))
+            self.tebo.try_shell(printed(RUNBOOK, "kembarctl acknowledge tebo *", TEXT="seen"))
+            return self.tebo.try_shell("kembarctl status").out.startswith("Safe: ")
+
+        with contextlib.suppress(Awaited):  # the next line shows why
+            wait_for("the warnings to end", safe, 60, poll_s=1)
+        self.wait_safe()
+
     def wait_captured(self):
-        for line in (printed(RUNBOOK, "kembarctl compare postgres *"), printed(RUNBOOK, "kembarctl compare doc*")):
-            wait_for(line, lambda line=line: self.tebo.try_shell(line).code == 0, 90, poll_s=1)
+        self.repeat(self.tebo, printed(RUNBOOK, "kembarctl compare postgres *"))
+        self.repeat(self.tebo, printed(RUNBOOK, "kembarctl compare documents *"))
 
     def wait_incident(self, kind):
         def found():
@@ -120,8 +135,7 @@ class RunbookTest(OfficeTest):
         self.assertIn("running", self.tebo.shell(printed(RUNBOOK, "systemctl status kembar-agent")))
         self.until(self.tebo, printed(RUNBOOK, "kembarctl doctor"), r"\ASafe: ")
         self.tebo.shell("systemctl kill --signal=USR1 kembar-agent")
-        audit = printed(RUNBOOK, "kembarctl audit")
-        wait_for("the audits", lambda: self.tebo.try_shell(audit).code == 0, 90, poll_s=1)
+        self.repeat(self.tebo, printed(RUNBOOK, "kembarctl audit"))
         self.jambi.shell("systemctl disable --now kembar-drill.timer")
         self.type(self.jambi, printed(RUNBOOK, "systemctl enable * kembar-drill.timer"))
         self.jambi.shell("systemctl is-active kembar-drill.timer")
@@ -235,7 +249,7 @@ class RunbookTest(OfficeTest):
         self.until(self.jambi, "journalctl -u kembard", "is damaged")
         self.type(self.jambi, printed(RUNBOOK, "systemctl stop kembard"))
         self.in_the_foreground(self.jambi, printed(RUNBOOK, "runuser * --salvage"), "Jambi.* lost")
-        self.until(self.jambi, printed(RUNBOOK, "kembarctl acknowledge jambi") + "; kembarctl status", "(?m)^Safe: ")
+        self.acknowledge_until_safe()
 
     def a_source_ends(self):
         self.tebo.shell("systemctl stop kembar-agent")
@@ -268,8 +282,7 @@ class RunbookTest(OfficeTest):
         self.split("first")
         self.type(self.jambi, printed(RUNBOOK, "kembarctl repair --node jambi *", TEXT="Tebo is right"), agree="jambi")
         self.until(self.jambi, printed(RUNBOOK, "kembarctl status"), "set aside")
-        self.type(self.jambi, printed(RUNBOOK, "kembarctl acknowledge jambi"))
-        self.wait_safe()
+        self.acknowledge_until_safe()
         self.assertEqual(re.findall(r"first-\w+", self.items()), ["first-tebo"])
 
     def the_mirror_is_right(self):
@@ -281,9 +294,9 @@ class RunbookTest(OfficeTest):
         self.until(self.tebo, printed(RUNBOOK, "kembarctl quarantine list"), "(?im)^tebo")
         self.assertIn("second-tebo", self.type(self.tebo, printed(RUNBOOK, "kembarctl quarantine show *")))
         self.assertNotIn("second-tebo", self.items())
-        self.type(self.tebo, printed(RUNBOOK, "kembarctl quarantine resubmit *"))
+        self.repeat(self.tebo, printed(RUNBOOK, "kembarctl quarantine resubmit *"))
         self.assertCountEqual(re.findall(r"second-\w+", self.items()), ["second-jambi", "second-tebo"])
-        self.type(self.tebo, printed(RUNBOOK, "kembarctl acknowledge tebo *", TEXT="seen"))
+        self.repeat(self.tebo, printed(RUNBOOK, "kembarctl acknowledge tebo *", TEXT="seen"))
         self.type(self.tebo, printed(RUNBOOK, "kembarctl report *"))
         self.assertIn("Jambi", self.tebo.shell("cat berita-acara.md"))
 
