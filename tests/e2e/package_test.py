@@ -172,6 +172,7 @@ class PackageTest(unittest.TestCase):
         tebo.shell("mkdir /t /d /r && tar -xf /mnt/kembar-portable-*.tar.gz -C /t && dpkg -x /mnt/*portable*.deb /d"
                    " && cat /mnt/*.rpm | rpm2archive -n - | tar -x -C /r && diff -r /t /d && diff -r /t /r")
         self.assertIn("glibc=2.", tebo.shell("cat /t/opt/kembar/share/licenses/README"))
+        tebo.shell("test -x /t/opt/kembar/share/kembar/kembar_read.py")
         tebo.shell("cd /t/opt/kembar/share/licenses && ls {libc6,openssl,libpq5}/copyright common-licenses/LGPL-2.1")
         self.assertNotRegex(tebo.shell("rpm -qp --requires --provides /mnt/*.rpm"), r"\.so|python|Zstd")
 

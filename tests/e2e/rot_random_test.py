@@ -25,7 +25,8 @@ class RandomRot(RotCase):
         kinds = collections.defaultdict(list)
         for folder, _, names in os.walk(node.data):
             for name in names:
-                kinds[os.path.relpath(folder, node.data), re.sub(r"^\w+(\.open)?(?=\.pack)|\d", "", name)].append(os.path.join(folder, name))
+                kind = re.sub(r"^\w+(\.open)?(?=\.pack)|\d", "", name)
+                kinds[os.path.relpath(folder, node.data), kind].append(os.path.join(folder, name))
         # Nearly all bytes of a real directory are in tables and packs.
         choices = [kind for kind in sorted(kinds) for _ in range(4 if kind[1] in (".sst", ".pack") else 1)]
         path = self.random.choice(sorted(kinds[self.random.choice(choices)]))

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Both servers are lost. From the bucket and the key on paper, the office comes back by the runbook as it is printed."""
+"""Both servers are lost. From the bucket and the key on paper, the office comes back by the runbook as printed."""
 import json
 import re
 import socket
