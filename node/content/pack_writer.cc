@@ -26,11 +26,12 @@ Status PackWriter::Resume() {
     if (pack.sealed) continue;
     const std::optional<IndexedPack> indexed = index_->FindPack(pack.id);
     const bool sound = indexed && !indexed->wasteful && indexed->bytes == pack.bytes;
-    RETURN_IF_ERROR(InTurn(pack.id.log, [&](OpenPack* open) {
+    const auto resume = [&](OpenPack* open) {
       RETURN_IF_ERROR(SealOpen(pack.id.log, open));
       *open = {pack.id.number, pack.bytes};
       return sound && pack.bytes < pack_bytes_ ? Status() : SealOpen(pack.id.log, open);
-    }));
+    };
+    RETURN_IF_ERROR(InTurn(pack.id.log, resume));
   }
   return {};
 }

@@ -134,12 +134,13 @@ Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held,
     return std::optional(*std::move(chunk));
   };
   LogFiller filler(log->name, store, chunks, read, std::move(held));
-  RETURN_IF_ERROR(log->copy.ForEachRecord([&](std::string_view frame) -> Status {
+  const auto add = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
     if (record.index > log->records) return {};
     RETURN_IF_ERROR(filler.AddChunks(ChunksNamedBy(record.kind, record.item, record.payload)));
     return record.index <= held_records ? Status() : filler.AddFrame(std::string(frame));
-  }));
+  };
+  RETURN_IF_ERROR(log->copy.ForEachRecord(add));
   RETURN_IF_ERROR(filler.WriteChunks());
   ASSIGN_OR_RETURN(const Recovered before, store->Recover(log->name));
   // A node that has run with this log may have given promises since.

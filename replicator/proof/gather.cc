@@ -151,7 +151,7 @@ class Gatherer {
 
   void Withhold(const RecordView& entry) { kept_.withheld.emplace(entry.index, entry.item); }
   void Keep(const RecordView& entry) {
-    if (entry.package == kWithheld) return Withhold(entry);
+    if (entry.package == kWithheldPackage) return Withhold(entry);
     kept_.frames.emplace(entry.index, frames_.at(entry.index));
   }
 
@@ -195,7 +195,7 @@ class Gatherer {
 
   Result<bool> IsOfAnother(const RecordView& put, const Links& links,
                            const std::set<Digest>& contents) {
-    if (put.package == kWithheld) return true;
+    if (put.package == kWithheldPackage) return true;
     if (with_shared_ || !links.To(put).empty()) return false;
     const Result<Document> document = DecodeDocument(put.payload);
     if (document.ok() && contents.contains(document->sha256)) return false;

@@ -15,12 +15,12 @@ std::map<uint64_t, Period> LivesOf(std::span<const RecordView> entries) {
   std::map<uint64_t, Period> lives;
   std::map<std::pair<std::string_view, std::string_view>, const RecordView*> living;
   for (const RecordView& entry : entries) {
-    const bool loose = entry.package == kWithheld || entry.package == kNoPackage;
+    const bool loose = entry.package == kWithheldPackage || entry.package == kNoPackage;
     const bool by_name = loose || IsDocument(entry.item);
-    const RecordView*& before = living[{by_name ? kWithheld : entry.package, entry.item}];
+    const RecordView*& before = living[{by_name ? kWithheldPackage : entry.package, entry.item}];
     const bool put = entry.kind == RecordKind::kPut;
     if (before != nullptr &&
-        (put || before->package == entry.package || before->package == kWithheld)) {
+        (put || before->package == entry.package || before->package == kWithheldPackage)) {
       lives[before->index].to = entry.index;
       before = nullptr;
     }
@@ -41,7 +41,7 @@ using Hops = std::map<std::pair<NameId, bool>, std::vector<Hop>>;
 Hops HopsOf(std::span<const RecordView> entries) {
   Hops hops;
   for (const RecordView& entry : entries) {
-    const bool loose = entry.package == kWithheld || entry.package == kNoPackage;
+    const bool loose = entry.package == kWithheldPackage || entry.package == kNoPackage;
     if (!loose || entry.kind != RecordKind::kPut) continue;
     const std::optional<AttachmentName> name = ParseAttachmentItem(entry.item);
     if (!name) continue;
@@ -88,7 +88,7 @@ void FollowNumbers(const Hops& hops, const Attachment& first, const Period& held
 RecordView WithheldEntry(uint64_t index, std::string_view item) {
   RecordView entry;
   entry.index = index;
-  entry.package = kWithheld;
+  entry.package = kWithheldPackage;
   entry.item = item;
   return entry;
 }

@@ -27,7 +27,7 @@ namespace kembar::proof {
 
 // The package of an entry that stands for a withheld record. Such a record names another package.
 // Its entry is a put that has only an index and an item.
-inline constexpr std::string_view kWithheld;
+inline constexpr std::string_view kWithheldPackage;
 RecordView WithheldEntry(uint64_t index, std::string_view item);
 
 inline constexpr uint64_t kNoEnd = UINT64_MAX;

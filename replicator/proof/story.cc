@@ -49,7 +49,7 @@ void TellVersions(const std::vector<const RecordView*>& records, const Links& li
     if (record.kind == RecordKind::kPut) {
       living = &record;
       const Result<Document> document = DecodeDocument(record.payload);
-      if (record.package == kWithheld) {
+      if (record.package == kWithheldPackage) {
         ++story->withheld;
         EndVersion(End::kWithheld, record.index, story);
       } else if (document.ok()) {
@@ -81,7 +81,7 @@ void TellState(const std::vector<Link>& links, const RecordView* last, FileStory
   } else if (linked_to != kNoEnd && last != nullptr) {
     story->state = State::kDetached;
     story->state_index = linked_to;
-  } else if (last != nullptr && last->package == kWithheld) {
+  } else if (last != nullptr && last->package == kWithheldPackage) {
     story->state = State::kWithheld;
   } else if (newest == nullptr || newest->end != End::kNone) {
     story->state = State::kMissing;

@@ -71,7 +71,7 @@ Status VerifyRecords(Verified* out) {
       return {Code::kCorrupt,
               "its record " + std::to_string(record.index) + " is not in the signed log"};
     }
-    if (!IsItem(record.kind) || record.package == kWithheld ||
+    if (!IsItem(record.kind) || record.package == kWithheldPackage ||
         (!entries.empty() && record.index <= entries.back().index)) {
       return {Code::kInvalid, "its lines are not as Kembar writes them"};
     }
