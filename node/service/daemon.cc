@@ -45,8 +45,8 @@ constexpr int kExitMisused = 2;
 constexpr unsigned kStopSeconds = 35;
 
 constexpr char kFooter[] =
-    "The program runs in the foreground and logs to standard error. SIGTERM and SIGINT stop it,\n"
-    "SIGHUP makes it read the configuration again.\n"
+    "The program runs in the foreground and logs to standard error.\n"
+    "SIGTERM and SIGINT stop it. SIGHUP makes it read the configuration again.\n"
     "Exit status: 0 it was stopped, 1 it could not start or had to end, 2 wrong usage.";
 
 struct CommandLine {
@@ -95,21 +95,23 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
   }
   for (const DaemonJob& job : info.jobs) {
     const auto choose = [line, &job](const std::string& value) {
+      if (line->job != nullptr) throw CLI::ExcludesError(line->job->option, job.option);
       line->job = &job;
       line->job_value = value;
     };
-    CLI::Option* const flag =
-        job.value_name.empty() ? app.add_flag_callback(
-                                     job.option, [choose] { choose({}); }, job.help)
-                               : app.add_option_function<std::string>(job.option, choose, job.help)
-                                     ->type_name(job.value_name);
-    flag->excludes(check);
-    for (const auto& option : info.options) flag->excludes(option.first);
-    for (const DaemonJob* other = info.jobs.data(); other != &job; ++other)
-      flag->excludes(other->option);
+    if (job.value_name.empty()) {
+      app.add_flag_callback(
+          job.option, [choose] { choose({}); }, job.help);
+    } else {
+      app.add_option_function<std::string>(job.option, choose, job.help)->type_name(job.value_name);
+    }
   }
   try {
     app.parse(argc, argv);
+    // CLI11's own exclusions would fill the help with lists of options.
+    if (line->job != nullptr && (line->check || !line->options.empty())) {
+      throw CLI::ExcludesError(line->job->option, line->check ? "--check" : *line->options.begin());
+    }
   } catch (const CLI::Success& done) {
     std::ostringstream help;
     const int code = app.exit(done, help);

@@ -11,7 +11,7 @@ import subprocess
 
 from cluster import main, program, say, wait_for
 from documents_case import DocumentsAgent, DocumentsCase
-from documents_verify_test import blob_files, flip_inside
+from documents_verify_test import flip_inside, packs
 from pg_case import DATABASE, OFTEN, LogTail, PgTest
 
 FILES = 5
@@ -117,16 +117,13 @@ class DrillTest(PgTest, DocumentsCase):
     def damage_document(self):
         """Damages a document at both sites, so that neither can send it to the other."""
         content = self.content(200_000)
-        before = {node.name: blob_files(node) for node in self.cluster}
         self.write("paket/9/rusak.pdf", content)
         self.identical(self.cluster)
         self.agent.stop()
-        for node in self.cluster:  # a restart moves it into a file of its own
-            self.assertEqual(node.terminate(), 0)
-            node.start()
+        for node in self.cluster:
             self.assertEqual(node.terminate(), 0)
         for node in self.cluster:
-            flip_inside((blob_files(node) - before[node.name]).pop(), content)
+            flip_inside(max(packs(node)), content)
         self.cluster.start()
         self.cluster.wait_level()
 

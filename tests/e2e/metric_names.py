@@ -11,6 +11,7 @@ import re
 from cluster import SOURCE
 
 NODE = "kembar_"
+BUCKET = "kembar_bucket_"
 POSTGRES = "kembar_agent_"
 DOCUMENTS = "kembar_agent_documents_"
 SINK = "kembar_agent_sink_"
@@ -19,8 +20,8 @@ NOT_METRICS = {"kembar_epns_prod", "kembar_read"}  # a replication slot, and a p
 
 
 def prefix_of(name):
-    return max((prefix for prefix in (NODE, POSTGRES, DOCUMENTS, SINK, DOCUMENTS_SINK) if name.startswith(prefix)),
-               key=len)
+    prefixes = (NODE, BUCKET, POSTGRES, DOCUMENTS, SINK, DOCUMENTS_SINK)
+    return max((prefix for prefix in prefixes if name.startswith(prefix)), key=len)
 
 
 def short_names(text):

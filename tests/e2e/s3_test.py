@@ -5,6 +5,7 @@ import re
 import shutil
 import sys
 
+import metric_names
 from cluster import SOURCE, free_port, main, program, run, wait_for
 from documents_case import DocumentsCase, snapshot
 from hub_case import alarms_of, bytes_in, set_blobs, wait_all_sent
@@ -64,6 +65,7 @@ class S3Test(DocumentsCase):
         cluster.start()
         cluster.wait_level()
         wait_all_sent(hub)
+        self.assertEqual(metric_names.not_exported(metric_names.BUCKET, hub.get("/metrics")[1]), [])
         self.assertEqual(bytes_in(hub, "blobs/*.blob") + bytes_in(hub, "blobs/**/*.pack"), 0)
         files = self.restored(cluster, "tebo", "office")
         self.assertTrue(files)
