@@ -21,7 +21,7 @@ project(tiny NONE)
 enable_testing()
 set(Python3_EXECUTABLE "%(python)s")
 %(kembar_long)s
-foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model)
+foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model unit_objects unit_blob)
   add_custom_target(${target})
 endforeach()
 add_subdirectory(node)
