@@ -6,6 +6,7 @@
 
 #include "replicator/base/base64.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/cut.h"
 #include "replicator/base/decimal.h"
 #include "replicator/schema/percent.h"
 
@@ -14,13 +15,6 @@ namespace {
 
 constexpr std::string_view kOriginStart = "kembar/";
 constexpr std::string_view kPlainInOrigins = ".-_";
-
-// Removes the text up to the next `end` from `rest`, and returns it without that character.
-std::string_view CutBefore(char end, std::string_view* rest) {
-  const std::string_view part = rest->substr(0, rest->find(end));
-  rest->remove_prefix(std::min(rest->size(), part.size() + 1));
-  return part;
-}
 
 // Removes the note with which `rest` begins, and returns it: four lines, and then the signatures.
 std::string_view CutCheckpointNote(std::string_view* rest) {

@@ -7,6 +7,7 @@
 
 #include "replicator/base/base64.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/cut.h"
 #include "replicator/base/decimal.h"
 #include "replicator/schema/percent.h"
 
@@ -15,13 +16,6 @@ namespace {
 
 constexpr std::string_view kProofVersion = "v1";
 constexpr std::string_view kPlainInProofs = "/.";
-
-// Removes the text up to the next `end` from `rest`, and returns it without that character.
-std::string_view TakeUpTo(char end, std::string_view* rest) {
-  const std::string_view part = rest->substr(0, rest->find(end));
-  rest->remove_prefix(std::min(rest->size(), part.size() + 1));
-  return part;
-}
 
 void AddTied(std::string_view word, const std::vector<Tied>& all, std::string* text) {
   for (const Tied& tied : all) {
@@ -32,12 +26,12 @@ void AddTied(std::string_view word, const std::vector<Tied>& all, std::string* t
 }
 
 bool ReadTied(std::string_view words, std::vector<Tied>* all) {
-  std::optional<std::string> bytes = FromBase64(TakeUpTo(' ', &words));
+  std::optional<std::string> bytes = FromBase64(CutBefore(' ', &words));
   if (!bytes || bytes->empty()) return false;
   Tied& tied = all->emplace_back();
   tied.bytes = *std::move(bytes);
   while (!words.empty()) {
-    const std::optional<std::string> hash = FromBase64(TakeUpTo(' ', &words));
+    const std::optional<std::string> hash = FromBase64(CutBefore(' ', &words));
     if (!hash || hash->size() != sizeof(Digest)) return false;
     tied.path.push_back(DigestFromBytes(*hash));
   }
@@ -45,7 +39,7 @@ bool ReadTied(std::string_view words, std::vector<Tied>* all) {
 }
 
 bool ReadProofLine(std::string_view line, ProofFile* file) {
-  const std::string_view word = TakeUpTo(' ', &line);
+  const std::string_view word = CutBefore(' ', &line);
   if (word == "made") return ReadNumber(line, &file->made_s);
   if (word == "unsigned") return ReadNumber(line, &file->unsigned_records);
   if (word == "unreadable") return ReadNumber(line, &file->unreadable_records);
@@ -56,7 +50,7 @@ bool ReadProofLine(std::string_view line, ProofFile* file) {
     return true;
   }
   uint64_t index = 0;
-  if (word != "withheld" || !ReadNumber(TakeUpTo(' ', &line), &index)) return false;
+  if (word != "withheld" || !ReadNumber(CutBefore(' ', &line), &index)) return false;
   file->withheld[index] = PercentToBytes(line);
   return true;
 }
@@ -80,12 +74,12 @@ std::string FormatProof(const ProofFile& file) {
 Result<ProofFile> ParseProof(std::string_view text) {
   if (!text.starts_with(kProofStart)) return Status(Code::kInvalid, "it is not a proof of Kembar");
   std::string_view rest = text.substr(kProofStart.size());
-  if (TakeUpTo('\n', &rest) != kProofVersion) {
+  if (CutBefore('\n', &rest) != kProofVersion) {
     return Status(Code::kInvalid, "its format is not known", "use a newer kembarctl");
   }
   ProofFile file;
   for (size_t number = 2; !rest.empty(); ++number) {
-    if (!ReadProofLine(TakeUpTo('\n', &rest), &file)) {
+    if (!ReadProofLine(CutBefore('\n', &rest), &file)) {
       return Status(Code::kInvalid, "its line " + std::to_string(number) + " is malformed");
     }
   }
