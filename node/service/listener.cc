@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -39,10 +40,10 @@ void Set(int fd, int level, int option, int value) {
   ::setsockopt(fd, level, option, &value, sizeof value);
 }
 
-uint64_t CookieOf(int fd) {
-  uint64_t cookie = 0;
-  socklen_t size = sizeof cookie;
-  return ::getsockopt(fd, SOL_SOCKET, SO_COOKIE, &cookie, &size) == 0 ? cookie : 0;
+// 0: the descriptor is closed, or is no socket. Linux 3.10 has no SO_COOKIE.
+uint64_t SocketNumberOf(int fd) {
+  struct stat facts {};
+  return ::fstat(fd, &facts) == 0 && S_ISSOCK(facts.st_mode) ? facts.st_ino : 0;
 }
 
 }  // namespace
@@ -147,7 +148,7 @@ void Listener::Accept() {
   if (!HasRoom(address)) {
     return ReportRefusal(Refused::kConnection, address, "too many connections are open");
   }
-  open_.push_back({fd.get(), CookieOf(fd.get()), address});
+  open_.push_back({fd.get(), SocketNumberOf(fd.get()), address});
   ++by_address_[address];
   waiting_[address].push_back(std::move(fd));
 }
@@ -184,7 +185,7 @@ bool Listener::HasRoom(const std::string& address) {
 void Listener::ForgetClosed() {
   if (MonoMs() - looked_ms_ < kLookEveryMs) return;
   looked_ms_ = MonoMs();
-  std::erase_if(open_, [](const Connection& one) { return CookieOf(one.fd) != one.cookie; });
+  std::erase_if(open_, [](const Connection& one) { return SocketNumberOf(one.fd) != one.socket; });
   by_address_.clear();
   for (const Connection& one : open_) ++by_address_[one.address];
 }

@@ -66,10 +66,10 @@ class Listener {
 
  private:
   // The owner of a connection does not report when it closes it. But after that, the descriptor is
-  // free or belongs to another socket, which has another cookie.
+  // free or belongs to another socket, which has another inode.
   struct Connection {
     int fd = -1;
-    uint64_t cookie = 0;
+    uint64_t socket = 0;  // its inode
     std::string address;
   };
 
