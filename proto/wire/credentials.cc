@@ -34,6 +34,8 @@ namespace {
 
 namespace tls = grpc::experimental;
 
+using Provider = std::shared_ptr<tls::CertificateProviderInterface>;
+
 constexpr unsigned kReloadSeconds = 2;
 
 // gRPC 1.51 has no option for the lowest version of TLS. So TLS 1.2 gets only a cipher that needs a
@@ -158,14 +160,23 @@ class Tls {
 
   Status Open() {
     RETURN_IF_ERROR(Load());
-    provider = std::make_shared<tls::FileWatcherCertificateProvider>(
-        pair_.path(), pair_.path(), authorities_.path(), kReloadSeconds);
     thread_ = std::jthread([this](const std::stop_token& stop) { Watch(stop); });
     return {};
   }
 
+  // A provider of gRPC 1.51 hands out its certificates when it gets its first watcher. A second
+  // connection that begins in that moment gets none, and fails. A server watches for as long as it
+  // runs, so the links of a node share its provider. Any other channel gets one of its own.
+  Provider ProviderOfServer() {
+    const std::lock_guard lock(mutex_);
+    return of_server_ = NewProvider();
+  }
+  Provider ProviderOfChannel() {
+    const std::lock_guard lock(mutex_);
+    return of_server_ ? of_server_ : NewProvider();
+  }
+
   void Configure(tls::TlsCredentialsOptions* options, bool of_client) const {
-    options->set_certificate_provider(provider);
     options->watch_root_certs();
     options->watch_identity_key_cert_pairs();
     options->set_certificate_verifier(
@@ -219,6 +230,8 @@ class Tls {
 
   const TlsFiles files_;
   MemoryFile pair_, authorities_;
+  std::mutex mutex_;
+  Provider of_server_;
   std::jthread thread_;
 };
 
@@ -267,7 +280,7 @@ Result<Identity> SignerOfOrder(std::string_view order, std::string_view text) {
 std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(
     const std::shared_ptr<grpc::AuthMetadataProcessor>& access) {
   if (!Current()) return grpc::InsecureServerCredentials();
-  tls::TlsServerCredentialsOptions options(Current()->provider);
+  tls::TlsServerCredentialsOptions options(Current()->ProviderOfServer());
   Current()->Configure(&options, false);
   options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
   std::shared_ptr<grpc::ServerCredentials> credentials = tls::TlsServerCredentials(options);
@@ -278,6 +291,7 @@ std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(
 std::shared_ptr<grpc::ChannelCredentials> MakeChannelCredentials() {
   if (!Current()) return grpc::InsecureChannelCredentials();
   tls::TlsChannelCredentialsOptions options;
+  options.set_certificate_provider(Current()->ProviderOfChannel());
   Current()->Configure(&options, true);
   return tls::TlsCredentials(options);
 }

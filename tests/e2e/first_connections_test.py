@@ -1,0 +1,43 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""kembarctl opens its connections to all sites at once. Each must get the certificates, whichever thread is slow."""
+from cluster import ClusterTest, main, program, run
+
+# Delays the step in which a provider of gRPC hands its certificates to the first connection that waits for them.
+SLOW_PROVIDER = r"""
+#include <dlfcn.h>
+#include <unistd.h>
+#include <cstring>
+extern "C" void Lock(void* mutex) asm("%s");
+void Lock(void* mutex) {
+  static const auto real = reinterpret_cast<void (*)(void*)>(dlsym(RTLD_NEXT, "%s"));
+  static thread_local int taken = 0;
+  Dl_info caller;
+  const bool named = dladdr(__builtin_return_address(0), &caller) != 0 && caller.dli_sname != nullptr;
+  if (named && std::strstr(caller.dli_sname, "WatchTlsCertificates") != nullptr && ++taken == 2) {
+    (void)!write(STDERR_FILENO, "delayed\n", 8);
+    usleep(200000);
+  }
+  real(mutex);
+}
+"""
+ABSEIL_LOCK = "_ZN4absl7debian35Mutex4LockEv"
+
+
+class FirstConnectionsTest(ClusterTest):
+    CERTIFICATES = True
+
+    def test_every_living_node_answers(self):
+        cluster = self.start_cluster("tebo", "jambi", "padang")
+        source = self.path("slow.cc", SLOW_PROVIDER % (ABSEIL_LOCK, ABSEIL_LOCK))
+        built = run("c++", "-shared", "-fPIC", "-o", self.path("slow.so"), source)
+        self.assertEqual(built.code, 0, str(built))
+        for _ in range(3):
+            done = run(program("kembarctl"), "--node", cluster.addresses, "--output", "json", "status",
+                       env={"LD_PRELOAD": self.path("slow.so")})
+            self.assertIn("delayed", done.err)
+            self.assertEqual([node["reachable"] for node in done.json()["nodes"]], [True] * 3, str(done))
+
+
+if __name__ == "__main__":
+    main()
