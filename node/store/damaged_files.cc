@@ -17,6 +17,7 @@
 
 #include "node/service/fd.h"
 #include "node/service/files.h"
+#include "node/store/cut_files.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -168,7 +169,8 @@ rocksdb::Status CheckOnDisk(const DatabaseFile& file, const Pace& pace) {
                        BytesAt(fd, bytes - file.footer.size(), file.footer.size()) == file.footer;
     return whole ? rocksdb::Status() : rocksdb::Status::Corruption(file.path + " has a wrong end");
   }
-  const auto env = rocksdb::NewCompositeEnv(std::make_shared<PacedFiles>(pace));
+  const auto env =
+      rocksdb::NewCompositeEnv(WithZerosForCutEnds(std::make_shared<PacedFiles>(pace)));
   rocksdb::Options options;
   options.env = env.get();
   rocksdb::ReadOptions reading;

@@ -18,6 +18,7 @@
 #include "node/service/fd.h"
 #include "node/service/mutex.h"
 #include "node/service/program.h"
+#include "node/store/cut_files.h"
 #include "node/store/format.h"
 #include "node/store/small_file.h"
 #include "replicator/base/escape.h"
@@ -334,7 +335,7 @@ Status RocksDatabase::OpenRocks() {
   rocksdb::DBOptions options = OptionsOf(options_);
   ASSIGN_OR_RETURN(options.wal_recovery_mode, mode);
   if (!peeks) options.wal_filter = &continuity_;
-  open_files_ = std::make_shared<OpenFiles>(options_.env->GetFileSystem());
+  open_files_ = std::make_shared<OpenFiles>(WithZerosForCutEnds(options_.env->GetFileSystem()));
   env_ = rocksdb::NewCompositeEnv(open_files_);
   options.env = env_.get();
   errors_ = std::make_shared<Errors>();

@@ -12,6 +12,7 @@
 #include <functional>
 #include <thread>
 
+#include "node/store/damaged_files.h"
 #include "replicator/core/mender.h"
 #include "tests/memory_store.h"
 #include "tests/unit/blob/noise.h"
@@ -180,6 +181,28 @@ TEST_F(Rescued, ARunningStoreLosesOnlyWhatIsGoneFromTheDisk) {
             2 * kInOneBlock);
   EXPECT_LE(Survive(true, [](auto& table) { fs::resize_file(table, fs::file_size(table) / 2); }),
             kRecords / 2 + kInOneBlock);
+}
+
+TEST_F(Rescued, ATableThatIsCutWhileItIsOpenGivesErrorsAndNoAbort) {
+  for (const uint64_t bytes : {70'328u, 131'072u, 200'001u}) {
+    const uint64_t lost = Survive(/*running=*/true, [&](const std::string& table) {
+      EXPECT_TRUE(store_->Read("tebo", 1, kRecords, SIZE_MAX).ok());
+      fs::resize_file(table, bytes);
+      EXPECT_EQ(store_->CheckFiles().code(), Code::kCorrupt);
+      EXPECT_FALSE(Damaged().ranges().empty());
+    });
+    EXPECT_LT(lost, kRecords) << bytes;
+  }
+}
+
+TEST_F(Rescued, ATableThatIsCutWhileItIsCheckedIsDamaged) {
+  const std::string table = File(".sst");
+  const DatabaseFile file{.path = table, .bytes = fs::file_size(table)};
+  const Pace cut_before_the_blocks = [&table](size_t bytes) {
+    if (bytes > 200'000) fs::resize_file(table, 70'328);
+    return true;
+  };
+  EXPECT_TRUE(CheckOnDisk(file, cut_before_the_blocks).IsCorruption());
 }
 
 TEST_F(Rescued, ATableThatCannotBeOpenedIsKeptAndReplaced) {
