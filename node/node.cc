@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "node/parts.h"
+#include "node/service/files.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
 #include "proto/wire/signed_order.h"
@@ -74,6 +75,7 @@ Status Parts::OpenStore() {
                                             .block_cache_bytes = config.cache_bytes,
                                             .write_buffer_bytes = config.write_buffer_bytes,
                                             .salvage = salvage}));
+  RETURN_IF_ERROR(DeleteUnfinishedFiles(config.data));
   std::error_code error;
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);
   if (error) return {Code::kIo, "protect " + config.data + ": " + error.message()};

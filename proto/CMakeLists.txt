@@ -41,5 +41,5 @@ target_precompile_headers(kembar_grpc_pch PRIVATE <grpcpp/grpcpp.h>
 file(GLOB WIRE_SOURCES CONFIGURE_DEPENDS wire/*.cc)
 add_library(kembar_wire STATIC ${WIRE_SOURCES})
 target_link_libraries(kembar_wire PUBLIC kembar_proto kembar_replicator kembar_warnings
-  PRIVATE OpenSSL::Crypto)
+  PRIVATE kembar_service OpenSSL::Crypto)
 target_precompile_headers(kembar_wire REUSE_FROM kembar_grpc_pch)

@@ -34,7 +34,7 @@ LAYERS = {
     "replicator/proof": RECORDS,
     "replicator/checkpoints": [*RECORDS, "replicator/core", "replicator/health"],
     # What both ends of a connection share.
-    "proto/wire": ["replicator", "kembar/v1"],
+    "proto/wire": ["replicator", "kembar/v1", "node/service"],
     # The floors of a node: each knows only those above it in this list.
     "node/service": ["replicator/base"],
     "node/copy": [*RECORDS, "node/service"],
@@ -49,7 +49,7 @@ LAYERS = {
     "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", "node/signing", *WIRE],
     "node/http": ["replicator", "node/service", "node/engine", "node/content", "node/view"],
     "node": ["replicator", "node", *WIRE],
-    "tools/import": [*RECORDS, "replicator/health"],
+    "tools/import": [*RECORDS, "replicator/health", "node/service"],
     "tools/client": [*RECORDS, *WIRE],
     "tools/capture": TOOL,
     "tools/documents": [*TOOL, "tools/client", "tools/capture", *WIRE],

@@ -3,7 +3,7 @@
 pkg_check_modules(WORKBOOK REQUIRED IMPORTED_TARGET libzip expat)
 file(GLOB IMPORT_SOURCES CONFIGURE_DEPENDS import/*.cc)
 add_library(kembar_import STATIC ${IMPORT_SOURCES})
-target_link_libraries(kembar_import PUBLIC kembar_replicator nlohmann_json::nlohmann_json
+target_link_libraries(kembar_import PUBLIC kembar_service nlohmann_json::nlohmann_json
   PRIVATE PkgConfig::WORKBOOK)
 
 # What the log holds of a captured database: names, payloads, mapping. Pure.

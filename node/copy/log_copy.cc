@@ -8,7 +8,7 @@
 #include <bit>
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
+#include <sstream>
 
 #include "node/service/files.h"
 #include "replicator/base/bytes.h"
@@ -88,7 +88,8 @@ Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bo
   LogCopy copy;
   copy.end_path_ = dir + "/" + log + ".end";
   std::string word;
-  std::ifstream(copy.end_path_) >> copy.end_records_ >> copy.end_root_ >> word >> copy.end_format_;
+  std::istringstream(ContentOrNothing(copy.end_path_)) >> copy.end_records_ >> copy.end_root_ >>
+      word >> copy.end_format_;
   if (copy.end_format_ > kCopyFormat) {
     return Status(Code::kPrecondition,
                   copy.end_path_ + " states format " + std::to_string(copy.end_format_) +
@@ -190,8 +191,12 @@ Result<bool> LogCopy::CheckAgainst(
 
 Status LogCopy::BeginAnew() {
   replaced_ = records_.path;
-  const std::string path = replaced_ + ".new";
-  records_ = {.path = path, .fd = Fd(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600))};
+  // An interrupted export may have left a file of this name. It is not opened, because it may be a
+  // link.
+  const std::string path = replaced_ + ".kembar-new";
+  RETURN_IF_ERROR(DeleteDurably(path));
+  records_ = {.path = path,
+              .fd = Fd(open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600))};
   if (!records_.fd.ok()) return SystemError("open " + path);
   tree_ = {};
   named_.clear();
@@ -254,8 +259,8 @@ Status LogCopy::Sync() {
       return SystemError("replace " + replaced_);
     records_.path = std::exchange(replaced_, {});
   }
-  return WriteSynced(end_path_, std::to_string(records()) + " " + ToHex(root()) + "\nformat " +
-                                    std::to_string(kCopyFormat) + "\n");
+  return WriteFile(end_path_, std::to_string(records()) + " " + ToHex(root()) + "\nformat " +
+                                  std::to_string(kCopyFormat) + "\n");
 }
 
 Status LogCopy::CheckEnd() const {

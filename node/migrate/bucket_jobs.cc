@@ -47,19 +47,13 @@ Result<StoppedHub> OpenStoppedHub(const BucketJob& job) {
   return hub;
 }
 
-Status DeleteFileOfHub(const std::string& dir, const char* file) {
-  const std::string path = dir + file;
-  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return SystemError("delete " + path);
-  return SyncDirectory(dir);
-}
-
 Status FetchPack(ObjectStore* bucket, const std::string& key, const std::filesystem::path& file) {
   ASSIGN_OR_RETURN(const std::string bytes, bucket->Get({key}, {}));
   std::error_code error;
   std::filesystem::create_directories(file.parent_path(), error);
   if (error) return FileError("create " + file.parent_path().string(), error);
   RETURN_IF_ERROR(SyncParentDirectory(file.parent_path()));
-  return WriteSynced(file, bytes, 0600);
+  return WriteFile(file, bytes, kPrivateFile);
 }
 
 }  // namespace
@@ -68,7 +62,7 @@ Status TakeBucket(const BucketJob& job, const std::string& folder) {
   ASSIGN_OR_RETURN(const StoppedHub hub, OpenStoppedHub(job));
   RETURN_IF_ERROR(BucketClaim::Take(job.data, folder, hub.bucket.get()));
   // The folder may lack packs. Without this file, the scrub reads everything as if it were late.
-  RETURN_IF_ERROR(DeleteFileOfHub(job.data, kScrubFile));
+  RETURN_IF_ERROR(DeleteDurably(job.data + kScrubFile));
   job.say("The folder " + folder + " of " + hub.bucket->where() + " belongs to this node now.");
   job.say("Start the node. It reads all packs, and fetches what they lack from the other sites.");
   return {};
@@ -103,7 +97,7 @@ Status LeaveBucket(const BucketJob& job) {
     RETURN_IF_ERROR(
         FetchPack(hub.bucket.get(), claim->prefix() + KeyOfPack(pack.id), dir + PackPath(pack.id)));
   }
-  RETURN_IF_ERROR(DeleteFileOfHub(job.data, kBucketFile));
+  RETURN_IF_ERROR(DeleteDurably(job.data + kBucketFile));
   job.say(
       "All packs are on the local disk. Write store = \"disk\" into [blobs], and start the node.");
   job.say("When it is safe again, you may delete " + hub.bucket->where() + "/" + claim->prefix());

@@ -54,16 +54,6 @@ Result<std::vector<std::string>> LogsOfCopy(const std::string& dir) {
   return logs;
 }
 
-Result<std::string> CheckpointsOfCopy(const std::string& path) {
-  const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.ok() && errno == ENOENT) return std::string();
-  const off_t size = file.ok() ? ::lseek(file.get(), 0, SEEK_END) : -1;
-  if (size < 0) return SystemError("read " + path);
-  std::string text;
-  RETURN_IF_ERROR(ReadAt(file.get(), path, 0, static_cast<size_t>(size), &text).status());
-  return text;
-}
-
 // Accepts only what a mirror would accept from its primary.
 Status SurveyCopy(CopiedLog* log) {
   int64_t time_us = INT64_MIN;
@@ -98,7 +88,7 @@ Result<CopiedLog> OpenCopiedLog(const std::string& dir, const std::string& name)
   }
   CopiedLog log{name, std::move(copy)};
   RETURN_IF_ERROR(SurveyCopy(&log));
-  ASSIGN_OR_RETURN(log.checkpoints, CheckpointsOfCopy(dir + "/" + name + ".checkpoints"));
+  ASSIGN_OR_RETURN(log.checkpoints, ReadFileIfAny(dir + "/" + name + ".checkpoints"));
   if (log.records == 0) return Status(Code::kCorrupt, "the copy has no record");
   return log;
 }
@@ -201,7 +191,7 @@ Result<std::vector<std::string>> RestoreLogs(const RestoreJob& job, std::vector<
                      HeldPart(job, *store, continues, &log).Prepend("nothing was restored"));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<BlobStore> chunks, job.open_chunks());
-  RETURN_IF_ERROR(WriteSynced(marker, "kembard --restore has not ended.\n"));
+  RETURN_IF_ERROR(WriteFile(marker, "kembard --restore has not ended.\n"));
   std::vector<std::string> lacks;
   for (CopiedLog& log : *logs) {
     RETURN_IF_ERROR(FillFromCopy(store.get(), chunks.get(), std::move(held[log.name]), &log)
@@ -220,8 +210,7 @@ Result<std::vector<std::string>> RestoreLogs(const RestoreJob& job, std::vector<
     return Status(Code::kPrecondition, "the restore of log " + name + " has not ended",
                   "type the command again with the copy of that log");
   }
-  if (::unlink(marker.c_str()) != 0) return SystemError("delete " + marker);
-  RETURN_IF_ERROR(SyncDirectory(job.data));
+  RETURN_IF_ERROR(DeleteDurably(marker));
   for (const CopiedLog& log : *logs) {
     ASSIGN_OR_RETURN(const Digest root, store->RootAt(log.name, log.records));
     SayRestored(job, log, root);

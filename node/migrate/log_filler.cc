@@ -45,17 +45,19 @@ Status LogFiller::AddChunks(const std::vector<Digest>& digests) {
   for (const Digest& digest : missing) {
     ASSIGN_OR_RETURN(std::optional<std::string> chunk, read_(digest));
     if (!chunk) continue;
-    chunk_bytes_ += chunks_.emplace_back(*std::move(chunk)).size();
+    chunk_bytes_ += chunks_.emplace_back(digest, *std::move(chunk)).second.size();
     if (chunk_bytes_ >= kCopyBytes) RETURN_IF_ERROR(WriteChunks());
   }
   return {};
 }
 
 Status LogFiller::WriteChunks() {
-  const std::vector<std::string> chunks = std::exchange(chunks_, {});
-  const std::vector<std::string_view> views(chunks.begin(), chunks.end());
+  const auto chunks = std::exchange(chunks_, {});
+  std::vector<HashedChunk> views;
+  views.reserve(chunks.size());
+  for (const auto& [digest, bytes] : chunks) views.push_back({digest, bytes});
   chunk_bytes_ = 0;
-  return store_->Put(log_, views).status();
+  return store_->PutHashed(log_, views);
 }
 
 }  // namespace kembar::migrate

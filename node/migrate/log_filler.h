@@ -23,7 +23,7 @@ std::vector<Digest> ChunksNamedBy(RecordKind kind, std::string_view item, std::s
 
 class LogFiller {
  public:
-  // Returns the content of a chunk. Nothing: the source lacks it.
+  // Returns the content of a chunk, after it has checked the digest. Nothing: the source lacks it.
   using ChunkReader = std::function<Result<std::optional<std::string>>(const Digest&)>;
 
   // `held` is the tree of the records that the store has already.
@@ -46,7 +46,7 @@ class LogFiller {
   // These wait to be written:
   FrameBatch batch_;
   std::vector<merkle::Node> nodes_;
-  std::vector<std::string> chunks_;
+  std::vector<std::pair<Digest, std::string>> chunks_;
   size_t chunk_bytes_ = 0;
 };
 

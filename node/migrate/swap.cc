@@ -56,12 +56,6 @@ Status MoveStore(const std::string& from, const std::string& to) {
   return SyncParentDirectory(from + kCurrent);
 }
 
-Status DeleteDurably(const std::string& path) {
-  std::error_code error;
-  fs::remove_all(path, error);
-  return error ? FileError("delete " + path, error) : SyncParentDirectory(path);
-}
-
 }  // namespace
 
 Status ClearForSwap(const std::string& dir) {

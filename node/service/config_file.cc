@@ -8,10 +8,10 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <optional>
 #include <sstream>
 
+#include "node/service/files.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 
@@ -437,19 +437,7 @@ Status ConfigMistakes::status() const {
 }
 
 Result<std::string> ReadConfigFile(const std::string& file) {
-  std::ifstream in(file, std::ios::binary);
-  if (!in) return Status(Code::kIo, "cannot read " + file + ": " + std::strerror(errno));
-  std::string text(kFileBytesMax + 1, '\0');
-  errno = 0;
-  in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (in.bad() || (in.gcount() == 0 && errno != 0)) {
-    return Status(Code::kIo, "cannot read " + file + ": " + std::strerror(errno));
-  }
-  text.resize(static_cast<size_t>(in.gcount()));
-  if (text.size() > kFileBytesMax) {
-    return Status(Code::kInvalid, file + ": larger than " + SizeText(kFileBytesMax));
-  }
-  return text;
+  return ReadFile(file, kFileBytesMax);
 }
 
 std::string BesideFile(const std::string& path, const std::string& file) {

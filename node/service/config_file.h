@@ -140,7 +140,7 @@ class ConfigMistakes {
   size_t count_ = 0;
 };
 
-// Returns the text of a file. kIo: it cannot be read. kInvalid: it is larger than 1 MiB.
+// ReadFile (files.h) with a limit of 1 MiB.
 Result<std::string> ReadConfigFile(const std::string& file);
 // Resolves `path` relative to the directory of `file`. An empty path stays empty.
 std::string BesideFile(const std::string& path, const std::string& file);

@@ -32,12 +32,12 @@
 #include "node/service/clock.h"
 #include "node/service/fold_text.h"
 #include "node/service/refusals.h"
+#include "node/service/users.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
 namespace {
 
-constexpr char kServiceUser[] = "kembar";  // as in deploy/systemd
 constexpr int kExitFailed = 1;
 constexpr int kExitMisused = 2;
 // If a stop takes longer, it is stuck, and the process ends itself. What is durable stays durable.
@@ -201,7 +201,7 @@ bool KeepOnlyReading() {
 // could find a file readable that the service cannot read.
 Status BecomeServiceUser(bool reads_all_files) {
   if (::geteuid() != 0) return {};
-  const passwd* const user = ::getpwnam(kServiceUser);
+  const passwd* const user = ::getpwnam(kServiceUserName);
   if (user == nullptr) return {};
   if (::initgroups(user->pw_name, user->pw_gid) == 0 && ::setgid(user->pw_gid) == 0 &&
       ::prctl(PR_SET_KEEPCAPS, reads_all_files ? 1L : 0L) == 0 && ::setuid(user->pw_uid) == 0 &&
@@ -209,7 +209,7 @@ Status BecomeServiceUser(bool reads_all_files) {
     return {};
   }
   return {Code::kIo,
-          "cannot become user " + std::string(kServiceUser) + ": " + std::strerror(errno)};
+          "cannot become user " + std::string(kServiceUserName) + ": " + std::strerror(errno)};
 }
 
 std::string ChecksText(const std::vector<Check>& checks) {

@@ -12,10 +12,11 @@
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
-#include <fstream>
+#include <sstream>
 #include <utility>
 
 #include "node/service/fd.h"
+#include "node/service/files.h"
 
 namespace kembar {
 namespace {
@@ -45,7 +46,7 @@ Result<Fd> MakeOutputFile() {
 
 ProcessUse ReadProcessUse() {
   ProcessUse use{.no_descriptors = !MakeSignal().ok()};
-  std::ifstream status("/proc/self/status");
+  std::istringstream status(ContentOrNothing("/proc/self/status"));
   for (std::string word; status >> word;) {
     if (word == "Threads:") status >> use.threads;
     if (word == "VmRSS:" && status >> use.resident_bytes) use.resident_bytes <<= 10U;

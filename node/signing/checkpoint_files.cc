@@ -63,6 +63,7 @@ CheckpointFiles::CheckpointFiles(const std::string& data_dir)
     : dir_(data_dir + "/checkpoints"), state_(dir_ + "/state") {}
 
 Status CheckpointFiles::Load() {
+  RETURN_IF_ERROR(DeleteUnfinishedFiles(dir_));
   ASSIGN_OR_RETURN(const size_t damaged, state_.Load());
   if (damaged > 0) spdlog::warn("checkpoint_lines_skipped dir=\"{}\" lines={}", dir_, damaged);
   return {};

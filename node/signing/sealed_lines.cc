@@ -3,9 +3,9 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <fstream>
 #include <optional>
 
 #include "node/service/files.h"
@@ -39,12 +39,11 @@ Result<size_t> ReadSealedLines(
     const std::string& path,
     const std::function<void(std::string_view name, std::string value)>& each) {
   size_t damaged = 0;
-  std::ifstream file(path, std::ios::binary);
-  if (!file && errno == ENOENT) return damaged;
-  if (!file) return SystemError("open " + path);
-  for (std::string whole; std::getline(file, whole);) {
-    if (whole.empty()) continue;
-    const std::string_view line = whole;
+  ASSIGN_OR_RETURN(const std::string bytes, ReadFileIfAny(path));
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    if (line.empty()) continue;
     const size_t first = line.find(' '), last = line.rfind(' ');
     std::optional<std::string> value;
     if (first != last && SealOfLine(line.substr(0, last)) == line.substr(last + 1)) {
@@ -56,7 +55,7 @@ Result<size_t> ReadSealedLines(
       ++damaged;
     }
   }
-  if (file.bad()) return SystemError("read " + path);
+
   return damaged;
 }
 
@@ -72,7 +71,7 @@ Status AppendSealedLines(const std::string& path, std::string_view lines) {
 
 Status ReplaceSealedLines(const std::string& path, std::string_view lines) {
   RETURN_IF_ERROR(MakeFolderOf(path));
-  return WriteSynced(path, lines, 0600);
+  return WriteFile(path, lines, kPrivateFile);
 }
 
 Result<size_t> SealedMap::Load() {

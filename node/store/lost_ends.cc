@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <iomanip>
 #include <sstream>
 #include <vector>
@@ -28,8 +27,8 @@ Status SyncFile(const Fd& file, const std::string& path) {
 
 // The number and its complement. A damaged file says nothing.
 uint64_t ReadWritten(const std::string& path) {
-  std::string bytes(2 * sizeof(uint64_t), '\0');
-  std::ifstream(path, std::ios::binary).read(bytes.data(), std::ssize(bytes));
+  std::string bytes = ContentOrNothing(path);
+  bytes.resize(2 * sizeof(uint64_t));
   ByteReader reader(bytes);
   const uint64_t sequence = reader.U64();
   return reader.U64() == ~sequence ? sequence : 0;
@@ -82,8 +81,9 @@ Result<std::unique_ptr<LostEnds>> LostEnds::BeforeRecovery(const std::string& di
 // If the list cannot be read to its end, nobody knows which logs it named. Then all are in doubt.
 void LostEnds::Load() {
   written_ = ReadWritten(dir_ + kWrittenFile);
-  std::ifstream file(dir_ + kLostEndsFile);
-  if (!file) return;
+  const Result<std::string> text = ReadFile(dir_ + kLostEndsFile);
+  if (text.status().code() == Code::kNotFound) return;
+  std::istringstream file(text.ok() ? *text : "");
   const MutexLock lock(&mutex_);
   std::string word, log;
   LostEnd end;
@@ -101,7 +101,7 @@ Status LostEnds::Save(Ends ends) {
          << end.settled << '\n';
   }
   text << "end\n";
-  RETURN_IF_ERROR(WriteSynced(dir_ + kLostEndsFile, text.str(), 0600));
+  RETURN_IF_ERROR(WriteFile(dir_ + kLostEndsFile, text.str(), kPrivateFile));
   ends_ = std::move(ends);
   return {};
 }

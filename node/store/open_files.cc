@@ -5,10 +5,10 @@
 #include <bit>
 #include <cerrno>
 #include <cstring>
-#include <fstream>
 #include <utility>
 
 #include "node/service/fd.h"
+#include "node/service/files.h"
 
 namespace kembar {
 namespace {
@@ -20,11 +20,7 @@ uint64_t AddWithCarry(uint64_t a, uint64_t b) { return a + b + (a + b < a ? 1 : 
 
 std::string ReadCurrentFile(const std::string& path) {
   DropFromCache(path);
-  std::ifstream file(path, std::ios::binary);
-  std::string named(64, '\0');
-  file.read(named.data(), static_cast<std::streamsize>(named.size()));
-  named.resize(static_cast<size_t>(file.gcount()));
-  return named;
+  return ContentOrNothing(path);
 }
 
 }  // namespace

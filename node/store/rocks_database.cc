@@ -199,20 +199,6 @@ constexpr char kAfterAllKeys[] = "\xff\xff";
 
 // ---- Directories -------------------------------------------------------------------------------
 
-Status FileError(const std::string& doing, const std::error_code& error) {
-  const Code code = error == std::errc::no_space_on_device ? Code::kFull : Code::kIo;
-  return {code, doing + ": " + error.message()};
-}
-
-Status SyncParentDirectory(const std::string& dir) {
-  std::error_code error;
-  const fs::path parent = fs::absolute(dir, error).lexically_normal().parent_path();
-  const Fd fd(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd.ok()) return FileError("open " + parent.string(), {errno, std::generic_category()});
-  if (::fsync(fd.get()) == 0) return {};
-  return FileError("fsync " + parent.string(), {errno, std::generic_category()});
-}
-
 Status CheckDirectoryOwner(const std::string& dir) {
   for (const std::string& path : {dir, dir + "/LOCK"}) {
     if (::access(path.c_str(), R_OK | W_OK) == 0 || errno != EACCES) continue;

@@ -21,6 +21,7 @@
 #include <system_error>
 #include <vector>
 
+#include "node/service/files.h"
 #include "node/service/mutex.h"
 #include "node/store/open_files.h"
 #include "node/store/wal.h"
@@ -28,12 +29,6 @@
 #include "replicator/base/status.h"
 
 namespace kembar {
-
-// Converts an error of the file system. `doing` says what was being done.
-Status FileError(const std::string& doing, const std::error_code& error);
-
-// Makes the entry of `dir` in its parent directory durable.
-Status SyncParentDirectory(const std::string& dir);
 
 // Returns kIo, with a helpful command, if this user may not write to the directory or its contents,
 // for example because root has started a repair. A directory that is missing is fine.

@@ -6,10 +6,10 @@
 
 #include <chrono>
 #include <csignal>
-#include <fstream>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "replicator/core/enough.h"
@@ -80,8 +80,7 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
 
 std::string ReadUndelivered(const std::string& data) {
   for (const std::string& folder : {data + "/..", std::string(kStateFolder)}) {
-    std::ifstream note(folder + "/" + kUndeliveredNote);
-    if (std::string text; std::getline(note, text) && !text.empty()) return text;
+    if (std::string text = FirstLineOf(folder + "/" + kUndeliveredNote); !text.empty()) return text;
   }
   return {};
 }

@@ -5,11 +5,11 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <fstream>
 #include <iomanip>
 #include <sstream>
 
 #include "node/service/clock.h"
+#include "node/service/files.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -23,12 +23,15 @@ constexpr size_t kDaysKept = 31;
 
 // These files only serve plots and planning, so they are not synced.
 void WriteHistory(const std::string& file, const std::string& text) {
-  std::ofstream out(file + ".new", std::ios::trunc);
-  out << text;
-  out.close();
-  if (!out || std::rename((file + ".new").c_str(), file.c_str()) != 0) {
-    spdlog::warn("history_unwritten file=\"{}\"", file);
-  }
+  const Status written = WriteFile(file, text, {.durable = false});
+  if (!written.ok()) spdlog::warn("history_unwritten error=\"{}\"", written.ToString());
+}
+
+// A history that cannot be read begins anew.
+std::istringstream ReadHistory(const std::string& file) {
+  const Result<std::string> text = ReadFileIfAny(file);
+  if (!text.ok()) spdlog::warn("history_unread error=\"{}\"", text.status().ToString());
+  return std::istringstream(text.ok() ? *text : "");
 }
 
 int64_t NumberAt(const DelaySpan& span, int64_t wall_us) {
@@ -46,7 +49,7 @@ std::map<std::string, std::string> RefusedLogs(const DiskUse& space) {
 }
 
 DiskWatch::DiskWatch(const std::string& dir) : file_(dir + "/free-by-day") {
-  std::ifstream in(file_);
+  std::istringstream in = ReadHistory(file_);
   int64_t day = 0;
   uint64_t free = 0;
   while (in >> day >> free) by_day_[day] = free;
@@ -95,7 +98,7 @@ DiskUse DiskWatch::Space() const {
 }
 
 DelayHistory::DelayHistory(const std::string& dir) : file_(dir + "/delays") {
-  std::ifstream in(file_);
+  std::istringstream in = ReadHistory(file_);
   std::string log;
   Slot slot;
   Delays delays;

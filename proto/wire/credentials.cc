@@ -19,14 +19,13 @@
 #include <condition_variable>
 #include <cstdlib>
 #include <ctime>
-#include <fstream>
-#include <iterator>
 #include <map>
 #include <mutex>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "node/service/files.h"
 #include "proto/wire/signed_order.h"
 
 namespace kembar {
@@ -45,18 +44,7 @@ constexpr unsigned kReloadSeconds = 2;
 // Otherwise OpenSSL frees its locks at the program's end, while threads of gRPC may still use them.
 [[maybe_unused]] const int kNoCleanup = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
-Result<std::string> ReadFile(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  constexpr size_t kPemBytesMax = size_t{16} << 20;
-  std::string text;
-  char buffer[8192];
-  while (in.read(buffer, sizeof buffer).gcount() > 0) {
-    text.append(buffer, static_cast<size_t>(in.gcount()));
-    if (text.size() > kPemBytesMax) return Status(Code::kInvalid, path + " is larger than 16 MiB");
-  }
-  if (!in.eof()) return Status(Code::kIo, path + " cannot be read");
-  return text;
-}
+constexpr size_t kPemBytesMax = size_t{16} << 20;
 
 std::string_view TextOf(grpc::string_ref text) { return {text.data(), text.size()}; }
 
@@ -185,19 +173,23 @@ class Tls {
   }
 
   // The key and the certificate.
-  Result<std::string> Pair() const { return ReadFile(pair_.path()); }
+  Result<std::string> Pair() const { return ReadFile(pair_.path(), kPemBytesMax); }
 
   Identity self;  // it never changes after Open
   std::atomic<int64_t> valid_until_s = 0;
   const std::shared_ptr<Trust> trust = std::make_shared<Trust>();
-  std::shared_ptr<tls::CertificateProviderInterface> provider;
 
  private:
+  Provider NewProvider() const {
+    return std::make_shared<tls::FileWatcherCertificateProvider>(
+        pair_.path(), pair_.path(), authorities_.path(), kReloadSeconds);
+  }
+
   Status Load() {
     const std::string& key_file = files_.key.empty() ? files_.certificate : files_.key;
-    ASSIGN_OR_RETURN(const std::string certificate, ReadFile(files_.certificate));
-    ASSIGN_OR_RETURN(const std::string key, ReadFile(key_file));
-    ASSIGN_OR_RETURN(const std::string authorities, ReadFile(files_.authorities));
+    ASSIGN_OR_RETURN(const std::string certificate, ReadFile(files_.certificate, kPemBytesMax));
+    ASSIGN_OR_RETURN(const std::string key, ReadFile(key_file, kPemBytesMax));
+    ASSIGN_OR_RETURN(const std::string authorities, ReadFile(files_.authorities, kPemBytesMax));
     const std::string which = "certificate " + files_.certificate;
     ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities).Prepend(which));
     ASSIGN_OR_RETURN(const int64_t valid_s, SecondsValid(certificate).Prepend(which));

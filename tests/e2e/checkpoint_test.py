@@ -102,15 +102,17 @@ class CheckpointTest(CheckpointCase):
         tebo, jambi = self.cluster
         before = self.cosigned("tebo", "jambi")
         jambi.terminate()
-        blocked = os.path.join(jambi.data, "checkpoints", "state.new")  # the node writes its state there first
-        os.mkdir(blocked)
+        blocked = os.path.join(jambi.data, "checkpoints")
+        if run("mount", "--bind", "-o", "ro", blocked, blocked).code != 0:
+            self.skipTest("a folder can be made read-only by root only")
+        self.addCleanup(run, "umount", "-l", blocked)
         jambi.start()
         last = self.append("appends do not wait for signatures")
         wait_for("jambi to cosign in its memory", lambda: jambi.metric("kembar_log_signed_index") >= last)
         self.assertNotEqual(self.cluster.try_ctl("checkpoint", "--covering", last).code, 0)
         self.assertEqual(tebo.metric("kembar_log_cosigned_index"), before)
         self.assertIn("signing_fails", jambi.log_tail(100))
-        os.rmdir(blocked)
+        self.assertEqual(run("umount", blocked).code, 0)
         self.cosigned("tebo", "jambi")
 
     def test_a_primary_with_an_old_disk_shows_two_histories(self):

@@ -7,11 +7,11 @@
 
 #include <cerrno>
 #include <csignal>
-#include <fstream>
 #include <thread>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/files.h"
 #include "node/service/random.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/escape.h"
@@ -25,13 +25,6 @@ constexpr client::Millis kWriterCallWait{3'000};
 // A writer that lives answers within two seconds. The rest is for a slow line.
 constexpr client::Millis kClaimantWait{10'000};
 constexpr int64_t kFlushReplyEveryMs = 2'000;
-
-std::string FirstLineOf(const char* file) {
-  std::string line;
-  std::ifstream in(file);
-  std::getline(in, line);
-  return line;
-}
 
 // The identity of a machine must not be shown to others, so only its hash gets into the log.
 std::string Fingerprint(const std::string& a, const std::string& b) {

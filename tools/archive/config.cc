@@ -63,19 +63,12 @@ Result<Setup> ReadSetup(const std::string& file) {
 }
 
 Result<Key> MakeKeyFile(const std::string& file) {
-  const Fd created(::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (!created.ok() && errno == EEXIST) {
-    return Status(Code::kExists, file + " exists already, and a key is never overwritten",
-                  "an archive cannot be read without its key; name another file");
-  }
-  if (!created.ok()) return SystemError("create " + file);
   Key key(RandomBytes(Key::kBytes));
-  Status stored = WriteAt(created.get(), file, 0, key.Paper());
-  if (stored.ok() && ::fsync(created.get()) != 0) stored = SystemError("sync " + file);
-  if (stored.ok()) stored = SyncDirectory(std::filesystem::path(file).parent_path() / ".");
+  const Status stored = WriteFile(file, key.Paper(), {.mode = 0600, .must_be_new = true});
   if (stored.ok()) return key;
-  ::unlink(file.c_str());
-  return stored;
+  if (stored.code() != Code::kExists) return stored;
+  return Status(Code::kExists, file + " exists already, and a key is never overwritten",
+                "an archive cannot be read without its key; name another file");
 }
 
 }  // namespace kembar::archive

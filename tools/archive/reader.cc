@@ -201,7 +201,7 @@ Result<Reading> RestoreHistory(const Shelf& shelf, const End& end, const std::st
     ASSIGN_OR_RETURN(KeptCheckpoints kept, ParseKeptCheckpoints(reader.checkpoints()));
     DropUncheckedSignatures(&kept);
     RETURN_IF_ERROR(
-        WriteSynced(dir + "/" + shelf.log() + ".checkpoints", FormatKeptCheckpoints(kept)));
+        WriteFile(dir + "/" + shelf.log() + ".checkpoints", FormatKeptCheckpoints(kept)));
   }
   RETURN_IF_ERROR(copy.Sync());
   reading.records = copy.records();

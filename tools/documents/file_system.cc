@@ -10,8 +10,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
-#include <fstream>
 #include <sstream>
+
+#include "node/service/files.h"
 
 namespace kembar::documents {
 
@@ -46,9 +47,7 @@ std::set<std::string> MountsBelow(std::string_view mountinfo, const std::string&
 std::set<std::string> MountsBelow(int root) {
   std::error_code error;
   const auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(root), error);
-  std::ostringstream text;
-  if (!error) text << std::ifstream("/proc/self/mountinfo").rdbuf();
-  return MountsBelow(text.str(), path.string());
+  return MountsBelow(error ? "" : ContentOrNothing("/proc/self/mountinfo"), path.string());
 }
 
 // statx tells it since Linux 5.8. It is better than the list, which also has hidden mounts.

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/import.h"
 
-#include <sys/stat.h>
-
+#include <unistd.h>
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
@@ -12,6 +11,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "node/service/files.h"
 #include "replicator/base/digest.h"
 #include "tools/import/bounds.h"
 #include "tools/import/json_rows.h"
@@ -153,28 +153,10 @@ Status OutOfMemory(const std::string& name) {
 
 }  // namespace
 
-// Do not use C++ streams here: libstdc++ throws when it reads a directory.
-Result<std::string> ReadWholeFile(const std::string& path, size_t bytes_max) try {
-  const auto cannot_read = [&path] {
-    return Status(errno == ENOENT ? Code::kNotFound : Code::kIo,
-                  path + ": " + std::strerror(errno));
-  };
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
-      path == "-" ? stdin : std::fopen(path.c_str(), "rb"), &std::fclose);
-  struct stat facts = {};
-  if (file == nullptr || ::fstat(::fileno(file.get()), &facts) != 0) return cannot_read();
-  const size_t size = S_ISREG(facts.st_mode) ? static_cast<size_t>(facts.st_size) : 0;
-  if (size > bytes_max) return TooLarge(bytes_max).Prepend(path);
-  std::string bytes;
-  bytes.reserve(size);
-  char buffer[65536];
-  while (const size_t got = std::fread(buffer, 1, sizeof buffer, file.get())) {
-    if (bytes.size() + got > bytes_max) return TooLarge(bytes_max).Prepend(path);
-    // A pipe has no size. Doubling the string up to the limit would need twice the limit.
-    if (bytes.size() + got > std::max(size, bytes_max / 16)) bytes.reserve(bytes_max);
-    bytes.append(buffer, got);
-  }
-  if (std::ferror(file.get()) != 0) return cannot_read();
+Result<std::string> ReadInput(const std::string& path, size_t bytes_max) try {
+  Result<std::string> bytes =
+      path == "-" ? ReadToEnd(STDIN_FILENO, path, bytes_max) : ReadFile(path, bytes_max);
+  if (bytes.status().code() == Code::kInvalid) return TooLarge(bytes_max).Prepend(path);
   return bytes;
 } catch (const std::bad_alloc&) {
   return OutOfMemory(path);
@@ -191,7 +173,7 @@ Result<ImportFile> ParseImport(Format format, const std::string& name, std::stri
 
 Result<ImportFile> ReadImportFile(Format format, const std::string& path) {
   const size_t bytes_max = format == Format::kManual ? kTableBytesMax : kImportBytesMax;
-  ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(path, bytes_max));
+  ASSIGN_OR_RETURN(const std::string bytes, ReadInput(path, bytes_max));
   return ParseImport(format, path, bytes);
 }
 

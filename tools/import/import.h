@@ -77,6 +77,6 @@ Result<ImportFile> ParseImport(Format format, const std::string& name, std::stri
 
 // Returns the bytes of a file; "-" is standard input. kNotFound: it does not exist. kIo: it cannot
 // be read. kInvalid: it is larger than `bytes_max`, which is a whole number of MiB.
-Result<std::string> ReadWholeFile(const std::string& path, size_t bytes_max);
+Result<std::string> ReadInput(const std::string& path, size_t bytes_max);
 
 }  // namespace kembar::import

@@ -159,7 +159,7 @@ Status CopyCheckpoints(Context* context, client::NodeStubs* node, const std::str
                            context->timeout(), "copy the signed checkpoints");
   if (answer.status().code() == Code::kUnimplemented) return {};
   RETURN_IF_ERROR(answer.status());
-  return answer->kept().empty() ? Status() : WriteSynced(path, answer->kept());
+  return answer->kept().empty() ? Status() : WriteFile(path, answer->kept());
 }
 
 // Brings the copy up to date with the node, and verifies it by reading it again from the disk.
@@ -175,7 +175,7 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(const std::string quarantine,
                    QuarantineLines(context, {.node = context->selected.at}));
   if (!quarantine.empty()) {
-    RETURN_IF_ERROR(WriteSynced(dir + "/" + log + ".quarantine.jsonl", quarantine));
+    RETURN_IF_ERROR(WriteFile(dir + "/" + log + ".quarantine.jsonl", quarantine));
   }
   RETURN_IF_ERROR(copy.Sync());
   RETURN_IF_ERROR(CopyCheckpoints(context, node.get(), dir + "/" + log + ".checkpoints"));

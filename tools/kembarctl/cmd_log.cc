@@ -182,7 +182,7 @@ struct RecordOptions {
 };
 
 Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
-  Result<std::string> read = import::ReadWholeFile(options.file, kPayloadBytesMax);
+  Result<std::string> read = import::ReadInput(options.file, kPayloadBytesMax);
   if (read.status().code() == Code::kInvalid) {
     return read.status().WithHint("a record holds at most " + std::to_string(kPayloadBytesMax) +
                                   " bytes");

@@ -166,7 +166,7 @@ Status ReplaceSample(const std::string& agent_file) {
   if (!proposal.has_packages) {
     return {Code::kNotFound, Say("no table looks like a table of packages")};
   }
-  if (!proposal.rules.empty()) RETURN_IF_ERROR(WriteSynced(file, proposal.text));
+  if (!proposal.rules.empty()) RETURN_IF_ERROR(WriteFile(file, proposal.text));
   Note(ProposalSummary(proposal));
   Note(Say("Please read {}. The comment on each rule gives its evidence.", {file}));
   return {};

@@ -88,7 +88,7 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
   ASSIGN_OR_RETURN(const proof::ProofFile file,
                    proof::ParseProof(note.text).Prepend("the node's answer"));
   // It has the package's rows, and these may be secret.
-  RETURN_IF_ERROR(WriteSynced(options.to, bytes, 0600));
+  RETURN_IF_ERROR(WriteFile(options.to, bytes, kPrivateFile));
   const std::string next = "kembarctl verify-proof " + ShellWord(options.to) + " --keys keys.txt";
   return Answer{
       {{"log", context->log()},
@@ -126,11 +126,10 @@ Result<Digest> HashOfProvenFile(const std::string& path) {
 
 Result<Answer> RunVerifyProof(Context* context, const VerifyProofOptions& options) {
   if (options.files.size() > 1) return context->WrongUsage(Say("give --file only once"), "");
-  ASSIGN_OR_RETURN(const std::string lines,
-                   import::ReadWholeFile(options.keys, kProofKeysBytesMax));
+  ASSIGN_OR_RETURN(const std::string lines, import::ReadInput(options.keys, kProofKeysBytesMax));
   ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, ParseNoteKeys(lines).Prepend(options.keys));
   ASSIGN_OR_RETURN(const std::string bytes,
-                   import::ReadWholeFile(options.proof, proof::kProofBytesMax));
+                   import::ReadInput(options.proof, proof::kProofBytesMax));
   const Result<proof::Verified> verified = proof::Verify(bytes, keys);
   if (!verified.ok()) {
     return Answer{.json = {{"holds", false}, {"reason", verified.status().message()}},

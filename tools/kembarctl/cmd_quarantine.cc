@@ -160,14 +160,9 @@ Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& op
     Print(lines);
     return Answer{};
   }
-  // The name is taken first, so that no earlier export is replaced.
-  if (!Fd(open(options.file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)).ok()) {
-    return SystemError("create " + options.file).WithHint("--file needs a new file");
-  }
-  if (const Status written = WriteSynced(options.file, lines); !written.ok()) {
-    unlink(options.file.c_str());
-    return written;
-  }
+  const Status written = WriteFile(options.file, lines, {.mode = 0600, .must_be_new = true});
+  RETURN_IF_ERROR(written.code() == Code::kExists ? written.WithHint("--file needs a new file")
+                                                  : written);
   Note("{} records exported", {std::to_string(std::ranges::count(lines, '\n'))});
   return Answer{};
 }

@@ -6,8 +6,6 @@
 #include <unistd.h>
 
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 
 #include "node/service/fd.h"
 #include "node/service/files.h"
@@ -33,9 +31,7 @@ std::vector<std::string> SupportLines(const std::string& text) {
 OwnWording LearnInstalledWording() {
   OwnWording wording;
   for (const char* program : {"kembarctl", "kembard", "kembar-agent", "kembar-notify"}) {
-    std::ostringstream bytes;
-    bytes << std::ifstream(InstalledProgram(program), std::ios::binary).rdbuf();
-    wording.Learn(bytes.view());
+    wording.Learn(ContentOrNothing(InstalledProgram(program)));
   }
   return wording;
 }
@@ -165,15 +161,7 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
     if (HasSystemd()) add(std::string("journal of ") + unit, DescribeJournal(unit, wording));
   }
   context->wrong_usage = false;  // it is no mistake that no node is known
-  // As root in /tmp, a link that another user has put there must not be followed.
-  const Fd file(::open(options.to.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (!file.ok()) return SystemError("create " + options.to);
-  if (::write(file.get(), text.data(), text.size()) != std::ssize(text) ||
-      ::fsync(file.get()) != 0) {
-    Status failed = SystemError("write " + options.to);
-    ::unlink(options.to.c_str());
-    return failed;
-  }
+  RETURN_IF_ERROR(WriteFile(options.to, text, {.mode = 0600, .must_be_new = true}));
   return Answer{{{"file", options.to}, {"bytes", text.size()}, {"unread", unread}},
                 Stack({Line("{file} is written. It has no secrets and no tender data."),
                        If("unread", Line("These parts could not be read: {unread}.")),

@@ -2,13 +2,11 @@
 #include "tools/kembarctl/local_postgres.h"
 
 #include <absl/strings/str_join.h>
-#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <functional>
 #include <iterator>
 #include <memory>
@@ -35,15 +33,8 @@ constexpr char kOfficeRelations[] =
     "WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')";
 
 Status AsPostgresUser(const std::function<Status()>& work) {
-  const passwd* const user = ::getpwnam("postgres");
-  if (user == nullptr) return {Code::kNotFound, "this server has no user postgres"};
-  const uid_t own_user = ::geteuid();
-  const gid_t own_group = ::getegid();
-  const bool became = ::setegid(user->pw_gid) == 0 && ::seteuid(user->pw_uid) == 0;
-  Status done = became ? work() : Status(Code::kDenied, "cannot become user postgres", "use sudo");
-  const bool returned = ::seteuid(own_user) == 0 && ::setegid(own_group) == 0;
-  CHECK(returned);
-  return done;
+  const std::optional<SystemUser> user = FindUser("postgres");
+  return user ? AsUser(*user, work) : Status(Code::kNotFound, "this server has no user postgres");
 }
 
 Result<std::vector<std::string>> FirstColumn(postgres::Connection* connection,
@@ -58,10 +49,8 @@ Result<std::vector<std::string>> FirstColumn(postgres::Connection* connection,
 // Returns the service whose main process is the server. A server that a script has started is in
 // the service of that script, such as cron, and a restart of that would not restart it.
 std::string ServiceOfServer(const std::string& data_dir) {
-  std::string pid;
-  std::ifstream(data_dir + "/postmaster.pid") >> pid;
-  std::ifstream groups("/proc/" + pid + "/cgroup");
-  const std::string service = ServiceInCgroups({std::istreambuf_iterator<char>(groups), {}});
+  const std::string pid = FirstLineOf(data_dir + "/postmaster.pid");
+  const std::string service = ServiceInCgroups(ContentOrNothing("/proc/" + pid + "/cgroup"));
   if (service.empty()) return {};
   const Result<std::string> main = OutputOf({"systemctl", "show", "-p", "MainPID", service});
   return main.ok() && *main == "MainPID=" + pid + "\n" ? service : "";
@@ -206,13 +195,10 @@ Status AddHbaLine(const std::string& file, const std::string& line) {
   return AsPostgresUser([&]() -> Status {
     std::error_code error;
     const std::string path = std::filesystem::canonical(file, error);
-    struct stat before = {};
-    if (error || ::stat(path.c_str(), &before) != 0) return {Code::kIo, "cannot find " + file};
+    if (error) return {Code::kIo, "cannot find " + file};
+    ASSIGN_OR_RETURN(const NewFile before, LikeFile(path));
     ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
-    const mode_t mask = ::umask(~before.st_mode & 0777);
-    Status written = WriteSynced(path, line + "  # added by Kembar\n" + text);
-    ::umask(mask);
-    return written;
+    return WriteFile(path, line + "  # added by Kembar\n" + text, {.mode = before.mode});
   });
 }
 

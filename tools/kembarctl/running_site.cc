@@ -27,19 +27,6 @@ namespace {
 constexpr char kNodeFile[] = "kembard.toml";
 constexpr client::Millis kMemberWait = std::chrono::minutes(2);
 
-// Replaces a file, and keeps its owner and mode. notify.toml may hold a password.
-Status ReplaceSiteFile(const std::string& file, const std::string& text) {
-  struct stat before {};
-  if (::stat(file.c_str(), &before) == 0) {
-    const Fd next(::open((file + ".new").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-    if (!next.ok() || ::fchown(next.get(), before.st_uid, before.st_gid) != 0 ||
-        ::fchmod(next.get(), before.st_mode & 0777) != 0) {
-      return {Code::kIo, Say("{} cannot be changed", {file}), Say("type the command with sudo")};
-    }
-  }
-  return WriteSynced(file, text);
-}
-
 // The new texts of files. Nothing is written before all of them are known to be well-formed.
 class SiteChanges {
  public:
@@ -56,7 +43,10 @@ class SiteChanges {
     return {};
   }
   Status Write() const {
-    for (const auto& [file, text] : texts_) RETURN_IF_ERROR(ReplaceSiteFile(file, text));
+    for (const auto& [file, text] : texts_) {
+      ASSIGN_OR_RETURN(const NewFile as_before, LikeFile(file));  // notify.toml may hold a password
+      RETURN_IF_ERROR(WriteFile(file, text, as_before));
+    }
     return {};
   }
 

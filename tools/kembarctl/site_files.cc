@@ -67,23 +67,23 @@ Status WriteAccess(const NewSite& site, const std::string& institution) {
       {site.institution});
   if (institution != site.institution)
     text += AccessEntries(institution, site.log, !site.joins_hub);
-  return WriteSynced("access.toml", text);
+  return WriteFile("access.toml", text);
 }
 
 Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& institution) {
   const std::string peer =
       other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
   const std::string logs = site.log.empty() ? "" : Quoted(site.log);
-  return WriteSynced("kembard.toml",
-                     "# Written by kembarctl init. Every key: docs/configuration.md\n"
-                     "[node]\nname = " +
-                         Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
-                         "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
-                         "\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" +
-                         logs + "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
-                         "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
-                         Quoted("node-" + site.site + ".pem") +
-                         "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
+  return WriteFile("kembard.toml",
+                   "# Written by kembarctl init. Every key: docs/configuration.md\n"
+                   "[node]\nname = " +
+                       Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
+                       "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
+                       "\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" + logs +
+                       "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
+                       "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
+                       Quoted("node-" + site.site + ".pem") +
+                       "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
 }
 
 std::string AddressesOf(const NewSite& site, const v1::Site& other) {
@@ -97,13 +97,13 @@ Status PrepareDataFolder(const std::string& data) {
   fs::create_directories(data, error);
   if (error) return {Code::kIo, Say("cannot use {}", {data}) + ": " + error.message()};
   RETURN_IF_ERROR(GiveToService(data));
-  RETURN_IF_ERROR(WriteSynced(data + "/README", "Kembar's data. Never change or delete a file.\n"));
+  RETURN_IF_ERROR(WriteFile(data + "/README", "Kembar's data. Never change or delete a file.\n"));
   return GiveToService(data + "/README");
 }
 
 // Everything but the receivers is filled in. The file counts only when it is called notify.toml.
 Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
-  return WriteSynced(
+  return WriteFile(
       "notify.draft.toml",
       Fill("# Whom Kembar tells that something is wrong: docs/notify.md\n"
            "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
@@ -142,8 +142,8 @@ Status WriteAgent(const std::string& first_sections, const Recorded& recorded) {
   if (!recorded.database.empty()) {
     fs::copy_file(InstalledFile(kMapping), kMapping, fs::copy_options::skip_existing, error);
   }
-  return WriteSynced("agent.toml",
-                     first_sections + SourceSections(recorded, fs::exists(kMapping, error)));
+  return WriteFile("agent.toml",
+                   first_sections + SourceSections(recorded, fs::exists(kMapping, error)));
 }
 
 size_t WhereSourcesBegin(const std::string& text) {
@@ -185,8 +185,8 @@ Status MakeCertificates(const NewSite& site) {
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other) {
   ASSIGN_OR_RETURN(const std::string institution,
                    InstitutionOf((other.name().empty() ? self : other).authority()));
-  RETURN_IF_ERROR(WriteSynced("authorities.pem",
-                              WithAuthorities(self.authority(), other.authority(), institution)));
+  RETURN_IF_ERROR(WriteFile("authorities.pem",
+                            WithAuthorities(self.authority(), other.authority(), institution)));
   RETURN_IF_ERROR(PrepareDataFolder(site.data));
   if (!site.recorded.empty()) {
     RETURN_IF_ERROR(
@@ -195,7 +195,7 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
   RETURN_IF_ERROR(WriteNotifyDraft(site, other));
   RETURN_IF_ERROR(WriteAccess(site, institution));
   RETURN_IF_ERROR(MakePageCertificate(site));
-  RETURN_IF_ERROR(WriteSynced(
+  RETURN_IF_ERROR(WriteFile(
       "kembarctl.toml",
       "# Written by kembarctl init: what kembarctl uses when no option says otherwise.\n[sites]\n"
       "node = " +

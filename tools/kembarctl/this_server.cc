@@ -9,11 +9,12 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
-#include <fstream>
 #include <memory>
+#include <sstream>
 
 #include "node/service/config_file.h"
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "node/service/program.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
@@ -74,7 +75,7 @@ std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
 int DaemonProcess(const std::string& program, const std::string& config) {
   std::error_code error;
   for (const auto& process : std::filesystem::directory_iterator("/proc", error)) {
-    std::ifstream line(process.path() / "cmdline");
+    std::istringstream line(ContentOrNothing(process.path() / "cmdline"));
     std::vector<std::string> words;
     for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
     const std::optional<std::string> its = ConfigOfDaemon(words, program);

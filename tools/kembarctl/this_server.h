@@ -11,12 +11,12 @@
 #include <string_view>
 #include <vector>
 
+#include "node/service/users.h"
 #include "replicator/base/status.h"
 
 namespace kembar::ctl {
 
 inline constexpr char kConfigDir[] = "/etc/kembar";
-inline constexpr char kServiceUserName[] = "kembar";
 
 // Runs a program to its end, and returns its output. If it fails, the last line that it wrote is
 // the error.

@@ -9,7 +9,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <optional>
 
 #include "node/service/clock.h"
@@ -107,7 +106,7 @@ Result<Config> LoadConfig(const std::string& file) {
 Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& troubles) {
   std::string note;
   for (const std::string& text : troubles) note += (note.empty() ? "" : "; ") + PlainLine(text);
-  return WriteSynced(std::filesystem::path(options.state).replace_filename(kUndeliveredNote), note);
+  return WriteFile(std::filesystem::path(options.state).replace_filename(kUndeliveredNote), note);
 }
 
 int Notify(const NotifyOptions& options) {
@@ -121,18 +120,14 @@ int Notify(const NotifyOptions& options) {
   Memory memory;
   if (config.ok()) {
     for (const Status& warning : config->warnings) Complain(warning.ToString(), false);
-    if (!options.test) {
-      std::ifstream file(options.state);
-      std::string text;
-      std::getline(file, text, '\0');
-      memory = DecodeMemory(text);
-    }
+    // Without its memory it tells everything again, which is better than silence.
+    if (!options.test) memory = DecodeMemory(ContentOrNothing(options.state));
     const Seen seen = WatchLogs(*config);
     RunRound(*config, seen, WallUs() / 1'000'000, &memory);
     for (const auto& [name, reason] : memory.undelivered) {
       Complain(troubles.emplace_back(UndeliveredNotice(name, reason).text.english));
     }
-    if (!options.test) written.push_back(WriteSynced(options.state, EncodeMemory(memory)));
+    if (!options.test) written.push_back(WriteFile(options.state, EncodeMemory(memory)));
   }
   if (!options.test) written.push_back(LeaveNote(options, troubles));
   std::erase_if(written, [](const Status& status) { return status.ok(); });

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/postgres/local_login.h"
 
-#include <pwd.h>
-#include <unistd.h>
-
 #include <utility>
 
-#include "replicator/base/check.h"
+#include "node/service/users.h"
 
 namespace kembar::postgres {
 
 Result<std::unique_ptr<Connection>> OpenForOperator(const std::string& dsn) {
   auto connection = Connection::Open({.dsn = dsn});
-  if (connection.status().code() != Code::kInvalid || ::geteuid() != 0) return connection;
-  const passwd* const user = ::getpwnam("kembar");
-  if (user == nullptr || ::seteuid(user->pw_uid) != 0) return connection;
-  auto as_agent = Connection::Open({.dsn = dsn});
-  const bool returned = ::seteuid(0) == 0;
-  CHECK(returned);
-  return as_agent.ok() ? std::move(as_agent) : std::move(connection);
+  if (connection.status().code() != Code::kInvalid) return connection;
+  const std::optional<SystemUser> user = ServiceUser();
+  if (!user) return connection;
+  // If this fails too, the first error is the one that a person can understand.
+  AsUser(*user, [&] {
+    auto as_agent = Connection::Open({.dsn = dsn});
+    if (as_agent.ok()) connection = std::move(as_agent);
+    return Status();
+  }).IgnoreError();
+  return connection;
 }
 
 }  // namespace kembar::postgres

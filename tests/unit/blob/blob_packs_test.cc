@@ -133,7 +133,8 @@ class BlobPacksTest : public ::testing::Test {
   }
   std::map<std::string, std::string> Packs() const {
     std::map<std::string, std::string> packs;
-    for (const fs::path& file : FilesBelow(dir_, ".pack")) packs[file.filename()] = ReadFile(file);
+    for (const fs::path& file : FilesBelow(dir_, ".pack"))
+      packs[file.filename()] = BytesOfFile(file);
     return packs;
   }
   fs::path Pack(size_t number) const { return FilesBelow(dir_, ".pack").at(number); }
@@ -170,7 +171,7 @@ TEST_F(BlobPacksTest, EachChunkIsWrittenOnceAndAFullPackNeverChanges) {
   EXPECT_TRUE(Packs().at(name) == full);
   for (const char* extension : {".log", ".sst", ".blob"}) {
     for (const fs::path& file : FilesBelow(dir_, extension)) {
-      EXPECT_EQ(ReadFile(file).find(ChunkOf(6).substr(0, 50)), std::string::npos) << file;
+      EXPECT_EQ(BytesOfFile(file).find(ChunkOf(6).substr(0, 50)), std::string::npos) << file;
     }
   }
 }
@@ -221,7 +222,7 @@ TEST_F(BlobPacksTest, APackOfAnotherVersionIsRefusedAndKept) {
   Fill(1);
   store_.reset();
   const std::string path = dir_ + "/packs/log/0000000000000001.pack";
-  WriteFile(path, "kembar pack 2\nsomething new");
+  PutFile(path, "kembar pack 2\nsomething new");
   const Status refused = BlobStore::Open({.dir = dir_}).status();
   EXPECT_THAT(refused.ToString(), ::testing::HasSubstr("another version"));
   EXPECT_TRUE(fs::exists(path));
@@ -274,11 +275,11 @@ TEST_F(BlobPacksTest, TheScrubFindsDamageInChunksAndBetweenThem) {
 TEST_F(BlobPacksTest, ADamagedPackStaysWhileItMayHoldTheLastCopy) {
   Fill(5);
   Name({0, 1, 3, 4});
-  const std::string sound = ReadFile(Pack(0));
+  const std::string sound = BytesOfFile(Pack(0));
   FlipInChunk(dir_, ChunkOf(1), 9);
   ASSERT_TRUE(Scrub().ok());
   Settle();
-  WriteFile(Pack(0), sound);
+  PutFile(Pack(0), sound);
   Open();
   EXPECT_EQ(Held(5), "hhhhh");
   // Nobody fetches a chunk that no record names. Its pack goes when the chunk is collected.
@@ -387,7 +388,7 @@ TEST_F(BlobPacksTest, ChunksGoIntoBlobFilesAndBackIntoPacks) {
   EXPECT_EQ(Held(6), "hhhhh-");
   EXPECT_EQ(Copies(6), "111110");
   for (const fs::path& file : FilesBelow(dir_, ".blob")) {
-    EXPECT_EQ(ReadFile(file).find(ChunkOf(0)), std::string::npos) << file;
+    EXPECT_EQ(BytesOfFile(file).find(ChunkOf(0)), std::string::npos) << file;
   }
 }
 

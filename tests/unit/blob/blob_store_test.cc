@@ -253,11 +253,11 @@ TEST_F(BlobStoreTest, ChunksThatNoRecordNamesAreCollected) {
 
 // Flips a bit in the middle of what the file holds of `chunk`.
 void FlipIn(const std::string& file, const std::string& chunk) {
-  std::string bytes = ReadFile(file);
+  std::string bytes = BytesOfFile(file);
   const size_t at = bytes.find(chunk);
   ASSERT_NE(at, std::string::npos);
   bytes[at + chunk.size() / 2] = static_cast<char>(bytes[at + chunk.size() / 2] ^ 1);
-  WriteFile(file, bytes);
+  PutFile(file, bytes);
 }
 
 TEST_F(BlobStoreTest, NothingOfARemovedLogStaysOnTheDisk) {

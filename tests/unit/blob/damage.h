@@ -32,7 +32,7 @@ inline void RemovePacks(const std::string& dir) {
 
 // The file is changed in place, so that an open store reads the damage.
 inline void FlipByteAt(const std::filesystem::path& path, size_t at) {
-  const char old = ReadFile(path).at(at);
+  const char old = BytesOfFile(path).at(at);
   std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
   file.seekp(static_cast<std::streamoff>(at));
   file.put(static_cast<char>(old ^ 1));
@@ -42,7 +42,7 @@ inline void FlipByteAt(const std::filesystem::path& path, size_t at) {
 inline void FlipInChunk(const std::string& dir, const std::string& chunk, size_t behind) {
   for (const char* extension : {".pack", ".blob"}) {
     for (const auto& file : FilesBelow(dir, extension)) {
-      const size_t at = ReadFile(file).find(chunk);
+      const size_t at = BytesOfFile(file).find(chunk);
       if (at != std::string::npos) return FlipByteAt(file, at + behind);
     }
   }

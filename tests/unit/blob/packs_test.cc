@@ -29,8 +29,8 @@ TEST(LocalPacksTest, NoNameOfALogLeavesTheDirectory) {
   }
   EXPECT_EQ(std::distance(std::filesystem::directory_iterator(dir.path()), {}), 1);
   EXPECT_EQ(PackPath({"tebo-1.a", 0xab}), "tebo-1.a/00000000000000ab.pack");
-  WriteFile(dir.path() + "/packs/A/00000000000000AB.pack", "not a name of ours");
-  WriteFile(dir.path() + "/packs/notes.txt", "neither");
+  PutFile(dir.path() + "/packs/A/00000000000000AB.pack", "not a name of ours");
+  PutFile(dir.path() + "/packs/notes.txt", "neither");
   EXPECT_TRUE(LocalPackMaker::Open(dir.path() + "/packs")->ListLocal() == packs->ListLocal());
 }
 

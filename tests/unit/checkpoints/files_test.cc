@@ -50,11 +50,11 @@ TEST_F(CheckpointFilesTest, AMapLosesOnlyItsDamagedLinesAndStaysSmall) {
 
 TEST_F(CheckpointFilesTest, AFailedSyncIsRepeatedAsAWhole) {
   SealedMap map(dir_ + "/map");
-  std::filesystem::create_directory(dir_ + "/map.new");
+  std::filesystem::create_directory(dir_ + "/map");  // no file can take its place
   map.Set("a", "1");
   EXPECT_FALSE(map.Sync().ok());
   EXPECT_FALSE(map.Sync().ok());
-  std::filesystem::remove(dir_ + "/map.new");
+  std::filesystem::remove(dir_ + "/map");
   EXPECT_TRUE(map.Sync().ok());
   EXPECT_EQ(Reread(0), map.values());
 }

@@ -22,9 +22,9 @@ namespace {
 
 void ExpectFrozen(const std::string& name, const std::string& bytes) {
   const std::string file = std::string(KEMBAR_SOURCE_DIR) + "/tests/formats/bytes/" + name + ".txt";
-  if (ReadFile(file) == bytes) return;
+  if (BytesOfFile(file) == bytes) return;
   const std::string today = ::testing::TempDir() + name + ".txt";
-  WriteFile(today, bytes);
+  PutFile(today, bytes);
   ADD_FAILURE() << today << " differs from " << file << ". Other bytes need a new number, a step "
                 << "in node/migrate and a new file here: see \"Evolution\" in docs/FORMAT.md.";
 }
@@ -128,7 +128,7 @@ TEST(FrozenBytes, TheChunksAndTheirLedger) {
   std::string path = PackPath(pack), number = keys::WithNumber({}, pack.number);
   path.insert(path.rfind('.'), ".open");
   std::string text = AllKeysOf(dir.path()) + "file " + path + "\n" +
-                     ToHex(ReadFile(dir.path() + kPacksFolder + "/" + path)) + "\n";
+                     ToHex(BytesOfFile(dir.path() + kPacksFolder + "/" + path)) + "\n";
   for (const char* name : {"NUMBER", "REBMUN"}) {
     for (size_t at = 0; (at = text.find(ToHex(number))) != text.npos;) text.replace(at, 16, name);
     std::ranges::reverse(number);

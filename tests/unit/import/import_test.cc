@@ -493,8 +493,7 @@ TEST(ImportOcds, AnotherCurrencyIsNamedAndNotReplaced) {
 }
 
 TEST(ImportFileForm, HasLimits) {
-  EXPECT_EQ(ReadWholeFile("/dev/zero", 1 << 20).status().message(),
-            "/dev/zero: is larger than 1 MiB");
+  EXPECT_EQ(ReadInput("/dev/zero", 1 << 20).status().message(), "/dev/zero: is larger than 1 MiB");
   EXPECT_EQ(ErrorOf(Format::kRup, "[" + std::string(1'100'000, ',') + "]"),
             "file.json: has more than 1048576 rows");
 }

@@ -172,7 +172,7 @@ TEST(Manual, WhatCannotBeReadIsOneError) {
   ASSERT_FALSE(folder.ok());
   EXPECT_EQ(folder.status().ToString(), "/: Is a directory");
   EXPECT_EQ(ReadImportFile(Format::kManual, "/nowhere/m.csv").status().code(), Code::kNotFound);
-  EXPECT_EQ(*ReadWholeFile("/dev/null", 1 << 20), "");
+  EXPECT_EQ(*ReadInput("/dev/null", 1 << 20), "");
 }
 
 TEST(Manual, AContractStandsOnce) {

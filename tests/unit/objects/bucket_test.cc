@@ -92,7 +92,7 @@ TEST_P(BucketTest, NamesAWrongKeyAndAMissingBucket) {
   EXPECT_TRUE(Fails(read(config), Code::kDenied, "correct access_key"));
   config = ServerConfig("plain");
   config.secret_key_file = testing::TempDir() + key_;
-  ASSERT_TRUE(WriteSynced(config.secret_key_file, "wrong\n").ok());
+  ASSERT_TRUE(WriteFile(config.secret_key_file, "wrong\n").ok());
   EXPECT_TRUE(Fails(read(config), Code::kDenied, "the secret key is wrong"));
   std::remove(config.secret_key_file.c_str());
 }

@@ -169,7 +169,7 @@ TEST(ObjectDirectoryTest, WhatAKilledPutLeftIsNotListedAndGoesAfterADay) {
   const std::string dir = testing::TempDir() + "kembar-objects-" + RandomUuid();
   const std::string old = dir + "/.unfinished-old", young = dir + "/.unfinished-young";
   std::filesystem::create_directory(dir);
-  for (const std::string& path : {old, young}) ASSERT_TRUE(WriteSynced(path, "half").ok());
+  for (const std::string& path : {old, young}) ASSERT_TRUE(WriteFile(path, "half").ok());
   std::filesystem::last_write_time(old,
                                    std::filesystem::last_write_time(old) - std::chrono::days(2));
   const auto store = *OpenObjectDirectory(dir);

@@ -34,7 +34,7 @@ void OverwriteAt(const std::string& path, uint64_t offset, const std::string& by
 }
 
 void FlipBitAt(const std::string& path, uint64_t offset) {
-  OverwriteAt(path, offset, {static_cast<char>(ReadFile(path).at(offset) ^ 4)});
+  OverwriteAt(path, offset, {static_cast<char>(BytesOfFile(path).at(offset) ^ 4)});
 }
 
 // A store whose first 300 records are in one table, and a peer with the same log.
@@ -211,11 +211,11 @@ TEST_F(Rescued, ATableThatCannotBeOpenedIsKeptAndReplaced) {
   std::string bytes, kept;
   const auto flip = [&](const std::string& table) {
     FlipBitAt(table, fs::file_size(table) - 1);
-    bytes = ReadFile(table);
+    bytes = BytesOfFile(table);
     kept = table + ".damaged";
   };
   EXPECT_EQ(Survive(false, flip), kRecords);
-  EXPECT_TRUE(ReadFile(kept) == bytes);
+  EXPECT_TRUE(BytesOfFile(kept) == bytes);
   store_->log_files().DropEvidence();
   EXPECT_FALSE(fs::exists(kept));
 }
@@ -228,10 +228,10 @@ TEST_F(Rescued, RecordsThatWereCutOffNeverComeBack) {
   store_.reset();
   for (const auto& entry : fs::directory_iterator(options().dir)) {
     if (entry.path().extension() != ".sst" || entry.path() <= first) continue;
-    const std::string bytes = ReadFile(entry.path());
+    const std::string bytes = BytesOfFile(entry.path());
     fs::remove(entry.path());
     EXPECT_EQ(RocksStore::Open(options()).status().code(), Code::kCorrupt) << entry.path();
-    WriteFile(entry.path(), bytes);
+    PutFile(entry.path(), bytes);
   }
 }
 

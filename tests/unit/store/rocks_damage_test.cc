@@ -58,9 +58,9 @@ class DamagedTable : public testing::Test {
     copy_ = std::make_unique<TempDir>();
     const std::string dir = copy_->path() + "/db";
     fs::copy(original(), dir, fs::copy_options::recursive);
-    std::string bytes = ReadFile(dir + "/" + file);
+    std::string bytes = BytesOfFile(dir + "/" + file);
     bytes[offset] = static_cast<char>(bytes[offset] ^ 0x10);
-    WriteFile(dir + "/" + file, bytes);
+    PutFile(dir + "/" + file, bytes);
     return RocksStore::Open(DamageOptions(dir));
   }
   // The largest or the smallest table of the index: that of the items or that of the positions.
@@ -167,7 +167,7 @@ TEST_F(DamagedTable, ADamagedDirectoryIsMovedAsideWhole) {
   EXPECT_EQ(RocksStore::MoveAside(dir, original()).code(), Code::kExists);
   ASSERT_OK(RocksStore::MoveAside(dir, aside));
   EXPECT_FALSE(fs::exists(dir));
-  EXPECT_EQ(ReadFile(aside + "/" + tables_[0]).size(), SizeOf(tables_[0]));
+  EXPECT_EQ(BytesOfFile(aside + "/" + tables_[0]).size(), SizeOf(tables_[0]));
   EXPECT_EQ(RocksStore::MoveAside(dir, aside + "2").code(), Code::kNotFound);
   fs::create_directory_symlink(aside, dir);
   EXPECT_EQ(RocksStore::MoveAside(dir, aside + "2").code(), Code::kInvalid);

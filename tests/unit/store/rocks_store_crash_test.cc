@@ -50,9 +50,9 @@ class DamagedWal : public testing::Test {
     for (size_t payload : payloads) {
       ASSERT_OK(WriteOne(**store, log_.Append({Put("a", "b", Noise(payload, payload))})));
     }
-    crashed_ = ReadFile(file);
+    crashed_ = BytesOfFile(file);
     store->reset();
-    wal_ = ReadFile(file);
+    wal_ = BytesOfFile(file);
     name_ = std::filesystem::path(file).filename();
     // A fragment has a checksum, a length, and a type. Types 1 and 2 begin a write.
     const auto byte = [this](size_t at) { return size_t{static_cast<uint8_t>(wal_.at(at))}; };
@@ -94,7 +94,7 @@ class DamagedWal : public testing::Test {
   Result<std::unique_ptr<RocksStore>> OpenCopy(const TempDir& copy, const std::string& wal) {
     const std::string dir = copy.path() + "/db";
     if (!std::filesystem::exists(dir)) std::filesystem::copy(original(), dir);
-    WriteFile(dir + "/" + name_, wal);
+    PutFile(dir + "/" + name_, wal);
     return RocksStore::Open(CrashOptions(dir));
   }
   static std::string Zeroed(std::string wal, size_t from, size_t size) {

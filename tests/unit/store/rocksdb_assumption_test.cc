@@ -89,7 +89,7 @@ class WalRecovery : public testing::Test {
       db.Write(std::string(1, static_cast<char>('a' + i)), bytes[i]);
     }
     db.Close();
-    wal_ = ReadFile(file);
+    wal_ = BytesOfFile(file);
     wal_name_ = std::filesystem::path(file).filename();
   }
   // What is found when the log holds `wal` instead: the keys, or the failure.
@@ -97,7 +97,7 @@ class WalRecovery : public testing::Test {
     TempDir copy;
     const std::string dir = copy.path() + "/db";
     std::filesystem::copy(original_.path() + "/db", dir);
-    WriteFile(dir + "/" + wal_name_, wal);
+    PutFile(dir + "/" + wal_name_, wal);
     Database db(dir);
     db.options().wal_recovery_mode = mode;
     const rocksdb::Status s = db.Open();

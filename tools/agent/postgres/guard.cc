@@ -8,11 +8,12 @@
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
+#include <sstream>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/files.h"
 #include "replicator/base/time.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
@@ -53,7 +54,7 @@ std::optional<WalDisk> MeasureWalDisk(const std::filesystem::path& wal) {
   disk->certain = false;
   std::error_code error;
   const std::filesystem::path real = std::filesystem::canonical(above, error);
-  std::ifstream file("/proc/self/mountinfo");
+  std::istringstream file(ContentOrNothing("/proc/self/mountinfo"));
   const std::string mounts(std::istreambuf_iterator<char>(file), {});
   if (error || !IsOnDiskOf(mounts, real, real / wal.lexically_relative(above))) return std::nullopt;
   return disk;

@@ -23,13 +23,7 @@ constexpr char kTrialFile[] = ".kembar-trial";
 constexpr uint32_t kPrivateDirectory = 0750;
 
 Status AsFileOwner(const documents::Owner& user, const std::function<Status()>& work) {
-  if (::geteuid() != 0) return work();
-  const gid_t own_group = ::getegid();
-  const bool became = ::setegid(user.group) == 0 && ::seteuid(user.user) == 0;
-  Status done = became ? work() : SystemError("become " + user.Text());
-  const bool returned = ::seteuid(0) == 0 && ::setegid(own_group) == 0;
-  CHECK(returned);
-  return done;
+  return ::geteuid() == 0 ? AsUser({user.user, user.group}, work) : work();
 }
 
 bool IsArranged(const Arrangement& arrangement, const std::string& path, const FileFacts& facts,

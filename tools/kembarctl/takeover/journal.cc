@@ -60,7 +60,7 @@ Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journa
   Json json;
   ForEachJournalField(&journal,
                       [&json](const char* name, const auto& field) { json[name] = field; });
-  return WriteSynced(JournalPath(config_dir), Dump(json) + "\n");
+  return WriteFile(JournalPath(config_dir), Dump(json) + "\n");
 }
 
 // An empty journal is written, because a file that was only deleted may return after a power cut.

@@ -81,16 +81,11 @@ Status MakeAgentCertificate(const std::string& config_dir) {
 Status WriteAndKeep(const std::string& path, const std::string& text, bool secret) {
   const Result<std::string> before = ReadConfigFile(path);
   if (before.ok() && *before == text) return {};
-  std::error_code error;
   if (before.ok()) {
-    std::filesystem::copy_file(path, path + kKeptSuffix,
-                               std::filesystem::copy_options::overwrite_existing, error);
+    ASSIGN_OR_RETURN(const NewFile as_before, LikeFile(path));
+    RETURN_IF_ERROR(WriteFile(path + kKeptSuffix, *before, as_before));
   }
-  if (error) return {Code::kIo, path + kKeptSuffix + ": " + error.message()};
-  const mode_t mask = ::umask(secret ? 077 : 022);
-  Status written = WriteSynced(path, text);
-  ::umask(mask);
-  return written;
+  return WriteFile(path, text, secret ? NewFile{0600, ServiceUser()} : NewFile{0644});
 }
 
 // False only if the agent is installed, and refuses this text.
@@ -98,11 +93,7 @@ Result<bool> AgentAccepts(const std::string& config_dir, const std::string& text
   const std::string program = InstalledProgram("kembar-agent");
   if (!program.starts_with('/')) return true;
   const std::string draft = config_dir + "/agent.toml.draft";
-  const mode_t mask = ::umask(077);
-  const Status written = WriteSynced(draft, text);
-  ::umask(mask);
-  RETURN_IF_ERROR(written);
-  RETURN_IF_ERROR(GiveToAgent(draft));
+  RETURN_IF_ERROR(WriteFile(draft, text, {0600, ServiceUser()}));
   const bool accepts = RunToEnd({program, "--config", draft, "--print-config"}).ok();
   ::unlink(draft.c_str());
   return accepts;
@@ -210,7 +201,7 @@ Result<std::vector<std::string>> WriteAgentFiles(const std::string& config_dir, 
   }
   const std::string path = config_dir + "/agent.toml";
   RETURN_IF_ERROR(WriteAndKeep(path, AgentFileText(agent), secret));
-  if (secret) RETURN_IF_ERROR(GiveToAgent(path));
+
   return remarks;
 }
 

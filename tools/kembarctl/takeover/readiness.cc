@@ -160,7 +160,7 @@ void PrepareTakeover(const std::string& config_dir, const std::string& log) {
     return;
   }
   Status prepared =
-      WriteSynced(config_dir + "/" + kTakeoverFile, Fill(kTakeoverFileText, {Quoted(log)}));
+      WriteFile(config_dir + "/" + kTakeoverFile, Fill(kTakeoverFileText, {Quoted(log)}));
   if (prepared.ok()) prepared = PrepareUnusedPostgres();
   if (!prepared.ok()) PrintError(prepared.WithHint("kembarctl takeover --dry-run"));
 }

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// users.h — the users of this machine, and work that root does as one of them.
+//
+// Thread-safety: none. While AsUser runs, the whole process is that user.
+#pragma once
+
+#include <sys/types.h>
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "replicator/base/status.h"
+
+namespace kembar {
+
+// The user under whom the services run.
+inline constexpr char kServiceUserName[] = "kembar";
+
+struct SystemUser {
+  uid_t user = 0;
+  gid_t group = 0;
+  bool operator==(const SystemUser&) const = default;
+};
+
+// The user of this name, with his first group.
+std::optional<SystemUser> FindUser(const std::string& name);
+// Who must get a file that only the services may read. Unset: this process is not root, or the
+// machine has no such user.
+std::optional<SystemUser> ServiceUser();
+
+// Runs `work` as this user, with his groups and none of root's. kDenied: this process is neither
+// root nor that user.
+Status AsUser(const SystemUser& who, const std::function<Status()>& work);
+
+}  // namespace kembar

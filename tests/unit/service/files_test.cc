@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+// files_test.cc — writing one file touches no other, and reading one names what is wrong.
+#include "node/service/files.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <set>
+
+namespace kembar {
+namespace {
+
+class WholeFiles : public testing::Test {
+ protected:
+  void SetUp() override { ASSERT_NE(::mkdtemp(dir_.data()), nullptr); }
+  void TearDown() override { std::filesystem::remove_all(dir_); }
+  std::string In(const std::string& name) const { return dir_ + "/" + name; }
+  std::set<std::string> Names() const {
+    std::set<std::string> names;
+    for (const auto& entry : std::filesystem::directory_iterator(dir_))
+      names.insert(entry.path().filename());
+    return names;
+  }
+  std::string dir_ = testing::TempDir() + "kembar-files-XXXXXX";
+};
+
+TEST_F(WholeFiles, ADraftAndTheTargetOfALinkStayAsTheyAre) {
+  ASSERT_TRUE(WriteFile(In("a.new"), "draft").ok());
+  ASSERT_TRUE(WriteFile(In("notes"), "notes").ok());
+  std::filesystem::create_symlink(In("notes"), In("b.new"));
+  std::filesystem::create_symlink(In("notes"), In("c"));
+  for (const char* name : {"a", "b", "c"}) {
+    ASSERT_TRUE(WriteFile(In(name), name).ok());
+    EXPECT_EQ(*ReadFile(In(name)), name);
+  }
+  EXPECT_EQ(*ReadFile(In("a.new")), "draft");
+  EXPECT_EQ(*ReadFile(In("notes")), "notes");
+  EXPECT_THAT(Names(), testing::ElementsAre("a", "a.new", "b", "b.new", "c", "notes"));
+}
+
+TEST_F(WholeFiles, TheModeDependsNeitherOnTheUmaskNorOnTheOldFile) {
+  const mode_t mask = ::umask(077);
+  EXPECT_TRUE(WriteFile(In("a"), "", {.mode = 0644}).ok());
+  ::umask(mask);
+  EXPECT_EQ(LikeFile(In("a"))->mode, 0644u);
+  EXPECT_TRUE(WriteFile(In("a"), "", kPrivateFile).ok());
+  EXPECT_EQ(LikeFile(In("a"))->mode, 0600u);
+}
+
+TEST_F(WholeFiles, RootGivesAFileAwayAndWorksWithoutItsOwnGroups) {
+  if (::geteuid() != 0) GTEST_SKIP() << "only root can become another user";
+  const SystemUser nobody = *FindUser("nobody");
+  ASSERT_TRUE(WriteFile(In("his"), "his", {0600, nobody}).ok());
+  ASSERT_TRUE(WriteFile(In("of root"), "", {0660}).ok());
+  std::filesystem::permissions(dir_, std::filesystem::perms::all);
+  EXPECT_TRUE(AsUser(nobody, [&] { return ReadFile(In("his")).status(); }).ok());
+  EXPECT_EQ(AsUser(nobody, [&] { return ReadFile(In("of root")).status(); }).code(), Code::kIo);
+  EXPECT_EQ(::geteuid(), 0u);
+}
+
+TEST_F(WholeFiles, ANameThatMustBeNewIsNeverTaken) {
+  std::filesystem::create_symlink(In("nowhere"), In("link"));
+  EXPECT_TRUE(WriteFile(In("key"), "first", {.must_be_new = true}).ok());
+  EXPECT_EQ(WriteFile(In("key"), "second", {.must_be_new = true}).code(), Code::kExists);
+  EXPECT_EQ(WriteFile(In("link"), "second", {.must_be_new = true}).code(), Code::kExists);
+  EXPECT_EQ(*ReadFile(In("key")), "first");
+  EXPECT_THAT(Names(), testing::ElementsAre("key", "link"));
+}
+
+TEST_F(WholeFiles, NeitherAFailureNorAKillLeavesAFileForEver) {
+  std::filesystem::create_directory(In("folder"));
+  EXPECT_THAT(WriteFile(In("folder"), "text").message(), testing::HasSubstr(In("folder")));
+  ASSERT_TRUE(WriteFile(In(".kembar-new-0123"), "left by a kill").ok());
+  EXPECT_TRUE(DeleteUnfinishedFiles(dir_).ok());
+  EXPECT_THAT(Names(), testing::ElementsAre("folder"));
+}
+
+TEST_F(WholeFiles, AReadTellsAbsenceFromSizeAndFromFailure) {
+  ASSERT_TRUE(WriteFile(In("a"), "12345").ok());
+  EXPECT_EQ(*ReadFile(In("a"), 5), "12345");
+  EXPECT_EQ(ReadFile(In("a"), 4).status().code(), Code::kInvalid);
+  EXPECT_EQ(ReadFile("/dev/zero", 100'000).status().code(), Code::kInvalid);
+  EXPECT_EQ(ReadFile(In("b")).status().code(), Code::kNotFound);
+  EXPECT_EQ(*ReadFileIfAny(In("b")), "");
+  EXPECT_EQ(ReadFileIfAny(dir_).status().code(), Code::kIo);
+}
+
+}  // namespace
+}  // namespace kembar
