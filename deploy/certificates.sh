@@ -58,10 +58,16 @@ names_in() {  # file
 
 make_authority() {  # institution
   [ ! -e authority.key ] || fail "authority.key is there already (hint: one authority is enough)"
+  [ ! -e authority.pem ] || fail "authority.pem is there already (hint: bring its authority.key back, or move it away)"
+  new=$(mktemp -d ./.kembar-new-XXXXXXXX)
+  trap 'rm -rf "$new"' EXIT
   new_key -x509 -days 3650 -subj "/O=$1/CN=$1 authority" -addext "subjectKeyIdentifier=hash" \
     -addext "subjectAltName=URI:spiffe://$1" -addext "basicConstraints=critical,CA:TRUE,pathlen:0" \
-    -addext "keyUsage=critical,keyCertSign,cRLSign" -keyout authority.key.new -out authority.pem
-  mv authority.key.new authority.key  # with it, the authority counts as made
+    -addext "keyUsage=critical,keyCertSign,cRLSign" -keyout "$new/key" -out "$new/certificate"
+  sync "$new/key" "$new/certificate" 2>/dev/null || sync
+  mv "$new/key" authority.key
+  mv "$new/certificate" authority.pem
+  rmdir "$new"
   cat authority.pem >>authorities.pem
   chmod 644 authority.pem authorities.pem
   echo "made authority.pem for $1"
@@ -91,7 +97,7 @@ make_certificate() {  # kind, institution, name, days (optional)
   [ "$1" != person ] || days=90
   days=${4:-$days}
   [ "$1" != node ] || names+=",DNS:node.kembar"
-  new=$(mktemp -d)
+  new=$(mktemp -d ./.kembar-new-XXXXXXXX)
   trap 'rm -rf "$new"' EXIT
   new_key -new -subj "/O=$2/CN=$3" -keyout "$new/key" -out "$new/request"
   ssl x509 -req -in "$new/request" -CA authority.pem -CAkey authority.key -days "$days" -out "$new/certificate" \
@@ -107,7 +113,7 @@ make_page_certificate() {  # host...
   for host; do
     if [[ $host =~ ^[0-9.]+$ || $host == *:* ]]; then names+=",IP:$host"; else names+=",DNS:$host"; fi
   done
-  new=$(mktemp -d)
+  new=$(mktemp -d ./.kembar-new-XXXXXXXX)
   trap 'rm -rf "$new"' EXIT
   new_key -x509 -days 825 -subj "/O=Kembar/CN=${1:0:64}" -addext "subjectAltName=${names#,}" \
     -addext "basicConstraints=critical,CA:FALSE" -addext "extendedKeyUsage=serverAuth" \
@@ -119,14 +125,14 @@ make_page_certificate() {  # host...
 
 put_in_place() {  # file; the key and the certificate are in $new
   local file=$1
-  cat "$new/key" "$new/certificate" >"$file.new"
-  rm -r "$new"
+  cat "$new/key" "$new/certificate" >"$new/pair"
   # Whoever reads the old one, such as a service, must be able to read the new one.
-  if [ -e "$file" ] && ! { chown --reference="$file" "$file.new" && chmod --reference="$file" "$file.new"; }; then
-    rm "$file.new"
+  if [ -e "$file" ] && ! { chown --reference="$file" "$new/pair" && chmod --reference="$file" "$new/pair"; }; then
     fail "$file belongs to somebody else, and was not replaced (hint: do it as root)"
   fi
-  mv "$file.new" "$file"
+  sync "$new/pair" 2>/dev/null || sync
+  mv "$new/pair" "$file"
+  rm -r "$new"
 }
 
 plain='^[A-Za-z0-9._-]+$'
@@ -136,6 +142,7 @@ case ${1:-} in
     [ $# -ge 3 ] && [[ $2 =~ $plain ]] || { usage >&2; exit 2; }
     for who in "${@:3}"; do
       [[ $who =~ ^(node|agent|person)/[A-Za-z0-9._-]+$ ]] || fail "$who is not node/NAME, agent/NAME or person/NAME"
+      [ ! -e "${who/\//-}.pem" ] || fail "${who/\//-}.pem is there already (hint: to renew it: $self ${who%/*} $2 ${who#*/})"
     done
     make_authority "$2"
     for who in "${@:3}"; do make_certificate "${who%/*}" "$2" "${who#*/}"; done ;;

@@ -81,6 +81,8 @@ Result<pid_t> StartProgram(Program program) {
   posix_spawn_file_actions_adddup2(&files, program.output, STDOUT_FILENO);
   posix_spawn_file_actions_adddup2(&files, program.errors, STDERR_FILENO);
   posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  if (!program.directory.empty())
+    posix_spawn_file_actions_addchdir_np(&files, program.directory.c_str());
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t none;

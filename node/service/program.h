@@ -31,7 +31,8 @@ struct Program {
   int input = -1;  // the descriptor of its standard input; -1: it reads nothing
   int output = STDERR_FILENO;
   int errors = STDERR_FILENO;
-  bool own_session = false;  // Ctrl-C does not reach it
+  bool own_session = false;    // Ctrl-C does not reach it
+  std::string directory = {};  // where it works; empty: where this process does
 };
 
 // Starts a program. The caller must call WaitForProgram. kNotFound: the program is not installed.

@@ -108,8 +108,9 @@ Result<Recorded> AskWhatToRecord(const Questions& questions, const Recorded& giv
 
 // Whether a source has ever written to the log. From then on it must keep its name.
 Result<bool> LogHasSources() {
-  ASSIGN_OR_RETURN(const std::string listed,
-                   OutputOf({InstalledProgram("kembarctl"), "--output", "json", "source", "list"}));
+  ASSIGN_OR_RETURN(
+      const std::string listed,
+      OutputOf({.words = {InstalledProgram("kembarctl"), "--output", "json", "source", "list"}}));
   return Json::parse(listed, nullptr, false) != Json::array();
 }
 

@@ -117,8 +117,9 @@ Result<std::string> DescribeAgent(const std::string& dir) {
 }
 
 Result<std::string> DescribeJournal(const std::string& unit, const OwnWording& wording) {
-  ASSIGN_OR_RETURN(const std::string entries, OutputOf({"journalctl", "--unit", unit, "--lines=300",
-                                                        "--all", "--output=json", "--quiet"}));
+  ASSIGN_OR_RETURN(const std::string entries,
+                   OutputOf({.words = {"journalctl", "--unit", unit, "--lines=300", "--all",
+                                       "--output=json", "--quiet"}}));
   std::string text;
   for (const std::string& line : SupportLines(entries)) {
     const Json entry = Json::parse(line, nullptr, false);
@@ -152,7 +153,7 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
     const std::string file = options.dir + "/" + config;
     if (std::error_code error; !std::filesystem::exists(file, error)) continue;
     const Result<std::string> all =
-        OutputOf({InstalledProgram(program), "--config", file, "--print-config"});
+        OutputOf({.words = {InstalledProgram(program), "--config", file, "--print-config"}});
     add(config, all.ok() ? Result<std::string>(FilterConfig(*all)) : all);
     if (std::string_view(program) == "kembar-agent") add("metrics", DescribeAgent(options.dir));
   }

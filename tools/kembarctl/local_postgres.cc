@@ -52,7 +52,8 @@ std::string ServiceOfServer(const std::string& data_dir) {
   const std::string pid = FirstLineOf(data_dir + "/postmaster.pid");
   const std::string service = ServiceInCgroups(ContentOrNothing("/proc/" + pid + "/cgroup"));
   if (service.empty()) return {};
-  const Result<std::string> main = OutputOf({"systemctl", "show", "-p", "MainPID", service});
+  const Result<std::string> main =
+      OutputOf({.words = {"systemctl", "show", "-p", "MainPID", service}});
   return main.ok() && *main == "MainPID=" + pid + "\n" ? service : "";
 }
 

@@ -2,7 +2,6 @@
 #include "tools/kembarctl/site_files.h"
 
 #include <absl/strings/ascii.h>
-#include <pwd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,6 +15,7 @@
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "replicator/health/texts.h"
+#include "tools/kembarctl/certificates.h"
 #include "tools/kembarctl/format.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/site_edits.h"
@@ -27,33 +27,20 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr char kMapping[] = "spse-mapping.toml";
-constexpr char kCertificateMaker[] = "kembar-certificates";
-// A person's certificate is valid as long as those of machines, so all are renewed on the same day.
-constexpr char kPersonDays[] = "365";
 
-// Only the service, and root, may read what is written for it.
-Status GiveToService(const std::string& file) {
-  const passwd* const user = ::getpwnam(kServiceUserName);
-  if (user == nullptr || ::geteuid() != 0) return {};
-  if (::chown(file.c_str(), user->pw_uid, user->pw_gid) == 0) return {};
-  return {Code::kIo, "cannot give " + file + " to user kembar"};
+void TellOfKept(const Certificates& certificates) {
+  for (const std::string& path : certificates.kept())
+    Note("A file was in the way, and is kept as {}.", {path});
 }
 
-Status MakeServiceCertificate(const std::string& kind, const std::string& institution,
-                              const std::string& name) {
-  RETURN_IF_ERROR(RunToEnd({InstalledProgram(kCertificateMaker), kind, institution, name}));
-  return GiveToService(kind + "-" + name + ".pem");
-}
-
-// It signs itself, so people need its fingerprint to trust it.
 Status MakePageCertificate(const NewSite& site) {
   ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(site.address));
-  ASSIGN_OR_RETURN(const std::string said,
-                   OutputOf({InstalledProgram(kCertificateMaker), "page", at.host}));
-  const std::string fingerprint = said.substr(said.rfind('=') + 1);
-  Note(Say("The SHA-256 fingerprint of the page's certificate:") + "\n  " +
-       fingerprint.substr(0, fingerprint.find('\n')));
-  return GiveToService("page.pem");
+  Certificates certificates(site.dir, site.institution);
+  const Result<std::string> fingerprint = certificates.MakeForPage(at.host);
+  TellOfKept(certificates);
+  RETURN_IF_ERROR(fingerprint.status());
+  Note(Say("The SHA-256 fingerprint of the page's certificate:") + "\n  " + *fingerprint);
+  return {};
 }
 
 // Gives the other institution the rights that the runbook needs, but only on the log that both
@@ -166,20 +153,15 @@ std::string PersonName() {
 }
 
 Status MakeCertificates(const NewSite& site) {
-  // An earlier attempt may have left an authority for another institution.
-  const Result<std::string> before = ReadConfigFile("authority.pem");
-  const Result<std::string> institution = before.ok() ? InstitutionOf(*before) : before.status();
-  std::error_code error;
-  if (institution.ok() && *institution != site.institution) fs::remove("authority.key", error);
-  if (!fs::exists("authority.key")) {
-    RETURN_IF_ERROR(RunToEnd({InstalledProgram(kCertificateMaker), "authority", site.institution}));
-  }
-  RETURN_IF_ERROR(MakeServiceCertificate("node", site.institution, site.site));
-  RETURN_IF_ERROR(RunToEnd({InstalledProgram(kCertificateMaker), "person", site.institution,
-                            PersonName(), kPersonDays}));
-  RETURN_IF_ERROR(MakeServiceCertificate("agent", site.institution, "drill"));
+  Certificates certificates(site.dir, site.institution);
+  Status made = certificates.MakeAuthority();
+  if (made.ok()) made = certificates.MakeForService("node", site.site);
+  if (made.ok()) made = certificates.MakeForPerson(PersonName());
+  if (made.ok()) made = certificates.MakeForService("agent", "drill");
   // A takeover needs this one, and authority.key will be offline on that day.
-  return MakeServiceCertificate("agent", site.institution, "spse");
+  if (made.ok()) made = certificates.MakeForService("agent", "spse");
+  TellOfKept(certificates);
+  return made;
 }
 
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other) {
@@ -249,7 +231,8 @@ Status ChangeRecorded(const Recorded& recorded) {
   if (!fs::exists("agent-spse.pem", error)) {
     ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile("authority.pem"));
     ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(authority));
-    RETURN_IF_ERROR(MakeServiceCertificate("agent", institution, "spse")
+    RETURN_IF_ERROR(Certificates(".", institution)
+                        .MakeForService("agent", "spse")
                         .WithHint("put authority.key back into /etc/kembar, and try again"));
   }
   return WriteAgent(sections, recorded);

@@ -46,12 +46,12 @@ Fd DialDaemon(const HostPort& address) {
 
 }  // namespace
 
-Result<std::string> OutputOf(const std::vector<std::string>& arguments) {
-  ASSIGN_OR_RETURN(const ProgramEnd ended, RunProgram({arguments}));
+Result<std::string> OutputOf(const Program& program) {
+  ASSIGN_OR_RETURN(const ProgramEnd ended, RunProgram(program));
   if (ended.failure.empty()) return ended.output;
   std::string text = ended.failure + "\n" + ended.output + ended.errors;
   absl::StripTrailingAsciiWhitespace(&text);
-  return Status(Code::kIo, arguments.front() + ": " + text.substr(text.rfind('\n') + 1));
+  return Status(Code::kIo, program.words.front() + ": " + text.substr(text.rfind('\n') + 1));
 }
 
 bool HasSystemd() {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/service/program.h"
 #include "node/service/users.h"
 #include "replicator/base/status.h"
 
@@ -20,9 +21,9 @@ inline constexpr char kConfigDir[] = "/etc/kembar";
 
 // Runs a program to its end, and returns its output. If it fails, the last line that it wrote is
 // the error.
-Result<std::string> OutputOf(const std::vector<std::string>& arguments);
+Result<std::string> OutputOf(const Program& program);
 inline Status RunToEnd(const std::vector<std::string>& arguments) {
-  return OutputOf(arguments).status();
+  return OutputOf({.words = arguments}).status();
 }
 bool HasSystemd();
 

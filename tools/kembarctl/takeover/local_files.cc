@@ -2,7 +2,6 @@
 #include "tools/kembarctl/takeover/local_files.h"
 
 #include <absl/strings/str_join.h>
-#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,6 +13,7 @@
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "tools/capture/mapping.h"
+#include "tools/kembarctl/certificates.h"
 #include "tools/kembarctl/format.h"
 #include "tools/kembarctl/this_server.h"
 
@@ -61,21 +61,6 @@ void TakeAgentFile(const std::filesystem::path& path, const std::string& log, Lo
   if (!file->Has("documents_sink")) return;
   local->standbys.push_back(standby + "/documents");
   local->warm_dir = file->One("documents_sink").Texts()["dir"];
-}
-
-Status GiveToAgent(const std::string& file) {
-  const passwd* const user = ::getpwnam(kServiceUserName);
-  if (user == nullptr || ::geteuid() != 0) return {};
-  if (::chown(file.c_str(), user->pw_uid, user->pw_gid) == 0) return {};
-  return {Code::kIo, "cannot give " + file + " to user kembar"};
-}
-
-Status MakeAgentCertificate(const std::string& config_dir) {
-  // It writes into the current directory.
-  RETURN_IF_ERROR(RunToEnd({"sh", "-ec", R"(cd "$0"; exec "$@")", config_dir,
-                            InstalledProgram("kembar-certificates"), "agent",
-                            OwnIdentity()->institution, "spse"}));
-  return GiveToAgent(config_dir + "/" + kAgentCertificate);
 }
 
 Status WriteAndKeep(const std::string& path, const std::string& text, bool secret) {
@@ -148,7 +133,9 @@ Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const Local
                   Say("there is no valid certificate for the agent: {}", {usual.certificate}),
                   Say("put authority.key back into {}, and type the command again", {config_dir}));
   }
-  if (make) RETURN_IF_ERROR(MakeAgentCertificate(config_dir));
+  if (make)
+    RETURN_IF_ERROR(
+        Certificates(config_dir, OwnIdentity()->institution).MakeForService("agent", "spse"));
   return usual;
 }
 

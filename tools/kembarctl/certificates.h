@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// certificates.h — makes the keys and certificates of a site with kembar-certificates.
+//
+// No key is deleted or replaced. A certificate that is the wanted one stays. Any other file of that
+// name is kept as NAME.before-1, NAME.before-2, and so on.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+
+namespace kembar::ctl {
+
+class Certificates {
+ public:
+  // `dir` is the folder of the configuration.
+  Certificates(std::string dir, std::string institution)
+      : dir_(std::move(dir)), institution_(std::move(institution)) {}
+
+  Status MakeAuthority();
+  // `kind` is "node" or "agent". Only the services, and root, may read the file KIND-NAME.pem.
+  Status MakeForService(const std::string& kind, const std::string& name);
+  Status MakeForPerson(const std::string& name);
+  // Returns the SHA-256 fingerprint. The certificate signs itself, so people need that to trust it.
+  Result<std::string> MakeForPage(const std::string& host);
+
+  // The new paths of the files that were in the way.
+  const std::vector<std::string>& kept() const { return kept_; }
+
+ private:
+  Status Make(const std::string& kind, const std::string& name);
+  Result<std::string> RunMaker(std::vector<std::string> words) const;
+  Status SetAside(const std::string& name);
+
+  const std::string dir_, institution_;
+  std::vector<std::string> kept_;
+};
+
+// Gives a file or a folder to the user of the services, if this process is root.
+Status GiveToService(const std::string& path);
+
+}  // namespace kembar::ctl
