@@ -43,6 +43,7 @@ class LogCopy {
   const std::map<uint64_t, uint64_t>& gaps() const { return gaps_; }
   // Returns the chunks that documents in the records refer to, but that the copy lacks.
   std::vector<Digest> Missing() const;
+  bool Holds(const Digest& chunk) const { return held_.contains(chunk); }
 
   // Call this before records are added. It compares the records that LOG.end does not vouch for
   // with those of a node. `read` passes the node's frames from an index on, until `each` returns

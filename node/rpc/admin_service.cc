@@ -322,6 +322,12 @@ class AdminService final : public v1::Admin::Service {
                          v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       RETURN_IF_ERROR(CheckOwnPerson(*call, kRemovesData));
+      // Sound chunks count as missing then, so no copy can be known to have all that is here.
+      if (parts_.blobs != nullptr && parts_.blobs->doubtful()) {
+        return kembar::Status(Code::kPrecondition,
+                              "this node is still reading its documents after damage",
+                              "wait until kembarctl verify ends, and type the command again");
+      }
       RETURN_IF_ERROR(SecondPerson(*call, log, Act::kRemoval).status());
       if (request->root().size() != sizeof(Digest)) {
         return kembar::Status(Code::kInvalid, "root: not a SHA-256");

@@ -430,6 +430,12 @@ class ClusterTest(unittest.TestCase):
                 out.write(content if isinstance(content, bytes) else content.encode())
         return path
 
+    def preloaded(self, source):
+        """Builds a library of this C++ text. Returns the environment in which a program uses its functions."""
+        built = run("c++", "-shared", "-fPIC", "-o", self.path("preloaded.so"), self.path("preloaded.cc", source))
+        self.assertEqual(built.code, 0, str(built))
+        return {"LD_PRELOAD": self.path("preloaded.so")}
+
     def small_disk(self, mebibytes):
         """A small file system of its own. Returns where it is."""
         if os.geteuid() != 0 or shutil.which("mount") is None:

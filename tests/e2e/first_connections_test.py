@@ -29,12 +29,9 @@ class FirstConnectionsTest(ClusterTest):
 
     def test_every_living_node_answers(self):
         cluster = self.start_cluster("tebo", "jambi", "padang")
-        source = self.path("slow.cc", SLOW_PROVIDER % (ABSEIL_LOCK, ABSEIL_LOCK))
-        built = run("c++", "-shared", "-fPIC", "-o", self.path("slow.so"), source)
-        self.assertEqual(built.code, 0, str(built))
+        slow = self.preloaded(SLOW_PROVIDER % (ABSEIL_LOCK, ABSEIL_LOCK))
         for _ in range(3):
-            done = run(program("kembarctl"), "--node", cluster.addresses, "--output", "json", "status",
-                       env={"LD_PRELOAD": self.path("slow.so")})
+            done = run(program("kembarctl"), "--node", cluster.addresses, "--output", "json", "status", env=slow)
             self.assertIn("delayed", done.err)
             self.assertEqual([node["reachable"] for node in done.json()["nodes"]], [True] * 3, str(done))
 

@@ -259,6 +259,16 @@ const NodeView* Cluster::BestReader(const std::string& log) const {
   return best;
 }
 
+std::vector<std::shared_ptr<NodeStubs>> Cluster::Holders(const std::string& log,
+                                                         const std::shared_ptr<NodeStubs>& first) {
+  std::vector<std::shared_ptr<NodeStubs>> holders = {first};
+  for (const NodeView& view : nodes_) {
+    if (view.Log(log) != nullptr && view.address != first->address)
+      holders.push_back(Stubs(view.address));
+  }
+  return holders;
+}
+
 Result<const NodeView*> Cluster::WaitForPrimary(const std::string& log, const Deadline& deadline) {
   Backoff backoff;
   while (true) {

@@ -74,6 +74,9 @@ class Cluster {
   Result<const NodeView*> WaitForPrimary(const std::string& log, const Deadline& deadline);
 
   std::shared_ptr<NodeStubs> Stubs(const std::string& address) { return channels_->Get(address); }
+  // Returns `first`, and then all other reachable nodes that hold the log. Any may have a chunk.
+  std::vector<std::shared_ptr<NodeStubs>> Holders(const std::string& log,
+                                                  const std::shared_ptr<NodeStubs>& first);
 
  private:
   Status CheckVersions() const;

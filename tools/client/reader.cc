@@ -80,11 +80,4 @@ Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as
   return odd;
 }
 
-Status GetChunks(NodeStubs* node, const std::string& log, std::span<const Digest> digests,
-                 const Deadline& deadline, const Each<v1::GetResponse>& each) {
-  auto request = RequestFor<v1::ChunksRequest>(log);
-  for (const Digest& digest : digests) request.add_digests(std::string(AsBytes(digest)));
-  return ReadStream(node->blob, &v1::Blob::Stub::Get, request, each, deadline);
-}
-
 }  // namespace kembar::client

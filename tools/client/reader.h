@@ -98,8 +98,5 @@ Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
 Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                      const std::string& package, std::string_view item_prefix,
                      const std::function<Status(const v1::ItemVersion&)>& each);
-// Reads chunks in this order. kNotFound, kCorrupt: the node has no intact copy of the next one.
-Status GetChunks(NodeStubs* node, const std::string& log, std::span<const Digest> digests,
-                 const Deadline& deadline, const Each<v1::GetResponse>& each);
 
 }  // namespace kembar::client

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/documents/fetch.h"
 
-#include <future>
 #include <map>
 #include <utility>
 
@@ -173,51 +172,6 @@ Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& lo
                               no_row ? "no row has this number" : "its row names no file"});
   }
   return found;
-}
-
-Result<std::string> Fetcher::Get(const Digest& digest) {
-  Status silent;
-  const size_t first = first_;
-  if (stop_.stop_requested()) return Status(Code::kCancelled, "stopping");
-  for (size_t turn = 0; turn < nodes_.size(); ++turn) {
-    const size_t at = (first + turn) % nodes_.size();
-    std::string chunk;
-    const Status asked =
-        client::GetChunks(nodes_[at].get(), log_, std::span(&digest, 1),
-                          client::Deadline::After(silence_), [&](const v1::GetResponse& response) {
-                            chunk = response.chunk();
-                            return true;
-                          });
-    if (asked.ok() && Sha256({chunk}) == digest) return chunk;
-    const Code code = asked.code();
-    const bool answered = asked.ok() || code == Code::kNotFound || code == Code::kCorrupt ||
-                          code == Code::kUnimplemented;  // an old version without documents
-    if (answered) continue;
-    silent = asked.Prepend("node " + nodes_[at]->address);
-    if (at == first_) first_ = (at + 1) % nodes_.size();
-  }
-  // Say "missing" only if all nodes have answered.
-  if (silent.ok()) return Status(Code::kNotFound, "missing at every reachable node");
-  return Status(Code::kTimeout, "not fetched: " + silent.message());
-}
-
-Status Fetcher::Fetch(const Document& document,
-                      const std::function<Status(std::string_view)>& each) {
-  const std::vector<Digest>& chunks = document.chunks;
-  std::future<Result<std::string>> next;
-  for (size_t i = 0; i < chunks.size(); ++i) {
-    const Result<std::string> chunk = next.valid() ? next.get() : Get(chunks[i]);
-    if (!chunk.ok()) {
-      return chunk.status().Prepend("chunk " + std::to_string(i + 1) + " of " +
-                                    std::to_string(chunks.size()));
-    }
-    // The next chunk comes while this one is written.
-    if (i + 1 < chunks.size()) {
-      next = std::async(std::launch::async, [this, &chunks, i] { return Get(chunks[i + 1]); });
-    }
-    RETURN_IF_ERROR(each(*chunk));
-  }
-  return Status::Ok();
 }
 
 }  // namespace kembar::documents

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// fetch.h — lists the documents of a log, fetches their chunks from the nodes, and writes them as
-// files or compares them with files.
-//
-// Every chunk is checked against its SHA-256 before it is used. If one node has no intact copy of a
-// chunk, the next node is asked.
+// fetch.h — lists the documents of a log, and writes them as files or compares them with files.
 //
 // Thread-safety: the functions may be called from many threads.
 #pragma once
@@ -24,6 +20,7 @@
 #include "replicator/schema/items.h"
 #include "tools/client/channel.h"
 #include "tools/client/deadline.h"
+#include "tools/client/fetcher.h"
 #include "tools/documents/places.h"
 #include "tools/documents/tree.h"
 
@@ -81,33 +78,7 @@ Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& lo
                                   const v1::AsOf& as_of, const std::vector<std::string>& packages,
                                   std::vector<PlacedDocument>* living);
 
-using Nodes = std::vector<std::shared_ptr<client::NodeStubs>>;
-
-// Fetches the chunks of documents, each from the first node that has it. Any thread may use it.
-class Fetcher {
- public:
-  // A node that does not send a chunk (1 MiB) in this time counts as silent.
-  static constexpr client::Millis kSilence{30'000};
-
-  // `stop` ends a fetch at the next chunk (kCancelled).
-  Fetcher(std::string log, Nodes nodes, client::Millis silence = kSilence,
-          std::stop_token stop = {})
-      : log_(std::move(log)), nodes_(std::move(nodes)), silence_(silence), stop_(std::move(stop)) {}
-
-  // Calls `each` with the bytes of each chunk, in the order of the document. kNotFound: no
-  // reachable node has one of the chunks. kTimeout: a chunk is missing, and a node that may have it
-  // fell silent or cannot be reached.
-  Status Fetch(const Document& document, const std::function<Status(std::string_view)>& each);
-
- private:
-  Result<std::string> Get(const Digest& digest);
-
-  const std::string log_;
-  const Nodes nodes_;
-  const client::Millis silence_;
-  const std::stop_token stop_;
-  std::atomic<size_t> first_ = 0;  // the node to ask first; never one that fell silent
-};
+using client::Fetcher, client::Nodes;
 
 // ---- Documents as files (restore.cc) -----------------------------------------------------------
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tools/archive/format.h"
+#include "tools/client/fetcher.h"
 
 namespace kembar::ctl {
 namespace {
@@ -19,10 +20,6 @@ class NodeArchiveSource final : public archive::Source {
         past_damage_(past_damage) {
     const client::NodeView* const primary = context->cluster()->Primary(log());
     is_primary_ = primary != nullptr && primary->name == site_;
-    for (const client::NodeView& other : context->cluster()->nodes()) {
-      if (other.name == site_ || other.Log(log()) == nullptr) continue;
-      others_.push_back(context->cluster()->Stubs(other.address));
-    }
   }
 
   Result<Reach> Now() override {
@@ -83,14 +80,12 @@ class NodeArchiveSource final : public archive::Source {
 
   Status ReadChunks(std::span<const Digest> digests,
                     const std::function<void(const Digest&, std::string)>& each) override {
-    ASSIGN_OR_RETURN(std::vector<Digest> lacking, ReadChunksAt(node_.get(), digests, each));
-    for (size_t i = 0; i < others_.size() && !lacking.empty(); ++i) {
-      // The archive owes what another site cannot give now, and asks for it in the next run.
-      Result<std::vector<Digest>> rest = ReadChunksAt(others_[i].get(), lacking, each);
-      if (!rest.ok()) break;
-      lacking = *std::move(rest);
-    }
-    return {};
+    // The archive owes what no site can give now, and asks for it in the next run.
+    const auto take = [&each](const Digest& digest, std::string bytes) {
+      each(digest, std::move(bytes));
+      return Status();
+    };
+    return fetcher_.FetchAll(digests, take).Prepend("read the documents");
   }
 
   Status ReadDocuments(uint64_t to, const std::function<void(std::string_view)>& each) override {
@@ -134,36 +129,11 @@ class NodeArchiveSource final : public archive::Source {
  private:
   const std::string& log() const { return context_->log(); }
 
-  // Returns the chunks of which this node has no intact copy.
-  Result<std::vector<Digest>> ReadChunksAt(
-      client::NodeStubs* node, std::span<const Digest> digests,
-      const std::function<void(const Digest&, std::string)>& each) const {
-    std::vector<Digest> lacking;
-    while (!digests.empty()) {
-      auto request = client::RequestFor<v1::ChunksRequest>(log());
-      for (const Digest& digest : digests) request.add_digests(std::string(AsBytes(digest)));
-      const auto take = [&](v1::GetResponse& answer) {
-        if (digests.empty()) return false;
-        each(digests.front(), std::move(*answer.mutable_chunk()));
-        digests = digests.subspan(1);
-        return true;
-      };
-      const Status read = client::ReadStream(node->blob, &v1::Blob::Stub::Get, request, take);
-      if (digests.empty()) break;
-      if (read.code() != Code::kNotFound && read.code() != Code::kCorrupt) {
-        RETURN_IF_ERROR(read.Prepend("read the documents"));
-      }
-      lacking.push_back(digests.front());
-      digests = digests.subspan(1);
-    }
-    return lacking;
-  }
-
   Context* const context_;
   const std::string site_;
   const std::shared_ptr<client::NodeStubs> node_;
   const bool past_damage_;
-  std::vector<std::shared_ptr<client::NodeStubs>> others_;
+  const client::Fetcher fetcher_{log(), context_->cluster()->Holders(log(), node_)};
   bool is_primary_ = false;
   bool is_protected_ = false;
 };

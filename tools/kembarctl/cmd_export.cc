@@ -3,21 +3,23 @@
 // and `log remove` deletes a log from one node.
 #include <algorithm>
 
+#include <absl/strings/str_join.h>
+
 #include "node/copy/log_copy.h"
 #include "node/service/files.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/bytes.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
+#include "tools/client/fetcher.h"
 #include "tools/client/losses.h"
 #include "tools/documents/upload.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/import_plan.h"
 
 namespace kembar::ctl {
 namespace {
-
-constexpr size_t kChunksAtOnce = 256;
 
 struct CopyOptions {
   std::string dir;
@@ -109,46 +111,48 @@ Result<bool> UpdateRecords(Context* context, client::NodeStubs* node, LogCopy* c
   return mended;
 }
 
-// Copies the contents of documents. Skips chunks that the node itself lacks.
-Status CopyChunks(client::NodeStubs* node, const std::string& log, LogCopy* copy) {
-  const std::vector<Digest> missing = copy->Missing();
+// Adds those of these chunks that the copy lacks, and that any site can give.
+Status CopyChunks(const client::Fetcher& fetcher, std::vector<Digest> wanted, LogCopy* copy) {
+  std::erase_if(wanted, [copy](const Digest& chunk) { return copy->Holds(chunk); });
   const ProgressFn progress = ShowProgress("documents");
-  for (size_t next = 0; next < missing.size();) {
-    const size_t count = std::min(kChunksAtOnce, missing.size() - next);
-    Status added;
-    const auto add = [&](const v1::GetResponse& response) {
-      added = copy->AddChunk(response.chunk());
-      progress(++next, missing.size());
-      return added.ok();
-    };
-    const Status status = client::GetChunks(node, log, std::span(missing).subspan(next, count),
-                                            client::Deadline::Never(), add);
-    RETURN_IF_ERROR(added);
-    if (status.code() == Code::kNotFound || status.code() == Code::kCorrupt) {
-      ++next;
-    } else {
-      RETURN_IF_ERROR(status);
-    }
-  }
-  return {};
+  uint64_t done = 0;
+  return fetcher.FetchAll(wanted, [&](const Digest& digest, const std::string& bytes) {
+    progress(++done, wanted.size());
+    return copy->AddChunk(digest, bytes);
+  });
 }
 
-// Names the documents of which the copy lacks chunks.
-Status NoteLostDocuments(LogCopy* copy, client::Losses* losses) {
-  const std::vector<Digest> missing = copy->Missing();
-  if (missing.empty() || losses == nullptr) return {};
-  const auto is_missing = [&](const Digest& chunk) {
-    return std::ranges::binary_search(missing, chunk);
-  };
-  return copy->ForEachRecord([&](std::string_view frame) -> Status {
+std::vector<Document> DocumentsIn(const std::vector<SetAside>& asides) {
+  std::vector<Document> documents;
+  for (const SetAside& aside : asides) {
+    for (const v1::Record& record : aside.records) {
+      if (record.kind() != v1::RECORD_KIND_PUT || !IsDocument(record.item())) continue;
+      Result<Document> document = DecodeDocument(record.payload());
+      if (document.ok()) documents.push_back(*std::move(document));
+    }
+  }
+  return documents;
+}
+
+bool IsWholeIn(const LogCopy& copy, const Document& document) {
+  return std::ranges::all_of(document.chunks,
+                             [&copy](const Digest& chunk) { return copy.Holds(chunk); });
+}
+
+// Returns the paths of the documents of which the copy lacks chunks.
+Result<std::set<std::string>> LostDocuments(LogCopy* copy, client::Losses* losses) {
+  std::set<std::string> paths;
+  if (copy->Missing().empty()) return paths;
+  RETURN_IF_ERROR(copy->ForEachRecord([&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
     if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
     const Result<Document> document = DecodeDocument(record.payload);
-    if (document.ok() && std::ranges::any_of(document->chunks, is_missing)) {
-      losses->AddPut(record.package, record.item, record.index);
-    }
+    if (!document.ok() || IsWholeIn(*copy, *document)) return {};
+    paths.insert(document->path);
+    if (losses != nullptr) losses->AddPut(record.package, record.item, record.index);
     return {};
-  });
+  }));
+  return paths;
 }
 
 // A node of an older version signs nothing.
@@ -162,20 +166,40 @@ Status CopyCheckpoints(Context* context, client::NodeStubs* node, const std::str
   return answer->kept().empty() ? Status() : WriteFile(path, answer->kept());
 }
 
+struct Exported {
+  std::string log, dir;
+  uint64_t records = 0, bytes = 0;
+  Digest root{};
+  bool mended = false;  // the copy's records were damaged, and were all copied again
+  std::map<uint64_t, uint64_t> gaps = {};  // the first and the last index of each
+  uint64_t missing_chunks = 0;
+  // The paths of the documents whose contents no site has given.
+  std::set<std::string> lost = {}, lost_in_quarantine = {};
+
+  bool lacks_something() const {
+    return !gaps.empty() || !lost.empty() || !lost_in_quarantine.empty();
+  }
+};
+
 // Brings the copy up to date with the node, and verifies it by reading it again from the disk.
-Result<Answer> RunExport(Context* context, const CopyOptions& options) {
-  const std::string& dir = options.dir;
+Result<Exported> ExportLog(Context* context, const std::string& dir) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->Reader());
   const std::string& log = context->log();
   ASSIGN_OR_RETURN(LogCopy copy, LogCopy::Open(dir, log, /*write=*/true));
   ASSIGN_OR_RETURN(
       const bool mended,
       UpdateRecords(context, node.get(), &copy).Prepend("copy the records of log " + log));
-  RETURN_IF_ERROR(CopyChunks(node.get(), log, &copy).Prepend("copy the documents of log " + log));
-  ASSIGN_OR_RETURN(const std::string quarantine,
-                   QuarantineLines(context, {.node = context->selected.at}));
-  if (!quarantine.empty()) {
-    RETURN_IF_ERROR(WriteFile(dir + "/" + log + ".quarantine.jsonl", quarantine));
+  ASSIGN_OR_RETURN(const std::vector<SetAside> asides,
+                   ReadAsides(context, {.node = context->selected.at}));
+  const std::vector<Document> set_aside = DocumentsIn(asides);
+  std::vector<Digest> wanted = copy.Missing();
+  for (const Document& one : set_aside)
+    wanted.insert(wanted.end(), one.chunks.begin(), one.chunks.end());
+  const client::Fetcher fetcher(log, context->cluster()->Holders(log, node));
+  RETURN_IF_ERROR(
+      CopyChunks(fetcher, std::move(wanted), &copy).Prepend("copy the documents of log " + log));
+  if (const std::string lines = QuarantineLines(asides); !lines.empty()) {
+    RETURN_IF_ERROR(WriteFile(dir + "/" + log + ".quarantine.jsonl", lines, kPrivateFile));
   }
   RETURN_IF_ERROR(copy.Sync());
   RETURN_IF_ERROR(CopyCheckpoints(context, node.get(), dir + "/" + log + ".checkpoints"));
@@ -184,55 +208,102 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
     return Status(Code::kCorrupt, dir + " does not hold what was written to it",
                   "use another disk");
   }
-  RETURN_IF_ERROR(NoteLostDocuments(&copy, context->losses.get()));
-  const bool whole = proven.gaps().empty() && proven.Missing().empty();
-  const Layout done =
-      whole ? Line(
-                  "{dir} has all {records} records of log {log} and their documents, "
-                  "{bytes:bytes}. Everything was read again and is intact.")
-            : Line(
-                  "{dir} has what can be read of the {records} records of log {log} and of their "
-                  "documents, {bytes:bytes}. It is NOT complete.");
+  Exported exported{log,           dir,    proven.records(), proven.bytes(),
+                    proven.root(), mended, proven.gaps(),    proven.Missing().size()};
+  ASSIGN_OR_RETURN(exported.lost, LostDocuments(&copy, context->losses.get()));
+  for (const Document& one : set_aside) {
+    if (!IsWholeIn(proven, one)) exported.lost_in_quarantine.insert(one.path);
+  }
+  return exported;
+}
+
+// Names what the copy lacks.
+std::string LacksOf(const Exported& exported) {
+  constexpr size_t kLacksNamed = 5;
+  std::vector<std::string> lacks;
+  for (const auto& [first, last] : exported.gaps)
+    lacks.push_back("records " + std::to_string(first) + " to " + std::to_string(last));
+  for (const std::string& path : exported.lost) lacks.push_back("the document " + path);
+  for (const std::string& path : exported.lost_in_quarantine)
+    lacks.push_back("the document " + path + " of the quarantine");
+  if (const size_t all = lacks.size(); all > kLacksNamed) {
+    lacks.resize(kLacksNamed);
+    lacks.push_back("and " + std::to_string(all - kLacksNamed) + " more");
+  }
+  return absl::StrJoin(lacks, ", ");
+}
+
+Status OrderRemoval(Context* context, const Exported& exported) {
+  auto request = client::RequestFor<v1::RemoveLogRequest>(context->log());
+  request.set_records(exported.records);
+  request.set_root(std::string(AsBytes(exported.root)));
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> stubs, context->Reader());
+  const client::Deadline give_up = context->deadline();
+  for (client::Backoff backoff;;) {
+    Status done = Call(stubs->admin.get(), &v1::Admin::Stub::RemoveLog, request, context->timeout(),
+                       "nothing was deleted")
+                      .status();
+    if (done.code() != Code::kUnavailable || !backoff.Wait(give_up)) return done;
+  }
+}
+
+Answer AnswerOf(const Exported& exported) {
+  const Layout done = exported.gaps.empty() && exported.lost.empty()
+                          ? Line(
+                                "{dir} has all {records} records of log {log} and their documents, "
+                                "{bytes:bytes}. Everything was read again and is intact.")
+                          : Line(
+                                "{dir} has what can be read of the {records} records of log {log} "
+                                "and of their documents, {bytes:bytes}. It is NOT complete.");
   return Answer{
-      {{"log", log},
-       {"dir", dir},
-       {"records", proven.records()},
-       {"root", ToHex(proven.root())},
-       {"bytes", proven.bytes()},
-       {"mended", mended},
-       {"gaps", proven.gaps().size()},
-       {"missing_chunks", proven.Missing().size()}},
+      {{"log", exported.log},
+       {"dir", exported.dir},
+       {"records", exported.records},
+       {"root", ToHex(exported.root)},
+       {"bytes", exported.bytes},
+       {"mended", exported.mended},
+       {"gaps", exported.gaps.size()},
+       {"missing_chunks", exported.missing_chunks},
+       {"missing_in_quarantine", ListOf(exported.lost_in_quarantine, JsonPath)}},
       Stack({done,
              If("mended", Line("warning: its records were damaged, and were copied again. Do not "
                                "trust this disk.")),
              If("missing_chunks",
-                Line("{missing_chunks} parts of documents were missing at the node too."))})};
+                Line("{missing_chunks} parts of documents were missing at the node too.")),
+             If("missing_in_quarantine", Line("No site has the contents of these documents in "
+                                              "quarantine: {missing_in_quarantine}"))})};
+}
+
+Result<Answer> RunExport(Context* context, const CopyOptions& options) {
+  ASSIGN_OR_RETURN(const Exported exported, ExportLog(context, options.dir));
+  return AnswerOf(exported);
 }
 
 Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
-  ASSIGN_OR_RETURN(Answer exported, RunExport(context, options));
-  if (exported.json["gaps"] != 0) {
-    return Status(Code::kCorrupt, "the copy lacks records, so nothing was deleted",
-                  "export into an empty directory");
-  }
+  context->losses = std::make_shared<client::Losses>();  // so that all that is lacking is named
+  ASSIGN_OR_RETURN(Exported exported, ExportLog(context, options.dir));
   const std::string& node = context->selected.at;
-  exported.json["removed_from"] = node;
-  exported.layout = Stack({exported.layout, Line("Log {log} is deleted from {removed_from}.")});
-  RETURN_IF_ERROR(context->Confirm(
-      "The copy is complete. Type the name of the log to delete it from " + node + ":",
-      context->log(), "not confirmed; the log was copied, and nothing was deleted"));
-  auto request = client::RequestFor<v1::RemoveLogRequest>(context->log());
-  request.set_records(exported.json["records"]);
-  request.set_root(*FromHex(std::string(exported.json["root"])));
-  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> stubs, context->Reader());
-  client::Backoff backoff;
-  const client::Deadline give_up = context->deadline();
-  while (true) {
-    const auto done = Call(stubs->admin.get(), &v1::Admin::Stub::RemoveLog, request,
-                           context->timeout(), "nothing was deleted");
-    if (done.ok()) return exported;
-    if (done.status().code() != Code::kUnavailable || !backoff.Wait(give_up)) return done.status();
+  if (exported.lacks_something() && !options.incomplete) {
+    return Status(Code::kCorrupt,
+                  "nothing was deleted, because the copy lacks " + LacksOf(exported),
+                  "add a site that has it to --node, and type the command again; if no site has it "
+                  "any more: --incomplete");
   }
+  RETURN_IF_ERROR(context->Confirm(
+      exported.lacks_something()
+          ? "The copy LACKS " + LacksOf(exported) +
+                ". Type the name of the log to delete it from " + node + " all the same:"
+          : "The copy is complete. Type the name of the log to delete it from " + node + ":",
+      context->log(), "not confirmed; the log was copied, and nothing was deleted"));
+  // The node may have found more while the person was reading. It refuses as long as it is looking.
+  if (exported.lacks_something()) {
+    ASSIGN_OR_RETURN(exported, ExportLog(context, options.dir));
+  }
+  RETURN_IF_ERROR(OrderRemoval(context, exported));
+  Answer answer = AnswerOf(exported);
+  answer.json["removed_from"] = node;
+  answer.layout = Stack({answer.layout, Line("Log {log} is deleted from {removed_from}.")});
+  return answer;
 }
 
 // Finds out which records of the copy the log lacks.
@@ -365,7 +436,9 @@ void AddExportCommands(CommandLine* line) {
   line->Add("log remove", "Copy a log into files, check the copy, and delete the log from one node",
             RunRemoveLog, o)
       .Option("--to", &o->dir, "A directory; a second export adds what is new", kRequired)
-      .Option("--at", &line->selected()->at, "The node that gives up the log", kRequired);
+      .Option("--at", &line->selected()->at, "The node that gives up the log", kRequired)
+      .Option("--incomplete", &o->incomplete,
+              "Delete it although the copy lacks what no site has any more");
 }
 
 }  // namespace kembar::ctl

@@ -42,28 +42,6 @@ Status ReadNode(Context* context, client::NodeStubs* stubs, const std::string& n
   return Status::Ok();
 }
 
-// Reads the quarantines of all nodes that answer and allow it.
-Result<std::vector<SetAside>> ReadAsides(Context* context, const QuarantineOptions& options) {
-  RETURN_IF_ERROR(context->Open());
-  client::Cluster* const cluster = context->cluster();
-  if (!options.node.empty()) RETURN_IF_ERROR(context->Site(options.node).status());
-  const std::string only = cluster->NameOf(options.node);
-  std::vector<SetAside> asides;
-  for (const client::NodeView& view : cluster->nodes()) {
-    if (!only.empty() && view.name != only) continue;
-    if (!view.reachable) {
-      Note("note: node " + view.label() + " does not answer; its quarantine is not shown");
-    }
-    if (view.Log(context->log()) == nullptr) continue;
-    const Status read =
-        ReadNode(context, cluster->Stubs(view.address).get(), view.name, options, &asides);
-    if (read.ok()) continue;
-    if (read.code() != Code::kDenied || !options.node.empty()) return read;
-    Note("note: not allowed there, and not shown: " + read.message());
-  }
-  return asides;
-}
-
 using NewestItems = std::map<ItemKey, Newest>;
 
 // The newest record of each item in quarantine, with its standing in the log as `node` holds it.
@@ -132,8 +110,7 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
              Line("{:size} in quarantine")})};
 }
 
-Result<Json> RecordsInQuarantine(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context, options));
+Json RecordsInQuarantine(const std::vector<SetAside>& asides) {
   Json list = Json::array();
   for (const auto& [node, entry, records, control_records] : asides) {
     for (const v1::Record& record : records) {
@@ -148,14 +125,15 @@ Result<Json> RecordsInQuarantine(Context* context, const QuarantineOptions& opti
 }
 
 Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(Json list, RecordsInQuarantine(context, options));
-  return Answer{std::move(list),
+  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context, options));
+  return Answer{RecordsInQuarantine(asides),
                 Rows("NODE {node} | ID {quarantine} | RECORD {index} | TIME {time:time} | "
                      "KIND {kind} | PACKAGE {package} | ITEM {item}")};
 }
 
 Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::string lines, QuarantineLines(context, options));
+  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context, options));
+  const std::string lines = QuarantineLines(asides);
   if (options.file.empty()) {
     Print(lines);
     return Answer{};
@@ -243,10 +221,31 @@ Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_
   return same ? Standing::kPresent : Standing::kSuperseded;
 }
 
-Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const Json records, RecordsInQuarantine(context, options));
+// Reads the quarantines of all nodes that answer and allow it.
+Result<std::vector<SetAside>> ReadAsides(Context* context, const QuarantineOptions& options) {
+  RETURN_IF_ERROR(context->Open());
+  client::Cluster* const cluster = context->cluster();
+  if (!options.node.empty()) RETURN_IF_ERROR(context->Site(options.node).status());
+  const std::string only = cluster->NameOf(options.node);
+  std::vector<SetAside> asides;
+  for (const client::NodeView& view : cluster->nodes()) {
+    if (!only.empty() && view.name != only) continue;
+    if (!view.reachable) {
+      Note("note: node " + view.label() + " does not answer; its quarantine is not shown");
+    }
+    if (view.Log(context->log()) == nullptr) continue;
+    const Status read =
+        ReadNode(context, cluster->Stubs(view.address).get(), view.name, options, &asides);
+    if (read.ok()) continue;
+    if (read.code() != Code::kDenied || !options.node.empty()) return read;
+    Note("note: not allowed there, and not shown: " + read.message());
+  }
+  return asides;
+}
+
+std::string QuarantineLines(const std::vector<SetAside>& asides) {
   std::string lines;
-  for (const Json& record : records) lines += Dump(record) + "\n";
+  for (const Json& record : RecordsInQuarantine(asides)) lines += Dump(record) + "\n";
   return lines;
 }
 

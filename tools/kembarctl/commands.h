@@ -161,8 +161,6 @@ struct QuarantineOptions {
   std::string package;  // empty: all packages
   std::string file;     // where `export` writes; empty: standard output
 };
-// Returns the output of `quarantine export`.
-Result<std::string> QuarantineLines(Context* context, const QuarantineOptions& options);
 
 // The records that one node moved to quarantine at one time.
 struct SetAside {
@@ -172,6 +170,10 @@ struct SetAside {
   uint64_t control_records = 0;     // other records, which concern only the log itself
 };
 void AddRecord(const v1::Record& record, SetAside* aside);
+// Reads the quarantines of all nodes that answer and allow it.
+Result<std::vector<SetAside>> ReadAsides(Context* context, const QuarantineOptions& options);
+// Returns the output of `quarantine export`.
+std::string QuarantineLines(const std::vector<SetAside>& asides);
 
 using ItemKey = std::pair<std::string, std::string>;  // package and item
 // Whether the log lacks a record that is in quarantine, has it, or has newer data.

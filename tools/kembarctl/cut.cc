@@ -244,12 +244,7 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(Context* context) {
 }
 
 documents::Nodes NodesOf(Context* context, const DocumentsOfMoment& found) {
-  documents::Nodes nodes = {found.node};
-  for (const client::NodeView& view : context->cluster()->nodes()) {
-    if (view.Log(context->log()) == nullptr || view.address == found.node->address) continue;
-    nodes.push_back(context->cluster()->Stubs(view.address));
-  }
-  return nodes;
+  return context->cluster()->Holders(context->log(), found.node);
 }
 
 Result<uint64_t> IndexOfDocuments(restore::LogReader* log, const v1::AsOf& as_of,

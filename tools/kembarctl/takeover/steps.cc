@@ -166,13 +166,7 @@ Status TakeoverSteps::MakeFiles() {
   ASSIGN_OR_RETURN(const std::string aside,
                    SetFilesAside(state, dir, AsideSuffix(".before-%Y-%m-%d")));
   if (!aside.empty()) Remark(Say("Files that the log does not have are in {}.", {aside}));
-  // Any node may have a chunk that this one lacks.
-  documents::Nodes nodes = {files.found.node};
-  for (const client::NodeView& view : context_->cluster()->nodes()) {
-    if (view.Log(context_->log()) == nullptr || view.address == nodes.front()->address) continue;
-    nodes.push_back(context_->cluster()->Stubs(view.address));
-  }
-  documents::Fetcher fetcher(context_->log(), nodes);
+  documents::Fetcher fetcher(context_->log(), NodesOf(context_, files.found));
   ASSIGN_OR_RETURN(const std::vector<documents::Trouble> troubles,
                    FillDirectory(&fetcher, files, arrangement, dir, /*sync=*/true));
   if (const size_t dangling = files.found.referenced.dangling.size(); dangling > 0) {

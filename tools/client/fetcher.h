@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+// fetcher.h — fetches the chunks of documents, each from the first node that has it.
+//
+// Every chunk is checked against its SHA-256 before it is handed out.
+//
+// Thread-safety: any thread may use a Fetcher.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <span>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "replicator/schema/document.h"
+#include "tools/client/channel.h"
+#include "tools/client/deadline.h"
+
+namespace kembar::client {
+
+using Nodes = std::vector<std::shared_ptr<NodeStubs>>;
+
+class Fetcher {
+ public:
+  // A node that does not send a chunk (1 MiB) in this time counts as silent.
+  static constexpr Millis kSilence{30'000};
+
+  // `stop` ends a fetch at the next chunk (kCancelled).
+  Fetcher(std::string log, Nodes nodes, Millis silence = kSilence, std::stop_token stop = {})
+      : log_(std::move(log)), nodes_(std::move(nodes)), silence_(silence), stop_(std::move(stop)) {}
+
+  // Calls `each` with the bytes of each chunk, in the order of the document. kNotFound: no
+  // reachable node has one of the chunks. kTimeout: a chunk is missing, and a node that may have it
+  // fell silent or cannot be reached.
+  Status Fetch(const Document& document, const std::function<Status(std::string_view)>& each);
+
+  // For a copy of a whole log. It reads from the first node in long streams, and fails if that node
+  // does. The other nodes are asked for the rest. Chunks that none gives now are skipped.
+  using EachChunk = std::function<Status(const Digest&, std::string bytes)>;
+  Status FetchAll(std::span<const Digest> digests, const EachChunk& each) const;
+
+ private:
+  struct Asked {
+    std::vector<Digest> lacking;  // the node has no intact copy, or has not come to them
+    Status silent;                // why it has not answered for all
+  };
+  // Returns the errors of `each`.
+  Result<Asked> Ask(NodeStubs* node, std::span<const Digest> digests, const Deadline& deadline,
+                    const EachChunk& each) const;
+  Result<std::string> Get(const Digest& digest);
+
+  const std::string log_;
+  const Nodes nodes_;
+  const Millis silence_;
+  const std::stop_token stop_;
+  std::atomic<size_t> first_ = 0;  // the node to ask first; never one that fell silent
+};
+
+}  // namespace kembar::client
