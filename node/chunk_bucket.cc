@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "node/content/bucket_packs.h"
+#include "node/chunks/bucket_packs.h"
 #include "node/engine/engine.h"
 #include "node/objects/bucket.h"
 

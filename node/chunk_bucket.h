@@ -12,8 +12,8 @@
 #include <optional>
 #include <string>
 
-#include "node/config.h"
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
+#include "node/config/config.h"
 #include "node/service/workers.h"
 #include "replicator/health/alarms.h"
 

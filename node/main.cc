@@ -3,7 +3,7 @@
 #include <cstdio>
 
 #include "node/chunk_bucket.h"
-#include "node/content/bucket_claim.h"
+#include "node/chunks/bucket_claim.h"
 #include "node/migrate/bucket_jobs.h"
 #include "node/migrate/from_copy.h"
 #include "node/migrate/migrate.h"

@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "node/config.h"
+#include "node/config/config.h"
 #include "node/service/daemon.h"
 #include "replicator/base/status.h"
 

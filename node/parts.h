@@ -11,21 +11,21 @@
 #include <vector>
 
 #include "node/chunk_bucket.h"
-#include "node/config.h"
-#include "node/content/scrub.h"
+#include "node/config/config.h"
+#include "node/repair/scrub.h"
 #include "node/rpc/services.h"
 #include "node/service/clock.h"
 #include "node/service/http_server.h"
 #include "node/service/listener.h"
 #include "node/signing/notary.h"
 #include "node/store/rocks_store.h"
-#include "node/view/data_directory.h"
 #include "node/view/follower.h"
 #include "node/view/moments.h"
 #include "node/view/package_counts.h"
 #include "node/view/refused_writers.h"
 #include "node/view/sources.h"
-#include "node/view/watch.h"
+#include "node/watch/data_directory.h"
+#include "node/watch/watch.h"
 #include "node/web.h"
 
 namespace kembar {

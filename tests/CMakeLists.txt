@@ -59,8 +59,8 @@ kembar_unit(service kembar_service)
 kembar_unit(objects kembar_objects)
 kembar_unit(store kembar_store RocksDB::rocksdb-shared)
 kembar_unit(engine kembar_engine)
-kembar_unit(blob kembar_content kembar_migrate kembar_view RocksDB::rocksdb-shared)
-kembar_unit(view kembar_view)
+kembar_unit(blob kembar_repair kembar_migrate kembar_view RocksDB::rocksdb-shared)
+kembar_unit(view kembar_watch kembar_repair kembar_config)
 kembar_unit(http kembar_http md4c-html)
 
 # Everything below has no threads, or needs gRPC.

@@ -36,17 +36,19 @@ if(NOT KEMBAR_GRPC)
   return()
 endif()
 
-file(GLOB CLIENT_SOURCES CONFIGURE_DEPENDS client/*.cc)
-add_library(kembar_client STATIC ${CLIENT_SOURCES})
-target_link_libraries(kembar_client PUBLIC kembar_wire)
-target_precompile_headers(kembar_client REUSE_FROM kembar_grpc_pch)
+# kembar_FOLDER: the sources of this folder. It knows only the libraries before it.
+function(kembar_tool_library folder)
+  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc)
+  add_library(kembar_${folder} STATIC ${sources})
+  target_link_libraries(kembar_${folder} PUBLIC ${ARGN})
+  target_precompile_headers(kembar_${folder} REUSE_FROM kembar_grpc_pch)
+endfunction()
+
+kembar_tool_library(client kembar_wire kembar_service nlohmann_json::nlohmann_json fmt::fmt)
+kembar_tool_library(read kembar_client kembar_capture)
 
 # Files of a directory tree as documents: chunks, upload, the agent's source, fetching them back.
-file(GLOB DOCUMENTS_SOURCES CONFIGURE_DEPENDS documents/*.cc)
-add_library(kembar_documents STATIC ${DOCUMENTS_SOURCES})
-target_link_libraries(kembar_documents PUBLIC kembar_client kembar_capture
-  PRIVATE nlohmann_json::nlohmann_json OpenSSL::Crypto)
-target_precompile_headers(kembar_documents REUSE_FROM kembar_grpc_pch)
+kembar_tool_library(documents kembar_client kembar_capture OpenSSL::Crypto)
 
 # A captured database out of its log: restore, compare, audit, warm standby. The thresholds of
 # compare are built in.
@@ -54,40 +56,37 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
   ${PROJECT_SOURCE_DIR}/deploy/config/thresholds.toml)
 file(READ ${PROJECT_SOURCE_DIR}/deploy/config/thresholds.toml KEMBAR_THRESHOLDS)
 configure_file(restore/thresholds_data.cc.in restore/thresholds_data.cc @ONLY)
-file(GLOB RESTORE_SOURCES CONFIGURE_DEPENDS restore/*.cc)
-add_library(kembar_restore STATIC ${RESTORE_SOURCES}
-  ${CMAKE_CURRENT_BINARY_DIR}/restore/thresholds_data.cc)
-target_link_libraries(kembar_restore PUBLIC kembar_client kembar_postgres)
-target_precompile_headers(kembar_restore REUSE_FROM kembar_grpc_pch)
+kembar_tool_library(restore kembar_read kembar_postgres)
+target_sources(kembar_restore PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/restore/thresholds_data.cc)
 
 # Whether a source has lost much: for the agent, and for a restore that must not take the damage.
-file(GLOB INCIDENTS_SOURCES CONFIGURE_DEPENDS incidents/*.cc)
-add_library(kembar_incidents STATIC ${INCIDENTS_SOURCES})
-target_link_libraries(kembar_incidents PUBLIC kembar_restore)
-target_precompile_headers(kembar_incidents REUSE_FROM kembar_grpc_pch)
+kembar_tool_library(incidents kembar_restore)
+
+kembar_tool_library(settings kembar_documents kembar_config kembar_postgres)
+
 
 file(GLOB AGENT_SOURCES CONFIGURE_DEPENDS agent/*.cc agent/postgres/*.cc)
 list(REMOVE_ITEM AGENT_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/agent/main.cc)
 add_library(kembar_agent_core STATIC ${AGENT_SOURCES})
-target_link_libraries(kembar_agent_core PUBLIC kembar_documents kembar_incidents
+target_link_libraries(kembar_agent_core PUBLIC kembar_settings kembar_incidents
   nlohmann_json::nlohmann_json spdlog::spdlog)
 target_precompile_headers(kembar_agent_core REUSE_FROM kembar_grpc_pch)
 add_executable(kembar-agent agent/main.cc)
 target_link_libraries(kembar-agent PRIVATE kembar_allocator kembar_agent_core kembar_daemon)
 target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 
-file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc kembarctl/takeover/*.cc)
+file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc status/*.cc site/*.cc recover/*.cc takeover/*.cc
+  copies/*.cc terminal/*.cc)
 list(REMOVE_ITEM CTL_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kembarctl/main.cc)
 add_library(kembar_ctl STATIC ${CTL_SOURCES})
-target_link_libraries(kembar_ctl PUBLIC kembar_archive kembar_copy kembar_client kembar_import kembar_documents kembar_incidents kembar_propose CLI11::CLI11 nlohmann_json::nlohmann_json
-  PRIVATE OpenSSL::Crypto fmt::fmt)
+target_link_libraries(kembar_ctl PUBLIC kembar_archive kembar_import kembar_settings kembar_incidents kembar_propose CLI11::CLI11)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)
 add_executable(kembarctl kembarctl/main.cc)
 target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)
 
-# It judges a log with the code of `kembarctl status`.
+
 add_executable(kembar-notify notify/main.cc notify/watch.cc)
 target_link_libraries(kembar-notify PRIVATE kembar_notify kembar_ctl)
 target_precompile_headers(kembar-notify REUSE_FROM kembar_grpc_pch)

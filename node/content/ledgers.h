@@ -22,7 +22,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
 #include "node/engine/engine.h"
 #include "node/service/mutex.h"
 #include "node/service/workers.h"

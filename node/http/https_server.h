@@ -14,7 +14,7 @@
 #include <string>
 #include <utility>
 
-#include "node/http/page_config.h"
+#include "node/config/page_config.h"
 #include "node/service/http_server.h"
 #include "node/service/mutex.h"
 #include "replicator/base/status.h"

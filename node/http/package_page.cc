@@ -8,9 +8,9 @@
 
 #include "node/http/log_pages.h"
 #include "replicator/base/time.h"
-#include "replicator/health/package_texts.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/package_texts.h"
 
 namespace kembar {
 namespace {

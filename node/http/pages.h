@@ -13,7 +13,7 @@
 #include <map>
 #include <string>
 
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
 #include "node/content/ledgers.h"
 #include "node/engine/engine.h"
 #include "node/http/html.h"
@@ -21,7 +21,7 @@
 #include "node/service/program.h"
 #include "node/view/catalog.h"
 #include "node/view/sources.h"
-#include "node/view/watch.h"
+#include "node/watch/watch.h"
 #include "replicator/content/exchange.h"
 #include "replicator/health/alarms.h"
 

@@ -8,9 +8,9 @@
 #include "node/http/log_pages.h"
 #include "node/view/disturbance.h"
 #include "replicator/base/time.h"
-#include "replicator/health/package_texts.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
+#include "replicator/text/package_texts.h"
 
 namespace kembar {
 namespace {

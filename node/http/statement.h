@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "replicator/health/texts.h"
+#include "replicator/text/texts.h"
 
 namespace kembar {
 

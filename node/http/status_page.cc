@@ -6,8 +6,8 @@
 #include "node/http/log_pages.h"
 #include "node/view/disturbance.h"
 #include "replicator/base/time.h"
-#include "replicator/health/package_texts.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/package_texts.h"
 
 namespace kembar {
 namespace {

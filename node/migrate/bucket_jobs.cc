@@ -8,13 +8,13 @@
 #include <memory>
 #include <vector>
 
-#include "node/content/blob_store.h"
-#include "node/content/bucket_packs.h"
-#include "node/content/local_packs.h"
-#include "node/content/repairs.h"
+#include "node/chunks/blob_store.h"
+#include "node/chunks/bucket_packs.h"
+#include "node/chunks/local_packs.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/owner.h"
 #include "node/objects/bucket.h"
+#include "node/repair/repairs.h"
 #include "node/service/clock.h"
 #include "node/service/data_mount.h"
 #include "node/service/files.h"

@@ -25,7 +25,7 @@ struct BucketJob {
   std::function<void(const std::string& line)> say;
 };
 
-// Makes a folder of the bucket that of this node (node/content/bucket_claim.h).
+// Makes a folder of the bucket that of this node (node/chunks/bucket_claim.h).
 Status TakeBucket(const BucketJob& job, const std::string& folder);
 // Fetches all packs to the local disk. The objects stay. kFull: the disk cannot take them.
 Status LeaveBucket(const BucketJob& job);

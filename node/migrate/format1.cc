@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
 #include "node/migrate/format1_epochs.h"
 #include "node/migrate/format1_items.h"
 #include "node/migrate/format1_store.h"

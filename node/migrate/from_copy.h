@@ -13,7 +13,7 @@
 #include <memory>
 #include <string>
 
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
 #include "replicator/base/status.h"
 
 namespace kembar::migrate {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
 #include "replicator/log/store.h"
 
 namespace kembar::migrate {

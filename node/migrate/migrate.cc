@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "node/content/chunk_index.h"
+#include "node/chunks/chunk_index.h"
 #include "node/migrate/format1.h"
 #include "node/migrate/from_copy.h"
 #include "node/migrate/owner.h"

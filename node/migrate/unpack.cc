@@ -5,10 +5,10 @@
 #include <memory>
 #include <vector>
 
-#include "node/content/chunk_index.h"
-#include "node/content/local_packs.h"
-#include "node/content/pack_format.h"
-#include "node/content/pack_recovery.h"
+#include "node/chunks/chunk_index.h"
+#include "node/chunks/local_packs.h"
+#include "node/chunks/pack_format.h"
+#include "node/chunks/pack_recovery.h"
 
 namespace kembar::migrate {
 namespace {

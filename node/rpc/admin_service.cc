@@ -10,13 +10,13 @@
 #include <utility>
 
 #include "kembar/v1/admin.grpc.pb.h"
+#include "node/repair/verify.h"
 #include "node/rpc/lost_records.h"
 #include "node/rpc/own_people.h"
 #include "node/rpc/services.h"
 #include "node/service/mutex.h"
 #include "node/service/random.h"
 #include "node/signing/notary.h"
-#include "node/view/verify.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/proof.h"

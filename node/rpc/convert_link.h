@@ -13,8 +13,8 @@
 #include <string>
 #include <variant>
 
-#include "node/content/repairs.h"
-#include "node/content/spot_checks.h"
+#include "node/repair/repairs.h"
+#include "node/repair/spot_checks.h"
 #include "replicator/checkpoints/message.h"
 #include "replicator/content/ledger.h"
 #include "replicator/content/message.h"

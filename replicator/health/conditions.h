@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/health/texts.h"
+#include "replicator/text/texts.h"
 
 namespace kembar {
 

@@ -8,7 +8,7 @@
 
 #include <span>
 
-#include "replicator/health/texts.h"
+#include "replicator/text/texts.h"
 
 namespace kembar::text_table {
 

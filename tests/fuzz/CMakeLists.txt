@@ -51,7 +51,7 @@ kembar_fuzz_library(s3_answers_fuzz kembar_objects)
 target_link_libraries(replica_fuzz PRIVATE kembar_memory_store)
 target_link_libraries(hard_state_fuzz PRIVATE kembar_store)
 target_link_libraries(pack_fuzz PRIVATE kembar_content)
-set_source_files_properties(${PROJECT_SOURCE_DIR}/node/content/pack_format.cc TARGET_DIRECTORY
+set_source_files_properties(${PROJECT_SOURCE_DIR}/node/chunks/pack_format.cc TARGET_DIRECTORY
   kembar_content PROPERTIES COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
 target_link_libraries(text_fuzz PRIVATE kembar_ctl kembar_node)
 # Only what wire_fuzz aims at: the library's precompiled header was compiled without these options.

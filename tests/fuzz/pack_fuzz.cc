@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "node/content/local_packs.h"
-#include "node/content/pack_format.h"
+#include "node/chunks/local_packs.h"
+#include "node/chunks/pack_format.h"
 #include "replicator/base/check.h"
 
 namespace kembar {

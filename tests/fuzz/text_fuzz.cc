@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // text_fuzz.cc — any bytes as an HTTP request, the SQL of a schema, an identity, an address, a
 // time, a file of a node, or a text for a terminal. Nothing may crash.
-#include "node/config.h"
+#include "node/config/config.h"
 #include "node/rpc/access.h"
 #include "node/service/http_server.h"
 #include "proto/wire/identity.h"
@@ -9,8 +9,8 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
-#include "tools/kembarctl/format.h"
 #include "tools/restore/objects.h"
+#include "tools/terminal/format.h"
 
 namespace kembar {
 namespace {

@@ -7,8 +7,8 @@
 
 #include <string>
 
-#include "tools/agent/config.h"
 #include "tools/capture/office.h"
+#include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
 

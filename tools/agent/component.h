@@ -16,8 +16,8 @@
 #include "node/service/http_server.h"
 #include "node/service/metrics_page.h"
 #include "replicator/health/conditions.h"
-#include "tools/agent/config.h"
 #include "tools/restore/sink.h"
+#include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
 

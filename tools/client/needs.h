@@ -49,7 +49,7 @@ struct Needs {
 Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                         const std::vector<std::string>& packages);
 
-// Converts what ShowPackage answers, for the texts of replicator/health/package_texts.h.
+// Converts what ShowPackage answers, for the texts of replicator/text/package_texts.h.
 NeededDocument NeededFrom(const v1::NeededDocument& in);
 Assignment AssignmentOf(const v1::Package& package);
 

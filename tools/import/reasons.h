@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/health/texts.h"
+#include "replicator/text/texts.h"
 #include "tools/import/import.h"
 
 namespace kembar::import {

@@ -8,7 +8,7 @@
 #include "replicator/log/record.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/needs.h"
-#include "tools/restore/log_reader.h"
+#include "tools/read/log_reader.h"
 
 namespace kembar::incidents {
 namespace {

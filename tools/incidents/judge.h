@@ -14,8 +14,8 @@
 
 #include "kembar/v1/record.pb.h"
 #include "kembar/v1/tender.pb.h"
-#include "replicator/health/losses.h"
 #include "replicator/schema/incident.h"
+#include "tools/incidents/losses.h"
 
 namespace kembar::incidents {
 

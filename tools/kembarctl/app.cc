@@ -11,9 +11,9 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/examples.h"
 #include "tools/kembarctl/losses.h"
-#include "tools/kembarctl/screen.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/kembarctl/status_view.h"
+#include "tools/status/log_view.h"
+#include "tools/terminal/screen.h"
 
 namespace kembar::ctl {
 namespace {

@@ -13,9 +13,9 @@
 #include "replicator/base/utf8.h"
 #include "replicator/schema/accounts.h"
 #include "tools/capture/facts.h"
-#include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/page.h"
-#include "tools/kembarctl/this_server.h"
+#include "tools/recover/cut.h"
+#include "tools/site/this_server.h"
 
 namespace kembar::ctl {
 namespace {

@@ -14,8 +14,8 @@
 #include "tools/archive/locks.h"
 #include "tools/archive/reader.h"
 #include "tools/archive/round.h"
-#include "tools/kembarctl/archive_source.h"
-#include "tools/kembarctl/this_server.h"
+#include "tools/copies/archive_source.h"
+#include "tools/site/this_server.h"
 
 namespace kembar::ctl {
 namespace {

@@ -9,8 +9,8 @@
 #include "tools/capture/path_pattern.h"
 #include "tools/documents/audit.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/cut.h"
-#include "tools/kembarctl/status_view.h"
+#include "tools/recover/cut.h"
+#include "tools/status/log_view.h"
 
 namespace kembar::ctl {
 namespace {

@@ -9,7 +9,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/cut.h"
+#include "tools/recover/cut.h"
 
 namespace kembar::ctl {
 namespace {

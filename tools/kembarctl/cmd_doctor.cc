@@ -12,10 +12,10 @@
 #include "replicator/health/alarms.h"
 #include "tools/kembarctl/cmd_archive.h"
 #include "tools/kembarctl/cmd_mapping.h"
-#include "tools/kembarctl/first_copy.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/kembarctl/status_verdict.h"
-#include "tools/kembarctl/status_view.h"
+#include "tools/site/first_copy.h"
+#include "tools/status/log_view.h"
+#include "tools/status/verdict_facts.h"
 
 namespace kembar::ctl {
 namespace {

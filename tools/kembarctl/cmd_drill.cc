@@ -14,12 +14,12 @@
 #include "node/service/config_file.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/cut.h"
-#include "tools/kembarctl/status_view.h"
-#include "tools/kembarctl/takeover/database_builder.h"
-#include "tools/kembarctl/takeover/directory_builder.h"
-#include "tools/kembarctl/takeover/takeover.h"
 #include "tools/postgres/scratch.h"
+#include "tools/recover/cut.h"
+#include "tools/status/log_view.h"
+#include "tools/takeover/database_builder.h"
+#include "tools/takeover/directory_builder.h"
+#include "tools/takeover/takeover.h"
 
 namespace kembar::ctl {
 namespace {

@@ -13,10 +13,10 @@
 #include "replicator/schema/items.h"
 #include "tools/client/fetcher.h"
 #include "tools/client/losses.h"
+#include "tools/copies/import_plan.h"
 #include "tools/documents/upload.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/cut.h"
-#include "tools/kembarctl/import_plan.h"
+#include "tools/recover/cut.h"
 
 namespace kembar::ctl {
 namespace {

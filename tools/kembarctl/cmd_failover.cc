@@ -13,11 +13,11 @@
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/failover.h"
-#include "tools/kembarctl/failover_words.h"
-#include "tools/kembarctl/handover.h"
-#include "tools/kembarctl/status_verdict.h"
-#include "tools/kembarctl/takeover/takeover.h"
+#include "tools/recover/failover.h"
+#include "tools/recover/failover_words.h"
+#include "tools/recover/handover.h"
+#include "tools/status/verdict_facts.h"
+#include "tools/takeover/takeover.h"
 
 namespace kembar::ctl {
 namespace {

@@ -9,15 +9,15 @@
 #include "replicator/base/bytes.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
+#include "tools/copies/attachments.h"
+#include "tools/copies/import_plan.h"
 #include "tools/documents/upload.h"
 #include "tools/import/manual.h"
 #include "tools/import/plan.h"
 #include "tools/import/reasons.h"
 #include "tools/import/row.h"
 #include "tools/import/text.h"
-#include "tools/kembarctl/attachments.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/import_plan.h"
 
 namespace kembar::ctl {
 namespace {

@@ -5,7 +5,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/health/incident_alarms.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/incidents.h"
+#include "tools/recover/incidents.h"
 
 namespace kembar::ctl {
 namespace {

@@ -14,12 +14,12 @@
 #include "node/service/config_file.h"
 #include "node/service/host.h"
 #include "replicator/base/config_text.h"
-#include "tools/kembarctl/join.h"
-#include "tools/kembarctl/local_postgres.h"
 #include "tools/kembarctl/page.h"
-#include "tools/kembarctl/running_site.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/kembarctl/takeover/takeover.h"
+#include "tools/site/join.h"
+#include "tools/site/local_postgres.h"
+#include "tools/site/running_site.h"
+#include "tools/takeover/takeover.h"
 
 namespace kembar::ctl {
 namespace {

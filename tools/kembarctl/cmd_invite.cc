@@ -8,10 +8,10 @@
 #include "node/service/config_file.h"
 #include "node/service/listener.h"
 #include "replicator/base/config_text.h"
-#include "tools/kembarctl/invitation.h"
-#include "tools/kembarctl/join.h"
-#include "tools/kembarctl/running_site.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/site/invitation.h"
+#include "tools/site/join.h"
+#include "tools/site/running_site.h"
 
 namespace kembar::ctl {
 namespace {

@@ -8,10 +8,10 @@
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
-#include "tools/kembarctl/live_survey.h"
-#include "tools/kembarctl/this_server.h"
 #include "tools/postgres/local_login.h"
 #include "tools/propose/propose.h"
+#include "tools/site/live_survey.h"
+#include "tools/site/this_server.h"
 
 namespace kembar::ctl {
 namespace {

@@ -10,16 +10,16 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/package_texts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
+#include "replicator/text/package_texts.h"
 #include "tools/capture/row.h"
 #include "tools/client/needs.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/package_needs.h"
-#include "tools/kembarctl/package_past.h"
+#include "tools/recover/cut.h"
+#include "tools/recover/package_past.h"
 
 namespace kembar::ctl {
 namespace {

@@ -12,8 +12,8 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/cut.h"
 #include "tools/kembarctl/proof_view.h"
+#include "tools/recover/cut.h"
 
 namespace kembar::ctl {
 namespace {

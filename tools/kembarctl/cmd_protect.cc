@@ -15,9 +15,9 @@
 #include "node/service/host.h"
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/cmd_mapping.h"
-#include "tools/kembarctl/first_copy.h"
-#include "tools/kembarctl/local_postgres.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/site/first_copy.h"
+#include "tools/site/local_postgres.h"
 
 namespace kembar::ctl {
 namespace {

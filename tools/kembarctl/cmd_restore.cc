@@ -10,14 +10,14 @@
 #include "replicator/base/escape.h"
 #include "tools/documents/directory_sink.h"
 #include "tools/documents/fetch.h"
-#include "tools/kembarctl/application.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/cut.h"
-#include "tools/kembarctl/incidents.h"
-#include "tools/kembarctl/package_past.h"
+#include "tools/recover/cut.h"
+#include "tools/recover/incidents.h"
+#include "tools/recover/package_past.h"
 #include "tools/restore/repair.h"
 #include "tools/restore/restore.h"
 #include "tools/restore/standby.h"
+#include "tools/site/application.h"
 
 namespace kembar::ctl {
 namespace {

@@ -11,11 +11,11 @@
 
 #include "replicator/base/escape.h"
 #include "tools/documents/staged.h"
-#include "tools/kembarctl/application.h"
-#include "tools/kembarctl/incidents.h"
 #include "tools/kembarctl/package_needs.h"
-#include "tools/kembarctl/package_past.h"
 #include "tools/postgres/local_login.h"
+#include "tools/recover/incidents.h"
+#include "tools/recover/package_past.h"
+#include "tools/site/application.h"
 
 namespace kembar::ctl {
 namespace {

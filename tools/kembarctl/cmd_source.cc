@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "replicator/health/conditions.h"
-#include "tools/kembarctl/handover.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/recover/handover.h"
 
 namespace kembar::ctl {
 namespace {

@@ -14,8 +14,8 @@
 #include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/page.h"
-#include "tools/kembarctl/status_verdict.h"
-#include "tools/kembarctl/status_view.h"
+#include "tools/status/log_view.h"
+#include "tools/status/verdict_facts.h"
 
 namespace kembar::ctl {
 namespace {

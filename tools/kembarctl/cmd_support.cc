@@ -13,8 +13,8 @@
 #include "node/service/program.h"
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/kembarctl/status_view.h"
 #include "tools/kembarctl/support_filter.h"
+#include "tools/status/log_view.h"
 
 namespace kembar::ctl {
 namespace {

@@ -14,9 +14,9 @@
 #include "replicator/log/control.h"
 #include "tools/import/import.h"
 #include "tools/kembarctl/context.h"
-#include "tools/kembarctl/layout.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/thresholds.h"
+#include "tools/terminal/layout.h"
 
 namespace CLI {
 class App;

@@ -12,7 +12,7 @@
 #include <sstream>
 
 #include "node/service/fold_text.h"
-#include "tools/kembarctl/screen.h"
+#include "tools/terminal/screen.h"
 
 namespace kembar::ctl {
 

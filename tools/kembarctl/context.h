@@ -21,7 +21,7 @@
 #include "tools/client/cluster.h"
 #include "tools/client/follower.h"
 #include "tools/client/reader.h"
-#include "tools/kembarctl/format.h"
+#include "tools/terminal/format.h"
 
 namespace kembar::ctl {
 

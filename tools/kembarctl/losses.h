@@ -4,7 +4,7 @@
 
 #include "replicator/base/status.h"
 #include "tools/client/losses.h"
-#include "tools/kembarctl/layout.h"
+#include "tools/terminal/layout.h"
 
 namespace kembar::ctl {
 

@@ -6,13 +6,13 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/time.h"
-#include "replicator/health/package_texts.h"
 #include "replicator/log/record.h"
+#include "replicator/text/package_texts.h"
 #include "tools/client/follower.h"
 #include "tools/client/needs.h"
 #include "tools/client/reader.h"
 #include "tools/kembarctl/context.h"
-#include "tools/kembarctl/format.h"
+#include "tools/terminal/format.h"
 
 namespace kembar::ctl {
 

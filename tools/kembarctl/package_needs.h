@@ -10,7 +10,7 @@
 
 #include "kembar/v1/tender.pb.h"
 #include "tools/client/channel.h"
-#include "tools/kembarctl/layout.h"
+#include "tools/terminal/layout.h"
 
 namespace kembar::ctl {
 

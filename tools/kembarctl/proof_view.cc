@@ -9,7 +9,7 @@
 
 #include "replicator/proof/story.h"
 #include "replicator/schema/items.h"
-#include "tools/kembarctl/format.h"
+#include "tools/terminal/format.h"
 
 namespace kembar::ctl {
 namespace {

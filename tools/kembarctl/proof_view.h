@@ -8,7 +8,7 @@
 
 #include "replicator/base/digest.h"
 #include "replicator/proof/verify.h"
-#include "tools/kembarctl/layout.h"
+#include "tools/terminal/layout.h"
 
 namespace kembar::ctl {
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/postgres_plan.h"
-#include "tools/kembarctl/site_files.h"
+#include "tools/site/postgres_plan.h"
+#include "tools/site/site_files.h"
 
 namespace kembar::ctl {
 

@@ -10,8 +10,8 @@
 #include "node/service/clock.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
-#include "tools/kembarctl/format.h"
-#include "tools/kembarctl/status_view.h"
+#include "tools/status/log_view.h"
+#include "tools/terminal/format.h"
 
 namespace kembar::ctl {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
-#include "tools/kembarctl/this_server.h"
+#include "tools/site/this_server.h"
 
 namespace kembar::ctl {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "replicator/base/status.h"
-#include "replicator/health/texts.h"
+#include "replicator/text/texts.h"
 
 namespace kembar::notify {
 

@@ -17,9 +17,9 @@
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/format.h"
 #include "tools/notify/round.h"
 #include "tools/notify/watch.h"
+#include "tools/terminal/format.h"
 
 namespace kembar::notify {
 namespace {

@@ -6,7 +6,7 @@
 #include "proto/wire/credentials.h"
 #include "replicator/base/utf8.h"
 #include "tools/client/cluster.h"
-#include "tools/kembarctl/status_view.h"
+#include "tools/status/log_view.h"
 
 namespace kembar::notify {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "replicator/base/decimal.h"
 #include "replicator/base/utf8.h"
-#include "replicator/health/texts.h"
+#include "replicator/text/texts.h"
 #include "tools/capture/attachment_rules.h"
 
 namespace kembar::propose {

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "tools/capture/mapping.h"
-#include "tools/restore/captured.h"
+#include "tools/read/captured.h"
 #include "tools/restore/sequences.h"
 
 namespace kembar::restore {

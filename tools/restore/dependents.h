@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tools/postgres/foreign_keys.h"
-#include "tools/restore/captured.h"
+#include "tools/read/captured.h"
 
 namespace kembar::restore {
 

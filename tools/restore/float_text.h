@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/restore/captured.h"
+#include "tools/read/captured.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::restore {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "tools/capture/office.h"
-#include "tools/restore/captured.h"
+#include "tools/read/captured.h"
 #include "tools/restore/objects.h"
 
 namespace kembar::restore {

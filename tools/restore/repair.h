@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "tools/postgres/connection.h"
-#include "tools/restore/captured.h"
+#include "tools/read/captured.h"
 
 namespace kembar::restore {
 

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "tools/postgres/catalog.h"
-#include "tools/restore/captured.h"
+#include "tools/read/captured.h"
 #include "tools/restore/objects.h"
 
 namespace kembar::restore {

@@ -18,7 +18,7 @@
 #include <string>
 
 #include "tools/client/standby_keeper.h"
-#include "tools/restore/log_reader.h"
+#include "tools/read/log_reader.h"
 
 namespace kembar::restore {
 

@@ -13,7 +13,7 @@
 
 #include "tools/capture/facts.h"
 #include "tools/postgres/connection.h"
-#include "tools/restore/log_reader.h"
+#include "tools/read/log_reader.h"
 
 namespace kembar::restore {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/restore/captured.h"
+#include "tools/read/captured.h"
 #include "tools/restore/objects.h"
 #include "tools/restore/owners.h"
 

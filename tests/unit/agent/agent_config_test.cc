@@ -6,7 +6,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "tools/agent/config.h"
+#include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
 namespace {

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <map>
 
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
 #include "node/migrate/unpack.h"
 #include "node/service/clock.h"
 #include "replicator/base/time.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // blob_store_test.cc — BlobStore: names, logs and their ledgers, reopening, many threads, damage of
 // every kind, crashes, a full disk and a failing one.
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>

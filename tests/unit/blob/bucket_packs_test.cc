@@ -2,7 +2,7 @@
 // bucket_packs_test.cc — packs in a bucket: the suite of all stores of packs, and a store of chunks
 // whose bucket is away, emptied or shared. The bucket is a directory here; tests/e2e/s3_test.py
 // runs the same tests against a real server.
-#include "node/content/bucket_packs.h"
+#include "node/chunks/bucket_packs.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,8 +10,8 @@
 #include <atomic>
 #include <filesystem>
 
-#include "node/content/blob_store.h"
-#include "node/content/local_packs.h"
+#include "node/chunks/blob_store.h"
+#include "node/chunks/local_packs.h"
 #include "node/objects/directory.h"
 #include "node/service/clock.h"
 #include "node/service/random.h"

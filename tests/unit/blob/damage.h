@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "node/content/blob_store.h"
+#include "node/chunks/blob_store.h"
 #include "tests/unit/store/rocks_test_util.h"
 
 namespace kembar {

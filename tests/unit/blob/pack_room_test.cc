@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // pack_room_test.cc — which packs a hub seals early, and when its local room is full.
-#include "node/content/pack_room.h"
+#include "node/chunks/pack_room.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -18,7 +18,7 @@
 #include <thread>
 #include <vector>
 
-#include "node/content/pack_store.h"
+#include "node/chunks/pack_store.h"
 #include "tests/unit/blob/noise.h"
 #include "tests/unit/store/rocks_test_util.h"
 

@@ -5,8 +5,8 @@
 
 #include <filesystem>
 
-#include "node/content/local_packs.h"
-#include "node/content/pack_format.h"
+#include "node/chunks/local_packs.h"
+#include "node/chunks/pack_format.h"
 #include "tests/unit/blob/pack_store_suite.h"
 
 namespace kembar {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // spot_checks_test.cc — the primary accepts the proof of a mirror that holds its data. It names a
 // mirror that lacks a document, or that does not answer.
-#include "node/content/spot_checks.h"
+#include "node/repair/spot_checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -7,8 +7,8 @@
 
 #include <algorithm>
 
-#include "node/content/blob_store.h"
-#include "node/content/local_packs.h"
+#include "node/chunks/blob_store.h"
+#include "node/chunks/local_packs.h"
 #include "node/rpc/convert_link.h"
 #include "proto/wire/release.h"
 #include "replicator/schema/document.h"

@@ -7,7 +7,7 @@
 
 #include "replicator/base/bytes.h"
 #include "tests/unit/tools/node_views.h"
-#include "tools/kembarctl/status_view.h"
+#include "tools/status/log_view.h"
 
 namespace kembar {
 namespace {

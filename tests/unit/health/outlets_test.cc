@@ -20,7 +20,7 @@
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/stats.h"
-#include "tools/kembarctl/status_view.h"
+#include "tools/status/log_view.h"
 
 namespace kembar {
 namespace {

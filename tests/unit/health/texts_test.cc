@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // texts_test.cc — what people read in both languages.
-#include "replicator/health/texts.h"
+#include "replicator/text/texts.h"
 
 #include <gtest/gtest.h>
 

@@ -9,7 +9,7 @@
 
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
-#include "replicator/health/texts.h"
+#include "replicator/text/texts.h"
 #include "tests/unit/import/parsed.h"
 #include "tools/import/amount.h"
 #include "tools/import/date.h"

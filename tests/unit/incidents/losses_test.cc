@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What is much, and what the last good moment is: examples, and properties over random histories.
-#include "replicator/health/losses.h"
+#include "tools/incidents/losses.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // config_test.cc — node/config: defaults, every kind of error with its line, and that samples and
 // documentation keep up with the schema.
-#include "node/config.h"
+#include "node/config/config.h"
 
 #include <gtest/gtest.h>
 

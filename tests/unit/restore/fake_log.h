@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/restore/log_reader.h"
+#include "tools/read/log_reader.h"
 
 namespace kembar::restore {
 

@@ -6,7 +6,7 @@
 #include <fstream>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/kembarctl/cut.h"
+#include "tools/recover/cut.h"
 
 namespace kembar::ctl {
 namespace {

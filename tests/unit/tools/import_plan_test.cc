@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // import_plan_test.cc — which records of an exported copy a log lacks.
-#include "tools/kembarctl/import_plan.h"
+#include "tools/copies/import_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,10 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/kembarctl/first_copy.h"
-#include "tools/kembarctl/postgres_plan.h"
-#include "tools/kembarctl/site_files.h"
 #include "tools/kembarctl/support_filter.h"
+#include "tools/site/first_copy.h"
+#include "tools/site/postgres_plan.h"
+#include "tools/site/site_files.h"
 
 namespace kembar::ctl {
 namespace {

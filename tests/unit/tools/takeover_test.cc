@@ -6,9 +6,9 @@
 
 #include <algorithm>
 
-#include "tools/kembarctl/takeover/journal.h"
-#include "tools/kembarctl/takeover/plan.h"
-#include "tools/kembarctl/takeover/roles.h"
+#include "tools/takeover/journal.h"
+#include "tools/takeover/plan.h"
+#include "tools/takeover/roles.h"
 
 namespace kembar::ctl {
 namespace {

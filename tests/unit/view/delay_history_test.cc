@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // delay_history_test.cc — node/view/watch: the longest delay of each slot, also after a
 // restart.
-#include "node/view/watch.h"
+#include "node/watch/watch.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

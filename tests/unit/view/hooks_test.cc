@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // hooks_test.cc — for which changes the node runs a program, and what it does when one fails.
-#include "node/view/hooks.h"
+#include "node/watch/hooks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // verify_test.cc — a sound log passes, and a flipped bit is named.
-#include "node/view/verify.h"
+#include "node/repair/verify.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

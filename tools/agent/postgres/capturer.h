@@ -19,10 +19,10 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/agent/config.h"
 #include "tools/agent/postgres/captured_state.h"
 #include "tools/postgres/pgoutput.h"
-#include "tools/restore/log_reader.h"
+#include "tools/read/log_reader.h"
+#include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
 

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "replicator/health/conditions.h"
-#include "tools/agent/config.h"
 #include "tools/capture/facts.h"
+#include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
 

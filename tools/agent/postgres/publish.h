@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/agent/config.h"
 #include "tools/postgres/catalog.h"
+#include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
 

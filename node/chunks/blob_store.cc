@@ -1,0 +1,465 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/chunks/blob_store.h"
+
+#include <rocksdb/metadata.h>
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <atomic>
+#include <filesystem>
+#include <optional>
+
+#include "node/chunks/chunk_checks.h"
+#include "node/chunks/chunk_index.h"
+#include "node/chunks/collector.h"
+#include "node/chunks/local_packs.h"
+#include "node/chunks/pack_recovery.h"
+#include "node/chunks/pack_writer.h"
+#include "node/chunks/saved_ledgers.h"
+#include "node/service/clock.h"
+#include "node/service/quotas.h"
+#include "node/store/damaged_files.h"
+#include "node/store/format.h"
+#include "node/store/lost_ends.h"
+#include "node/store/rescue.h"
+
+namespace kembar {
+namespace {
+
+using blob::ChunkId;
+
+// Open reads this many pieces of packs for the index. The rest is read while the node works.
+constexpr int kPiecesAtOpen = 64;
+constexpr int64_t kReplaceAgainMs = 10'000;
+
+// The blob files with chunks and with evidence, by their paths.
+std::map<std::string, rocksdb::BlobMetaData> BlobFilesOf(const RocksDatabase& db) {
+  std::map<std::string, rocksdb::BlobMetaData> files;
+  for (const Family family : {Family::kChunks, Family::kAside}) {
+    rocksdb::ColumnFamilyMetaData now;
+    db.rocks()->GetColumnFamilyMetaData(db.family(family), &now);
+    for (const auto& file : now.blob_files) {
+      const bool slash = file.blob_file_name.starts_with('/');
+      files[db.dir() + (slash ? "" : "/") + file.blob_file_name] = file;
+    }
+  }
+  return files;
+}
+
+bool IsShort(const std::pair<const std::string, rocksdb::BlobMetaData>& file) {
+  std::error_code error;
+  const uintmax_t bytes = std::filesystem::file_size(file.first, error);
+  return error || bytes < file.second.blob_file_size;
+}
+
+// The packs that lack bytes which the index covers.
+std::set<PackId> ShortPacks(const ChunkIndex& index, const PackStore& packs) {
+  std::map<PackId, uint64_t> local;
+  for (const PackInfo& pack : packs.ListLocal()) local[pack.id] = pack.bytes;
+  std::set<PackId> found;
+  for (const IndexedPack& pack : index.Packs()) {
+    const auto here = local.find(pack.id);
+    const bool gone = here == local.end();
+    if (gone ? packs.has_remote() : here->second >= pack.bytes) continue;
+    found.insert(pack.id);
+    if (pack.wasteful) continue;  // it was being deleted, or its damage is known
+    spdlog::error("file_damaged error=\"pack {} {}\"", PackPath(pack.id),
+                  gone ? "is missing" : "has a wrong size");
+  }
+  return found;
+}
+
+}  // namespace
+
+// The parts are destroyed in the reverse order, so each may use those above it.
+struct BlobStore::Parts {
+  Status OpenIndex(const BlobStoreOptions& options);
+  Status OpenPacks(const BlobStoreOptions& options, BlobStore* store);
+  Status MayLose(Family family);
+  // kFull: after this many more bytes, less than `reserve` would be free.
+  Status CheckRoom(uint64_t bytes, uint64_t reserve) const;
+  Status Admit(const std::string& log, size_t chunks, uint64_t bytes);
+
+  Quotas* quotas = nullptr;
+  std::atomic<uint64_t> reserve_bytes = 0;
+  std::atomic<uint64_t> doubts = 0;  // how often a file was rescued since CheckAll has ended
+  // What was rescued since RescueFiles last ran: anything, the ledgers, the places of chunks.
+  std::atomic<bool> rescued = false, ledgers_rescued = false, index_rescued = false;
+  std::atomic<int64_t> replace_at_ms = 0;
+  bool new_index = false;
+
+  mutable Mutex mutex;
+  std::map<std::string, std::string> refused GUARDED_BY(mutex);
+  std::set<PackId> short_packs GUARDED_BY(mutex);  // their chunks have not been read yet
+  BlobStats totals GUARDED_BY(mutex);              // only what counts from the start
+
+  std::unique_ptr<RocksDatabase> db;
+  std::unique_ptr<Rescue> files;
+  std::unique_ptr<ChunkIndex> index;
+  std::unique_ptr<PackStore> packs;
+  std::unique_ptr<PackWriter> writer;
+  std::unique_ptr<ChunkChecks> checks;
+  std::unique_ptr<PackRecovery> recovery;
+  std::unique_ptr<Collector> collector;
+};
+
+// ---- Opening -----------------------------------------------------------------------------------
+
+BlobStore::BlobStore() : parts_(std::make_unique<Parts>()) {}
+BlobStore::~BlobStore() = default;
+
+Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& options) {
+  std::unique_ptr<BlobStore> store(new BlobStore());
+  store->parts_->quotas = options.quotas;
+  RETURN_IF_ERROR(store->parts_->OpenIndex(options));
+  RETURN_IF_ERROR(store->parts_->OpenPacks(options, store.get()).Prepend("open " + options.dir));
+  return store;
+}
+
+Status BlobStore::Parts::MayLose(Family family) {
+  ++doubts;
+  if (family == Family::kChunkSizes || family == Family::kLedger) ledgers_rescued = true;
+  if (family == Family::kChunkSizes || family == Family::kUnnamed) index_rescued = true;
+  rescued = true;
+  return {};
+}
+
+Status BlobStore::Parts::OpenIndex(const BlobStoreOptions& options) {
+  RocksDatabaseOptions database = ChunkDatabaseOptions(options.dir, options.write_buffer_bytes);
+  database.salvage = options.salvage;
+  if (std::error_code error; options.salvage && std::filesystem::exists(options.dir, error)) {
+    RETURN_IF_ERROR(KeepWals(options.dir, WallUs()));
+  }
+  const auto may_lose = [this](RocksDatabase*, Family family, bool) { return MayLose(family); };
+  ASSIGN_OR_RETURN(db, Rescue::Open(database, may_lose));
+  new_index = db->rocks()->GetLatestSequenceNumber() == 0;
+  files = std::make_unique<Rescue>(db.get(), may_lose);
+  index = std::make_unique<ChunkIndex>(db.get());
+  // A rescue before a crash may have concerned any family.
+  if (files->has_lost()) RETURN_IF_ERROR(MayLose(Family::kChunkSizes));
+  // Missing and truncated blob files are found at once, before the scrub comes to them.
+  if (std::ranges::any_of(BlobFilesOf(*db), IsShort)) files->CheckBlobFiles();
+  rocksdb::WriteBatch first;
+  if (options.wrap_packs) PackRecovery::MarkUnlisted(*db, &first);
+  Status loaded;
+  do {
+    files->Run();
+    loaded = index->Load(rescued, first);
+  } while (loaded.code() == Code::kCorrupt && files->Run());
+  if (loaded.ok() && ledgers_rescued) loaded = saved_ledgers::DropAll(index.get());
+  rescued = ledgers_rescued = false;
+  return loaded.Prepend("open " + options.dir);
+}
+
+Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* store) {
+  ASSIGN_OR_RETURN(packs, OpenLocalPacks(options.dir + kPacksFolder));
+  if (options.wrap_packs) {
+    ASSIGN_OR_RETURN(packs, options.wrap_packs(std::move(packs)));
+  }
+  writer = std::make_unique<PackWriter>(index.get(), packs.get(), options.pack_bytes);
+  checks = std::make_unique<ChunkChecks>(index.get(), packs.get(), files.get(),
+                                         [store](const std::string& log, const Digest& digest) {
+                                           if (store->on_damage_) store->on_damage_(log, digest);
+                                         });
+  recovery = std::make_unique<PackRecovery>(index.get(), packs.get(),
+                                            [this, store](const std::string& log, auto digests) {
+                                              checks->Mended(log, digests);
+                                              if (store->on_stored_)
+                                                store->on_stored_(log, digests);
+                                            });
+  // Replacing a pack gives room back, so it may use half of the reserve.
+  collector = std::make_unique<Collector>(Collector::Parts{
+      .index = index.get(),
+      .packs = packs.get(),
+      .writer = writer.get(),
+      .checks = checks.get(),
+      .index_is_whole = [this] { return !rescued && doubts == 0 && !recovery->pending(); },
+      .check_room = [this](uint64_t bytes) { return CheckRoom(bytes, reserve_bytes / 2); }});
+
+  if (options.salvage && packs->has_remote()) {
+    index->Add([this](rocksdb::WriteBatch* batch) { PackRecovery::MarkUnlisted(*db, batch); });
+    RETURN_IF_ERROR(index->Save());
+  }
+  RETURN_IF_ERROR(checks->Load());
+  if (index_rescued.exchange(false)) recovery->ReadAllAgain();
+  RETURN_IF_ERROR(recovery->Start(new_index));
+  for (const PackId& pack : index->DamagedPacks()) {
+    if (checks->Awaits(pack.log)) recovery->ReadAgain(pack);
+  }
+  std::set<PackId> found = ShortPacks(*index, *packs);
+  for (const PackId& pack : found) index->MarkWasteful(pack);
+  RETURN_IF_ERROR(writer->Resume());
+  if (!packs->has_remote()) {
+    const Status read = recovery->Run([left = kPiecesAtOpen]() mutable { return left-- > 0; });
+    if (read.code() != Code::kCancelled) RETURN_IF_ERROR(read);
+  }
+  const MutexLock lock(&mutex);
+  short_packs = std::move(found);
+  return {};
+}
+
+// ---- Storing and reading -----------------------------------------------------------------------
+
+Status BlobStore::Parts::CheckRoom(uint64_t bytes, uint64_t reserve) const {
+  ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(db->dir()));
+  if (free >= reserve + bytes) return {};
+  return {
+      Code::kFull,
+      "the disk is nearly full, less than " + std::to_string(reserve + bytes) + " bytes are free",
+      "free some space where " + db->dir() + " is"};
+}
+
+Status BlobStore::Parts::Admit(const std::string& log, size_t chunks, uint64_t bytes) {
+  constexpr char kRefused[] = "contents of documents are refused";
+  const Status room = CheckRoom(bytes, reserve_bytes);
+  MutexLock lock(&mutex);
+  if (const auto why = refused.find(log); why != refused.end() && !why->second.empty()) {
+    return Status(Code::kFull, why->second).Prepend(kRefused);
+  }
+  if (room.code() == Code::kFull) totals.refused_chunks += chunks;
+  lock.Unlock();
+  RETURN_IF_ERROR(room.Prepend(kRefused));
+  return quotas == nullptr || quotas->Take(log, bytes) ? Status() : QuotaIsMeasured(log);
+}
+
+void BlobStore::SetLimits(uint64_t reserve_bytes, std::map<std::string, std::string> refused) {
+  parts_->reserve_bytes = reserve_bytes;
+  const MutexLock lock(&parts_->mutex);
+  parts_->refused = std::move(refused);
+}
+
+std::string BlobStore::WhyRefused(const std::string& log) const {
+  const MutexLock lock(&parts_->mutex);
+  const auto found = parts_->refused.find(log);
+  return found == parts_->refused.end() ? std::string() : found->second;
+}
+
+Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
+                                           std::span<const std::string_view> chunks,
+                                           uint64_t* fresh) {
+  std::vector<Digest> digests;
+  std::vector<HashedChunk> hashed;
+  for (const std::string_view chunk : chunks) {
+    digests.push_back(Sha256({chunk}));
+    hashed.push_back({digests.back(), chunk});
+  }
+  RETURN_IF_ERROR(PutHashed(log, hashed, fresh));
+  return digests;
+}
+
+// If two Puts have the same chunk, one writes it, and the other returns once it is durable.
+Status BlobStore::PutHashed(const std::string& log, std::span<const HashedChunk> chunks,
+                            uint64_t* fresh) {
+  if (!keys::IsLogId(log)) return {Code::kInvalid, "chunks: their log has no valid name"};
+  std::set<ChunkId> ids;
+  for (const HashedChunk& chunk : chunks) {
+    if (chunk.bytes.empty() || chunk.bytes.size() > kChunkBytesMax) {
+      return {Code::kInvalid, "a chunk of " + std::to_string(chunk.bytes.size()) +
+                                  " bytes: must be 1 to " + std::to_string(kChunkBytesMax)};
+    }
+    ids.insert({log, chunk.digest});
+  }
+  const auto reserved = parts_->index->Reserve(ids);
+  RETURN_IF_ERROR(failure());
+  std::vector<PackWriter::Chunk> written;
+  std::vector<Digest> digests;
+  uint64_t bytes = 0;
+  for (const HashedChunk& chunk : chunks) {
+    if (ids.erase({log, chunk.digest}) == 0) continue;
+    ASSIGN_OR_RETURN(const auto place, parts_->index->Find({log, chunk.digest}));
+    if (place) continue;
+    written.push_back({chunk.digest, chunk.bytes, std::nullopt});
+    digests.push_back(chunk.digest);
+    bytes += chunk.bytes.size();
+  }
+  if (!written.empty()) {
+    RETURN_IF_ERROR(parts_->Admit(log, written.size(), bytes));
+    RETURN_IF_ERROR(parts_->writer->Write(log, written));
+    parts_->checks->Mended(log, digests);
+  }
+  {
+    const MutexLock lock(&parts_->mutex);
+    parts_->totals.duplicates += chunks.size() - written.size();
+    parts_->totals.put_chunks += written.size();
+    parts_->totals.put_bytes += bytes;
+  }
+  if (fresh != nullptr) *fresh += written.size();
+  if (on_stored_ && !digests.empty()) on_stored_(log, digests);
+  return {};
+}
+
+Result<std::string> BlobStore::Get(const std::string& log, const Digest& digest, PackRead how) {
+  return parts_->checks->Get({log, digest}, how);
+}
+
+Result<std::string> BlobStore::GetUnchecked(const std::string& log, const Digest& digest) {
+  const Result<std::optional<ChunkPlace>> found = parts_->index->Find({log, digest});
+  if (const ChunkPlace place = found.ok() ? found->value_or(ChunkPlace()) : ChunkPlace();
+      place.pack != 0) {
+    Result<std::string> read =
+        parts_->packs->Read({log, place.pack}, place.offset, place.size, PackRead::kCached);
+    if (read.ok() && read->size() == place.size) return read;
+  }
+  return Get(log, digest);
+}
+
+Result<std::vector<Digest>> BlobStore::Missing(const std::string& log,
+                                               std::span<const Digest> digests) const {
+  std::vector<Digest> missing;
+  std::set<Digest> seen;
+  for (const Digest& digest : digests) {
+    if (!seen.insert(digest).second) continue;
+    ASSIGN_OR_RETURN(const auto place, parts_->index->Find({log, digest}));
+    if (!place) missing.push_back(digest);
+  }
+  return missing;
+}
+
+Status BlobStore::failure() const { return parts_->index->failure(); }
+
+// ---- Damage ------------------------------------------------------------------------------------
+
+bool BlobStore::recovering() const { return parts_->recovery->pending(); }
+
+bool BlobStore::doubtful() const {
+  if (parts_->doubts != 0 || recovering()) return true;
+  const MutexLock lock(&parts_->mutex);
+  return !parts_->short_packs.empty();
+}
+
+Result<bool> BlobStore::RescueFiles() {
+  Parts& own = *parts_;
+  own.files->Run();
+  if (own.rescued) {
+    if (own.index_rescued.exchange(false)) own.recovery->ReadAllAgain();
+    ++own.doubts;  // a check that began during the rescue does not count
+    RETURN_IF_ERROR(own.index->Load(/*rescued=*/true));
+    RETURN_IF_ERROR(own.checks->Load());
+    own.rescued = false;
+  }
+  if (!doubtful() && own.files->has_lost()) RETURN_IF_ERROR(own.files->Surveyed());
+  return own.ledgers_rescued.exchange(false);
+}
+
+Status BlobStore::CheckAll(const std::function<bool()>& go_on) {
+  uint64_t doubts = parts_->doubts;
+  RETURN_IF_ERROR(parts_->recovery->Run(go_on));
+  RETURN_IF_ERROR(parts_->checks->CheckEach(
+      {}, [](const HeldChunk&) { return true; }, go_on));
+  parts_->doubts.compare_exchange_strong(doubts, 0);
+  const MutexLock lock(&parts_->mutex);
+  parts_->short_packs.clear();
+  return {};
+}
+
+Status BlobStore::EndDoubts(const std::function<bool()>& go_on) {
+  if (parts_->doubts != 0) return CheckAll(go_on);
+  if (recovering()) RETURN_IF_ERROR(parts_->recovery->Run(go_on));
+  MutexLock lock(&parts_->mutex);
+  const std::set<PackId> suspects = parts_->short_packs;
+  lock.Unlock();
+  if (suspects.empty()) return {};
+  const auto is_suspect = [&suspects](const HeldChunk& chunk) {
+    return suspects.contains({chunk.id.log, chunk.place.pack});
+  };
+  RETURN_IF_ERROR(parts_->checks->CheckEach({}, is_suspect, go_on));
+  lock.Lock();
+  parts_->short_packs.clear();
+  return {};
+}
+
+Result<size_t> BlobStore::CheckSome(std::string* after, size_t bytes_max) {
+  return parts_->checks->CheckSome(after, bytes_max);
+}
+
+std::string BlobStore::TakeDamage(const std::string& log, const Digest& digest) {
+  return parts_->checks->TakeDamage({log, digest});
+}
+
+std::set<ChunkId> BlobStore::Damaged() const { return parts_->checks->Damaged(); }
+uint64_t BlobStore::FailedChecks() const { return parts_->checks->failed_checks(); }
+Rescue& BlobStore::files() const { return *parts_->files; }
+
+// ---- Giving room back --------------------------------------------------------------------------
+
+Status BlobStore::Renew(const std::string& log, std::span<const Digest> digests) {
+  return parts_->collector->Renew(log, digests);
+}
+
+Status BlobStore::Keep(const std::string& log, std::span<const Digest> digests) {
+  return parts_->collector->Keep(log, digests);
+}
+
+Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us) {
+  return parts_->collector->CollectUnnamed(log, now_us);
+}
+
+Result<uint64_t> BlobStore::MoveOldChunks(size_t bytes_max) {
+  return parts_->collector->MoveOldChunks(bytes_max);
+}
+
+Status BlobStore::Tend() {
+  RETURN_IF_ERROR(parts_->index->Save());
+  RETURN_IF_ERROR(parts_->writer->SealWanted());
+  if (MonoMs() < parts_->replace_at_ms) return {};
+  const Status replaced = parts_->collector->ReplaceSomePacks();
+  if (!replaced.ok()) parts_->replace_at_ms = MonoMs() + kReplaceAgainMs;
+  return replaced.Prepend("write a pack anew");
+}
+
+// The index goes first. A pack that a crash leaves then is no damage, and the next call deletes it.
+Status BlobStore::Remove(const std::string& log) {
+  RETURN_IF_ERROR(failure());
+  const auto reserved = parts_->index->ReserveLog(log);
+  parts_->recovery->Forget(log);
+  RETURN_IF_ERROR(parts_->index->RemoveLog(log));
+  RETURN_IF_ERROR(parts_->writer->RemoveLog(log));
+  for (const auto& [path, file] : BlobFilesOf(*parts_->db)) {
+    if (file.garbage_blob_count > 0) RETURN_IF_ERROR(EraseBlobs(path, keys::LogPrefix(log)));
+  }
+  parts_->checks->Forget(log);
+  return {};
+}
+
+// ---- The ledgers of logs -----------------------------------------------------------------------
+
+Status BlobStore::SaveLedger(const std::string& log, const LedgerStep& step) {
+  return saved_ledgers::Save(parts_->index.get(), log, step);
+}
+
+Result<LedgerStep> BlobStore::LoadLedger(const std::string& log) const {
+  return saved_ledgers::Load(parts_->index.get(), log);
+}
+
+Result<BlobStore::Named> BlobStore::NamedChunk(const std::string& log,
+                                               std::string_view from) const {
+  return saved_ledgers::NamedChunk(*parts_->db, log, from);
+}
+
+Result<std::vector<uint64_t>> BlobStore::DocumentsWith(const std::string& log,
+                                                       const Digest& digest) const {
+  return saved_ledgers::DocumentsWith(*parts_->db, {log, digest});
+}
+
+// ---- Statistics --------------------------------------------------------------------------------
+
+BlobStats BlobStore::Stats() const {
+  MutexLock lock(&parts_->mutex);
+  BlobStats stats = parts_->totals;
+  lock.Unlock();
+  stats.logs = parts_->index->Counts();
+  for (const auto& [log, held] : stats.logs) {
+    stats.chunks += held.chunks;
+    stats.bytes += held.bytes;
+  }
+  stats.aside = parts_->checks->aside();
+  stats.failed_checks = FailedChecks();
+  stats.disk_full = !parts_->CheckRoom(kChunkBytesMax, parts_->reserve_bytes).ok();
+  return stats;
+}
+
+uint64_t BlobStore::DiskBytes() const {
+  return DiskBytesAt(parts_->db->dir()) + parts_->packs->LocalBytes();
+}
+
+}  // namespace kembar

@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/chunks/chunk_checks.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "node/chunks/local_packs.h"
+#include "node/chunks/pack_format.h"
+#include "node/service/clock.h"
+#include "node/store/format.h"
+
+namespace kembar {
+namespace {
+
+using blob::ChunkId;
+
+constexpr size_t kDamagesMax = 65'536;
+constexpr size_t kSeekBytes = 16'384;  // a smaller read takes as long
+constexpr size_t kIndexEntryBytes = 64;
+
+// The places of CheckSome. A place among the old chunks is a chunk's key, which never begins so.
+constexpr char kAmongPacks = '\0';
+std::string PlaceInPack(const PackId& pack, uint64_t offset) {
+  return keys::WithNumber(keys::WithNumber(kAmongPacks + keys::LogPrefix(pack.log), pack.number),
+                          offset);
+}
+
+// Names the kind of damage in an error of RocksDB, which distinguishes them only in its texts.
+std::string KindOfDamage(const std::string& error) {
+  const auto has = [&error](const char* word) { return error.find(word) != std::string::npos; };
+  if (has("No such file")) return "missing";
+  if (has("checksum") || has("CRC")) return "altered";
+  // RocksDB looks for the footer at the end of the file, so these words mean a truncated file.
+  for (const char* word : {"alformed", "runcated", "size", "beyond", "short", "footer"}) {
+    if (has(word)) return "truncated";
+  }
+  return "altered";
+}
+
+std::string ChunkName(const ChunkId& chunk) { return "chunk " + ToHex(chunk.digest); }
+
+bool ConcernsOneChunk(const Status& status) {
+  return status.code() == Code::kCorrupt || status.code() == Code::kNotFound;
+}
+
+}  // namespace
+
+Status ChunkChecks::Load() {
+  uint64_t count = 0;
+  PrefixScan aside(index_->db(), Family::kAside, "");
+  for (aside.SeekToFirst(); aside.Valid(); aside.Next()) {
+    ++count;
+    const std::string log = keys::Parser(aside.key()).Log();
+    if (aside.key().size() != 1 + log.size() + sizeof(Digest)) continue;
+    const ChunkId chunk{log, DigestFromBytes(aside.key().substr(1 + log.size()))};
+    const MutexLock lock(&mutex_);  // so that Mended comes afterwards, if the chunk is just stored
+    ASSIGN_OR_RETURN(const auto place, index_->Find(chunk));
+    if (!place) damaged_.insert(chunk);
+  }
+  aside_ = count;
+  // The node keeps damaged chunks only for people to examine. It can start without reading them.
+  if (aside.status().code() == Code::kCorrupt) return {};
+  return aside.status();
+}
+
+// ---- One chunk ---------------------------------------------------------------------------------
+
+Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* content) const {
+  content->clear();
+  const Result<std::optional<ChunkPlace>> found = index_->Find(chunk);
+  if (!found.ok()) return found.status().Prepend("look up " + ChunkName(chunk));
+  const ChunkPlace place = found->value_or(ChunkPlace());
+  if (place.pack == 0) return ReadOld(chunk, found->has_value(), content);
+  const PackId pack{chunk.log, place.pack};
+  Result<std::string> read = pack::ReadAllThatIsLeft(packs_, pack, place.offset, place.size, how);
+  if (read.status().code() == Code::kNotFound) {
+    // A damaged table may have lost the news that the chunk went back into a blob file.
+    if (ReadOld(chunk, /*listed=*/false, content).ok()) return {};
+    return {Code::kCorrupt, ChunkName(chunk) + " is missing: " + read.status().message()};
+  }
+  ASSIGN_OR_RETURN(*content, std::move(read).Prepend(ChunkName(chunk)));
+  if (Sha256({*content}) == chunk.digest) return {};
+  const std::string what = content->size() < place.size
+                               ? " is truncated: the file ends too early: "
+                               : " is altered: its content does not match its name, in ";
+  return {Code::kCorrupt, ChunkName(chunk) + what + PackPath(pack)};
+}
+
+// A blob file may have a chunk whose entry the index has lost.
+Status ChunkChecks::ReadOld(const ChunkId& chunk, bool listed, std::string* content) const {
+  auto read = index_->db().Get(Family::kChunks, ChunkKey(chunk));
+  const Status error = read.status();
+  if (error.ok()) *content = std::move(*read).value_or("");
+  if (!content->empty() && Sha256({*content}) == chunk.digest) return {};
+  const std::string name = ChunkName(chunk);
+  if (!listed) return {Code::kNotFound, name + " is not held here"};
+  if (!content->empty()) {
+    return {Code::kCorrupt, name + " is altered: its content does not match its name"};
+  }
+  if (error.ok()) return {Code::kCorrupt, name + " is missing: only the index lists it"};
+  if (error.code() != Code::kCorrupt) return error.Prepend(name);
+  return {Code::kCorrupt, name + " is " + KindOfDamage(error.message()) + ": " + error.message()};
+}
+
+// The chunk itself may be sound, while the way to it is not: a table, or an end of its blob file.
+void ChunkChecks::RescueFor(const Status& damage) {
+  if (TableNamedIn(damage.message()).empty() && MonoMs() > blob_files_checked_ms_ + 1'000) {
+    files_->CheckBlobFiles();
+    blob_files_checked_ms_ = MonoMs();
+  }
+  files_->Run();
+}
+
+Result<std::string> ChunkChecks::Get(const ChunkId& chunk, PackRead how) {
+  std::string content;
+  Status status = Read(chunk, how, &content);
+  if (status.code() == Code::kCorrupt) {
+    RescueFor(status);
+    status = SetAside(chunk, how, &content);
+  }
+  if (!status.ok()) return status;
+  return content;
+}
+
+// A chunk that moves to another pack while it is read looks damaged. So this reads it once more
+// while nobody changes it, and returns what Get returns.
+Status ChunkChecks::SetAside(const ChunkId& chunk, PackRead how, std::string* content) {
+  const auto reserved = index_->Reserve({chunk});
+  RETURN_IF_ERROR(index_->failure());
+  Status status = Read(chunk, how, content);
+  // Behind a table that is still damaged, the chunk may be sound, and the last copy.
+  if (status.code() != Code::kCorrupt || !TableNamedIn(status.message()).empty()) return status;
+  ASSIGN_OR_RETURN(const auto place, index_->Find(chunk));
+  if (content->empty()) *content = status.message();  // there is nothing else to keep
+  RocksDatabase& db = index_->db();
+  const std::string key = ChunkKey(chunk);
+  const auto before = db.Get(Family::kAside, key);  // the first evidence stays, if it is readable
+  index_->Add([&](rocksdb::WriteBatch* batch) {
+    if (!before.ok() || !*before) batch->Put(db.family(Family::kAside), key, *content);
+  });
+  // These come before the change, because they keep the pack from being deleted.
+  {
+    const MutexLock lock(&mutex_);
+    damaged_.insert(chunk);
+    if (damages_.size() < kDamagesMax) damages_[chunk] = status.message();
+  }
+  if (place) index_->MarkDamaged({chunk.log, place->pack});
+  index_->Change(chunk, place, std::nullopt);
+  RETURN_IF_ERROR(index_->Save());
+  if (before.ok() && !*before) ++aside_;
+  ++failed_checks_;
+  spdlog::warn("log {}: {}; it is fetched again", chunk.log, status.message());
+  on_damage_(chunk.log, chunk.digest);
+  return status;
+}
+
+// ---- Many chunks -------------------------------------------------------------------------------
+
+Status ChunkChecks::CheckEach(const std::string& prefix,
+                              const std::function<bool(const HeldChunk&)>& wanted,
+                              const std::function<bool()>& go_on) {
+  Status trouble;
+  RETURN_IF_ERROR(index_->Scan(prefix, {}, [&](const HeldChunk& chunk) {
+    if (!wanted(chunk)) return true;
+    const Status status = Get(chunk.id, PackRead::kFresh).status();
+    if (trouble.ok() && !ConcernsOneChunk(status)) trouble = status;
+    if (status.code() == Code::kUnavailable) return false;  // so are the others, probably
+    if (go_on()) return true;
+    trouble = {Code::kCancelled, "not all chunks were checked"};
+    return false;
+  }));
+  return trouble;
+}
+
+Result<size_t> ChunkChecks::CheckOldChunks(std::string* after, size_t bytes_max) {
+  size_t bytes = 0;
+  Status trouble;
+  bool ended = true;
+  const auto check = [&](const HeldChunk& chunk) {
+    ended = bytes < bytes_max;
+    if (ended && chunk.place.pack == 0) {
+      const Status status = Get(chunk.id, PackRead::kFresh).status();
+      if (!ConcernsOneChunk(status)) trouble = status;
+      bytes += std::max<size_t>(chunk.place.size, kSeekBytes);
+    }
+    if (!ended || !trouble.ok()) return false;
+    bytes += kIndexEntryBytes;
+    *after = ChunkKey(chunk.id);
+    return true;
+  };
+  if (index_->has_old_chunks()) RETURN_IF_ERROR(index_->Scan({}, std::string(*after), check));
+  RETURN_IF_ERROR(trouble);
+  if (ended) *after = std::string(1, kAmongPacks);
+  return bytes;
+}
+
+// A pack without a flaw holds what its writer has put there, so its chunks need no look-up.
+Result<uint64_t> ChunkChecks::CheckPiece(const IndexedPack& pack, uint64_t at) {
+  std::string bytes;
+  const Result<pack::Piece> piece = pack::ReadPiece(packs_, pack.id, at, pack.bytes, &bytes);
+  if (piece.ok() && !piece->flawed) return piece->next;
+  if (piece.status().code() != Code::kNotFound) RETURN_IF_ERROR(piece.status());
+  RETURN_IF_ERROR(CheckEach(
+      keys::LogPrefix(pack.id.log),
+      [&pack](const HeldChunk& chunk) { return chunk.place.pack == pack.id.number; },
+      [] { return true; }));
+  // The flaw may be between the chunks, or the pack may have been deleted on purpose.
+  const auto kept = index_->KeepLog(pack.id.log);
+  if (index_->MarkWasteful(pack.id)) {
+    ++failed_checks_;
+    spdlog::error("file_damaged error=\"pack {} is altered; it is written anew\"",
+                  PackPath(pack.id));
+  }
+  return pack.bytes;
+}
+
+Result<size_t> ChunkChecks::CheckSome(std::string* after, size_t bytes_max) {
+  size_t bytes = 0;
+  if (!after->starts_with(kAmongPacks)) {
+    ASSIGN_OR_RETURN(bytes, CheckOldChunks(after, bytes_max));
+  }
+  while (after->starts_with(kAmongPacks) && bytes < bytes_max) {
+    keys::Parser place(std::string_view(*after).substr(1));
+    const PackId from{place.Log(), place.Number()};
+    const uint64_t offset = place.Number();
+    const std::optional<IndexedPack> pack = index_->PackFrom(from);
+    if (!pack) {
+      after->clear();
+      break;
+    }
+    uint64_t next = pack->id == from ? offset : 0;
+    if (const uint64_t at = next; at < pack->bytes) {
+      ASSIGN_OR_RETURN(next, CheckPiece(*pack, at));
+      bytes += std::max<size_t>(next - at, kSeekBytes);
+    }
+    *after = next < pack->bytes ? PlaceInPack(pack->id, next)
+                                : PlaceInPack({pack->id.log, pack->id.number + 1}, 0);
+  }
+  return bytes;
+}
+
+// ---- What is known about damage ----------------------------------------------------------------
+
+std::string ChunkChecks::TakeDamage(const ChunkId& chunk) {
+  const MutexLock lock(&mutex_);
+  const auto taken = damages_.extract(chunk);
+  return taken ? taken.mapped() : std::string();
+}
+
+std::set<ChunkId> ChunkChecks::Damaged() const {
+  const MutexLock lock(&mutex_);
+  return damaged_;
+}
+
+void ChunkChecks::Mended(const std::string& log, std::span<const Digest> digests) {
+  const MutexLock lock(&mutex_);
+  if (damaged_.empty()) return;
+  for (const Digest& digest : digests) damaged_.erase({log, digest});
+}
+
+bool ChunkChecks::Awaits(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  const auto first = damaged_.lower_bound({log, {}});
+  return first != damaged_.end() && first->log == log;
+}
+
+void ChunkChecks::Forget(const std::string& log) {
+  const MutexLock lock(&mutex_);
+  std::erase_if(damaged_, [&log](const ChunkId& chunk) { return chunk.log == log; });
+}
+
+}  // namespace kembar

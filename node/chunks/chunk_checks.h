@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+// chunk_checks.h — reads chunks, checks each against its name, and sets damaged ones aside.
+//
+// A chunk that is set aside counts as missing, so that it is fetched again. What could still be
+// read of it is kept as evidence, and its pack becomes wasteful.
+//
+// Thread-safety: every method from any thread. The caller must have no reservation of the index,
+// except where a method says so.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "node/chunks/chunk_index.h"
+#include "node/chunks/pack_store.h"
+#include "node/service/mutex.h"
+#include "node/store/rescue.h"
+
+namespace kembar {
+
+class ChunkChecks {
+ public:
+  // `damaged` is called for each chunk that is set aside. The pointers must outlive this object.
+  ChunkChecks(ChunkIndex* index, PackStore* packs, Rescue* files, BlobStore::OnDamageFn damaged)
+      : index_(index), packs_(packs), files_(files), on_damage_(std::move(damaged)) {}
+
+  // Finds out which chunks were set aside, and have not come again.
+  Status Load();
+
+  // These five are those of BlobStore.
+  Result<std::string> Get(const blob::ChunkId& chunk, PackRead how);
+  Result<size_t> CheckSome(std::string* after, size_t bytes_max);
+  std::string TakeDamage(const blob::ChunkId& chunk);
+  std::set<blob::ChunkId> Damaged() const;
+  uint64_t failed_checks() const { return failed_checks_; }
+
+  // Reads the chunks whose keys have this prefix and that `wanted` accepts. kCancelled: `go_on`
+  // returned false. Any other error is the first one that does not concern a single chunk.
+  Status CheckEach(const std::string& prefix, const std::function<bool(const HeldChunk&)>& wanted,
+                   const std::function<bool()>& go_on);
+
+  // These chunks are held again, or nobody needs them. The caller has reserved them.
+  void Mended(const std::string& log, std::span<const Digest> digests);
+  // Whether a chunk of this log was set aside, and has not come again.
+  bool Awaits(const std::string& log) const;
+  void Forget(const std::string& log);
+  uint64_t aside() const { return aside_; }  // how many chunks are kept as evidence
+
+ private:
+  // After kCorrupt, `*content` holds what could still be read.
+  Status Read(const blob::ChunkId& chunk, PackRead how, std::string* content) const;
+  Status ReadOld(const blob::ChunkId& chunk, bool listed, std::string* content) const;
+  void RescueFor(const Status& damage);
+  Status SetAside(const blob::ChunkId& chunk, PackRead how, std::string* content);
+  Result<size_t> CheckOldChunks(std::string* after, size_t bytes_max);
+  // Checks one piece of a pack, and returns where the next one begins.
+  Result<uint64_t> CheckPiece(const IndexedPack& pack, uint64_t at);
+
+  ChunkIndex* const index_;
+  PackStore* const packs_;
+  Rescue* const files_;
+  const BlobStore::OnDamageFn on_damage_;
+  std::atomic<int64_t> blob_files_checked_ms_ = -1'000'000;
+  std::atomic<uint64_t> aside_ = 0;
+  std::atomic<uint64_t> failed_checks_ = 0;
+
+  mutable Mutex mutex_;
+  std::map<blob::ChunkId, std::string> damages_ GUARDED_BY(mutex_);  // kept until TakeDamage
+  std::set<blob::ChunkId> damaged_ GUARDED_BY(mutex_);
+};
+
+}  // namespace kembar

@@ -1,0 +1,372 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/chunks/chunk_index.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+
+#include "node/service/clock.h"
+#include "node/store/format.h"
+
+namespace kembar {
+namespace {
+
+using blob::ChunkId;
+
+constexpr char kChunksDamagedHint[] =
+    "move this directory away, put its folder \"packs\" back into an empty one, and start: the "
+    "index is made from the packs, and what they lack is fetched from another node; keep the old "
+    "directory if this is the only copy";
+constexpr char kChunksFormatKey[] = "format";
+constexpr char kPackKeyPrefix[] = "pack/";
+constexpr uint32_t kUnsavedChangesMax = 8'192;
+
+std::string PackKey(const PackId& pack) {
+  return keys::WithNumber(kPackKeyPrefix + keys::LogPrefix(pack.log), pack.number);
+}
+
+Status MalformedIndexEntry() {
+  return {Code::kCorrupt, "an entry of the index of chunks is malformed", kChunksDamagedHint};
+}
+
+std::string EncodePlace(const ChunkPlace& place) {
+  std::string size = keys::WithNumber({}, place.size);
+  if (place.pack == 0) return size;
+  return keys::WithNumber(keys::WithNumber(std::move(size), place.pack), place.offset);
+}
+
+Result<ChunkPlace> DecodePlace(std::string_view bytes) {
+  keys::Parser in(bytes);
+  ChunkPlace place{.size = in.Number()};
+  if (!in.AtEnd()) {
+    place.pack = in.Number();
+    place.offset = in.Number();
+  }
+  if (!in.AtEnd() || place.size > kChunkBytesMax) return MalformedIndexEntry();
+  return place;
+}
+
+Result<HeldChunk> HeldChunkAt(const PrefixScan& scan) {
+  std::string log = keys::Parser(scan.key()).Log();
+  const size_t prefix = 1 + log.size();
+  if (log.empty() || scan.key().size() != prefix + sizeof(Digest)) return MalformedIndexEntry();
+  ASSIGN_OR_RETURN(const ChunkPlace place, DecodePlace(scan.value()));
+  return HeldChunk{{std::move(log), DigestFromBytes(scan.key().substr(prefix))}, place};
+}
+
+}  // namespace
+
+RocksDatabaseOptions ChunkDatabaseOptions(const std::string& dir, size_t write_buffer_bytes) {
+  return {.dir = dir,
+          .families = {Family::kUnnamed, Family::kChunkSizes, Family::kChunks, Family::kAside,
+                       Family::kLedger},
+          .damage_hint = kChunksDamagedHint,
+          .cache = rocksdb::NewLRUCache(size_t{16} << 20),
+          .write_buffer_bytes = write_buffer_bytes,
+          .open_files_max = 512};
+}
+
+std::string ChunkKey(const ChunkId& chunk) {
+  return keys::LogPrefix(chunk.log).append(AsBytes(chunk.digest));
+}
+std::string UnnamedPrefix(const std::string& log) { return "unnamed/" + keys::LogPrefix(log); }
+std::string UnnamedKey(const ChunkId& chunk) {
+  return UnnamedPrefix(chunk.log).append(AsBytes(chunk.digest));
+}
+std::string WaitsFromNow() { return keys::WithNumber({}, static_cast<uint64_t>(WallUs())); }
+
+// What is not saved is found in the packs at the next start.
+ChunkIndex::~ChunkIndex() {
+  if (!failure().ok()) return;
+  const Status saved = Save();
+  if (!saved.ok()) spdlog::error("chunk_index_not_saved error=\"{}\"", saved.ToString());
+}
+
+// ---- Loading -----------------------------------------------------------------------------------
+
+Status ChunkIndex::CheckFormat(bool rescued, rocksdb::WriteBatch first) {
+  ASSIGN_OR_RETURN(const auto format, db_->Get(Family::kUnnamed, kChunksFormatKey));
+  if (format == kChunksFormatWithoutPacks) return {};
+  if (!format && rescued) {
+    allows_packs_ = false;
+    return AllowPacks();
+  }
+  RETURN_IF_ERROR(
+      db_->CheckFormat(Family::kUnnamed, kChunksFormatKey, kChunksFormat, std::move(first)));
+  allows_packs_ = true;
+  return {};
+}
+
+// No change may come between the last write and the count.
+Status ChunkIndex::Load(bool rescued, rocksdb::WriteBatch first) {
+  RETURN_IF_ERROR(CheckFormat(rescued, std::move(first)));
+  while (true) {
+    RETURN_IF_ERROR(Save());
+    const MutexLock saving(&saving_);
+    const MutexLock lock(&mutex_);
+    if (batch_.Count() == 0) return ReadAll();
+  }
+}
+
+// The index is small: some 70 bytes for each chunk.
+Status ChunkIndex::ReadAll() {
+  std::map<std::string, BlobStats::Log> counts;
+  bool has_old = false;
+  PrefixScan chunks(*db_, Family::kChunkSizes, "");
+  for (chunks.SeekToFirst(); chunks.Valid(); chunks.Next()) {
+    ASSIGN_OR_RETURN(const HeldChunk chunk, HeldChunkAt(chunks));
+    BlobStats::Log& log = counts[chunk.id.log];
+    ++log.chunks;
+    log.bytes += chunk.place.size;
+    has_old = has_old || chunk.place.pack == 0;
+  }
+  RETURN_IF_ERROR(chunks.status());
+  counts_ = std::move(counts);
+  has_old_chunks_ = has_old;
+  PrefixScan packs(*db_, Family::kUnnamed, kPackKeyPrefix);
+  for (packs.SeekToFirst(); packs.Valid(); packs.Next()) {
+    keys::Parser key(packs.rest()), value(packs.value());
+    const PackId pack{key.Log(), key.Number()};
+    packs_[pack] = value.Number();
+    const uint64_t state = value.Number();
+    if (state >= 1) wasteful_.insert(pack);
+    if (state >= 2) damaged_.insert(pack);
+    if (!key.AtEnd() || !value.AtEnd()) return MalformedIndexEntry();
+  }
+  return packs.status();
+}
+
+Status ChunkIndex::AllowPacks() {
+  if (allows_packs_) return {};
+  Add([this](rocksdb::WriteBatch* batch) {
+    batch->Put(db_->family(Family::kUnnamed), kChunksFormatKey, kChunksFormat);
+  });
+  RETURN_IF_ERROR(Save());
+  allows_packs_ = true;
+  return {};
+}
+
+Status ChunkIndex::ForbidPacks() {
+  allows_packs_ = false;
+  Add([this](rocksdb::WriteBatch* batch) {
+    batch->Put(db_->family(Family::kUnnamed), kChunksFormatKey, kChunksFormatWithoutPacks);
+  });
+  return Save();
+}
+
+// ---- Reservations ------------------------------------------------------------------------------
+
+bool ChunkIndex::IsFree(const std::set<ChunkId>& chunks) const {
+  for (const ChunkId& chunk : chunks) {
+    if (reserved_.contains(chunk) || reserved_logs_.contains(chunk.log)) return false;
+  }
+  return true;
+}
+
+ChunkIndex::Reservation ChunkIndex::Reserve(std::set<ChunkId> chunks) {
+  MutexLock lock(&reserving_);
+  while (!IsFree(chunks)) released_.Wait(&lock);
+  reserved_.insert(chunks.begin(), chunks.end());
+  return {nullptr, [this, own = std::move(chunks)](void*) {
+            const MutexLock releasing(&reserving_);
+            for (const ChunkId& chunk : own) reserved_.erase(chunk);
+            released_.NotifyAll();
+          }};
+}
+
+ChunkIndex::Reservation ChunkIndex::ReserveLog(const std::string& log) {
+  MutexLock lock(&reserving_);
+  while (!reserved_logs_.insert(log).second) released_.Wait(&lock);
+  while (true) {
+    const auto first = reserved_.lower_bound({log, {}});
+    if (first == reserved_.end() || first->log != log) break;
+    released_.Wait(&lock);
+  }
+  return {nullptr, [this, log](void*) {
+            const MutexLock releasing(&reserving_);
+            reserved_logs_.erase(log);
+            released_.NotifyAll();
+          }};
+}
+
+// ---- Chunks ------------------------------------------------------------------------------------
+
+Result<std::optional<ChunkPlace>> ChunkIndex::Find(const ChunkId& chunk) const {
+  {
+    const MutexLock lock(&mutex_);
+    if (const auto found = unsaved_.find(chunk); found != unsaved_.end()) {
+      return found->second.place;
+    }
+  }
+  ASSIGN_OR_RETURN(const auto value, db_->Get(Family::kChunkSizes, ChunkKey(chunk)));
+  if (!value) return std::optional<ChunkPlace>();
+  ASSIGN_OR_RETURN(const ChunkPlace place, DecodePlace(*value));
+  return std::optional(place);
+}
+
+Status ChunkIndex::Scan(const std::string& prefix, const std::string& after,
+                        const std::function<bool(const HeldChunk&)>& visit) {
+  RETURN_IF_ERROR(Save());
+  PrefixScan scan(*db_, Family::kChunkSizes, prefix);
+  for (scan.Seek(std::max(prefix, after + '\0')); scan.Valid(); scan.Next()) {
+    ASSIGN_OR_RETURN(const HeldChunk chunk, HeldChunkAt(scan));
+    if (!visit(chunk)) return {};
+  }
+  return scan.status();
+}
+
+void ChunkIndex::Change(const ChunkId& chunk, const std::optional<ChunkPlace>& before,
+                        const std::optional<ChunkPlace>& after) {
+  if (before == after) return;
+  const std::string key = ChunkKey(chunk);
+  const MutexLock lock(&mutex_);
+  BlobStats::Log& count = counts_[chunk.log];
+  if (before) {
+    --count.chunks;
+    count.bytes -= before->size;
+    if (before->pack == 0) batch_.Delete(db_->family(Family::kChunks), key);
+    MarkWastefulLocked({chunk.log, before->pack});
+  }
+  if (after) {
+    ++count.chunks;
+    count.bytes += after->size;
+    batch_.Put(db_->family(Family::kChunkSizes), key, EncodePlace(*after));
+  } else {
+    batch_.Delete(db_->family(Family::kChunkSizes), key);
+  }
+  unsaved_[chunk] = {after, next_save_};
+}
+
+void ChunkIndex::MarkUnnamed(const ChunkId& chunk) {
+  const MutexLock lock(&mutex_);
+  batch_.Put(db_->family(Family::kUnnamed), UnnamedKey(chunk), WaitsFromNow());
+}
+
+std::map<std::string, BlobStats::Log> ChunkIndex::Counts() const {
+  const MutexLock lock(&mutex_);
+  return counts_;
+}
+
+// ---- Packs -------------------------------------------------------------------------------------
+
+void ChunkIndex::PutPack(const PackId& pack) {
+  const uint64_t state = wasteful_.count(pack) + damaged_.count(pack);
+  const std::string value = keys::WithNumber(keys::WithNumber({}, packs_.at(pack)), state);
+  batch_.Put(db_->family(Family::kUnnamed), PackKey(pack), value);
+}
+
+void ChunkIndex::Cover(const PackId& pack, uint64_t bytes) {
+  const MutexLock lock(&mutex_);
+  uint64_t& covered = packs_[pack];
+  covered = std::max(covered, bytes);
+  PutPack(pack);
+}
+
+bool ChunkIndex::MarkWastefulLocked(const PackId& pack) {
+  if (!packs_.contains(pack) || !wasteful_.insert(pack).second) return false;
+  PutPack(pack);
+  return true;
+}
+
+bool ChunkIndex::MarkWasteful(const PackId& pack) {
+  const MutexLock lock(&mutex_);
+  return MarkWastefulLocked(pack);
+}
+
+void ChunkIndex::MarkDamaged(const PackId& pack) {
+  const MutexLock lock(&mutex_);
+  MarkWastefulLocked(pack);
+  if (packs_.contains(pack) && damaged_.insert(pack).second) PutPack(pack);
+}
+
+void ChunkIndex::ForgetPack(const PackId& pack) {
+  const MutexLock lock(&mutex_);
+  packs_.erase(pack);
+  wasteful_.erase(pack);
+  damaged_.erase(pack);
+  batch_.Delete(db_->family(Family::kUnnamed), PackKey(pack));
+}
+
+std::optional<IndexedPack> ChunkIndex::PackFrom(const PackId& from) const {
+  const MutexLock lock(&mutex_);
+  const auto found = packs_.lower_bound(from);
+  if (found == packs_.end()) return std::nullopt;
+  return IndexedPack{found->first, found->second, wasteful_.contains(found->first)};
+}
+
+std::optional<IndexedPack> ChunkIndex::FindPack(const PackId& pack) const {
+  std::optional<IndexedPack> found = PackFrom(pack);
+  if (found && found->id != pack) found.reset();
+  return found;
+}
+
+std::vector<IndexedPack> ChunkIndex::Packs() const {
+  const MutexLock lock(&mutex_);
+  std::vector<IndexedPack> all;
+  all.reserve(packs_.size());
+  for (const auto& [pack, bytes] : packs_) all.push_back({pack, bytes, wasteful_.contains(pack)});
+  return all;
+}
+
+std::set<PackId> ChunkIndex::Wasteful() const {
+  const MutexLock lock(&mutex_);
+  return wasteful_;
+}
+
+std::set<PackId> ChunkIndex::DamagedPacks() const {
+  const MutexLock lock(&mutex_);
+  return damaged_;
+}
+
+// ---- Writing -----------------------------------------------------------------------------------
+
+void ChunkIndex::Add(const std::function<void(rocksdb::WriteBatch*)>& add) {
+  const MutexLock lock(&mutex_);
+  add(&batch_);
+}
+
+Status ChunkIndex::Save() {
+  const MutexLock saving(&saving_);
+  MutexLock lock(&mutex_);
+  if (!failed_.ok() || batch_.Count() == 0) return failed_;
+  rocksdb::WriteBatch batch = std::exchange(batch_, rocksdb::WriteBatch());
+  const uint64_t save = next_save_++;
+  lock.Unlock();
+  if (const Status written = db_->Write(&batch); !written.ok()) return Close(written);
+  lock.Lock();
+  std::erase_if(unsaved_, [save](const auto& change) { return change.second.save <= save; });
+  return {};
+}
+
+Status ChunkIndex::SaveIfMany() {
+  MutexLock lock(&mutex_);
+  const bool many = batch_.Count() >= kUnsavedChangesMax;
+  lock.Unlock();
+  return many ? Save() : Status();
+}
+
+Status ChunkIndex::RemoveLog(const std::string& log) {
+  for (const IndexedPack& pack : Packs()) {
+    if (pack.id.log == log) ForgetPack(pack.id);
+  }
+  RETURN_IF_ERROR(Save());
+  RETURN_IF_ERROR(db_->Drop({Family::kUnnamed}, UnnamedPrefix(log)));
+  RETURN_IF_ERROR(db_->Drop({Family::kChunkSizes, Family::kChunks, Family::kAside, Family::kLedger},
+                            keys::LogPrefix(log)));
+  const MutexLock lock(&mutex_);
+  counts_.erase(log);
+  return {};
+}
+
+Status ChunkIndex::Close(const Status& why) {
+  const MutexLock lock(&mutex_);
+  if (failed_.ok()) failed_ = why.Prepend("the store of chunks is closed after a failed write");
+  return failed_;
+}
+
+Status ChunkIndex::failure() const {
+  const MutexLock lock(&mutex_);
+  return failed_;
+}
+
+}  // namespace kembar

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// collector.h — gives room back. It deletes chunks that no record names, and replaces wasteful
+// packs: their chunks are appended to the open pack of the log, and then the old pack is deleted.
+//
+// A crash in between leaves a chunk in two packs. The old pack is still wasteful then, so the work
+// goes on at the next start. A damaged pack stays until its log has all damaged chunks again: it
+// may be the last copy, and may become readable again.
+//
+// Thread-safety: every method from any thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/chunks/chunk_checks.h"
+#include "node/chunks/chunk_index.h"
+#include "node/chunks/pack_writer.h"
+#include "node/service/mutex.h"
+
+namespace kembar {
+
+class Collector {
+ public:
+  // The pointers must outlive the collector.
+  struct Parts {
+    ChunkIndex* index = nullptr;
+    PackStore* packs = nullptr;
+    PackWriter* writer = nullptr;
+    ChunkChecks* checks = nullptr;
+    std::function<bool()> index_is_whole;  // false: a pack may have chunks that the index lacks
+    std::function<Status(uint64_t bytes)> check_room;  // whether this much more may be written
+  };
+  explicit Collector(Parts parts) : parts_(std::move(parts)) {}
+
+  // These four are those of BlobStore.
+  Status Renew(const std::string& log, std::span<const Digest> digests);
+  Status Keep(const std::string& log, std::span<const Digest> digests);
+  Status CollectUnnamed(const std::string& log, int64_t now_us);
+  Result<uint64_t> MoveOldChunks(size_t bytes_max);
+
+  // Replaces some wasteful packs of one log. The logs take turns.
+  Status ReplaceSomePacks();
+
+ private:
+  Status Collect(const std::string& log, std::span<const Digest> digests, int64_t before_us,
+                 bool* had_old);
+  std::set<PackId> Replaceable() const;
+  // Appends these chunks of one log to its open pack.
+  Status Move(std::vector<HeldChunk> chunks);
+  Status MoveGroup(std::span<const HeldChunk> chunks);
+
+  const Parts parts_;
+  Mutex moving_;                                  // held while chunks are moved
+  std::string replaced_log_ GUARDED_BY(moving_);  // the log that had the last turn
+  std::string moved_to_ GUARDED_BY(moving_);      // the key where MoveOldChunks goes on
+  bool compacted_ GUARDED_BY(moving_) = false;    // it has deleted the emptied blob files
+};
+
+}  // namespace kembar

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/chunks/saved_ledgers.h"
+
+#include <map>
+#include <utility>
+
+#include "node/store/format.h"
+
+namespace kembar::saved_ledgers {
+namespace {
+
+// After its log, a ledger's key holds a chunk's name and the index of a record that refers to it.
+constexpr size_t kReferenceBytes = sizeof(Digest) + sizeof(uint64_t);
+
+}  // namespace
+
+Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step) {
+  const RocksDatabase& db = index->db();
+  const std::string prefix = keys::LogPrefix(log);
+  std::vector<std::string> cut;
+  if (step.cut) {
+    PrefixScan saved(db, Family::kLedger, prefix);
+    for (saved.SeekToFirst(); saved.Valid(); saved.Next()) {
+      if (saved.rest().size() == kReferenceBytes && saved.Number() > step.position.index) {
+        cut.emplace_back(saved.key());
+      }
+    }
+    RETURN_IF_ERROR(saved.status());
+  }
+  index->Add([&](rocksdb::WriteBatch* batch) {
+    rocksdb::ColumnFamilyHandle* const family = db.family(Family::kLedger);
+    for (const std::string& key : cut) batch->Delete(family, key);
+    for (const DocumentChunks& document : step.documents) {
+      for (const Digest& digest : document.chunks) {
+        batch->Put(family, keys::WithNumber(ChunkKey({log, digest}), document.index), {});
+        batch->Delete(db.family(Family::kUnnamed), UnnamedKey({log, digest}));
+      }
+    }
+    batch->Put(family, prefix, EncodeLedgerPosition(step.position));
+  });
+  return index->Save();
+}
+
+// References and index are in the same order, so one pass over both finds the missing chunks.
+Result<LedgerStep> Load(ChunkIndex* index, const std::string& log) {
+  RETURN_IF_ERROR(index->Save());
+  LedgerStep ledger;
+  std::map<uint64_t, std::vector<Digest>> missing;
+  PrefixScan saved(index->db(), Family::kLedger, keys::LogPrefix(log));
+  PrefixScan held(index->db(), Family::kChunkSizes, keys::LogPrefix(log));
+  held.SeekToFirst();
+  for (saved.SeekToFirst(); saved.Valid(); saved.Next()) {
+    if (saved.rest().empty()) {
+      ASSIGN_OR_RETURN(ledger.position, DecodeLedgerPosition(saved.value()));
+      continue;
+    }
+    if (saved.rest().size() != kReferenceBytes) {
+      return Status(Code::kCorrupt, "a ledger of documents is malformed");
+    }
+    const std::string_view digest = saved.rest().substr(0, sizeof(Digest));
+    while (held.Valid() && held.rest() < digest) held.Next();
+    if (held.Valid() && held.rest() == digest) continue;
+    missing[saved.Number()].push_back(DigestFromBytes(digest));
+  }
+  RETURN_IF_ERROR(saved.status());
+  RETURN_IF_ERROR(held.status());
+  for (auto& [document, chunks] : missing) {
+    ledger.documents.push_back({document, std::move(chunks)});
+  }
+  return ledger;
+}
+
+Status DropAll(ChunkIndex* index) {
+  index->Add([index](rocksdb::WriteBatch* batch) {
+    batch->DeleteRange(index->db().family(Family::kLedger), "", "\xff\xff");
+  });
+  return index->Save();
+}
+
+Result<BlobStore::Named> NamedChunk(const RocksDatabase& db, const std::string& log,
+                                    std::string_view from) {
+  const std::string prefix = keys::LogPrefix(log);
+  PrefixScan saved(db, Family::kLedger, prefix);
+  for (const std::string& start : {prefix + std::string(from), prefix + '\0'}) {
+    saved.Seek(start);
+    RETURN_IF_ERROR(saved.status());
+    if (!saved.Valid() || saved.rest().size() != kReferenceBytes) continue;
+    return BlobStore::Named{DigestFromBytes(saved.rest().substr(0, sizeof(Digest))),
+                            saved.Number()};
+  }
+  return Status(Code::kNotFound, "log " + log + " names no documents");
+}
+
+Result<std::vector<uint64_t>> DocumentsWith(const RocksDatabase& db, const blob::ChunkId& chunk) {
+  std::vector<uint64_t> documents;
+  PrefixScan saved(db, Family::kLedger, ChunkKey(chunk));
+  for (saved.SeekToFirst(); saved.Valid(); saved.Next()) documents.push_back(saved.Number());
+  RETURN_IF_ERROR(saved.status());
+  return documents;
+}
+
+}  // namespace kembar::saved_ledgers

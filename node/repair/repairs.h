@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+// repairs.h — deals with the damage that anybody has met on this node's disk.
+//
+//   1. The stores note what a reader, a compaction or the scrub could not read.
+//   2. A damaged file is rescued (node/store/rescue.h). That turns its bad blocks into gaps.
+//   3. The log's mender (replicator/core/mender.h) fills a gap with records of another node. A
+//      damaged chunk counts as missing, and comes like any other. The index is made again.
+//
+// Meanwhile it knows what is damaged, and of which packages. It keeps that in the file DATA/damage,
+// and tells the other nodes of the log.
+//
+// Thread-safety: every method from any thread; Start and Stop by one.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "node/chunks/blob_store.h"
+#include "node/content/ledgers.h"
+#include "node/engine/engine.h"
+#include "node/service/mutex.h"
+#include "node/service/workers.h"
+#include "node/store/rocks_store.h"
+#include "replicator/core/mender.h"
+#include "replicator/health/damage.h"
+
+namespace kembar {
+
+using RepairMessage = std::variant<DamageReport, MendRequest, MendAnswer>;
+inline constexpr char kScrubFile[] = "/scrub";   // in the data directory
+inline constexpr uint32_t kRepairsProtocol = 2;  // the first one with these messages
+inline constexpr size_t kReportedPackagesMax = 200;
+// An answer ends with the frame that reaches this size. Records wait behind it on the line.
+inline constexpr size_t kMendAnswerBytes = size_t{64} << 10;
+
+struct RepairsOptions {
+  std::string dir;  // the data directory
+  // Hands a message to the link layer; must not block. It is dropped if the peer is not linked.
+  std::function<void(const std::string& peer, const std::string& log, RepairMessage)> send;
+  // Makes the folds read a log again.
+  std::function<void(const std::string& log)> reread;
+};
+
+class Repairs {
+ public:
+  // The stores, `engine` and `ledgers` must outlive this object.
+  Repairs(RepairsOptions options, Engine* engine, RocksStore* store, BlobStore* blobs,
+          Ledgers* ledgers)
+      : options_(std::move(options)),
+        engine_(engine),
+        store_(store),
+        blobs_(blobs),
+        ledgers_(ledgers) {}
+  ~Repairs() { Stop(); }
+
+  // The engine and the ledgers must run. What was known before is known again when this returns.
+  void Start();
+  void Stop();
+
+  // The links call these. A peer that is not `able` speaks a protocol without repairs.
+  void PeerConnected(const std::string& peer, bool able);
+  void PeerDisconnected(const std::string& peer);
+  void Receive(const std::string& peer, const std::string& log, RepairMessage message);
+  // The scrub calls this with records that have failed its check.
+  void Suspect(const std::string& log, const IndexRanges& records);
+
+  // The scrub calls this in each pass. It writes the file DATA/damage again if that is damaged.
+  void CheckOwnFile();
+  // For `verify`: reads all files from the disk at full speed. kCorrupt names one that is damaged,
+  // or one that was repaired since the last call.
+  Status CheckFiles();
+
+  LogDamage DamageOf(const std::string& log) const;
+  IndexRanges LostRecords(const std::string& log) const;
+  // The records of which the index does not even know the items, because they could not be read.
+  Result<IndexRanges::Map> Unindexed(const std::string& log) const {
+    return store_->Unindexed(log);
+  }
+  // See CatchUpReader::IsLostFn.
+  bool IsLost(const std::string& peer, const std::string& log, uint64_t index) const;
+  std::string files() const;  // the damaged files that are not mended yet; empty: none
+  uint64_t count() const { return count_; }  // how often this directory had damage
+
+ private:
+  // A log that has damage, or had some a moment ago.
+  struct Log {
+    Log(const std::string& log, const LogStore* store) : mender(log, store) {}
+    Mender mender;
+    IndexRanges documents;  // the records of documents that have a damaged chunk
+    IndexRanges named_records, named_documents;  // what `packages` was found for
+    std::set<std::string> packages;
+    bool unnamed = false;  // the index does not know some of the records
+    int64_t name_at_ms = 0;
+    bool rename = false;  // the index has learnt more
+    bool reread = false;  // the index and the folds may lack records that are readable now
+  };
+  struct Shown {
+    DamageReport report;
+    IndexRanges records;
+  };
+
+  // These run on the thread of `thread_`.
+  Log& LogOf(const std::string& log);
+  void Load();
+  void Turn();
+  Status RescueFiles();
+  Status Survey();
+  Status TakeSuspects();
+  Status FindDocuments();
+  Status Mend(const std::string& name, Log* log);
+  Status Name(const std::string& name, Log* log);
+  void OnAnswer(const std::string& peer, const std::string& name, const MendAnswer& answer);
+  void Publish();
+  DamageReport ReportOf(const std::string& name, const Log& log);
+  void Tell();
+  Status Save();
+  void Note(const Status& status);
+  // The linked nodes of a log that can help to mend it.
+  std::vector<std::string> PeersOf(const ReplicaStatus& status) const;
+
+  const RepairsOptions options_;
+  Engine* const engine_;
+  RocksStore* const store_;
+  BlobStore* const blobs_;
+  Ledgers* const ledgers_;
+  std::atomic<bool> stopping_ = false;
+  std::atomic<bool> must_survey_ = false;
+  std::atomic<uint64_t> count_ = 0;
+
+  // Only the thread of `thread_` uses these.
+  std::map<std::string, Log> logs_;
+  std::string saved_;   // the text of the file
+  std::string failed_;  // the error that was logged last
+  std::map<std::string, DamageReport> told_;
+  int64_t tell_at_ms_ = 0;
+  int64_t documents_at_ms_ = 0;
+  uint64_t failed_checks_ = 0;
+  bool has_evidence_ = true;
+
+  mutable Mutex mutex_;
+  std::set<std::string> able_ GUARDED_BY(mutex_);
+  std::map<std::string, Shown> shown_ GUARDED_BY(mutex_);
+  std::map<std::string, std::map<std::string, DamageReport>> heard_ GUARDED_BY(mutex_);  // by log
+  // Each log and peer has at most one request that waits for its answer here.
+  std::set<std::pair<std::string, std::string>> answering_ GUARDED_BY(mutex_);
+  Workers answers_{"kembar-mend", 1};
+  EventLoop thread_{"kembar-repairs"};
+};
+
+}  // namespace kembar

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/watch/data_directory.h"
+
+#include <spdlog/spdlog.h>
+
+#include <cstdlib>
+#include <utility>
+
+#include "replicator/log/control.h"
+#include "replicator/log/items.h"
+
+namespace kembar {
+
+DataDirectory::DataDirectory(std::string dir, std::string node)
+    : dir_(std::move(dir)),
+      node_(std::move(node)),
+      not_mounted_(MissingMount(dir_)),
+      new_uuid_(!not_mounted_.empty() || IsOnEmptyMountPoint(dir_) ? NewStandInUuid() : "") {}
+
+void DataDirectory::Opened(const std::string& uuid) {
+  uuid_ = uuid;
+  opened_ = IdOfDirectory(dir_);
+  if (!not_mounted_.empty()) spdlog::error("disk_not_mounted at=\"{}\"", not_mounted_);
+  if (uuid == new_uuid_) spdlog::info("store_begun_in_empty_folder dir=\"{}\"", dir_);
+}
+
+bool DataDirectory::ReplacesAnother(const LogStore& store, const std::string& log,
+                                    const EpochHistory& history) const {
+  if (!IsStandIn(uuid_)) return false;
+  const MutexLock lock(&mutex_);
+  Search& search = searches_[log];
+  for (; !search.ended && search.epochs < history.entries().size(); ++search.epochs) {
+    // The record may not be written yet. The next call tries again.
+    const Result<Record> first =
+        ReadRecord(store, log, history.entries()[search.epochs].first_index);
+    if (!first.ok()) break;
+    const Result<ControlState> control = DecodeControl(first->payload);
+    const Member* const self = control.ok() ? control->config.Find(node_) : nullptr;
+    if (self == nullptr || self->directory == 0) continue;
+    search.ended = true;
+    search.replaces = self->directory != DirectoryOf(uuid_);
+  }
+  return search.replaces;
+}
+
+void DataDirectory::ExitIfCovered() const {
+  const DirectoryId now = IdOfDirectory(dir_);
+  if (!opened_ || !now || now == opened_) return;
+  spdlog::critical("data_directory_replaced dir=\"{}\": start kembard again to use it", dir_);
+  spdlog::default_logger()->flush();
+  std::_Exit(EXIT_FAILURE);
+}
+
+}  // namespace kembar

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+// losses.h — decides whether a source has lost much, and when it was last good (docs/incidents.md).
+//
+// The ledger is told every change of the source's rows or files, in steps: a transaction, or a
+// batch of files. It compares the present with the state before each step of the last day. Rows are
+// counted for each table, so rows that replace others are no loss. Files are counted for each
+// content, so an overwritten file is a loss, and a temporary file is none.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+#include <vector>
+
+#include "replicator/schema/incident_rules.h"
+#include "tools/incidents/living_items.h"
+
+namespace kembar {
+
+struct LogMoment {
+  uint64_t index = 0;
+  int64_t time_us = 0;
+  bool operator==(const LogMoment&) const = default;
+};
+
+// The number by which the ledger knows an item. It is never 0, and is not stored anywhere.
+uint64_t LossId(std::string_view item);
+
+// What is missing now, compared with the last good moment.
+struct Loss {
+  LogMoment last_good = {};
+  uint64_t lost = 0;                    // rows or files
+  uint64_t held = 0;                    // how many of them the log has not deleted
+  std::set<std::string> packages = {};  // the packages that they were in
+  std::vector<uint64_t> files = {};     // the LossId of each file
+};
+
+class LossLedger {
+ public:
+  enum class Of : uint8_t { kRows, kFiles };
+  struct Item {
+    std::string_view name;
+    std::string_view package;  // "-": none
+    std::string_view table;    // empty for a file
+    uint32_t content = 0;      // a part of its hash; a deletion needs none
+  };
+
+  LossLedger(Of of, IncidentRules rules) : of_(of), rules_(rules) {}
+
+  // Adds an item that existed before the first step.
+  void Know(const Item& item);
+  void NameColumns(std::string_view table, std::set<std::string> columns);
+
+  // These two add to the current step. `before` is the moment just before the change.
+  void Put(const Item& item, const LogMoment& before);
+  void Delete(const Item& item, const LogMoment& before);
+  // Ends the step. If it was `intended`, its losses do not count. Returns how many count. `time_us`
+  // never decreases.
+  uint64_t EndStep(int64_t time_us, bool intended);
+
+  // Replaces the files that have vanished, and that the log keeps. They count as the newest step.
+  void Hold(const std::vector<std::string>& items, const LogMoment& before, int64_t time_us);
+
+  // Returns the loss if it is much within a minute, an hour or a day.
+  std::optional<Loss> Judge();
+  // Returns the loss since this moment, however small. Its steps are kept until Forgive is called.
+  Loss Since(const LogMoment& last_good);
+  // How many of the items that were lost since this record are back, with the same content.
+  uint64_t CountBack(uint64_t last_good_index) const;
+
+  // No earlier loss counts any more. A file may also get its earlier content back.
+  void Forgive();
+  // No earlier deletion counts any more. Overwritten files still do.
+  void ForgiveDeletions();
+
+  size_t steps() const { return steps_.size(); }
+
+ private:
+  // A group is a table, or the content of a file.
+  struct Gone {
+    LivingItems::Entry was;
+    uint32_t group = 0;
+    uint32_t heir = 0;  // the table that has taken the row over in another form; 0: none
+    bool overwritten = false;
+    bool kept = false;  // it lives on in another table or under another name, or it was scratch
+  };
+  struct Gain {
+    uint32_t group = 0;
+    uint32_t count = 0;
+    bool first = false;  // the table had no rows before
+  };
+  struct Step {
+    LogMoment before = {};  // just before its first loss, or else before its first gain
+    int64_t time_us = 0;
+    std::vector<Gone> gone = {};
+    std::vector<Gain> gains = {};
+  };
+  struct Group {
+    std::string name = {};
+    uint64_t items = 0;
+    std::set<std::string> columns = {};
+  };
+  // Gives numbers to names, from 1 on. The name "-" has the number 0.
+  struct Groups {
+    uint32_t NumberOf(std::string_view name);
+    std::map<std::string, uint32_t, std::less<>> numbers;
+    std::vector<Group> all = std::vector<Group>(1);
+  };
+  class Tally;
+
+  void Insert(const LivingItems::Entry& entry, uint32_t table);
+  void Remove(const LivingItems::Entry& entry, uint32_t table);
+  void NoteGone(const Gone& gone, const LogMoment& before);
+  void AddGain(const Gain& gain, Step* step) const;
+  std::vector<const Step*> NewestFirst() const;
+  std::optional<LogMoment> FindOnset() const;
+  void KeepMoved();
+  void KeepScratch();
+  std::map<uint32_t, int64_t> SpareRows() const;
+  void KeepInherited();
+  bool MayInherit(uint32_t heir, uint32_t table, const Step& step) const;
+
+  const Of of_;
+  const IncidentRules rules_;
+  LivingItems living_;
+  Groups tables_, packages_;
+  uint64_t living_packages_ = 0;
+  std::deque<Step> steps_;  // the oldest first
+  Step current_, held_;
+  uint64_t keep_from_ = UINT64_MAX;      // steps after this record are kept beyond a day
+  std::unordered_set<uint64_t> former_;  // name and content of forgiven losses of files
+};
+
+}  // namespace kembar

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/recover/handover.h"
+
+#include <algorithm>
+#include <list>
+#include <utility>
+
+#include "replicator/log/record.h"
+#include "tools/client/writer_gate.h"
+
+namespace kembar::ctl {
+namespace {
+
+// An agent looks for orders every second.
+constexpr client::Millis kAgentAnswerWait{10'000};
+constexpr client::Millis kAgentLookEvery{250};
+
+Result<client::PrimaryFollower*> PresentPrimary(Context* context) {
+  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
+  follower->Failed();  // the same command may have changed the primary
+  return follower;
+}
+
+Result<WriterItems> WriterItemsOf(Context* context, const std::string& source) {
+  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, PresentPrimary(context));
+  return client::WriterItemsReader(follower, source).Read(context->deadline());
+}
+
+Result<uint64_t> GiveOrder(Context* context, const std::string& source, WriterItem what,
+                           const WriterOrder& order) {
+  ASSIGN_OR_RETURN(
+      const v1::AppendResponse appended,
+      context->Put(kNoPackage, WriterItemName(source, what), EncodeWriterOrder(order)));
+  return appended.index();
+}
+
+// One agent that a person waits for.
+struct AwaitedAgent {
+  AwaitedSource result;
+  client::WriterItemsReader reader;
+  WriterItems items = {};
+  bool waiting = false;
+  uint64_t order = 0;
+  uint64_t left = UINT64_MAX;
+  client::Deadline give_up = client::Deadline::Never();
+};
+
+Result<std::list<AwaitedAgent>> LivingAgents(Context* context) {
+  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, PresentPrimary(context));
+  ASSIGN_OR_RETURN(const client::NodeView* primary,
+                   context->cluster()->WaitForPrimary(context->log(), context->deadline()));
+  std::list<AwaitedAgent> agents;
+  for (const v1::SourceStatus& source : primary->Log(context->log())->sources()) {
+    if (source.retired()) continue;
+    agents.push_back({.result = {source.source(), "", ""},
+                      .reader = client::WriterItemsReader(follower, source.source())});
+  }
+  for (AwaitedAgent& agent : agents) {
+    ASSIGN_OR_RETURN(agent.items, agent.reader.Read(context->deadline()));
+    if (agent.items.claim) {
+      agent.result.host = agent.items.claim->seat.host;
+    } else {
+      agent.result.why_not = "its agent is of an older version, and cannot be asked";
+    }
+  }
+  return agents;
+}
+
+// Takes the newest reply of an agent to the order `what`.
+void TakeReply(const Context& context, WriterItem what, AwaitedAgent* agent) {
+  const WriterReply& reply = agent->items.reply;
+  const bool flush = what == WriterItem::kFlush;
+  const bool heard = (flush ? reply.flush : reply.stop) >= agent->order;
+  if (heard && (!flush || reply.left == 0)) {
+    agent->waiting = false;
+  } else if (heard && reply.left < agent->left) {
+    agent->left = reply.left;
+    agent->give_up = client::Deadline::After(std::max(context.timeout(), kAgentAnswerWait));
+  } else if (agent->give_up.expired()) {
+    agent->waiting = false;
+    agent->result.why_not = heard ? "its agent has not caught up" : "its agent does not answer";
+  }
+}
+
+Status AwaitReplies(const Context& context, WriterItem what, std::list<AwaitedAgent>* agents) {
+  while (std::ranges::any_of(*agents, &AwaitedAgent::waiting)) {
+    client::Backoff(kAgentLookEvery, kAgentLookEvery).Wait(client::Deadline::Never());
+    for (AwaitedAgent& agent : *agents) {
+      if (!agent.waiting) continue;
+      ASSIGN_OR_RETURN(agent.items, agent.reader.Read(context.deadline()));
+      TakeReply(context, what, &agent);
+    }
+  }
+  return {};
+}
+
+void ExpectReply(uint64_t order, AwaitedAgent* agent) {
+  agent->order = order;
+  agent->waiting = true;
+  agent->give_up = client::Deadline::After(kAgentAnswerWait);
+}
+
+Status FlushAgents(Context* context, std::list<AwaitedAgent>* agents) {
+  for (AwaitedAgent& agent : *agents) {
+    // An agent that has stopped records nothing more. It was waited for before that.
+    if (!agent.result.why_not.empty()) continue;
+    if (agent.items.IsStopped()) {
+      const WriterItems& items = agent.items;
+      if (items.flush_index == 0 || items.reply.flush < items.flush_index || items.reply.left > 0) {
+        agent.result.why_not = "its agent was stopped before it had caught up";
+      }
+      continue;
+    }
+    Note("Waiting until the agent on {} has recorded the rest of {}.",
+         {agent.result.host, agent.result.source});
+    ASSIGN_OR_RETURN(const uint64_t order, GiveOrder(context, agent.result.source,
+                                                     WriterItem::kFlush, {agent.items.id()}));
+    ExpectReply(order, &agent);
+  }
+  return AwaitReplies(*context, WriterItem::kFlush, agents);
+}
+
+std::vector<AwaitedSource> ResultsOf(const std::list<AwaitedAgent>& agents) {
+  std::vector<AwaitedSource> results;
+  results.reserve(agents.size());
+  for (const AwaitedAgent& agent : agents) results.push_back(agent.result);
+  return results;
+}
+
+}  // namespace
+
+Result<std::vector<AwaitedSource>> AwaitSources(Context* context) {
+  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(context));
+  RETURN_IF_ERROR(FlushAgents(context, &agents));
+  return ResultsOf(agents);
+}
+
+Result<std::vector<AwaitedSource>> StopSources(Context* context, bool wait) {
+  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(context));
+  if (wait) RETURN_IF_ERROR(FlushAgents(context, &agents));
+  for (AwaitedAgent& agent : agents) {
+    uint64_t order = agent.items.stop_index;
+    if (!agent.items.IsStopped()) {
+      ASSIGN_OR_RETURN(
+          order, GiveOrder(context, agent.result.source, WriterItem::kStop, {agent.items.id()}));
+    }
+    if (!agent.result.why_not.empty()) continue;
+    if (wait) {
+      ExpectReply(order, &agent);
+    } else {
+      agent.result.why_not = "its agent does not answer";
+    }
+  }
+  RETURN_IF_ERROR(AwaitReplies(*context, WriterItem::kStop, &agents));
+  return ResultsOf(agents);
+}
+
+Status MoveSource(Context* context, const std::string& source, const std::string& host) {
+  ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(context, source));
+  return GiveOrder(context, source, WriterItem::kMove, {items.id(), host}).status();
+}
+
+Status ResumeSource(Context* context, const std::string& source) {
+  for (const WriterItem what : {WriterItem::kMove, WriterItem::kStop}) {
+    RETURN_IF_ERROR(context
+                        ->Append(client::MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage,
+                                                   WriterItemName(source, what), {}))
+                        .status());
+  }
+  return {};
+}
+
+Result<SourceWriter> WriterOf(Context* context, const std::string& source) {
+  ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(context, source));
+  const Seat seat = items.claim.value_or(Claim()).seat;
+  return SourceWriter{items.id(), seat.host, seat.place, items.IsStopped(),
+                      items.IsMoving(WallUs())};
+}
+
+}  // namespace kembar::ctl

@@ -1,0 +1,574 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/recover/package_past.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+#include "replicator/base/escape.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/attachment.h"
+#include "replicator/schema/percent.h"
+#include "tools/capture/mapping.h"
+#include "tools/capture/path_pattern.h"
+#include "tools/client/needs.h"
+#include "tools/recover/incidents.h"
+#include "tools/restore/deletion.h"
+#include "tools/restore/dependents.h"
+#include "tools/restore/sql.h"
+#include "tools/site/application.h"
+
+namespace kembar::ctl {
+namespace {
+
+using restore::AtIndex, restore::Version;
+using Versions = std::vector<Version>;  // of one item, the newest first
+
+bool IsAtOrBefore(const Version& version, const v1::AsOf& as_of) {
+  if (as_of.has_index()) return version.index <= as_of.index();
+  return !as_of.has_time_us() || version.time_us <= as_of.time_us();
+}
+
+const Version* NewestPut(const Versions& versions, const v1::AsOf& as_of) {
+  const auto found = std::ranges::find_if(
+      versions, [&as_of](const Version& one) { return !one.deleted && IsAtOrBefore(one, as_of); });
+  return found == versions.end() ? nullptr : &*found;
+}
+
+// The name of a row or a document for people.
+std::string ShownItem(const std::string& item) {
+  const ItemName name = ParseItem(item);
+  if (name.kind == ItemKind::kRow) return name.table.Display() + " " + name.key;
+  return DecodePath(name.key).value_or(name.key);
+}
+
+// Reads the history of one package, and of what it needs outside.
+class PastReader {
+ public:
+  PastReader(std::shared_ptr<client::NodeStubs> node, const std::string& log, std::string package)
+      : node_(std::move(node)), name_(log), log_(node_, log), package_(std::move(package)) {}
+
+  restore::LogReader* log() { return &log_; }
+
+  // Returns all versions of all items that begin with `prefix`. An empty package means all.
+  Result<std::map<std::string, Versions>> List(const std::string& package,
+                                               const std::string& prefix, const v1::AsOf& as_of,
+                                               bool with_payload) {
+    std::map<std::string, Versions> items;
+    const restore::ListQuery query{.package = package,
+                                   .item_prefix = prefix,
+                                   .as_of = as_of,
+                                   .versions_max = restore::kAllVersions,
+                                   .with_payload = with_payload,
+                                   .deleted = true};
+    RETURN_IF_ERROR(log_.List(query, [&items](Version version) {
+      Versions& versions = items[version.item];
+      versions.push_back(std::move(version));
+      return Status::Ok();
+    }));
+    for (auto& [item, versions] : items) {
+      std::ranges::sort(versions, std::greater{}, &Version::index);
+    }
+    return items;
+  }
+
+  // Returns the versions of one item, with payloads. A search of all packages is slow, so it comes
+  // last.
+  Result<Versions> VersionsOf(const std::string& item) {
+    Versions all;
+    for (const std::string& package : {package_, std::string(kNoPackage)}) {
+      ASSIGN_OR_RETURN(auto listed, List(package, item, {}, true));
+      std::ranges::move(listed[item], std::back_inserter(all));
+    }
+    std::ranges::sort(all, std::greater{}, &Version::index);
+    if (!all.empty() && !all.front().deleted) return all;
+    if (!all.empty()) {
+      ASSIGN_OR_RETURN(const auto moves, FindMoves({{all.front().index, item}}));
+      if (moves.empty()) return all;
+    }
+    ASSIGN_OR_RETURN(auto listed, List("", item, {}, true));
+    return std::move(listed[item]);
+  }
+
+  // The rows of the table of files that had this number when it lost the last of them.
+  Result<std::vector<std::pair<restore::ItemChange, Attachment>>> LastRowsOf(
+      const std::string& table, const std::string& number, const v1::AsOf& as_of) {
+    ASSIGN_OR_RETURN(const auto items,
+                     List(kNoPackage, AttachmentsOf(HolderOfNumber(table, number)), as_of, true));
+    int64_t last_us = 0;
+    for (const auto& [item, versions] : items) last_us = std::max(last_us, versions[0].time_us);
+    std::vector<std::pair<restore::ItemChange, Attachment>> rows;
+    for (const auto& [item, versions] : items) {
+      const Version* const put = NewestPut(versions, {});
+      const Version& last = versions.front();
+      if (put == nullptr) continue;
+      if (last.deleted && last_us - last.time_us > restore::kDeletionGapUs) continue;
+      ASSIGN_OR_RETURN(Attachment row, DecodeAttachment(put->payload).Prepend(put->Which()));
+      restore::ItemChange change{row.row, last.index, last.time_us, last.deleted};
+      rows.emplace_back(std::move(change), std::move(row));
+    }
+    return rows;
+  }
+
+  // What was deleted last among the package's own items. `items` are these, as of `as_of`.
+  Result<std::optional<restore::Deletion>> OwnDeletion(const std::map<std::string, Versions>& items,
+                                                       const v1::AsOf& as_of) {
+    std::vector<restore::ItemChange> changes;
+    std::map<uint64_t, std::string> deleted;
+    for (const auto& [item, versions] : items) {
+      if (!IsDocument(item) && !item.starts_with(kRowPrefix)) continue;
+      if (versions.front().deleted) deleted[versions.front().index] = item;
+      for (const Version& version : versions) {
+        if (!version.deleted) changes.push_back({item, version.index, version.time_us, false});
+      }
+    }
+    if (deleted.empty()) return std::optional<restore::Deletion>();
+    ASSIGN_OR_RETURN(const auto moves, FindMoves(deleted));
+    for (const auto& [index, item] : deleted) {
+      const Versions& versions = items.at(item);
+      const auto move = moves.find(index);
+      if (move == moves.end()) {
+        changes.push_back({item, index, versions.front().time_us, true});
+      } else if (move->second.package() == kNoPackage) {
+        ASSIGN_OR_RETURN(const auto end, EndOutside(versions, move->second, as_of));
+        if (end) changes.push_back(*end);
+      }
+    }
+    ASSIGN_OR_RETURN(const std::string own_row, OwnRow(as_of));
+    return restore::LastDeletion(std::move(changes), own_row);
+  }
+
+  // The deletions of what the package still needs outside itself.
+  Result<std::vector<restore::ItemChange>> NeededDeletions(const v1::AsOf& as_of) {
+    constexpr size_t kLacksMax = 20;  // each costs some calls
+    auto request = client::RequestFor<v1::ShowPackageRequest>(name_);
+    request.set_package(package_);
+    *request.mutable_as_of() = as_of;
+    ASSIGN_OR_RETURN(const auto shown,
+                     client::ReadWhole(node_->tender, &v1::Tender::Stub::ShowPackage, request));
+    std::vector<restore::ItemChange> changes;
+    size_t lacks = 0;
+    for (const v1::NeededDocument& document : shown.documents()) {
+      const bool no_row = document.flaw() == v1::FLAW_NO_ROW;
+      const bool no_file = document.flaw() == v1::FLAW_NO_FILE && !document.item().empty();
+      if ((no_row || no_file) && ++lacks > kLacksMax) break;
+      if (no_row) {
+        ASSIGN_OR_RETURN(const auto rows, LastRowsOf(document.table(), document.number(), as_of));
+        for (const auto& row : rows) changes.push_back(row.first);
+      } else if (no_file) {
+        ASSIGN_OR_RETURN(Versions versions, VersionsOf(document.item()));
+        std::erase_if(versions, [&as_of](const Version& one) { return !IsAtOrBefore(one, as_of); });
+        if (versions.empty() || !versions[0].deleted) continue;
+        changes.push_back({document.item(), versions[0].index, versions[0].time_us, true});
+      }
+    }
+    return changes;
+  }
+
+  Result<client::Needs> Needs(const v1::AsOf& as_of) {
+    return client::FindNeeds(node_.get(), name_, as_of, {package_});
+  }
+
+  // Rows that lost their reference to the package when it was deleted (ON DELETE SET NULL), each
+  // with the hash of what it then became. OwnDeletion counts them as deleted.
+  const std::map<std::string, Digest>& detached() const { return detached_; }
+
+ private:
+  // An item moves by a deletion that the next record follows with the same item in another package.
+  // Returns these next records, by the index of the deletion.
+  Result<std::map<uint64_t, v1::Record>> FindMoves(const std::map<uint64_t, std::string>& deleted) {
+    constexpr uint64_t kReadAcross = 16;
+    std::map<uint64_t, v1::Record> moves;
+    const auto take = [&](const v1::Record& record) {
+      const auto before = deleted.find(record.index() - 1);
+      if (before != deleted.end() && before->second == record.item() &&
+          record.kind() == v1::RECORD_KIND_PUT) {
+        moves[before->first] = record;
+      }
+      return true;
+    };
+    for (auto at = deleted.begin(); at != deleted.end();) {
+      auto request = client::RequestFor<v1::ReadRequest>(name_);
+      request.set_from(at->first);
+      request.set_to(at->first + 1);
+      for (; at != deleted.end() && at->first <= request.to() + kReadAcross; ++at) {
+        request.set_to(at->first + 1);
+      }
+      RETURN_IF_ERROR(client::ReadRecords(node_.get(), request, client::Deadline::Never(), take));
+    }
+    return moves;
+  }
+
+  // An item that has left for "-" counts as deleted if it was deleted there, or if it was changed
+  // as it left. If it left unchanged, only the mapping or its parent has changed.
+  Result<std::optional<restore::ItemChange>> EndOutside(const Versions& inside,
+                                                        const v1::Record& left,
+                                                        const v1::AsOf& as_of) {
+    ASSIGN_OR_RETURN(auto listed, List(kNoPackage, left.item(), as_of, false));
+    const Versions& outside = listed[left.item()];
+    const Version* const was = NewestPut(inside, {});
+    std::optional<restore::ItemChange> end;
+    if (outside.empty() || was == nullptr) return end;
+    const Version& last = outside.front();
+    if (last.deleted) {
+      ASSIGN_OR_RETURN(const auto moves, FindMoves({{last.index, last.item}}));
+      if (moves.empty()) end = {last.item, last.index, last.time_us, true};
+    } else if (!IsDocument(last.item) && last.index == left.index() && last.sha256 != was->sha256) {
+      detached_[last.item] = last.sha256;
+      end = {last.item, inside.front().index, last.time_us, true};
+    }
+    return end;
+  }
+
+  // Returns the item of the package's own row; empty: no mapping names it.
+  Result<std::string> OwnRow(const v1::AsOf& as_of) {
+    ASSIGN_OR_RETURN(const auto mappings, restore::ReadItems(&log_, kMappingPrefix, as_of));
+    std::string prefix, row;
+    for (const Version& text : mappings) {
+      const Result<capture::Mapping> mapping = capture::Mapping::Parse(text.payload, text.item);
+      if (!mapping.ok()) continue;  // a newer agent has written it
+      for (const capture::PackageTable& table : mapping->packages()) {
+        if (!package_.starts_with(table.prefix) || table.prefix.size() < prefix.size()) continue;
+        prefix = table.prefix;
+        row = RowPrefix(table.table) + package_.substr(prefix.size());
+      }
+    }
+    return row;
+  }
+
+  const std::shared_ptr<client::NodeStubs> node_;
+  const std::string name_;
+  restore::LogReader log_;
+  const std::string package_;
+  std::map<std::string, Digest> detached_;
+};
+
+// Collects a WantedPackage.
+class WantedFinder {
+ public:
+  WantedFinder(PastReader* past, std::string package, const v1::AsOf& as_of)
+      : past_(past), package_(std::move(package)), as_of_(as_of), rows_as_of_(as_of) {}
+
+  Result<WantedPackage> Run(const std::string& source, bool with_deleted,
+                            const std::vector<postgres::ForeignKey>& keys) {
+    Result<restore::Captured> captured = restore::ReadCaptured(past_->log(), as_of_, source);
+    if (captured.ok()) {
+      wanted_.captured = *std::move(captured);
+      rows_as_of_ = AtIndex(wanted_.captured->boundary.index);
+    } else if (captured.status().code() != Code::kNotFound || !source.empty()) {
+      return captured.status();
+    }
+    ASSIGN_OR_RETURN(own_, past_->List(package_, "", {}, true));
+    for (const auto& [item, versions] : own_) {
+      const v1::AsOf& moment = IsDocument(item) ? as_of_ : rows_as_of_;
+      const auto then = std::ranges::find_if(
+          versions, [&moment](const Version& one) { return IsAtOrBefore(one, moment); });
+      if (then != versions.end() && !then->deleted) RETURN_IF_ERROR(AddOwn(item));
+    }
+    if (wanted_.captured) RETURN_IF_ERROR(AddNeeds(rows_as_of_));
+    if (with_deleted) RETURN_IF_ERROR(AddDeleted());
+    if (wanted_.captured) RETURN_IF_ERROR(AddDependents(keys));
+    for (const auto& [item, stated] : documents_) RETURN_IF_ERROR(AddDocument(item, stated));
+    const bool deleted = first_deleted_ != UINT64_MAX && as_of_.at_case() == v1::AsOf::AT_NOT_SET;
+    wanted_.before_files = deleted ? AtIndex(first_deleted_ - 1) : as_of_;
+    return std::move(wanted_);
+  }
+
+ private:
+  Status AddOwn(const std::string& item) {
+    if (IsDocument(item)) documents_.try_emplace(item);
+    if (item.starts_with(kRowPrefix) && wanted_.captured) AddRow(item, own_.at(item));
+    return {};
+  }
+
+  // Takes the newest version that was written until the moment, even if it was deleted since.
+  void AddRow(const std::string& item, const Versions& versions) {
+    const Version* const put = NewestPut(versions, rows_as_of_);
+    if (put == nullptr || wanted_.rows.contains(item)) return;
+    restore::RowHistory& row = wanted_.rows[item];
+    row.newest = put->index;
+    row.put = *put;
+    for (const Version& version : versions) {
+      if (version.deleted) continue;
+      if (version.index > put->index) wanted_.rules.changed_later.insert(item);
+      row.digests.insert(version.sha256);
+    }
+  }
+
+  Status AddOutsideRow(const std::string& item) {
+    if (wanted_.rows.contains(item)) return {};
+    ASSIGN_OR_RETURN(const Versions versions, past_->VersionsOf(item));
+    AddRow(item, versions);
+    return {};
+  }
+
+  Status AddNeeds(const v1::AsOf& moment) {
+    ASSIGN_OR_RETURN(const client::Needs needs, past_->Needs(moment));
+    for (const auto& row : needs.rows) RETURN_IF_ERROR(AddOutsideRow(row.first));
+    for (const auto& [item, need] : needs.documents) documents_.try_emplace(item, need.stated);
+    for (const client::LostNumber& lost : needs.lost) {
+      RETURN_IF_ERROR(AddNumber(lost.what.table, lost.what.number, moment));
+    }
+    return {};
+  }
+
+  // Adds the deleted rows of a number that the package holds, and what they need.
+  Status AddNumber(const std::string& table, const std::string& number, const v1::AsOf& moment) {
+    if (!numbers_.emplace(table, number).second) return {};
+    ASSIGN_OR_RETURN(const auto rows, past_->LastRowsOf(table, number, moment));
+    if (rows.empty()) {
+      wanted_.lost.push_back({package_, table + " " + number, "the log never had it"});
+    }
+    for (const auto& found : rows) {
+      const Attachment& row = found.second;
+      RETURN_IF_ERROR(AddOutsideRow(row.row));
+      if (row.document && !row.document->empty()) documents_[*row.document].push_back(row.stated);
+      for (const AttachmentNumber& next : row.numbers) {
+        if (!next.optional) RETURN_IF_ERROR(AddNumber(next.table, next.number, moment));
+      }
+    }
+    return {};
+  }
+
+  Status AddDeleted() {
+    ASSIGN_OR_RETURN(const auto deletion, past_->OwnDeletion(own_, {}));
+    if (!deletion || !deletion->standing) return {};
+    for (const restore::ItemChange& change : deletion->items) {
+      RETURN_IF_ERROR(AddOwn(change.item));
+      const auto detached = past_->detached().find(change.item);
+      if (detached != past_->detached().end() && wanted_.rows.contains(change.item)) {
+        wanted_.rows.at(change.item).digests.insert(detached->second);
+      }
+    }
+    // A row may have left the package before it was deleted. The earlier record counts.
+    uint64_t first = UINT64_MAX;
+    for (const restore::ItemChange& change : deletion->items) {
+      if (!IsDocument(change.item)) first = std::min(first, own_.at(change.item).front().index);
+    }
+    if (first == UINT64_MAX || !wanted_.captured) return {};
+    ASSIGN_OR_RETURN(
+        const restore::Boundary before,
+        restore::FindBoundary(past_->log(), AtIndex(first - 1), wanted_.captured->boundary.source));
+    wanted_.rules.earlier = before.index;
+    return AddNeeds(AtIndex(before.index));
+  }
+
+  Status AddDependents(const std::vector<postgres::ForeignKey>& keys) {
+    std::vector<Version> rows;
+    for (const auto& [item, row] : wanted_.rows) {
+      if (row.put.package == package_) rows.push_back(row.put);
+    }
+    const uint64_t index = wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
+    ASSIGN_OR_RETURN(const auto found, restore::FindDependents(past_->log(), *wanted_.captured,
+                                                               keys, index, std::move(rows)));
+    for (const Version& row : found) RETURN_IF_ERROR(AddOutsideRow(row.item));
+    return {};
+  }
+
+  // Takes the newest version until the moment, or else the first one after it: a file is recorded
+  // some seconds after its row. A version with the size and hash that the application states wins.
+  Status AddDocument(const std::string& item, const std::vector<StatedFile>& stated) {
+    const auto own = own_.find(item);
+    const bool here = own != own_.end() && !own->second.front().deleted;
+    ASSIGN_OR_RETURN(const Versions versions,
+                     here ? Result<Versions>(own->second) : past_->VersionsOf(item));
+    std::optional<documents::PlacedDocument> best;
+    std::pair<bool, bool> best_rank;
+    for (const Version& version : versions) {
+      if (version.deleted) continue;
+      Result<Document> document = DecodeDocument(version.payload);
+      if (!document.ok()) continue;  // any client can append such a record
+      const auto contradicts = [&document](const StatedFile& one) {
+        return IsLack(CompareWithStated(*document, one));
+      };
+      const std::pair rank(std::ranges::none_of(stated, contradicts),
+                           IsAtOrBefore(version, as_of_));
+      if (best && (rank < best_rank || (rank == best_rank && rank.second))) continue;
+      best = {version.package, version.index, *std::move(document), version.time_us};
+      best_rank = rank;
+    }
+    if (!best) {
+      wanted_.lost.push_back({package_, ShownItem(item), "the log never had it"});
+    } else if (const std::string& by = best->document.source;
+               by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
+      wanted_.documents.push_back(*std::move(best));
+      if (versions[0].deleted) first_deleted_ = std::min(first_deleted_, versions[0].index);
+    }
+    return {};
+  }
+
+  PastReader* const past_;
+  const std::string package_;
+  const v1::AsOf as_of_;
+  v1::AsOf rows_as_of_;  // the end of the last transaction until as_of_
+  std::map<std::string, Versions> own_;
+  std::map<std::string, std::vector<StatedFile>> documents_;
+  std::set<std::pair<std::string, std::string>> numbers_;
+  uint64_t first_deleted_ = UINT64_MAX;  // the oldest deletion of one of the documents
+  WantedPackage wanted_;
+};
+
+// Returns the spellings that a typed path may have in the log: as it is, or as `package show`
+// prints it.
+std::vector<std::string> MeantPaths(const std::string& typed, const std::string& dir) {
+  std::error_code error;
+  const std::string base =
+      (std::filesystem::absolute(dir, error).lexically_normal() / "").generic_string();
+  std::vector<std::string> paths;
+  if (const auto plain = capture::CleanPath(typed, base)) paths.push_back(*plain);
+  const size_t skip = typed.starts_with(kDocumentPrefix) ? std::size(kDocumentPrefix) - 1 : 0;
+  if (const auto decoded = DecodePath(typed.substr(skip))) paths.push_back(*decoded);
+  return paths;
+}
+
+// Finds the file, or the files below the folder. Deleted ones count only if no other is left.
+Result<std::vector<documents::PlacedDocument>> DocumentsAtPath(PastReader* past,
+                                                               const std::string& path,
+                                                               const v1::AsOf& as_of) {
+  const std::string name = DocumentItem(EncodePath(path));
+  ASSIGN_OR_RETURN(const auto items, past->List("", name, as_of, true));
+  std::vector<documents::PlacedDocument> living, deleted;
+  int64_t deleted_us = 0;
+  for (const auto& [item, versions] : items) {
+    const Version* const put = NewestPut(versions, {});
+    if (put == nullptr || (item != name && !item.starts_with(name + "/"))) continue;
+    ASSIGN_OR_RETURN(Document document, DecodeDocument(put->payload).Prepend(put->Which()));
+    (versions[0].deleted ? deleted : living)
+        .push_back({put->package, put->index, std::move(document), put->time_us});
+    if (versions[0].deleted) deleted_us = std::max(deleted_us, versions[0].time_us);
+  }
+  if (deleted.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) return living;
+  if (living.empty()) {
+    Note(Say("{} was deleted at {}. This is its last version.", {path, FormatMoment(deleted_us)}));
+    return deleted;
+  }
+  Note(Say("Deleted files below {} are left out: {}. Name them, or use --as-of.",
+           {path, FormatCount(deleted.size())}));
+  return living;
+}
+
+}  // namespace
+
+Result<std::vector<v1::Package>> DeletedPackages(Context* context, const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  auto request = client::RequestFor<v1::ListPackagesRequest>(context->log());
+  *request.mutable_as_of() = as_of;
+  request.set_with_deleted(true);
+  std::vector<v1::Package> deleted;
+  const auto take = [&deleted](const v1::ListPackagesResponse& answer) {
+    std::ranges::copy_if(answer.packages(), std::back_inserter(deleted), [](const auto& package) {
+      return package.items() == 0 && package.documents() == 0;
+    });
+    return true;
+  };
+  RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ListPackages, request, take));
+  return deleted;
+}
+
+Result<Json> DeletionJson(Context* context, const std::string& package, const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(auto node, context->Reader());
+  PastReader past(std::move(node), context->log(), package);
+  ASSIGN_OR_RETURN(const auto items, past.List(package, "", as_of, false));
+  ASSIGN_OR_RETURN(const auto own, past.OwnDeletion(items, as_of));
+  ASSIGN_OR_RETURN(const auto needed, past.NeededDeletions(as_of));
+  if (!own && needed.empty()) return Json();
+  restore::Deletion deletion{.items = needed, .standing = true};
+  if (own && (own->standing || needed.empty())) {
+    deletion = *own;
+    for (const restore::ItemChange& change : needed) {
+      const bool known =
+          std::ranges::count(own->items, change.item, &restore::ItemChange::item) > 0;
+      if (!known) deletion.items.push_back(change);
+    }
+  }
+  std::ranges::sort(deletion.items, {}, &restore::ItemChange::index);
+  const restore::ItemChange& first = deletion.items.front();
+  std::string command = ApplicationCommand("restore package " + ShellWord(package));
+  // While an incident is open, a restore must be told its moment.
+  ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(context));
+  if (!deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) {
+    command += " --as-of " + std::to_string(first.index - 1) + " --keep-newer";
+  }
+  if (!context->globals.log.empty()) command += " --log " + ShellWord(context->log());
+  return Json{{"time", JsonTime(deletion.whole ? own->items.front().time_us : first.time_us)},
+              {"as_of", first.index - 1},
+              {"whole", deletion.whole},
+              {"standing", deletion.standing},
+              {"items", ListOf(deletion.items, &restore::ItemChange::item)},
+              {"command", command}};
+}
+
+std::string DeletionText(const Json& deleted) {
+  constexpr size_t kNamed = 3;
+  if (deleted.is_null()) return {};
+  if (deleted["whole"] == true) return Line("This package was deleted at {time:time}.")(deleted);
+  const auto items = deleted["items"].get<std::vector<std::string>>();
+  std::string names =
+      restore::CommaList(std::span(items).first(std::min(kNamed, items.size())), ShownItem);
+  if (items.size() > kNamed) {
+    names = Say("{} and {} others", {names, FormatCount(items.size() - kNamed)});
+  }
+  return Line("A part of this package was deleted at {time:time}: {names}.")(
+      Json{{"time", deleted["time"]}, {"names", names}});
+}
+
+std::string DeletionAdvice(const Json& deleted) {
+  if (deleted.is_null()) return {};
+  const std::string command = deleted["command"];
+  if (deleted["standing"] == true) {
+    return Say("If that was a mistake, this command brings it back.") + "\n" + NextText(command);
+  }
+  return Say("The work on the package went on after that. To bring it back all the same, type:") +
+         "\n  " + command + "\n";
+}
+
+void NoteDeletions(Context* context) {
+  if (!context->selected.as_of.empty()) return;
+  for (const std::string& package : context->selected.packages) {
+    if (package == kNoPackage) continue;
+    const Result<Json> deleted = DeletionJson(context, package, {});
+    Note(deleted.ok() ? DeletionText(*deleted) + DeletionAdvice(*deleted)
+                      : "warning: " + deleted.status().message());
+  }
+}
+
+Result<WantedPackage> FindWantedPackage(Context* context, const std::string& package,
+                                        const v1::AsOf& as_of,
+                                        const std::vector<postgres::ForeignKey>& keys) {
+  ASSIGN_OR_RETURN(auto node, context->Reader());
+  PastReader past(std::move(node), context->log(), package);
+  return WantedFinder(&past, package, as_of)
+      .Run(context->selected.source, context->selected.as_of.empty(), keys);
+}
+
+Result<DocumentsOfMoment> ListDocumentsAtPaths(Context* context,
+                                               const std::vector<std::string>& paths,
+                                               const std::string& dir) {
+  DocumentsOfMoment found;
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  ASSIGN_OR_RETURN(found.node, context->Reader());
+  PastReader past(found.node, context->log(), kNoPackage);
+  std::set<uint64_t> taken;
+  for (const std::string& typed : paths) {
+    std::vector<documents::PlacedDocument> here;
+    for (const std::string& path : MeantPaths(typed, dir)) {
+      if (!here.empty()) break;
+      ASSIGN_OR_RETURN(here, DocumentsAtPath(&past, path, as_of));
+    }
+    if (here.empty()) {
+      const bool then = as_of.at_case() != v1::AsOf::AT_NOT_SET;
+      return Status(
+          Code::kNotFound,
+          Say(then ? "the log has no file {} at that moment" : "the log has no file {}", {typed}),
+          Say("give the path below the uploads folder, such as 2026/07/bid.pdf"));
+    }
+    for (documents::PlacedDocument& placed : here) {
+      if (taken.insert(placed.index).second) found.documents.push_back(std::move(placed));
+    }
+  }
+  return found;
+}
+
+}  // namespace kembar::ctl

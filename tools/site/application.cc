@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/site/application.h"
+
+#include <filesystem>
+
+#include "node/service/config_file.h"
+#include "tools/site/this_server.h"
+
+namespace kembar::ctl {
+namespace {
+
+std::string InstalledAgentFile() { return std::string(kConfigDir) + "/agent.toml"; }
+
+bool HasInstalledAgent() {
+  std::error_code error;
+  return std::filesystem::exists(InstalledAgentFile(), error);
+}
+
+}  // namespace
+
+Result<Application> CompleteApplication(Application given) {
+  if ((!given.dsn.empty() && !given.dir.empty()) || !HasInstalledAgent()) return given;
+  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(InstalledAgentFile()));
+  if (given.dsn.empty()) given.dsn = file.dsn;
+  if (given.dir.empty()) given.dir = BesideFile(file.documents, InstalledAgentFile());
+  return given;
+}
+
+std::string ApplicationCommand(const std::string& words) {
+  if (HasInstalledAgent()) return "sudo kembarctl " + words;
+  return "kembarctl " + words + " --dsn DSN --dir DIR";
+}
+
+}  // namespace kembar::ctl

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/site/certificates.h"
+
+#include <unistd.h>
+
+#include <cstdio>
+#include <filesystem>
+
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "proto/wire/identity.h"
+#include "tools/site/this_server.h"
+
+namespace kembar::ctl {
+namespace {
+
+// A person's certificate is valid as long as those of machines, so all are renewed on the same day.
+constexpr char kCertificateDays[] = "365";
+
+bool NameIsTaken(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::exists(std::filesystem::symlink_status(path, error));
+}
+
+}  // namespace
+
+Status GiveToService(const std::string& path) {
+  const std::optional<SystemUser> service = ServiceUser();
+  if (!service || ::chown(path.c_str(), service->user, service->group) == 0) return {};
+  return SystemError("cannot give " + path + " to user kembar");
+}
+
+Status Certificates::SetAside(const std::string& name) {
+  const std::string path = dir_ + "/" + name;
+  if (!NameIsTaken(path)) return {};
+  int number = 1;
+  while (NameIsTaken(path + ".before-" + std::to_string(number))) ++number;
+  const std::string aside = path + ".before-" + std::to_string(number);
+  if (std::rename(path.c_str(), aside.c_str()) != 0) return SystemError("set " + path + " aside");
+  kept_.push_back(aside);
+  return SyncDirectory(dir_);
+}
+
+// The program writes into the current directory.
+Result<std::string> Certificates::RunMaker(std::vector<std::string> words) const {
+  words.insert(words.begin(), InstalledProgram("kembar-certificates"));
+  return OutputOf({.words = std::move(words), .directory = dir_});
+}
+
+Status Certificates::MakeAuthority() {
+  const std::string authority = ContentOrNothing(dir_ + "/authority.pem");
+  const Result<std::string> its = InstitutionOf(authority);
+  if (its.ok() && *its == institution_ &&
+      IsKeyOf(ContentOrNothing(dir_ + "/authority.key"), authority))
+    return {};
+  RETURN_IF_ERROR(SetAside("authority.key"));
+  RETURN_IF_ERROR(SetAside("authority.pem"));
+  return RunMaker({"authority", institution_}).status();
+}
+
+Status Certificates::Make(const std::string& kind, const std::string& name) {
+  const std::string file = kind + "-" + name + ".pem";
+  const std::string pair = ContentOrNothing(dir_ + "/" + file);
+  const Result<Identity> who = Identify(pair, ContentOrNothing(dir_ + "/authority.pem"));
+  if (who.ok() && who->ToString() == "spiffe://" + institution_ + "/" + kind + "/" + name &&
+      SecondsValid(pair).ok() && IsKeyOf(pair, pair)) {
+    return {};
+  }
+  RETURN_IF_ERROR(SetAside(file));
+  return RunMaker({kind, institution_, name, kCertificateDays}).status();
+}
+
+Status Certificates::MakeForService(const std::string& kind, const std::string& name) {
+  RETURN_IF_ERROR(Make(kind, name));
+  return GiveToService(dir_ + "/" + kind + "-" + name + ".pem");
+}
+
+Status Certificates::MakeForPerson(const std::string& name) { return Make("person", name); }
+
+Result<std::string> Certificates::MakeForPage(const std::string& host) {
+  RETURN_IF_ERROR(SetAside("page.pem"));
+  ASSIGN_OR_RETURN(const std::string said, RunMaker({"page", host}));
+  RETURN_IF_ERROR(GiveToService(dir_ + "/page.pem"));
+  const std::string fingerprint = said.substr(said.rfind('=') + 1);
+  return fingerprint.substr(0, fingerprint.find('\n'));
+}
+
+}  // namespace kembar::ctl

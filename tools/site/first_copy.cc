@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/site/first_copy.h"
+
+#include <absl/strings/numbers.h>
+#include <absl/strings/str_split.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cmath>
+#include <cstdio>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "tools/kembarctl/context.h"
+#include "tools/site/this_server.h"
+
+namespace kembar::ctl {
+namespace {
+
+constexpr client::Millis kCopyLookEvery{500};
+constexpr client::Millis kCopyStuckAfter{60'000};
+constexpr int64_t kCopyLineEveryMs = 30'000;  // where a line cannot be drawn again
+
+// Returns the value of each metric, without its labels.
+std::map<std::string, double> MetricValues(const std::string& page) {
+  std::map<std::string, double> values;
+  for (const std::string& line : std::vector<std::string>(absl::StrSplit(page, '\n'))) {
+    double value = 0;
+    if (!line.starts_with('#') && absl::SimpleAtod(line.substr(line.rfind(' ') + 1), &value)) {
+      values[line.substr(0, line.find_first_of("{ "))] = value;
+    }
+  }
+  return values;
+}
+
+double PartOf(uint64_t part, uint64_t whole) {
+  return whole == 0 ? 0 : std::min(static_cast<double>(part) / static_cast<double>(whole), 1.0);
+}
+
+}  // namespace
+
+CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
+  std::map<std::string, double> values = MetricValues(metrics);
+  const auto count = [&values](const char* name) { return static_cast<uint64_t>(values[name]); };
+  // The lag is infinite until the log has once had everything.
+  CopyState state{.rows_finished = std::isfinite(values["kembar_agent_lag_seconds"]),
+                  .files_finished = std::isfinite(values["kembar_agent_documents_lag_seconds"]),
+                  .rows = count("kembar_agent_copy_rows"),
+                  .files = count("kembar_agent_documents_files"),
+                  .new_files = count("kembar_agent_documents_recorded_total"),
+                  .new_bytes = count("kembar_agent_documents_bytes_sent_total")};
+  constexpr std::string_view kCritical = "critical: ", kAdvice = "  what to do: ";
+  const std::vector<std::string> lines = absl::StrSplit(health + "\n", '\n');
+  const auto alarm = std::ranges::find_if(
+      lines, [kCritical](const std::string& line) { return line.starts_with(kCritical); });
+  if (alarm == lines.end()) return state;
+  state.alarm = alarm->substr(kCritical.size());
+  const std::string& next = *(alarm + 1);
+  if (next.starts_with(kAdvice)) state.advice = next.substr(kAdvice.size());
+  return state;
+}
+
+Result<CopyState> AskAgent(const std::string& http) {
+  ASSIGN_OR_RETURN(const std::string metrics, FetchPage(http, "/metrics"));
+  if (metrics.find("kembar_agent_build_info") == metrics.npos) {
+    return Status(Code::kUnavailable, http + " does not answer as an agent");
+  }
+  ASSIGN_OR_RETURN(const std::string health, FetchPage(http, "/healthz"));
+  return ReadCopyState(metrics, health);
+}
+
+double ShareCopied(const CopyAmount& amount, const CopyState& state) {
+  if (state.finished()) return 1;
+  // The sizes of files that an earlier process has recorded are not known, only their number.
+  const uint64_t earlier = state.files - std::min(state.new_files, state.files);
+  const double files_sent =
+      std::min(PartOf(earlier, amount.files) + PartOf(state.new_bytes, amount.file_bytes), 1.0);
+  const double files = state.files_finished ? 1 : files_sent;
+  const double rows = state.rows_finished ? 1 : PartOf(state.rows, amount.rows);
+  const double weight = PartOf(amount.row_bytes, amount.row_bytes + amount.file_bytes);
+  return std::min(weight * rows + (1 - weight) * files, 0.99);
+}
+
+std::string CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
+                             int64_t elapsed_ms) {
+  const double share = ShareCopied(amount, state);
+  std::string text = Say("First copy: {} %", {std::to_string(static_cast<int>(share * 100))});
+  if (amount.rows > 0) {
+    text +=
+        ", " + (state.rows_finished ? Say("all rows") : Say("{} rows", {FormatCount(state.rows)}));
+  }
+  if (amount.files > 0) {
+    text += ", " + Say("{} of {} files", {FormatCount(state.files),
+                                          FormatCount(std::max(amount.files, state.files))});
+  }
+  if (state.finished() || share <= first_share) return text;
+  const double left_ms = static_cast<double>(elapsed_ms) * (1 - share) / (share - first_share);
+  const auto at_most_ms = static_cast<int64_t>(std::min(left_ms, 1e12));
+  return text + ", " + Say("about {} left", {DurationText(at_most_ms + 999, ReaderLanguage())});
+}
+
+Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amount) {
+  const bool terminal = ::isatty(STDERR_FILENO) == 1;
+  const int64_t begun_ms = MonoMs();
+  int64_t next_line_ms = begun_ms;
+  std::optional<double> first_share;
+  uint64_t reached = 0;
+  auto stuck = client::Deadline::After(kCopyStuckAfter);
+  while (true) {
+    Result<CopyState> state = AskAgent(http);
+    if (state.ok()) {
+      const uint64_t now_at = state->rows + state->new_files + state->new_bytes;
+      if (std::exchange(reached, now_at) != now_at || state->alarm.empty()) {
+        stuck = client::Deadline::After(kCopyStuckAfter);
+      }
+      if (!first_share) first_share = ShareCopied(amount, *state);
+      const std::string line = CopyProgressText(amount, *state, *first_share, MonoMs() - begun_ms);
+      if (terminal) {
+        std::fprintf(stderr, "\r%s\x1b[K", line.c_str());  // \x1b[K deletes the rest of the line
+      } else if (MonoMs() >= next_line_ms) {
+        Note("{}", {line});
+        next_line_ms += kCopyLineEveryMs;
+      }
+    }
+    const bool finished = state.ok() && state->finished();
+    if (finished || stuck.expired()) {
+      if (terminal) std::fputs("\n", stderr);
+      if (finished) return state;
+      if (state.ok()) return Status(Code::kPrecondition, state->alarm, state->advice);
+      return state.status().Prepend("the agent").WithHint("journalctl -u kembar-agent");
+    }
+    client::WaitUnlessStopped({}, client::Deadline::After(kCopyLookEvery).when());
+  }
+}
+
+}  // namespace kembar::ctl

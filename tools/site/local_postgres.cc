@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/site/local_postgres.h"
+
+#include <absl/strings/str_join.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <functional>
+#include <iterator>
+#include <memory>
+
+#include "node/service/config_file.h"
+#include "node/service/files.h"
+#include "replicator/base/check.h"
+#include "tools/client/deadline.h"
+#include "tools/kembarctl/context.h"
+#include "tools/postgres/connection.h"
+#include "tools/site/site_files.h"
+
+namespace kembar::ctl {
+namespace {
+
+using AdminConnection = std::unique_ptr<postgres::Connection>;
+
+// The tables, sequences and views of the application. `c` is one of them, `n` its schema and `o`
+// its owner.
+constexpr char kOfficeRelations[] =
+    " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
+    "JOIN pg_roles o ON o.oid = c.relowner WHERE n.nspname !~ '^pg_' "
+    "AND n.nspname NOT IN ('information_schema', 'kembar') AND NOT EXISTS (SELECT 1 FROM pg_depend "
+    "WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')";
+
+Status AsPostgresUser(const std::function<Status()>& work) {
+  const std::optional<SystemUser> user = FindUser("postgres");
+  return user ? AsUser(*user, work) : Status(Code::kNotFound, "this server has no user postgres");
+}
+
+Result<std::vector<std::string>> FirstColumn(postgres::Connection* connection,
+                                             const std::string& sql) {
+  ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(sql));
+  std::vector<std::string> values;
+  values.reserve(rows.size());
+  for (const auto& row : rows) values.push_back(postgres::Text(row[0]));
+  return values;
+}
+
+// Returns the service whose main process is the server. A server that a script has started is in
+// the service of that script, such as cron, and a restart of that would not restart it.
+std::string ServiceOfServer(const std::string& data_dir) {
+  const std::string pid = FirstLineOf(data_dir + "/postmaster.pid");
+  const std::string service = ServiceInCgroups(ContentOrNothing("/proc/" + pid + "/cgroup"));
+  if (service.empty()) return {};
+  const Result<std::string> main =
+      OutputOf({.words = {"systemctl", "show", "-p", "MainPID", service}});
+  return main.ok() && *main == "MainPID=" + pid + "\n" ? service : "";
+}
+
+Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
+  // This sets pending_restart also for settings that nobody has reloaded yet.
+  RETURN_IF_ERROR(connection->Execute("SELECT count(*) FROM pg_file_settings"));
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      connection->Query(
+          "SELECT pg_is_in_recovery(), current_setting('wal_level'), "
+          "current_setting('max_slot_wal_keep_size', true), current_setting('data_directory'), "
+          "current_setting('max_replication_slots'), (SELECT count(*) FROM pg_replication_slots "
+          "WHERE slot_name !~ '^kembar_'), current_setting('max_wal_senders'), (SELECT count(*) "
+          "FROM pg_stat_replication WHERE usename <> 'kembar'), current_setting('hba_file'), "
+          // A setting that only waits for a restart is listed as an error, too.
+          "coalesce((SELECT min(sourcefile || ':' || sourceline) FROM pg_file_settings f "
+          "WHERE error IS NOT NULL AND NOT EXISTS (SELECT 1 FROM pg_settings s "
+          "WHERE lower(s.name) = lower(f.name) AND s.pending_restart)), "
+          "(SELECT current_setting('hba_file') || ':' || min(line_number) "
+          "FROM pg_hba_file_rules WHERE error IS NOT NULL))"));
+  const std::vector<postgres::Value>& row = rows.at(0);
+  facts->version = connection->server_version();
+  facts->standby = row[0] == "t";
+  facts->wal_level = postgres::Text(row[1]);
+  facts->wal_unlimited = row[2] == "-1";
+  facts->slots_max = postgres::Number(row[4]);
+  facts->slots_of_others = postgres::Number(row[5]);
+  facts->senders_max = postgres::Number(row[6]);
+  facts->senders_of_others = postgres::Number(row[7]);
+  facts->hba_file = postgres::Text(row[8]);
+  facts->broken_file = postgres::Text(row[9]);
+  const std::string& data_dir = postgres::Text(row[3]);
+  facts->service = ServiceOfServer(data_dir);
+  std::error_code error;
+  facts->free_bytes = std::filesystem::space(data_dir + "/pg_wal", error).available;
+  return error ? Status(Code::kIo, data_dir + "/pg_wal: " + error.message()) : Status();
+}
+
+Status ReadTableFacts(postgres::Connection* connection, PostgresFacts* facts) {
+  const std::string tables =
+      std::string(kOfficeRelations) + " AND c.relkind = 'r' AND c.relpersistence = 'p'";
+  ASSIGN_OR_RETURN(
+      facts->superuser_tables,
+      FirstColumn(connection, "SELECT c.oid::regclass::text" + tables +
+                                  " AND o.rolsuper AND pg_has_role((SELECT oid FROM pg_roles WHERE "
+                                  "rolname = 'kembar'), o.oid, 'USAGE') IS NOT TRUE ORDER BY 1"));
+  // The sizes are those of the statistics, because the exact ones need a lock on each table.
+  ASSIGN_OR_RETURN(
+      const postgres::Rows sums,
+      connection->Query(
+          "SELECT count(*) FILTER (WHERE c.relreplident IN ('d', 'n') AND NOT EXISTS (SELECT 1 "
+          "FROM pg_index WHERE indrelid = c.oid AND indisprimary)), "
+          "sum(greatest(c.reltuples::bigint, pg_stat_get_live_tuples(c.oid))), "
+          "sum(c.relpages::bigint) * current_setting('block_size')::int" +
+          tables));
+  facts->keyless_tables = postgres::Number(sums.at(0)[0]);
+  facts->rows = postgres::Number(sums.at(0)[1]);
+  facts->bytes = postgres::Number(sums.at(0)[2]);
+  return {};
+}
+
+Status RestartPostgres(const FoundDatabase& database, const std::string& service) {
+  if (service.empty()) {
+    return {Code::kPrecondition, "the new settings of PostgreSQL count only after a restart",
+            "restart it as you usually do, then type kembarctl protect"};
+  }
+  Note("Restarting PostgreSQL.");
+  const std::string look = "SPSE may be down; see systemctl status " + service;
+  RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", service}).WithHint(look));
+  const auto deadline = client::Deadline::After(std::chrono::minutes(5));
+  client::Backoff backoff;
+  Result<PostgresFacts> facts = ReadPostgresFacts(database);
+  while (!facts.ok() && backoff.Wait(deadline)) facts = ReadPostgresFacts(database);
+  RETURN_IF_ERROR(facts.status().WithHint(look));
+  Note("PostgreSQL runs again.");
+  ASSIGN_OR_RETURN(const PostgresPlan rest, PlanPostgres(*facts));
+  if (!rest.restart) return {};
+  return {Code::kPrecondition, "PostgreSQL has ignored " + rest.settings.front(),
+          "its command line may have this setting; see systemctl cat " + service};
+}
+
+}  // namespace
+
+Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
+  std::string dsn = std::string("user=postgres host=") + kSocketDir;
+  postgres::AppendOption("port", database.port, &dsn);
+  postgres::AppendOption("dbname", database.name, &dsn);
+  AdminConnection connection;
+  const Status opened = AsPostgresUser([&]() -> Status {
+    ASSIGN_OR_RETURN(connection, postgres::Connection::Open({dsn, "kembarctl"}));
+    return {};
+  });
+  if (opened.message().find("password") != std::string::npos) {
+    return opened.WithHint(
+        "give the password of the role postgres: read -s PGPASSWORD; export PGPASSWORD; "
+        "kembarctl protect");
+  }
+  RETURN_IF_ERROR(opened);
+  RETURN_IF_ERROR(connection->Execute("SET lock_timeout = '1s'; SET synchronous_commit = local"));
+  return connection;
+}
+
+Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows role,
+      connection->Query("SELECT rolcanlogin AND (rolreplication OR rolsuper), "
+                        "has_database_privilege(oid, current_database(), 'CREATE') AND "
+                        "has_database_privilege(oid, current_database(), 'CONNECT') "
+                        "FROM pg_roles WHERE rolname = 'kembar'"));
+  facts->role_exists = !role.empty();
+  facts->role_replicates = facts->role_exists && role[0][0] == "t";
+  facts->role_creates = facts->role_exists && role[0][1] == "t";
+  // A member of a superuser could become one, so the agent is never made one.
+  ASSIGN_OR_RETURN(
+      facts->roles_lacking,
+      FirstColumn(connection,
+                  std::string("SELECT r.rolname FROM pg_roles r LEFT JOIN pg_roles k ON k.rolname "
+                              "= 'kembar' WHERE (r.rolname IN ('pg_read_all_settings', "
+                              "'pg_read_all_stats') OR r.rolname !~ '^pg_' AND r.oid IN (SELECT "
+                              "c.relowner") +
+                      kOfficeRelations +
+                      " UNION SELECT lomowner FROM pg_largeobject_metadata UNION SELECT datdba "
+                      "FROM pg_database WHERE datname = current_database())) AND NOT r.rolsuper "
+                      "AND pg_has_role(k.oid, r.oid, 'USAGE') IS NOT TRUE ORDER BY 1"));
+  // The first rule that may apply decides. It admits the role only if it certainly applies.
+  ASSIGN_OR_RETURN(
+      const postgres::Value admits,
+      connection->QueryValue(
+          "SELECT auth_method IN ('peer', 'trust') AND options IS NULL AND user_name && "
+          "'{all,kembar}' AND database && ARRAY['all', current_database()::text] "
+          "FROM pg_hba_file_rules WHERE type = 'local' AND (user_name && '{all,kembar}' OR "
+          "user_name::text ~ '[+/]') AND (database && ARRAY['all', 'samerole', 'samegroup', "
+          "current_database()::text] OR database::text ~ '/') ORDER BY line_number LIMIT 1"));
+  facts->hba_admits = admits == "t";
+  return {};
+}
+
+// The file keeps its mode. It is written as its user, who may have made it a link to any file.
+Status AddHbaLine(const std::string& file, const std::string& line) {
+  return AsPostgresUser([&]() -> Status {
+    std::error_code error;
+    const std::string path = std::filesystem::canonical(file, error);
+    if (error) return {Code::kIo, "cannot find " + file};
+    ASSIGN_OR_RETURN(const NewFile before, LikeFile(path));
+    ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
+    return WriteFile(path, line + "  # added by Kembar\n" + text, {.mode = before.mode});
+  });
+}
+
+std::vector<std::string> LocalPostgresPorts() {
+  constexpr std::string_view kSocket = ".s.PGSQL.";
+  std::vector<std::string> ports;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(kSocketDir, error)) {
+    const std::string name = entry.path().filename();
+    if (name.starts_with(kSocket) && entry.is_socket(error)) {
+      ports.push_back(name.substr(kSocket.size()));
+    }
+  }
+  std::ranges::sort(ports);
+  return ports;
+}
+
+Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>& ports) {
+  std::vector<FoundDatabase> found;
+  for (const std::string& port : ports) {
+    ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal({"postgres", port}));
+    ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                     FirstColumn(connection.get(),
+                                 "SELECT datname FROM pg_database WHERE datallowconn AND NOT "
+                                 "datistemplate AND datname <> 'postgres' ORDER BY 1"));
+    for (const std::string& name : names) found.push_back({name, port});
+  }
+  return found;
+}
+
+Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database) {
+  ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal(database));
+  PostgresFacts facts;
+  facts.database = database.name;
+  RETURN_IF_ERROR(ReadServerFacts(connection.get(), &facts));
+  RETURN_IF_ERROR(ReadAgentRights(connection.get(), &facts));
+  RETURN_IF_ERROR(ReadTableFacts(connection.get(), &facts));
+  return facts;
+}
+
+Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
+                  const PostgresPlan& plan) {
+  if (plan.empty()) return {};
+  ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal(database));
+  // The statements of one text are one transaction.
+  if (!plan.rights.empty()) RETURN_IF_ERROR(connection->Execute(absl::StrJoin(plan.rights, "; ")));
+  if (!plan.hba_line.empty()) RETURN_IF_ERROR(AddHbaLine(facts.hba_file, plan.hba_line));
+  for (const std::string& setting : plan.settings) RETURN_IF_ERROR(connection->Execute(setting));
+  RETURN_IF_ERROR(connection->Execute("SELECT pg_reload_conf()"));
+  if (!plan.restart) return {};
+  // What the server writes now, it need not write while the application waits.
+  RETURN_IF_ERROR(connection->Execute("CHECKPOINT"));
+  return RestartPostgres(database, facts.service);
+}
+
+}  // namespace kembar::ctl

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// local_postgres.h — looks at the PostgreSQL servers of this machine, and follows a plan there.
+//
+// It connects through their sockets as the system's user postgres, as `sudo -u postgres psql` does.
+// So the caller must be root.
+//
+// Thread-safety: none. The whole process is that user for a moment.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "tools/postgres/connection.h"
+#include "tools/site/postgres_plan.h"
+
+namespace kembar::ctl {
+
+// The ports of the servers that have a socket in the usual folder.
+std::vector<std::string> LocalPostgresPorts();
+// The databases of these servers, without those that every server has.
+Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>& ports);
+Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database);
+Result<std::unique_ptr<postgres::Connection>> ConnectToLocal(const FoundDatabase& database);
+// Reads only the facts about the agent's role, on any server, as a superuser.
+Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts);
+// Makes `line` the first one of this pg_hba.conf.
+Status AddHbaLine(const std::string& file, const std::string& line);
+// Makes the changes, and returns when the server runs with them. If it is interrupted, a new plan
+// has the rest.
+Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
+                  const PostgresPlan& plan);
+
+}  // namespace kembar::ctl

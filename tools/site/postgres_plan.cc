@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/site/postgres_plan.h"
+
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
+
+#include <algorithm>
+
+#include "replicator/text/texts.h"
+#include "tools/postgres/connection.h"
+#include "tools/site/site_files.h"
+
+namespace kembar::ctl {
+namespace {
+
+constexpr int kFirstVersionWithWalLimit = 130'000;
+// The agent has one slot and one connection for the stream, and one more of each during a copy.
+constexpr uint64_t kAgentSlots = 2;
+
+// Half of the free room, so that the application keeps the other half.
+std::string WalLimitFor(uint64_t free_bytes) {
+  const uint64_t megabytes = std::clamp<uint64_t>((free_bytes / 2) >> 20, 64, uint64_t{50} << 10);
+  if (megabytes < 10'240) return std::to_string(megabytes) + "MB";
+  return std::to_string(megabytes >> 10) + "GB";
+}
+
+std::vector<std::string> MissingRights(const PostgresFacts& facts) {
+  const std::string role = kServiceUserName;
+  std::vector<std::string> rights;
+  if (!facts.role_replicates) {
+    rights.push_back((facts.role_exists ? "ALTER ROLE " : "CREATE ROLE ") + role +
+                     " LOGIN REPLICATION");
+  }
+  for (const std::string& other : facts.roles_lacking) {
+    rights.push_back(Fill("GRANT {} TO {}", {postgres::QuoteIdent(other), role}));
+  }
+  if (!facts.role_creates) {
+    rights.push_back("GRANT CONNECT, CREATE ON DATABASE " + postgres::QuoteIdent(facts.database) +
+                     " TO " + role);
+  }
+  return rights;
+}
+
+// What a person should know beside the changes.
+std::string PlanRemarks(const PostgresFacts& facts) {
+  std::string text = "The agent adds a publication, a replication slot and the schema kembar.\n";
+  if (facts.keyless_tables > 0) {
+    text += "It sets REPLICA IDENTITY FULL on each table without a key (" +
+            std::to_string(facts.keyless_tables) + " of them).\n";
+  }
+  if (facts.version < kFirstVersionWithWalLimit) {
+    text +=
+        "This version of PostgreSQL has no limit for the WAL that it keeps for the agent.\n"
+        "Kembar gives up its slot before the disk is full, and copies again later.\n";
+  }
+  if (!facts.superuser_tables.empty()) {
+    text += "Warning: a table that belongs to a superuser cannot be recorded (" +
+            std::to_string(facts.superuser_tables.size()) + " of them, such as " +
+            facts.superuser_tables.front() + ").\nkembarctl doctor says what to type.\n";
+  }
+  return text;
+}
+
+}  // namespace
+
+Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts) {
+  if (facts.standby) {
+    return Status(Code::kPrecondition, "the PostgreSQL of this server is a standby",
+                  "record the database at its primary server");
+  }
+  PostgresPlan plan;
+  plan.rights = MissingRights(facts);
+  const auto set = [&plan](const std::string& name, const std::string& value) {
+    plan.settings.push_back("ALTER SYSTEM SET " + name + " = " + postgres::QuoteLiteral(value));
+  };
+  if (facts.wal_level != "logical") set("wal_level", "logical");
+  if (facts.slots_max < facts.slots_of_others + kAgentSlots) {
+    set("max_replication_slots", std::to_string(facts.slots_of_others + 2 * kAgentSlots));
+  }
+  if (facts.senders_max < facts.senders_of_others + kAgentSlots) {
+    set("max_wal_senders", std::to_string(facts.senders_of_others + 2 * kAgentSlots));
+  }
+  plan.restart = !plan.settings.empty();
+  if (facts.wal_unlimited) set("max_slot_wal_keep_size", WalLimitFor(facts.free_bytes));
+  if (!facts.hba_admits) {
+    if (facts.database.find_first_of("\r\n") != std::string::npos) {
+      return Status(Code::kInvalid, "pg_hba.conf cannot name a database with a line break");
+    }
+    plan.hba_line =
+        "local " + postgres::QuoteIdent(facts.database) + " " + kServiceUserName + " peer";
+  }
+  if (!facts.broken_file.empty() && (!plan.settings.empty() || !plan.hba_line.empty())) {
+    return Status(Code::kPrecondition,
+                  facts.broken_file + " has an error, so PostgreSQL would not start again",
+                  "correct that line, then type kembarctl protect");
+  }
+  return plan;
+}
+
+std::string PlanText(const PostgresFacts& facts, const PostgresPlan& plan) {
+  const std::string server = "PostgreSQL " + std::to_string(facts.version / 10'000);
+  std::string text = plan.empty() ? server + " needs no change.\n"
+                                  : "Kembar must change this in " + server + ":\n";
+  for (const std::string& statement : plan.rights) text += "  " + statement + ";\n";
+  for (const std::string& statement : plan.settings) text += "  " + statement + ";\n";
+  if (!plan.hba_line.empty()) {
+    text += "  A new first line in " + facts.hba_file + ": " + plan.hba_line + "\n";
+  }
+  if (plan.restart && facts.service.empty()) {
+    text += "Then you must restart PostgreSQL yourself, because it is not a service of systemd.\n";
+  } else if (plan.restart) {
+    text += "  systemctl restart " + facts.service +
+            "\nWarning: SPSE has no database during this restart, usually for some seconds.\n";
+  }
+  return text + PlanRemarks(facts);
+}
+
+std::string ServiceInCgroups(const std::string& text) {
+  // Each line ends with a path. The last service in it is the innermost one.
+  const std::vector<std::string> parts = absl::StrSplit(text, absl::ByAnyChar("/\n"));
+  const auto service = std::find_if(parts.rbegin(), parts.rend(), [](const std::string& part) {
+    return part.ends_with(".service");
+  });
+  return service == parts.rend() ? "" : *service;
+}
+
+std::string ProposedDatabase(const std::vector<FoundDatabase>& found) {
+  const auto usual = [](const FoundDatabase& one) { return one.name == kUsualDatabase; };
+  if (std::ranges::any_of(found, usual)) return kUsualDatabase;
+  return found.size() == 1 ? found.front().name : "";
+}
+
+Result<FoundDatabase> ChooseDatabase(const std::vector<FoundDatabase>& found,
+                                     const std::string& name) {
+  std::vector<std::string> names, ports;
+  for (const FoundDatabase& one : found) {
+    names.push_back(one.name);
+    if (one.name == name) ports.push_back(one.port);
+  }
+  if (ports.size() == 1) return FoundDatabase{name, ports.front()};
+  if (ports.empty()) {
+    return Status(
+        Code::kNotFound, "this server has no database " + name,
+        names.empty() ? "is PostgreSQL running?" : "it has " + absl::StrJoin(names, ", "));
+  }
+  return Status(Code::kInvalid, "more than one PostgreSQL has a database " + name,
+                "kembarctl protect --port " + absl::StrJoin(ports, ", or --port "));
+}
+
+}  // namespace kembar::ctl

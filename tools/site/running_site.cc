@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/site/running_site.h"
+
+#include <absl/strings/str_join.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <filesystem>
+
+#include "node/service/config_file.h"
+#include "node/service/fd.h"
+#include "node/service/files.h"
+#include "proto/wire/convert.h"
+#include "replicator/base/config_text.h"
+#include "replicator/base/utf8.h"
+#include "replicator/schema/limits.h"
+#include "tools/kembarctl/commands.h"
+#include "tools/settings/site_edits.h"
+#include "tools/site/this_server.h"
+
+namespace kembar::ctl {
+namespace {
+
+constexpr char kNodeFile[] = "kembard.toml";
+constexpr client::Millis kMemberWait = std::chrono::minutes(2);
+
+// The new texts of files. Nothing is written before all of them are known to be well-formed.
+class SiteChanges {
+ public:
+  Status Edit(const std::string& file, const std::function<std::string(std::string)>& edit) {
+    std::error_code error;
+    if (!std::filesystem::exists(file, error)) return {};
+    ASSIGN_OR_RETURN(const std::string before, ReadConfigFile(file));
+    std::string after = edit(before);
+    if (after == before) return {};
+    if (file.ends_with(".toml")) {
+      RETURN_IF_ERROR(ConfigFile::Parse(after, file, {kTopOfFile}).status());
+    }
+    texts_.emplace_back(file, std::move(after));
+    return {};
+  }
+  Status Write() const {
+    for (const auto& [file, text] : texts_) {
+      ASSIGN_OR_RETURN(const NewFile as_before, LikeFile(file));  // notify.toml may hold a password
+      RETURN_IF_ERROR(WriteFile(file, text, as_before));
+    }
+    return {};
+  }
+
+ private:
+  std::vector<std::pair<std::string, std::string>> texts_;
+};
+
+// Adds an address to the key `node` of kembarctl.toml.
+std::string WithSeed(std::string text, const std::string& address) {
+  constexpr std::string_view kKey = "\nnode = \"";
+  const size_t key = text.find(kKey);
+  const size_t end = key == text.npos ? key : text.find('"', key + kKey.size());
+  if (end == text.npos || WithAddress(text, address, "") != text) return text;
+  return text.insert(end, "," + address);
+}
+
+Status TryPutMember(Context* context, const v1::Site& site) {
+  RETURN_IF_ERROR(context->Open());
+  client::Cluster* const cluster = context->cluster();
+  ASSIGN_OR_RETURN(const client::NodeView* primary,
+                   cluster->WaitForPrimary(context->log(), context->deadline()));
+  Config config;
+  RETURN_IF_ERROR(FromProto(primary->Log(context->log())->control().config(), &config));
+  const Config before = config;
+  // The primary makes a new site a member as soon as that site holds all records.
+  if (config.Find(site.name()) == nullptr) config.left_out.push_back({site.name(), ""});
+  for (std::vector<Member>* members : {&config.members, &config.left_out}) {
+    const auto found = std::ranges::find(*members, site.name(), &Member::name);
+    if (found != members->end()) found->address = site.address();
+  }
+  if (config == before) return {};
+  auto request = client::RequestFor<v1::ConfigRequest>(context->log());
+  ToProto(config, request.mutable_config());
+  request.set_actor(Context::Actor());
+  request.set_reason(site.name() + " has joined");
+  return Call(cluster->Stubs(primary->address)->admin.get(), &v1::Admin::Stub::ChangeConfig,
+              request, context->timeout(), "change log " + context->log())
+      .status();
+}
+
+}  // namespace
+
+v1::Site SiteFiles::Describe(const std::string& site) const {
+  const auto peer = peers.find(site);
+  const Peer known = site == name          ? Peer{address, institution}
+                     : peer != peers.end() ? peer->second
+                                           : Peer();
+  v1::Site described;
+  described.set_name(site);
+  described.set_address(known.address);
+  described.set_authority(absl::StrJoin(AuthoritiesOf(authorities, known.institution), ""));
+  return described;
+}
+
+Status SiteFiles::CheckNewcomer(const v1::Site& other, const std::string& allowed) const {
+  ASSIGN_OR_RETURN(const std::string its, InstitutionOf(other.authority()));
+  RETURN_IF_ERROR(kName.check(other.name()));
+  RETURN_IF_ERROR(kDial.check(other.address()));
+  const auto peer = peers.find(other.name());
+  const std::string expected = peer == peers.end() ? "" : peer->second.institution;
+  if (its == allowed || its == expected) return {};
+  if (!expected.empty()) {
+    return {Code::kPrecondition,
+            "site " + other.name() + " belongs to the institution " + expected + ", not to " + its,
+            "at the new site, type the command again with --institution " + expected};
+  }
+  const bool brings_one =
+      WithAuthorities(authorities, other.authority(), its) != WithAuthorities(authorities, "", its);
+  if (!brings_one || AuthoritiesOf(authorities, its).empty()) return {};
+  return {Code::kPrecondition,
+          "the institution " + its + " is known at " + name + " with another authority",
+          "if " + other.name() + " really belongs to it, add at " + name +
+              " the option --allow-institution " + its};
+}
+
+Result<SiteFiles> ReadSiteFiles() {
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(kNodeFile));
+  ASSIGN_OR_RETURN(const ConfigFile file,
+                   ConfigFile::Parse(text, kNodeFile, {"[node]", "[[peer]]", "[tls]", kTopOfFile}));
+  std::map<std::string, std::string> node = file.One("node").Texts();
+  std::map<std::string, std::string> tls = file.One("tls").Texts();
+  SiteFiles site;
+  site.name = node["name"];
+  site.listen = node["listen"];
+  site.address = node["address"].empty() ? site.listen : node["address"];
+  site.authorities_file = tls["authorities"];
+  site.access_file = tls["access"];
+  if (tls["certificate"].empty() || site.access_file.empty()) {
+    return Status(Code::kPrecondition,
+                  Say("kembard.toml must name a certificate and an access file in [tls]"),
+                  Say("see {}", {"docs/security.md"}));
+  }
+  ASSIGN_OR_RETURN(site.authorities, ReadConfigFile(site.authorities_file));
+  ASSIGN_OR_RETURN(const std::string certificate, ReadConfigFile(tls["certificate"]));
+  ASSIGN_OR_RETURN(const Identity self, kembar::Identify(certificate, site.authorities));
+  site.institution = self.institution;
+  for (const ConfigSection& section : file.All("peer")) {
+    std::map<std::string, std::string> peer = section.Texts();
+    site.peers[peer["name"]] = {peer["address"], peer["institution"]};
+  }
+  return site;
+}
+
+Status TrustSite(const v1::Site& other, const Sharing& sharing) {
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles());
+  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
+  if (!IsPlainName(sharing.log, kLogIdBytesMax)) {
+    return {Code::kInvalid, "no log can have the name " + Quoted(sharing.log)};
+  }
+  const std::string old_address = site.Describe(other.name()).address();
+  const auto moved = [&](std::string text) {
+    return WithAddress(std::move(text), old_address, other.address());
+  };
+  SiteChanges changes;
+  // The rights come before the authority, because a node that has no entry may copy every log.
+  RETURN_IF_ERROR(changes.Edit(site.access_file, [&](const std::string& text) {
+    if (institution == site.institution) return text;
+    return WithAccess(text, institution, sharing.log, sharing.administer);
+  }));
+  RETURN_IF_ERROR(changes.Edit(site.authorities_file, [&](std::string pem) {
+    return WithAuthorities(std::move(pem), other.authority(), institution);
+  }));
+  RETURN_IF_ERROR(changes.Edit("kembarctl.toml", [&](const std::string& text) {
+    return sharing.ask_it ? WithSeed(moved(text), other.address()) : moved(text);
+  }));
+  RETURN_IF_ERROR(changes.Edit("agent.toml", moved));
+  for (const char* file : {"notify.toml", "notify.draft.toml"}) {
+    RETURN_IF_ERROR(changes.Edit(file, [&](const std::string& text) {
+      return WithListValue(moved(text), "logs", sharing.log);
+    }));
+  }
+  RETURN_IF_ERROR(changes.Edit(kNodeFile, [&](const std::string& text) {
+    return WithListValue(WithPeer(text, other.name(), other.address(), institution), "accept_logs",
+                         sharing.log);
+  }));
+  return changes.Write();
+}
+
+Status ReloadNode() {
+  if (const int process = DaemonProcess("kembard", kNodeFile); process != 0) {
+    if (::kill(process, SIGHUP) == 0) return {};
+  } else if (HasSystemd()) {
+    return RunToEnd({"systemctl", "reload", "kembard"});
+  }
+  return {Code::kIo, Say("kembard cannot be told to read its configuration again"),
+          "sudo systemctl reload kembard"};
+}
+
+Result<v1::StatusResponse> OpenSite(Context* context, const std::string& dir) {
+  std::error_code error;
+  std::filesystem::current_path(dir, error);
+  if (error || !std::filesystem::exists(kNodeFile, error)) {
+    return Status(Code::kNotFound, Say("this server is not set up"), "sudo kembarctl init");
+  }
+  if (::access(".", W_OK) != 0) {
+    return Status(Code::kDenied, Say("{} cannot be changed", {dir}),
+                  Say("type the command with sudo"));
+  }
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles());
+  Globals saved;
+  RETURN_IF_ERROR(UseSavedSites("kembarctl.toml", &saved));
+  if (dir != kConfigDir && !saved.tls.certificate.empty()) RETURN_IF_ERROR(UseTls(saved.tls));
+  context->globals.node = site.address;
+  return AskOwnNode(*context);
+}
+
+Result<v1::StatusResponse> AskOwnNode(const Context& context) {
+  client::ChannelPool channels;
+  Result<v1::StatusResponse> status =
+      Call(channels.Get(context.globals.node)->admin.get(), &v1::Admin::Stub::Status,
+           v1::StatusRequest(), context.timeout(), context.globals.node);
+  return status.ok() ? status : status.status().WithHint("sudo kembarctl doctor");
+}
+
+std::vector<std::string> SitesOf(const v1::LogStatus& log) {
+  std::vector<std::string> names;
+  const v1::Config& config = log.control().config();
+  for (const auto* members : {&config.members(), &config.left_out()}) {
+    for (const v1::Member& member : *members) names.push_back(member.name());
+  }
+  return names;
+}
+
+Status PutMember(Context* context, const std::string& log, const v1::Site& site) {
+  context->globals.log = log;
+  const client::Deadline deadline = client::Deadline::After(kMemberWait);
+  client::Backoff backoff(client::Millis(500), client::Millis(2'000));
+  while (true) {
+    const Status put = TryPutMember(context, site);
+    const bool lasts = put.code() == Code::kDenied || put.code() == Code::kInvalid;
+    if (put.ok() || lasts || !backoff.Wait(deadline)) {
+      return put.WithHint(Say("the sites trust each other now; type both commands again"));
+    }
+  }
+}
+
+}  // namespace kembar::ctl

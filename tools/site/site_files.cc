@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/site/site_files.h"
+
+#include <absl/strings/ascii.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+
+#include "node/service/config_file.h"
+#include "node/service/data_mount.h"
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "proto/wire/identity.h"
+#include "replicator/base/config_text.h"
+#include "replicator/text/texts.h"
+#include "tools/kembarctl/page.h"
+#include "tools/postgres/connection.h"
+#include "tools/settings/site_edits.h"
+#include "tools/site/certificates.h"
+#include "tools/terminal/format.h"
+
+namespace kembar::ctl {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr char kMapping[] = "spse-mapping.toml";
+
+void TellOfKept(const Certificates& certificates) {
+  for (const std::string& path : certificates.kept())
+    Note("A file was in the way, and is kept as {}.", {path});
+}
+
+Status MakePageCertificate(const NewSite& site) {
+  ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(site.address));
+  Certificates certificates(site.dir, site.institution);
+  const Result<std::string> fingerprint = certificates.MakeForPage(at.host);
+  TellOfKept(certificates);
+  RETURN_IF_ERROR(fingerprint.status());
+  Note(Say("The SHA-256 fingerprint of the page's certificate:") + "\n  " + *fingerprint);
+  return {};
+}
+
+// Gives the other institution the rights that the runbook needs, but only on the log that both
+// sites hold.
+Status WriteAccess(const NewSite& site, const std::string& institution) {
+  std::string text = Fill(
+      "# Written by kembarctl init. Who may do what at this site: docs/security.md\n"
+      "# A change counts from the next call on. Nothing has to be restarted.\n#\n"
+      "# Has somebody left, or is a laptop lost? Write that person above all others:\n"
+      "#   [[caller]]\n#   who = \"spiffe://{}/person/agus\"\n#   may = []\n",
+      {site.institution});
+  if (institution != site.institution)
+    text += AccessEntries(institution, site.log, !site.joins_hub);
+  return WriteFile("access.toml", text);
+}
+
+Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& institution) {
+  const std::string peer =
+      other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
+  const std::string logs = site.log.empty() ? "" : Quoted(site.log);
+  return WriteFile("kembard.toml",
+                   "# Written by kembarctl init. Every key: docs/configuration.md\n"
+                   "[node]\nname = " +
+                       Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
+                       "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
+                       "\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" + logs +
+                       "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
+                       "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
+                       Quoted("node-" + site.site + ".pem") +
+                       "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
+}
+
+std::string AddressesOf(const NewSite& site, const v1::Site& other) {
+  return other.name().empty() ? site.address : site.address + "," + other.address();
+}
+
+// A node that finds its folder empty takes it for a mount point without its disk.
+Status PrepareDataFolder(const std::string& data) {
+  if (!IsOnEmptyMountPoint(data)) return {};
+  std::error_code error;
+  fs::create_directories(data, error);
+  if (error) return {Code::kIo, Say("cannot use {}", {data}) + ": " + error.message()};
+  RETURN_IF_ERROR(GiveToService(data));
+  RETURN_IF_ERROR(WriteFile(data + "/README", "Kembar's data. Never change or delete a file.\n"));
+  return GiveToService(data + "/README");
+}
+
+// Everything but the receivers is filled in. The file counts only when it is called notify.toml.
+Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
+  return WriteFile(
+      "notify.draft.toml",
+      Fill("# Whom Kembar tells that something is wrong: docs/notify.md\n"
+           "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
+           "# Enter your own addresses and your mail server.\n"
+           "[[mail]]\nfrom = {}\nto = [{}]\nserver = \"localhost:25\"\n"
+           "verify = true  # check the server's certificate; send no password in clear\n"
+           "# user = \"kembar\"\n# password = \"\"\n\n"
+           "# [[webhook]]\n# name = \"Mattermost\"\n# url = \"https://chat.example/hooks/abc\"\n",
+           {Quoted(site.site), Quoted(AddressesOf(site, other)),
+            site.log.empty() ? "" : "logs = [" + Quoted(site.log) + "]\n",
+            Quoted(site.dir + "/node-" + site.site + ".pem"), Quoted(site.dir + "/authorities.pem"),
+            Quoted("kembar@" + site.institution), Quoted("lpse@" + site.institution)}));
+}
+
+// The name of a source has fewer kinds of characters than that of a database or a folder.
+std::string SourceNameOf(std::string name) {
+  constexpr size_t kNameBytesMax = 63;
+  const auto unfit = [](char c) {
+    return !absl::ascii_isalnum(static_cast<unsigned char>(c)) && c != '-' && c != '.';
+  };
+  std::replace_if(name.begin(), name.end(), unfit, '_');
+  return name.substr(0, kNameBytesMax);
+}
+
+std::string AgentSections(const std::string& here, const std::string& there,
+                          const std::string& log) {
+  return "# Written by kembarctl init. Every key: docs/agent.md\n[agent]\nname = \"spse\"\n"
+         "nodes = [" +
+         Quoted(here) + ", " + Quoted(there) + "]\nlog = " + Quoted(log) +
+         "\nhttp = \"127.0.0.1:7490\"\n\n[tls]\ncertificate = \"agent-spse.pem\"\n"
+         "authorities = \"authorities.pem\"\n";
+}
+
+Status WriteAgent(const std::string& first_sections, const Recorded& recorded) {
+  std::error_code error;
+  if (!recorded.database.empty()) {
+    fs::copy_file(InstalledFile(kMapping), kMapping, fs::copy_options::skip_existing, error);
+  }
+  return WriteFile("agent.toml",
+                   first_sections + SourceSections(recorded, fs::exists(kMapping, error)));
+}
+
+size_t WhereSourcesBegin(const std::string& text) {
+  return std::min({text.find("\n[postgres]"), text.find("\n[documents]"), text.size()});
+}
+
+// The first sections of agent.toml for a server that has only the files of a node.
+Result<std::string> AgentSectionsOfThisSite() {
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile("kembarctl.toml"));
+  ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(text, "kembarctl.toml", {"[sites]"}));
+  const std::string nodes = file.One("sites").Texts()["node"];
+  return AgentSections(nodes.substr(0, nodes.find(',')), nodes.substr(nodes.rfind(',') + 1), "");
+}
+
+}  // namespace
+
+std::string PersonName() {
+  const char* const name = std::getenv("SUDO_USER");
+  return name == nullptr ? "admin" : name;
+}
+
+Status MakeCertificates(const NewSite& site) {
+  Certificates certificates(site.dir, site.institution);
+  Status made = certificates.MakeAuthority();
+  if (made.ok()) made = certificates.MakeForService("node", site.site);
+  if (made.ok()) made = certificates.MakeForPerson(PersonName());
+  if (made.ok()) made = certificates.MakeForService("agent", "drill");
+  // A takeover needs this one, and authority.key will be offline on that day.
+  if (made.ok()) made = certificates.MakeForService("agent", "spse");
+  TellOfKept(certificates);
+  return made;
+}
+
+Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other) {
+  ASSIGN_OR_RETURN(const std::string institution,
+                   InstitutionOf((other.name().empty() ? self : other).authority()));
+  RETURN_IF_ERROR(WriteFile("authorities.pem",
+                            WithAuthorities(self.authority(), other.authority(), institution)));
+  RETURN_IF_ERROR(PrepareDataFolder(site.data));
+  if (!site.recorded.empty()) {
+    RETURN_IF_ERROR(
+        WriteAgent(AgentSections(site.address, other.address(), site.log), site.recorded));
+  }
+  RETURN_IF_ERROR(WriteNotifyDraft(site, other));
+  RETURN_IF_ERROR(WriteAccess(site, institution));
+  RETURN_IF_ERROR(MakePageCertificate(site));
+  RETURN_IF_ERROR(WriteFile(
+      "kembarctl.toml",
+      "# Written by kembarctl init: what kembarctl uses when no option says otherwise.\n[sites]\n"
+      "node = " +
+          Quoted(AddressesOf(site, other)) + "\nhere = " + Quoted(site.site) +
+          "\ntls-cert = " + Quoted(site.dir + "/person-" + PersonName() + ".pem") +
+          "\ndrill-cert = " + Quoted(site.dir + "/agent-drill.pem") +
+          "\ntls-ca = " + Quoted(site.dir + "/authorities.pem") + "\n"));
+  return WriteNode(site, other, institution);  // last: with this file the server counts as set up
+}
+
+std::string SourceSections(const Recorded& recorded, bool with_mapping) {
+  std::string text;
+  if (!recorded.database.empty()) {
+    const std::string name = SourceNameOf(recorded.database);
+    std::string dsn = std::string("host=") + kSocketDir;
+    if (recorded.port != kUsualPostgresPort) dsn += " port=" + recorded.port;
+    if (name == recorded.database) {
+      dsn += " dbname=" + name;
+    } else {
+      postgres::AppendOption("dbname", recorded.database, &dsn);
+    }
+    text += "\n[postgres]\nname = " + Quoted(name) + "\ndsn = " + Quoted(dsn) +
+            "\nset_replica_identity = true\n" +
+            (with_mapping ? "mapping = " + Quoted(kMapping) + "\n" : "");
+  }
+  if (!recorded.documents.empty()) {
+    const fs::path folder = (fs::path(recorded.documents) / "").parent_path();
+    text += "\n[documents]\nname = " + Quoted(SourceNameOf(folder.filename().string())) +
+            "\ndir = " + Quoted(recorded.documents) + "\n";
+  }
+  return text;
+}
+
+std::optional<Recorded> RecordedIfUnedited(const AgentFile& file) {
+  std::map<std::string, std::string> dsn = KeywordsOf(file.dsn);
+  dsn.emplace("port", kUsualPostgresPort);
+  const Recorded recorded{dsn["dbname"], file.documents, dsn["port"]};
+  const std::string sections = file.text.substr(WhereSourcesBegin(file.text));
+  const bool unedited =
+      sections == SourceSections(recorded, true) || sections == SourceSections(recorded, false);
+  return unedited && !recorded.empty() ? std::optional(recorded) : std::nullopt;
+}
+
+Status ChangeRecorded(const Recorded& recorded) {
+  std::error_code error;
+  if (fs::exists("agent.toml", error)) {
+    ASSIGN_OR_RETURN(const std::string text, ReadConfigFile("agent.toml"));
+    return WriteAgent(text.substr(0, WhereSourcesBegin(text)), recorded);
+  }
+  ASSIGN_OR_RETURN(const std::string sections, AgentSectionsOfThisSite());
+  if (!fs::exists("agent-spse.pem", error)) {
+    ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile("authority.pem"));
+    ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(authority));
+    RETURN_IF_ERROR(Certificates(".", institution)
+                        .MakeForService("agent", "spse")
+                        .WithHint("put authority.key back into /etc/kembar, and try again"));
+  }
+  return WriteAgent(sections, recorded);
+}
+
+}  // namespace kembar::ctl

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+// site_files.h — writes the certificates and the configuration of a new site.
+//
+// Thread-safety: none. All files are written into the current directory, which is `NewSite::dir`.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "kembar/v1/join.pb.h"
+#include "replicator/base/status.h"
+#include "tools/site/this_server.h"
+
+namespace kembar::ctl {
+
+inline constexpr char kSocketDir[] = "/var/run/postgresql";
+inline constexpr char kUsualPostgresPort[] = "5432";
+inline constexpr char kUsualDatabase[] = "epns_prod";
+inline constexpr char kUsualUploads[] = "/home/file/file_prod";
+
+// What the agent of this server records. An empty value: nothing of that kind.
+struct Recorded {
+  std::string database;
+  std::string documents;
+  std::string port = kUsualPostgresPort;
+
+  bool empty() const { return database.empty() && documents.empty(); }
+  bool operator==(const Recorded&) const = default;
+};
+
+struct NewSite {
+  std::string site, institution, address, log;
+  Recorded recorded;
+  std::string data = "/var/lib/kembar/data";
+  std::string dir = kConfigDir;
+  bool joins_hub = false;  // the other site only keeps copies
+};
+
+// The name in the certificate of the person who types the command.
+std::string PersonName();
+
+// Creates the institution's authority, and certificates for the node, the agents and this person.
+Status MakeCertificates(const NewSite& site);
+// Writes all files of the configuration. The server then counts as set up. A new hub has an
+// empty `other`, and no log.
+Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other);
+
+// The sections of agent.toml that say what is recorded. Pure.
+std::string SourceSections(const Recorded& recorded, bool with_mapping);
+// What this file records, if its sections are as SourceSections has written them. Pure.
+std::optional<Recorded> RecordedIfUnedited(const AgentFile& file);
+// Writes agent.toml on a server that is set up, and the agent's certificate if it has none. The
+// sections before those of the sources stay as they are.
+Status ChangeRecorded(const Recorded& recorded);
+
+}  // namespace kembar::ctl

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// directory_builder.h — builds the directory of an office from its log, for a takeover or a drill.
+//
+// Each function may be called again after the program was killed. None of them deletes a file.
+//
+// Thread-safety: none. For a moment, the whole process is the application's user.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/takeover/office_copy.h"
+
+namespace kembar::ctl {
+
+// Decides who gets the files. `given` gets all of them. Otherwise the log decides, and what it
+// gives to root or to an unknown user goes to the usual owner, or else to `fallback`.
+documents::Arrangement ArrangementOf(const FilesCopy& copy,
+                                     const std::optional<documents::Owner>& given,
+                                     const std::optional<documents::Owner>& fallback);
+
+// How a directory compares with the log. No content is read.
+struct DirectoryState {
+  uint64_t equal = 0;              // files with the size, mode and time that the log has
+  std::vector<std::string> other;  // all other files there
+  uint64_t lacking_files = 0, lacking_bytes = 0;
+  std::vector<std::string> surplus;  // directories that the log does not have, the deepest first
+  std::string wrong_owner;           // a path that has another owner or mode; empty: none
+};
+// A directory that does not exist counts as empty.
+Result<DirectoryState> LookAtDirectory(const FilesCopy& copy,
+                                       const documents::Arrangement& arrangement,
+                                       const std::string& dir);
+
+// Moves the files that the log does not have into a directory whose name ends with `suffix`. It is
+// beside `dir`, or inside it if `dir` is a file system of its own. Returns it; empty: there is
+// none.
+Result<std::string> SetFilesAside(const DirectoryState& state, const std::string& dir,
+                                  const std::string& suffix);
+
+// Writes the files, and reads and checks those that are there already. Returns what is missing.
+Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
+                                                      const FilesCopy& copy,
+                                                      const documents::Arrangement& arrangement,
+                                                      const std::string& dir, bool sync);
+
+// Reads a file and writes one beside it, as the application's user.
+Status TryFilesAsApplication(const FilesCopy& copy, const documents::Arrangement& arrangement,
+                             const std::string& dir);
+// Whether that user may enter all directories above `dir`.
+bool CanReach(const documents::Owner& user, const std::string& dir);
+
+}  // namespace kembar::ctl

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/journal.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "node/service/config_file.h"
+#include "node/service/files.h"
+#include "tools/terminal/format.h"
+#include "tools/terminal/layout.h"
+
+namespace kembar::ctl {
+namespace {
+
+std::string JournalPath(const std::string& config_dir) { return config_dir + "/takeover.state"; }
+
+// Calls `each` with the name and the variable of every field.
+template <class Journal, class Each>
+void ForEachJournalField(Journal* j, const Each& each) {
+  each("log", j->log);
+  each("site", j->site);
+  each("as_of", j->as_of);
+  each("site_lost", j->site_lost);
+  each("index", j->index);
+  each("newest", j->newest);
+  each("safe_until_us", j->safe_until_us);
+  each("database", j->database);
+  each("dir", j->dir);
+  each("built", j->built);
+  each("warm_database", j->warm_database);
+  each("warm_dir", j->warm_dir);
+  each("writers", j->writers);
+  each("results", j->results);
+  each("remarks", j->remarks);
+  each("logins", j->logins);
+  each("standbys", j->standbys);
+  each("left_out", j->left_out);
+  each("finished", j->finished);
+}
+
+}  // namespace
+
+Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
+  TakeoverJournal journal;
+  const std::string path = JournalPath(config_dir);
+  if (std::error_code error; !std::filesystem::exists(path, error)) return journal;
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
+  try {
+    const Json json = Json::parse(text);
+    ForEachJournalField(&journal,
+                        [&json](const char* name, auto& field) { json.at(name).get_to(field); });
+  } catch (const Json::exception&) {
+    return Status(Code::kCorrupt, Say("{} cannot be read", {path}),
+                  Say("delete it, and type the command again"));
+  }
+  return journal;
+}
+
+Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journal) {
+  Json json;
+  ForEachJournalField(&journal,
+                      [&json](const char* name, const auto& field) { json[name] = field; });
+  return WriteFile(JournalPath(config_dir), Dump(json) + "\n");
+}
+
+// An empty journal is written, because a file that was only deleted may return after a power cut.
+Status RemoveJournal(const std::string& config_dir) { return WriteJournal(config_dir, {}); }
+
+bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, WriterItems>& writers,
+               const std::string& host) {
+  return std::ranges::all_of(journal.writers, [&](const auto& stopped) {
+    const auto now = writers.find(stopped.first);
+    if (now == writers.end()) return false;
+    const WriterItems& items = now->second;
+    if (items.id() == stopped.second.first) return items.IsStopped();
+    return items.claim && items.claim->seat.host == host &&
+           items.claim->former.run == stopped.second.second;
+  });
+}
+
+}  // namespace kembar::ctl

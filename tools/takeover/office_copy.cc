@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/office_copy.h"
+
+#include <algorithm>
+#include <map>
+
+#include "replicator/log/record.h"
+#include "tools/restore/owners.h"
+#include "tools/status/log_view.h"
+
+namespace kembar::ctl {
+namespace {
+
+constexpr int64_t kRereadingMaxUs = int64_t{3'600} * 1'000'000;
+constexpr int kMigrationsInARow = 8;
+
+// Calls `each` with every version of one item, the newest first.
+Status ForEachVersionOf(restore::LogReader* log, const std::string& item, const v1::AsOf& as_of,
+                        const std::function<void(const restore::Version&)>& each) {
+  const restore::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = item,
+                                 .as_of = as_of,
+                                 .versions_max = restore::kAllVersions,
+                                 .with_payload = true,
+                                 .deleted = true};
+  return log->List(query, [&](const restore::Version& version) {
+    if (version.item == item) each(version);
+    return Status::Ok();
+  });
+}
+
+DatabasePlace PlaceInIdentity(const std::string& payload) try {
+  const Json json = Json::parse(payload);
+  return {json.value("system_identifier", ""), json.value("database", "")};
+} catch (const Json::exception&) {
+  return {};
+}
+
+Result<DatabaseCopy> ReadDatabaseCopy(restore::LogReader* log, const restore::Boundary& boundary) {
+  ASSIGN_OR_RETURN(restore::Captured captured, restore::ReadCaptured(log, boundary));
+  DatabaseCopy copy{.captured = std::move(captured)};
+  const std::string item = capture::OfficeItem(boundary.source);
+  ASSIGN_OR_RETURN(const std::string payload, restore::ReadOfficeItem(log, item, boundary.index));
+  copy.office = capture::DecodeDatabaseOffice(payload);
+  RETURN_IF_ERROR(ForEachVersionOf(log, item, {}, [&copy](const restore::Version& version) {
+    const int had = capture::DecodeDatabaseOffice(version.payload).version;
+    if (had != 0 && (copy.oldest_version == 0 || had < copy.oldest_version)) {
+      copy.oldest_version = had;
+    }
+  }));
+  const auto note_place = [&copy](const restore::Version& version) {
+    if (copy.places.empty()) copy.place = PlaceInIdentity(version.payload);
+    copy.places.insert(PlaceInIdentity(version.payload));
+  };
+  RETURN_IF_ERROR(ForEachVersionOf(log, kIdentityPrefix + boundary.source, {}, note_place));
+  // An older agent has named the database only there.
+  if (copy.office.name.empty()) copy.office.name = copy.place.second;
+  if (!capture::IsPlainSqlName(copy.office.name)) copy.office.name = "spse";
+  return copy;
+}
+
+// Returns the keys, the one with the highest count first.
+std::vector<std::string> MostFrequentFirst(const std::map<std::string, uint64_t>& counts) {
+  std::vector<std::string> keys;
+  keys.reserve(counts.size());
+  for (const auto& [key, count] : counts) keys.push_back(key);
+  std::ranges::stable_sort(keys, std::greater{}, [&](const auto& key) { return counts.at(key); });
+  return keys;
+}
+
+Result<FilesCopy> ReadFilesCopy(Context* context, restore::LogReader* log, const LogView& view,
+                                uint64_t index) {
+  FilesCopy copy;
+  ASSIGN_OR_RETURN(copy.found, ListDocumentsOfMoment(context));
+  ASSIGN_OR_RETURN(copy.places, documents::ListPlaces(copy.found.node.get(), context->log(),
+                                                      restore::AtIndex(index)));
+  std::map<std::string, uint64_t> sources, owners;
+  for (const auto& [path, place] : copy.places) owners.emplace(place.owner, 0);
+  for (const documents::PlacedDocument& placed : copy.found.documents) {
+    ++sources[placed.document.source];
+    ++owners[documents::PlaceOf(copy.places, placed.document.path, false).owner];
+  }
+  for (const v1::SourceStatus& source : view.sources) {
+    sources.emplace(source.source(), 0);
+    if (source.retired()) sources.erase(source.source());
+  }
+  std::erase_if(sources, [](const auto& one) { return !one.first.starts_with(kDocumentsSources); });
+  std::erase_if(owners, [](const auto& one) {
+    return one.first.empty() || one.first.starts_with("root:") || one.first.starts_with("0:");
+  });
+  copy.sources = MostFrequentFirst(sources);
+  if (!owners.empty()) copy.usual_owner = MostFrequentFirst(owners).front();
+  if (copy.sources.empty()) return copy;
+  ASSIGN_OR_RETURN(const std::string payload,
+                   restore::ReadOfficeItem(log, capture::OfficeItem(copy.sources.front()), index));
+  copy.office = capture::DecodeDocumentsOffice(payload);
+  return copy;
+}
+
+// Returns the record since which the table has been incomplete.
+Result<restore::Version> IncompleteSince(restore::LogReader* log, const TableName& table,
+                                         uint64_t index) {
+  restore::Version since;
+  bool ended = false;
+  const auto look = [&](const restore::Version& version) {
+    const Result<capture::TableShape> shape = capture::DecodeTable(version.payload);
+    ended = ended || !shape.ok() || !shape->storage.empty();
+    if (!ended) since = version;
+  };
+  RETURN_IF_ERROR(ForEachVersionOf(log, TableItem(table), restore::AtIndex(index), look));
+  return since;
+}
+
+}  // namespace
+
+Result<uint64_t> ChosenMoment(Context* context) {
+  const Result<std::string> zone = CheckAsOf(context->selected.as_of, WallUs());
+  if (!zone.ok()) return context->WrongUsage(zone.status().message(), zone.status().hint());
+  Note(*zone);
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  if (!as_of.has_time_us()) return as_of.index();
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  const Result<restore::Boundary> boundary = restore::FindBoundary(log.get(), as_of, "");
+  if (boundary.status().code() != Code::kNotFound) RETURN_IF_ERROR(boundary.status());
+  ASSIGN_OR_RETURN(
+      const uint64_t index,
+      IndexOfDocuments(log.get(), as_of, boundary.ok() ? *boundary : restore::Boundary()));
+  return index != 0 ? Result<uint64_t>(index) : boundary.status();
+}
+
+Result<OfficeCopy> ReadOfficeCopy(Context* context, uint64_t index) {
+  context->selected.as_of = std::to_string(index);
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  const LogView view = MakeLogView(context->cluster()->nodes(), context->log());
+  OfficeCopy copy{.index = index};
+  const Result<restore::Boundary> boundary =
+      restore::FindBoundary(log.get(), restore::AtIndex(index), "");
+  if (boundary.status().code() != Code::kNotFound) {
+    RETURN_IF_ERROR(boundary.status());
+    const auto is_retired = [&boundary](const v1::SourceStatus& source) {
+      return source.retired() && source.source() == boundary->source;
+    };
+    if (std::ranges::none_of(view.sources, is_retired)) {
+      ASSIGN_OR_RETURN(copy.database, ReadDatabaseCopy(log.get(), *boundary));
+    }
+  }
+  ASSIGN_OR_RETURN(copy.files, ReadFilesCopy(context, log.get(), view, index));
+  return copy;
+}
+
+Result<std::optional<restore::Boundary>> MomentBeforeMigration(restore::LogReader* log,
+                                                               restore::Captured captured) {
+  const std::optional<restore::Boundary> none;
+  const int64_t earliest_us = captured.boundary.time_us - kRereadingMaxUs;
+  for (int round = 0; round < kMigrationsInARow && !captured.incomplete.empty(); ++round) {
+    uint64_t first = captured.boundary.index;
+    for (const TableName& table : captured.incomplete) {
+      ASSIGN_OR_RETURN(const restore::Version since,
+                       IncompleteSince(log, table, captured.boundary.index));
+      if (since.index <= 1 || since.time_us < earliest_us) return none;
+      first = std::min(first, since.index);
+    }
+    Result<restore::Captured> earlier =
+        restore::ReadCaptured(log, restore::AtIndex(first - 1), captured.boundary.source);
+    if (earlier.status().code() == Code::kNotFound) return none;
+    ASSIGN_OR_RETURN(captured, std::move(earlier));
+    if (captured.incomplete.empty()) return std::optional(captured.boundary);
+  }
+  return none;
+}
+
+}  // namespace kembar::ctl

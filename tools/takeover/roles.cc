@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/roles.h"
+
+#include <algorithm>
+
+#include "tools/restore/owners.h"
+#include "tools/terminal/format.h"
+
+namespace kembar::ctl {
+namespace {
+
+using postgres::QuoteIdent;
+
+constexpr size_t kLogRolesMax = 1'000;
+// PostgreSQL itself lets every owner of a database create these, from version 13 on.
+constexpr std::string_view kHarmlessExtensions[] = {
+    "btree_gin", "btree_gist", "citext",    "cube",     "dict_int", "fuzzystrmatch",
+    "hstore",    "intarray",   "isn",       "lo",       "ltree",    "pgcrypto",
+    "pg_trgm",   "seg",        "tablefunc", "unaccent", "tcn",      "uuid-ossp"};
+
+// Kembar makes its own roles, and PostgreSQL has reserved the other names.
+bool IsReservedRole(const std::string& name) {
+  return !capture::IsPlainSqlName(name) || name.starts_with("pg_") || name == "kembar" ||
+         name.starts_with("kembar_takeover") || name == "postgres" || name == "public" ||
+         name == "none";
+}
+
+// If `sql` begins with `words`, this role's name and `then`, returns what follows.
+std::optional<std::string> AfterRole(const std::string& sql, const std::string& words,
+                                     const std::string& role, const std::string& then) {
+  for (const std::string& spelled : {role, QuoteIdent(role)}) {
+    const std::string start = (words + spelled).append(then);
+    if (sql.starts_with(start)) return sql.substr(start.size());
+  }
+  return std::nullopt;
+}
+
+// Writes a membership or a setting of a new role anew. Empty: the statement is neither.
+std::string RewrittenFor(const std::string& role, const restore::SchemaObject& object,
+                         const RolePlan& plan) {
+  if (const auto setting = AfterRole(object.sql, "ALTER ROLE ", role, " SET ")) {
+    // The rest is one setting of the list, or MakeObjects refuses it.
+    const bool is_one = setting->find(';') + 2 == setting->size();
+    return is_one ? "ALTER ROLE " + QuoteIdent(role) + " SET " + *setting : "";
+  }
+  const auto member = AfterRole(object.sql, "GRANT ", role, " TO ");
+  if (!member) return {};
+  for (const std::string& other : plan.usable) {
+    if (AfterRole(*member, "", other, ";")) {
+      return "GRANT " + QuoteIdent(role) + " TO " + QuoteIdent(other) + ";\n";
+    }
+  }
+  return {};
+}
+
+void TakeRole(const std::string& name, bool login, const LocalRoles& local, RolePlan* plan) {
+  if (IsReservedRole(name) || plan->usable.contains(name)) return;
+  const auto here = local.find(name);
+  if (here != local.end() && here->second) {
+    plan->powerful.insert(name);
+    return;
+  }
+  plan->usable.insert(name);
+  if (login) plan->logins.insert(name);
+  if (here != local.end()) {
+    plan->shared.insert(name);
+    return;
+  }
+  plan->statements.push_back(
+      {"ROLE", name, "CREATE ROLE " + QuoteIdent(name) + (login ? " LOGIN;\n" : ";\n")});
+}
+
+std::string OwnerOfMostTables(const restore::SchemaText& schema, const RolePlan& plan) {
+  std::map<std::string, uint64_t> tables;
+  for (const restore::SchemaObject& object : schema.privileges) {
+    const bool counts =
+        object.sql.starts_with("ALTER TABLE ") && !object.name.starts_with("kembar.");
+    if (object.type == "OWNER" && counts) ++tables[restore::NewOwnerOf(object)];
+  }
+  std::erase_if(tables, [&plan](const auto& one) { return !plan.usable.contains(one.first); });
+  const auto most = std::ranges::max_element(tables, {}, [](auto& one) { return one.second; });
+  return most == tables.end() ? "" : most->first;
+}
+
+}  // namespace
+
+Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::DatabaseOffice& office,
+                           const LocalRoles& local) {
+  const restore::SchemaText schema = restore::SplitSchema(captured.pre_data);
+  RolePlan plan;
+  for (const restore::SchemaObject& role : schema.roles) {
+    if (!role.sql.starts_with("CREATE ROLE ") || plan.usable.size() >= kLogRolesMax) continue;
+    TakeRole(role.name, role.sql.ends_with(" LOGIN;\n"), local, &plan);
+  }
+  TakeRole(office.owner, /*login=*/true, local, &plan);
+  plan.application = OwnerOfMostTables(schema, plan);
+  plan.owner = plan.usable.contains(office.owner) ? office.owner : plan.application;
+  if (plan.owner.empty()) {
+    plan.owner = "spse_owner";
+    TakeRole(plan.owner, /*login=*/true, local, &plan);
+  }
+  if (!plan.usable.contains(plan.owner)) {
+    return Status(Code::kPrecondition,
+                  Say("the role {} has special rights, so it may not own the data", {plan.owner}));
+  }
+  if (plan.application.empty()) plan.application = plan.owner;
+  for (const restore::SchemaObject& object : schema.roles) {
+    for (const std::string& role : plan.usable) {
+      if (plan.shared.contains(role) || !object.name.starts_with(role + " ")) continue;
+      std::string sql = RewrittenFor(role, object, plan);
+      if (!sql.empty()) plan.statements.push_back({"ROLE", object.name, std::move(sql)});
+    }
+  }
+  return plan;
+}
+
+std::set<std::string> ExtensionsOf(const restore::Captured& captured) {
+  std::set<std::string> names;
+  for (const restore::SchemaObject& object : restore::SplitSchema(captured.pre_data).objects) {
+    if (object.type == "EXTENSION") names.insert(object.name);
+  }
+  return names;
+}
+
+std::vector<std::string> HarmlessExtensions(const restore::Captured& captured) {
+  std::vector<std::string> statements;
+  for (const restore::SchemaObject& object : restore::SplitSchema(captured.pre_data).objects) {
+    if (object.type == "EXTENSION" && object.sql.ends_with(" WITH SCHEMA public;\n") &&
+        std::ranges::count(kHarmlessExtensions, object.name) != 0) {
+      statements.push_back("CREATE EXTENSION " + QuoteIdent(object.name) + " WITH SCHEMA public");
+    }
+  }
+  return statements;
+}
+
+}  // namespace kembar::ctl

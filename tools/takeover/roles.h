@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// roles.h — decides which roles a rebuilt database gets.
+//
+// A superuser runs the result, so no statement of the log is taken as it is. The statements are
+// written anew from the names. They give no right but LOGIN, and change no role that was here
+// before.
+//
+// Pure.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/capture/office.h"
+#include "tools/read/captured.h"
+#include "tools/restore/objects.h"
+
+namespace kembar::ctl {
+
+// The roles of this server. True: the role has special rights, or is a member of such a role.
+using LocalRoles = std::map<std::string, bool>;
+
+struct RolePlan {
+  std::vector<restore::SchemaObject> statements;
+  std::set<std::string> usable;  // the plain roles that may get objects
+  std::set<std::string> logins;  // those of them that may log in
+  std::set<std::string> shared;  // those of them that were here before
+  std::set<std::string>
+      powerful;             // roles of the log that have special rights here, and get nothing
+  std::string owner;        // of the database; it also gets what no usable role owns
+  std::string application;  // it owns the most tables
+};
+
+// kPrecondition: there is no plain role that could own the database.
+Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::DatabaseOffice& office,
+                           const LocalRoles& local);
+
+// The extensions that the schema needs.
+std::set<std::string> ExtensionsOf(const restore::Captured& captured);
+// The statements with which a superuser creates those of them that are harmless. Before version 13,
+// PostgreSQL lets no plain role do that.
+std::vector<std::string> HarmlessExtensions(const restore::Captured& captured);
+
+}  // namespace kembar::ctl

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/server.h"
+
+#include <absl/strings/str_join.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "node/service/host.h"
+#include "tools/site/local_postgres.h"
+#include "tools/site/site_files.h"
+
+namespace kembar::ctl {
+namespace {
+
+using postgres::QuoteIdent;
+
+constexpr client::Millis kReloadWait{10'000};
+constexpr int kRenameAttempts = 5;
+
+Result<std::string> ChooseLocalPort(const std::string& wanted) {
+  const std::vector<std::string> ports = LocalPostgresPorts();
+  const std::string port = !wanted.empty()     ? wanted
+                           : ports.size() == 1 ? ports.front()
+                                               : kUsualPostgresPort;
+  if (std::ranges::count(ports, port) != 0) return port;
+  if (!ports.empty()) {
+    return Status(Code::kInvalid,
+                  Say("PostgreSQL runs here at the ports {}", {absl::StrJoin(ports, ", ")}),
+                  Say("choose one with the key port in takeover.toml"));
+  }
+  const HostSystem host;
+  if (host.PostgresFolder("initdb").empty()) {
+    return Status(Code::kNotFound, Say("no PostgreSQL server is installed here"),
+                  host.InstallPostgresServer());
+  }
+  return Status(Code::kUnavailable, Say("PostgreSQL does not run here"),
+                "systemctl start " + host.PostgresService());
+}
+
+// Returns the position that a sink has written into this database; 0: none. COPY calls no function
+// of the log, whatever the table is.
+Result<std::pair<uint64_t, std::string>> SinkPositionIn(postgres::Connection* connection,
+                                                        const std::string& source) {
+  std::pair<uint64_t, std::string> position;
+  RETURN_IF_ERROR(
+      connection->CopyOut("COPY kembar.sink_position (source, log_index, lsn) TO STDOUT",
+                          [&](std::span<const postgres::ValueView> row) {
+                            if (row.size() == 3 && row[0] == source) {
+                              ReadNumber(row[1].value_or(""), &position.first);
+                              position.second = row[2].value_or("");
+                            }
+                            return Status::Ok();
+                          }));
+  return position;
+}
+
+}  // namespace
+
+Result<TargetServer> TargetServer::Open(const std::string& dsn, const std::string& port) {
+  TargetServer server;
+  server.dsn_ = dsn;
+  if (dsn.empty()) {
+    if (::geteuid() != 0) {
+      return Status(Code::kDenied, Say("only root can use the PostgreSQL of this server"),
+                    Say("type the command with sudo"));
+    }
+    ASSIGN_OR_RETURN(server.port_, ChooseLocalPort(port));
+  }
+  RETURN_IF_ERROR(server.Reconnect());
+  return server;
+}
+
+// The database of the DSN may be one that must be renamed.
+Status TargetServer::Reconnect() {
+  Result<std::unique_ptr<postgres::Connection>> connection = Connect("postgres");
+  if (!connection.ok() && !local()) connection = Connect("");
+  ASSIGN_OR_RETURN(admin_, std::move(connection));
+  return {};
+}
+
+Result<std::unique_ptr<postgres::Connection>> TargetServer::Connect(
+    const std::string& database) const {
+  ASSIGN_OR_RETURN(std::unique_ptr<postgres::Connection> connection,
+                   local() ? ConnectToLocal({database, port_})
+                           : postgres::Connection::Open({dsn_, "kembarctl", database}));
+  RETURN_IF_ERROR(connection->Execute(
+      "SET lock_timeout = 0; SET synchronous_commit = local; SET client_min_messages = error"));
+  return connection;
+}
+
+std::string TargetServer::DsnWith(const std::string& role, const std::string& password,
+                                  const std::string& database) const {
+  std::map<std::string, std::string> keywords = KeywordsOf(dsn_);
+  if (local()) keywords = {{"host", kSocketDir}, {"port", port_}};
+  if (!role.empty()) {
+    keywords["user"] = role;
+    keywords["password"] = password;
+  }
+  keywords["dbname"] = database;
+  std::string dsn;
+  for (const auto& [keyword, value] : keywords) {
+    if (!value.empty()) postgres::AppendOption(keyword, value, &dsn);
+  }
+  return dsn.substr(dsn.find_first_not_of(' '));
+}
+
+Result<std::string> TargetServer::WayIn(const std::string& role, const std::string& password,
+                                        const std::string& database) const {
+  const std::string direct = DsnWith(role, password, database);
+  Status refused = postgres::Connection::Open({direct}).status();
+  if (refused.ok()) return direct;
+  // Most systems let a role in through the socket only if a user of the system has its name.
+  if (const std::string host = KeywordsOf(direct)["host"]; host.empty() || host.starts_with('/')) {
+    const std::string loopback = direct + " host=127.0.0.1";
+    if (postgres::Connection::Open({loopback}).ok()) return loopback;
+  }
+  if (!local()) return refused;
+  ASSIGN_OR_RETURN(const postgres::Value file, admin_->QueryValue("SHOW hba_file"));
+  RETURN_IF_ERROR(AddHbaLine(postgres::Text(file), "local all " + QuoteIdent(role) + " md5"));
+  RETURN_IF_ERROR(admin_->Execute("SELECT pg_reload_conf()"));
+  const client::Deadline deadline = client::Deadline::After(kReloadWait);
+  for (client::Backoff backoff; !refused.ok() && backoff.Wait(deadline);) {
+    refused = postgres::Connection::Open({direct}).status();
+  }
+  RETURN_IF_ERROR(refused);
+  return direct;
+}
+
+std::string TargetServer::AgentDsn(const std::string& database) const {
+  std::string own = DsnWith(kServiceUserName, "", database);
+  return local() || postgres::Connection::Open({own}).ok() ? own : DsnWith("", "", database);
+}
+
+Result<LocalRoles> TargetServer::Roles() const {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      admin_->Query(
+          "SELECT r.rolname, EXISTS (SELECT FROM pg_roles p WHERE (p.rolsuper OR"
+          " p.rolcreaterole OR p.rolreplication OR p.rolbypassrls OR p.rolname ~ '^pg_'"
+          " AND p.rolname !~ '^pg_(database_owner|monitor|read_all_s.*|stat_scan_tables)$')"
+          " AND pg_has_role(r.oid, p.oid, 'member')) FROM pg_roles r"));
+  LocalRoles roles;
+  for (const auto& row : rows) roles[postgres::Text(row[0])] = row[1] == "t";
+  return roles;
+}
+
+Result<bool> TargetServer::Has(const std::string& database) const {
+  ASSIGN_OR_RETURN(const postgres::Value found,
+                   admin_->QueryValue("SELECT 1 FROM pg_database WHERE datname = $1", {database}));
+  return found.has_value();
+}
+
+// The setting ends with the statement.
+bool TargetServer::HasLocale(const std::string& locale) const {
+  return admin_->Execute("SELECT set_config('lc_time', $1, true)", {locale}).ok();
+}
+
+Result<std::optional<TargetServer::Standby>> TargetServer::FindStandby(
+    restore::LogReader* log, const std::string& source) const {
+  ASSIGN_OR_RETURN(const postgres::Rows databases,
+                   admin_->Query("SELECT datname FROM pg_database WHERE datallowconn"
+                                 " AND NOT datistemplate ORDER BY 1"));
+  std::optional<Standby> best;
+  for (const auto& row : databases) {
+    const auto connection = Connect(postgres::Text(row[0]));
+    if (!connection.ok()) continue;  // then it could not be promoted either
+    ASSIGN_OR_RETURN(const postgres::Rows sink,
+                     (*connection)
+                         ->Query("SELECT rolname, rolsuper FROM pg_class c JOIN pg_roles r ON r.oid"
+                                 " = relowner WHERE c.oid = to_regclass('kembar.sink_position')"
+                                 " AND relkind = 'r'"));
+    if (sink.empty()) continue;
+    const auto position = SinkPositionIn(connection->get(), source);
+    if (!position.ok() || position->first == 0) continue;
+    // Another office may have a source of the same name.
+    const auto boundary = restore::FindBoundary(log, restore::AtIndex(position->first), source);
+    const bool is_ours = boundary.ok() && boundary->index == position->first &&
+                         capture::FormatLsn(boundary->marker.lsn) == position->second;
+    if (!is_ours || (best && best->index >= position->first)) continue;
+    best = {postgres::Text(row[0]), position->first, postgres::Text(sink[0][0]), sink[0][1] == "t"};
+  }
+  return best;
+}
+
+Result<std::pair<PostgresFacts, PostgresPlan>> TargetServer::PlanSettings() const {
+  ASSIGN_OR_RETURN(PostgresFacts facts, ReadPostgresFacts({"postgres", port_}));
+  // The rights in a database come with that database.
+  std::erase_if(facts.roles_lacking,
+                [](const std::string& role) { return !role.starts_with("pg_"); });
+  facts.role_creates = facts.hba_admits = true;
+  ASSIGN_OR_RETURN(PostgresPlan plan, PlanPostgres(facts));
+  return std::pair(std::move(facts), std::move(plan));
+}
+
+Status TargetServer::PrepareSettings() {
+  ASSIGN_OR_RETURN(const auto planned, PlanSettings());
+  RETURN_IF_ERROR(FollowPlan({"postgres", port_}, planned.first, planned.second));
+  return planned.second.restart ? Reconnect() : Status();
+}
+
+Status TargetServer::AdmitAgent(const std::string& database) const {
+  if (local()) {
+    ASSIGN_OR_RETURN(const PostgresFacts facts, ReadPostgresFacts({database, port_}));
+    ASSIGN_OR_RETURN(const PostgresPlan plan, PlanPostgres(facts));
+    return FollowPlan({database, port_}, facts, plan);
+  }
+  ASSIGN_OR_RETURN(const auto connection, Connect(database));
+  PostgresFacts facts;
+  facts.database = database;
+  RETURN_IF_ERROR(ReadAgentRights(connection.get(), &facts));
+  facts.hba_admits = true;
+  ASSIGN_OR_RETURN(const PostgresPlan plan, PlanPostgres(facts));
+  return plan.rights.empty() ? Status() : connection->Execute(absl::StrJoin(plan.rights, "; "));
+}
+
+Result<bool> TargetServer::Rename(const std::string& database, const std::string& name,
+                                  const std::string& aside) const {
+  ASSIGN_OR_RETURN(const bool taken, Has(name));
+  const auto rename = [](const std::string& from, const std::string& to) {
+    return "ALTER DATABASE " + QuoteIdent(from) + " RENAME TO " + QuoteIdent(to) + ";";
+  };
+  const auto attempt = [&]() -> Status {
+    // A sink or an old agent connects again and again.
+    RETURN_IF_ERROR(admin_->Execute(
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1 OR datname = $2"
+        " AND (usename = 'kembar' OR backend_type = 'walsender' OR application_name ~ '-agent$')",
+        {database, name}));
+    if (taken) {
+      RETURN_IF_ERROR(
+          admin_->Execute("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+                          " WHERE database = $1 AND slot_name ~ '^kembar' AND NOT temporary",
+                          {name}));
+    }
+    // The statements of one text are one transaction.
+    return admin_->Execute((taken ? rename(name, aside) : "") + rename(database, name));
+  };
+  Status renamed = attempt();
+  client::Backoff backoff;
+  for (int i = 1; i < kRenameAttempts && renamed.code() == Code::kUnavailable; ++i) {
+    backoff.Wait(client::Deadline::Never());
+    renamed = attempt();
+  }
+  RETURN_IF_ERROR(renamed.WithHint(Say("stop SPSE on this server, and type the command again")));
+  return taken;
+}
+
+}  // namespace kembar::ctl

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// steps.h — the steps of a takeover after the failover. Each writes its end into the journal, and
+// may be run again if it was interrupted before that.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/takeover/database_builder.h"
+#include "tools/takeover/journal.h"
+#include "tools/takeover/survey.h"
+
+namespace kembar::ctl {
+
+class TakeoverSteps {
+ public:
+  // All arguments must outlive this object. The survey is that of the journal's moment.
+  TakeoverSteps(Context* context, const TakeoverSetting& setting, Survey* survey,
+                TakeoverJournal* journal)
+      : context_(context), setting_(setting), survey_(survey), journal_(journal) {}
+
+  // Runs the step of this name (plan.h).
+  Status Run(const std::string& step);
+
+ private:
+  Status MakeDatabase();
+  Result<bool> PromoteStandby(DatabaseBuilder* builder);
+  Status MakeFiles();
+  Status TakeWarmDirectory();
+  Status Compare();
+  Result<std::string> CompareRows();
+  Result<std::string> CompareFiles();
+  Status Configure();
+  Status WriteAgent();
+  Status MoveSources();
+  Status StartAgent();
+
+  Result<DatabaseBuilder*> Builder();
+  Status StopAgent() const;
+  Status KeepRefused();
+  Status Doubt(const std::string& what);
+  void Remark(std::string text);
+  Status Save() const { return WriteJournal(setting_.options.config_dir, *journal_); }
+
+  Context* const context_;
+  const TakeoverSetting& setting_;
+  Survey* const survey_;
+  TakeoverJournal* const journal_;
+  std::unique_ptr<restore::LogReader> log_;
+  std::optional<DatabaseBuilder> builder_;
+  std::vector<restore::RefusedPart> refused_;  // not yet written to the file
+};
+
+}  // namespace kembar::ctl

@@ -1,0 +1,368 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/survey.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "node/service/host.h"
+#include "replicator/log/record.h"
+#include "tools/postgres/catalog.h"
+#include "tools/site/site_files.h"
+#include "tools/takeover/directory_builder.h"
+
+namespace kembar::ctl {
+namespace {
+
+constexpr char kUsualApplicationUser[] = "appserv";
+
+// The room on the disk where `path` is, or would be.
+std::optional<uint64_t> RoomAt(std::filesystem::path path) {
+  std::error_code error;
+  while (path.has_relative_path() && !std::filesystem::exists(path, error))
+    path = path.parent_path();
+  const std::filesystem::space_info space = std::filesystem::space(path, error);
+  return error ? std::nullopt : std::optional<uint64_t>(space.available);
+}
+
+// A name that useradd takes, and that cannot be mistaken for an option or a number.
+bool IsPlainAccount(const std::string& name) {
+  const auto fits = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
+  };
+  return !name.empty() && name.size() <= 32 && name[0] >= 'a' && std::ranges::all_of(name, fits);
+}
+
+std::string UserOf(const std::string& owner) { return owner.substr(0, owner.find(':')); }
+
+Result<Occupant> OccupantOf(const TargetServer& server, const DatabaseCopy& copy,
+                            const DatabasePlace& place) {
+  const std::string& name = place.second;
+  ASSIGN_OR_RETURN(const bool exists, server.Has(name));
+  if (!exists) return Occupant::kNone;
+  if (name == "postgres" || name.starts_with("template")) return Occupant::kForeign;
+  if (copy.places.contains(place)) return Occupant::kEarlier;
+  const auto inside = server.Connect(name);
+  if (!inside.ok()) return Occupant::kForeign;
+  ASSIGN_OR_RETURN(const postgres::Value filled,
+                   (*inside)->QueryValue("SELECT 1 FROM pg_class WHERE oid >= 16384 UNION ALL"
+                                         " SELECT 1 FROM pg_largeobject_metadata LIMIT 1"));
+  return filled ? Occupant::kForeign : Occupant::kEarlier;
+}
+
+// Returns the system identifier.
+Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* facts) {
+  postgres::Connection* const admin = server.admin();
+  ASSIGN_OR_RETURN(const postgres::Rows who,
+                   admin->Query("SELECT current_setting('is_superuser'), pg_is_in_recovery()"));
+  if (who.at(0)[0] != "on" || who.at(0)[1] != "f") {
+    return Status(Code::kPrecondition,
+                  Say("{} is a standby, or its role is no superuser", {admin->where()}),
+                  Say("name a primary server and its superuser with --dsn"));
+  }
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      admin->Query(
+          "SELECT (pg_control_system()).system_identifier, current_setting('wal_level') ="
+          " 'logical' AND current_setting('max_replication_slots')::int - (SELECT count(*)"
+          " FROM pg_replication_slots WHERE slot_name !~ '^kembar') >= 2 AND"
+          " current_setting('max_wal_senders')::int >= 2, current_setting('data_directory')"));
+  const std::vector<postgres::Value>& row = rows.at(0);
+  facts->version = admin->server_version();
+  facts->can_be_recorded = row[1] == "t";
+  // The server may be on another machine.
+  if (std::error_code error; std::filesystem::exists(postgres::Text(row[2]), error)) {
+    facts->free_bytes = RoomAt(postgres::Text(row[2]));
+  }
+  if (server.local()) {
+    ASSIGN_OR_RETURN(const auto settings, server.PlanSettings());
+    facts->can_be_recorded = !settings.second.restart;
+    facts->can_be_restarted = !settings.first.service.empty();
+  }
+  return postgres::Text(row[0]);
+}
+
+Status LookAtContents(const TargetServer& server, const DatabaseCopy& copy, DatabaseFacts* facts) {
+  for (const std::string& extension : ExtensionsOf(copy.captured)) {
+    ASSIGN_OR_RETURN(const postgres::Value there,
+                     server.admin()->QueryValue(
+                         "SELECT 1 FROM pg_available_extensions WHERE name = $1", {extension}));
+    if (!there) facts->missing_extensions.push_back(extension);
+  }
+  for (const std::string& locale : {copy.office.ctype, copy.office.collate}) {
+    if (!locale.empty() && !server.HasLocale(locale)) facts->missing_locale = locale;
+  }
+  ASSIGN_OR_RETURN(const LocalRoles local, server.Roles());
+  ASSIGN_OR_RETURN(const RolePlan roles, PlanRoles(copy.captured, copy.office, local));
+  facts->shared_roles.assign(roles.shared.begin(), roles.shared.end());
+  facts->powerful_roles.assign(roles.powerful.begin(), roles.powerful.end());
+  return {};
+}
+
+Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
+                    Survey* survey) {
+  const DatabaseCopy& copy = *survey->copy.database;
+  DatabaseFacts& facts = *survey->facts.database;
+  ASSIGN_OR_RETURN(survey->server, TargetServer::Open(setting.options.dsn, setting.config.port));
+  const TargetServer& server = *survey->server;
+  ASSIGN_OR_RETURN(const std::string system, LookAtSettings(server, &facts));
+  if (Status dump = postgres::FindPgDump(facts.version).status(); !dump.ok()) {
+    survey->facts.agent_lacks.push_back(std::move(dump));
+  }
+  if (copy.place.first == system) {
+    ASSIGN_OR_RETURN(survey->runs_here, server.Has(copy.place.second));
+    if (survey->runs_here && setting.options.database.empty()) facts.name = copy.place.second;
+    survey->runs_here = survey->runs_here && facts.name == copy.place.second;
+  }
+  RETURN_IF_ERROR(LookAtContents(server, copy, &facts));
+  ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source()));
+  const bool is_usable = standby && standby->index <= copy.captured.boundary.index;
+  if (is_usable) facts.standby = standby->database;
+  if (resumed) {
+    facts.shared_roles.clear();
+    return {};
+  }
+  if (standby && standby->database == facts.name) {
+    if (!is_usable) facts.occupant = Occupant::kEarlier;
+    return {};
+  }
+  ASSIGN_OR_RETURN(facts.occupant, OccupantOf(server, copy, {system, facts.name}));
+  ASSIGN_OR_RETURN(const postgres::Value sessions,
+                   server.admin()->QueryValue(
+                       "SELECT count(*) FROM pg_stat_activity WHERE datname = $1 AND backend_type ="
+                       " 'client backend' AND usename <> 'kembar' AND application_name !~ '^kembar'"
+                       " AND application_name !~ '-(agent|copy|publish|snapshot|guard|watch)$'",
+                       {facts.name}));
+  facts.sessions = postgres::Number(sessions);
+  return {};
+}
+
+Status SurveyDatabase(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
+                      Survey* survey) {
+  const DatabaseCopy& copy = *survey->copy.database;
+  const std::string& named = setting.options.database;
+  DatabaseFacts facts{.name = named.empty() ? copy.office.name : named,
+                      .office_version = copy.office.version,
+                      .oldest_version = copy.oldest_version,
+                      .bytes = copy.office.bytes};
+  for (const TableName& table : copy.captured.incomplete)
+    facts.incomplete.push_back(table.Display());
+  ASSIGN_OR_RETURN(const auto complete, MomentBeforeMigration(log, copy.captured));
+  if (complete) facts.complete_at = complete->index;
+  survey->facts.database = std::move(facts);
+  Status looked = LookAtServer(log, setting, resumed, survey);
+  survey->facts.database->trouble = std::move(looked);
+  return {};
+}
+
+void LookAtUsers(const TakeoverSetting& setting, const FilesCopy& files,
+                 const documents::Arrangement& arrangement, DirectoryFacts* facts) {
+  if (arrangement.others) facts->owner = arrangement.others->Text();
+  if (::geteuid() != 0 || setting.owner) return;
+  std::set<std::string> missing;
+  for (const auto& [path, place] : files.places) {
+    if (!arrangement.accounts.contains(place.owner)) missing.insert(UserOf(place.owner));
+  }
+  // A name that stands for root here is not missing, but it gets nothing.
+  std::erase_if(missing, [](const auto& user) { return documents::ParseOwner(user).ok(); });
+  if (const std::string user = UserOf(files.usual_owner); missing.erase(user) != 0) {
+    facts->missing_user = facts->owner = user;
+    facts->can_add_user = setting.starts_agent && IsPlainAccount(user);
+  }
+  facts->other_missing_users.assign(missing.begin(), missing.end());
+}
+
+DirectoryFacts SurveyDirectory(const TakeoverSetting& setting, const FilesCopy& files,
+                               bool resumed) {
+  const LocalAgent& local = setting.local;
+  DirectoryFacts facts{.dir = setting.options.dir, .office_dir = files.office.dir};
+  for (const std::string& dir : {local.warm_dir, local.dir, std::string(kUsualUploads)}) {
+    if (facts.dir.empty()) facts.dir = dir;
+  }
+  std::error_code error;
+  facts.warm = std::filesystem::exists(facts.dir + "/.kembar-sink", error);
+  facts.other_sources.assign(files.sources.begin() + 1, files.sources.end());
+  const documents::Arrangement arrangement = ArrangementHere(setting, files, facts.dir);
+  LookAtUsers(setting, files, arrangement, &facts);
+  const Result<DirectoryState> state = LookAtDirectory(files, arrangement, facts.dir);
+  facts.trouble = state.status();
+  std::filesystem::path there = facts.dir;
+  while (there.has_relative_path() && !std::filesystem::exists(there, error))
+    there = there.parent_path();
+  if (!std::filesystem::is_directory(there, error) || ::access(there.c_str(), W_OK) != 0) {
+    facts.trouble = {Code::kDenied, Say("no file can be written in {}", {there}),
+                     Say("choose another directory with --dir")};
+  }
+  if (!state.ok()) return facts;
+  facts.files = state->equal + state->lacking_files;
+  facts.lacking_bytes = state->lacking_bytes;
+  facts.free_bytes = RoomAt(facts.dir).value_or(0);
+  facts.other_files = state->other.size();
+  const bool is_ours =
+      resumed || state->equal > 0 || facts.dir == local.dir || facts.dir == local.warm_dir;
+  if (!state->other.empty()) facts.occupant = is_ours ? Occupant::kEarlier : Occupant::kForeign;
+  return facts;
+}
+
+void SurveyAgent(const Context& context, const TakeoverSetting& setting,
+                 const std::map<std::string, WriterItems>& writers, TakeoverFacts* facts) {
+  const std::string& config_dir = setting.options.config_dir;
+  if (!InstalledProgram("kembar-agent").starts_with('/')) {
+    facts->agent_lacks.emplace_back(Code::kNotFound,
+                                    Say("the package kembar-agent is not installed"),
+                                    Say("install it as docs/install.md says"));
+  }
+  const Result<TlsFiles> tls =
+      FindAgentCertificate(config_dir, setting.local, context.globals.tls, /*make=*/false);
+  if (!tls.ok()) facts->agent_lacks.push_back(tls.status());
+  const auto is_foreign = [&writers](const std::string& source) {
+    return !writers.contains(source);
+  };
+  if (setting.local.other_log || std::ranges::any_of(setting.local.sources, is_foreign)) {
+    facts->foreign_agent = {Code::kExists,
+                            Say("{} belongs to another office", {config_dir + "/agent.toml"}),
+                            Say("choose another directory with --config-dir")};
+  }
+}
+
+void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFacts* facts) {
+  const TakeoverOptions& options = setting.options;
+  facts->site = options.to;
+  facts->lost = options.without;
+  const auto is_member = [&view](const std::string& site) {
+    return std::ranges::any_of(view.config.members(),
+                               [&](auto& one) { return one.name() == site; });
+  };
+  const bool leads = view.primary == options.to && view.primary_reachable;
+  facts->switches = !leads || std::ranges::any_of(options.without, is_member);
+  if (!leads && view.primary_reachable && options.without.empty()) facts->leaving = view.primary;
+  facts->starts_agent = setting.starts_agent;
+  facts->no_start = options.no_start;
+  facts->accept_loss = options.accept_loss;
+}
+
+Status ChooseOwnerOfFiles(Context* context, TakeoverSetting* setting) {
+  const std::string& typed = setting->options.owner;
+  if (typed.empty()) return {};
+  const Result<documents::Owner> owner = documents::ParseOwner(typed);
+  if (!owner.ok()) return context->WrongUsage("--owner: " + owner.status().message(), "useradd");
+  if (::geteuid() != 0 && owner->user != ::geteuid()) {
+    return context->WrongUsage(Say("only root can give files to another user"),
+                               Say("type the command with sudo"));
+  }
+  setting->owner = *owner;
+  return {};
+}
+
+}  // namespace
+
+Result<TakeoverSetting> CompleteOptions(Context* context, TakeoverOptions options) {
+  std::error_code error;
+  const auto absolute = [&error](const std::string& path) -> std::string {
+    return (std::filesystem::absolute(path, error) / "").lexically_normal().parent_path();
+  };
+  options.config_dir = absolute(options.config_dir);
+  const bool installed = options.config_dir == kConfigDir;
+  TakeoverSetting setting{.options = std::move(options)};
+  TakeoverOptions& o = setting.options;
+  ASSIGN_OR_RETURN(setting.config, ReadTakeoverConfig(o.config_dir));
+  if (context->globals.log.empty()) context->globals.log = setting.config.log;
+  if (o.database.empty()) o.database = setting.config.database;
+  if (o.owner.empty()) o.owner = setting.config.owner;
+  if (o.dir.empty()) o.dir = setting.config.dir;
+  if (!o.dir.empty()) o.dir = absolute(o.dir);
+  if (!o.database.empty() && !capture::IsPlainSqlName(o.database)) {
+    return context->WrongUsage(Say("--database is not the name of a database"), "");
+  }
+  const std::string& here = context->globals.here;
+  if (o.to.empty() && o.dry_run) o.to = here;
+  if (o.to.empty())
+    return context->WrongUsage(Say("--to is missing"), Say("name this site with --to"));
+  RETURN_IF_ERROR(ChooseOwnerOfFiles(context, &setting));
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->Site(o.to));
+  o.to = context->selected.at = node->name;
+  if (node->Log(context->log()) == nullptr) {
+    return Status(Code::kNotFound, Say("{} does not hold this log yet", {SiteName(o.to)}),
+                  "kembarctl status");
+  }
+  if (installed && !here.empty() && !client::IsSame(here, o.to)) {
+    return context->WrongUsage(Say("this server is {}, not {}", {SiteName(here), SiteName(o.to)}),
+                               Say("type the command on the server that takes over"));
+  }
+  for (std::string& site : o.without) site = context->cluster()->NameOf(site);
+  setting.local = ReadLocalAgent(o.config_dir, context->log());
+  // The service reads only the usual file.
+  setting.starts_agent = installed && !o.no_start && HasSystemd() && ::geteuid() == 0;
+  return setting;
+}
+
+Result<std::map<std::string, WriterItems>> ReadWriters(Context* context) {
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  std::map<std::string, WriterItems> writers;
+  for (const v1::SourceStatus& source :
+       MakeLogView(context->cluster()->nodes(), context->log()).sources) {
+    if (source.retired()) continue;
+    WriterItems& items = writers[source.source()];
+    const restore::ListQuery query{.package = kNoPackage,
+                                   .item_prefix = WriterItemPrefix(source.source()),
+                                   .with_payload = true};
+    RETURN_IF_ERROR(log->List(query, [&items](const restore::Version& version) {
+      items.Add(version.item, version.payload, version.index, version.time_us);
+      return Status::Ok();
+    }));
+  }
+  return writers;
+}
+
+Status ReadCopyAgain(Context* context, uint64_t index, Survey* survey) {
+  ASSIGN_OR_RETURN(survey->copy, ReadOfficeCopy(context, index));
+  std::erase_if(survey->copy.files.found.documents, [](const documents::PlacedDocument& placed) {
+    return !placed.document.source.empty() &&
+           !placed.document.source.starts_with(kDocumentsSources);
+  });
+  const std::optional<DatabaseCopy>& database = survey->copy.database;
+  if (database && database->captured.post_data.empty()) survey->copy.database.reset();
+  return {};
+}
+
+Result<Survey> MakeSurvey(Context* context, const TakeoverSetting& setting, uint64_t index,
+                          bool resumed) {
+  Survey survey;
+  RETURN_IF_ERROR(ReadCopyAgain(context, index, &survey));
+  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(context));
+  TakeoverFacts& facts = survey.facts;
+  SurveySites(setting, MakeLogView(context->cluster()->nodes(), context->log()), &facts);
+  SurveyAgent(*context, setting, writers, &facts);
+  const FilesCopy& files = survey.copy.files;
+  if (!files.sources.empty()) facts.directory = SurveyDirectory(setting, files, resumed);
+  if (survey.copy.database) {
+    RETURN_IF_ERROR(SurveyDatabase(log.get(), setting, resumed, &survey));
+  } else {
+    survey.runs_here = facts.directory && facts.directory->dir == setting.local.dir;
+  }
+  for (const auto& [source, items] : writers) {
+    const bool is_database = source.starts_with(kDatabaseSources);
+    if (is_database && !survey.copy.database) facts.unfinished_source = source;
+    if (!items.claim || is_database != survey.copy.database.has_value()) continue;
+    // A clone has the same system identifier, and two sites may have the same paths.
+    const Seat& seat = items.claim->seat;
+    const bool same_place = is_database || (facts.directory && seat.place == facts.directory->dir);
+    survey.runs_here = survey.runs_here && seat.host == HostName() && same_place;
+  }
+  return survey;
+}
+
+documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const FilesCopy& files,
+                                       const std::string& dir) {
+  // The owner of a warm directory is the agent, and not the application.
+  std::optional<documents::Owner> fallback = documents::OwnerOf(dir);
+  if (fallback && (fallback->user == 0 || UserOf(fallback->Text()) == kServiceUserName)) {
+    fallback.reset();
+  }
+  if (!fallback && files.places.empty()) fallback = documents::LocalOwner(kUsualApplicationUser);
+  return ArrangementOf(files, setting.owner, fallback);
+}
+
+}  // namespace kembar::ctl

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+// survey.h — finds out everything that the plan of a takeover needs. It changes nothing.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/schema/writer.h"
+#include "tools/status/log_view.h"
+#include "tools/takeover/local_files.h"
+#include "tools/takeover/plan.h"
+#include "tools/takeover/server.h"
+
+namespace kembar::ctl {
+
+struct TakeoverOptions {
+  std::string to;
+  std::vector<std::string> without;
+  std::string dsn, database, dir, owner, config_dir;
+  bool dry_run = false, due = false, no_start = false;
+  bool trust_schema = false, accept_loss = false, emergency = false;
+};
+
+// The command line, completed by the files of this server.
+struct TakeoverSetting {
+  TakeoverOptions options;
+  TakeoverConfig config = {};
+  LocalAgent local = {};
+  std::optional<documents::Owner> owner = {};  // of --owner
+  bool starts_agent = false;
+};
+// Connects, and spells the sites as they do themselves. From then on the log is read at this site.
+Result<TakeoverSetting> CompleteOptions(Context* context, TakeoverOptions options);
+
+// The writer of each source that is not retired. It needs no primary.
+Result<std::map<std::string, WriterItems>> ReadWriters(Context* context);
+
+struct Survey {
+  OfficeCopy copy = {};  // without the attachments of imports
+  std::optional<TargetServer> server = {};
+  TakeoverFacts facts = {};
+  bool runs_here = false;  // the agent of this server has recorded the office last
+};
+// Looks at the log as of `index`, and at this server. `resumed`: an earlier run has chosen the
+// database and the directory, and what is there now is its work.
+Result<Survey> MakeSurvey(Context* context, const TakeoverSetting& setting, uint64_t index,
+                          bool resumed);
+// Reads the log again, as of another moment.
+Status ReadCopyAgain(Context* context, uint64_t index, Survey* survey);
+
+// Who gets the files of the directory `dir`.
+documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const FilesCopy& files,
+                                       const std::string& dir);
+
+}  // namespace kembar::ctl

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+// layout.h — how a command answers. It returns one JSON value, and a layout that turns this value
+// into lines and tables for people. --output chooses; no command prints both by itself.
+//
+//   return Answer{{{"log", log}, {"sites", sites}},
+//                 Stack({Line("{log} is stored at these sites:"),
+//                        Rows("sites", "SITE {name} | SIZE {bytes:bytes}")})};
+//
+// A path such as "packages.incomplete" selects a part of the value; the empty path selects the
+// whole value. Numbers are grouped, true and false become "yes" and "NO", the elements of a list
+// are joined by commas, and a null or absent part becomes "?". A format may follow:
+//   value:rupiah  an exact decimal as money
+//   when:time     an RFC 3339 time in the local zone
+//   age:ago       seconds as "9 min ago"; null as "never"
+//   size:bytes    "14.9 kB"
+//   index:plain   a number without separators, to be copied
+//   list:size     how many elements a list has
+//   state:word    a word of the JSON in the reader's language
+//
+// Texts and headers are written in English. Those that replicator/text/texts.cc has are shown in
+// the reader's language. All values go through Printable. Tables are cut to the width of the
+// terminal. On a terminal with colours, the verdict at the beginning of a line ("Critical: …") and
+// the commands after "Next:" are marked (format.h, Coloured).
+#pragma once
+
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kembar/v1/record.pb.h"
+#include "replicator/base/status.h"
+#include "replicator/base/time.h"
+
+namespace kembar::ctl {
+
+// Keys keep the order in which they were set.
+using Json = nlohmann::ordered_json;
+
+// Returns the JSON text on one line, without a line break. Invalid UTF-8 becomes U+FFFD.
+std::string Dump(const Json& json);
+
+template <class T>
+Json OrNull(const std::optional<T>& value) {
+  return value ? Json(*value) : Json(nullptr);
+}
+
+// Returns a JSON array with the result of `make` for each element.
+template <class Range, class Make>
+Json ListOf(const Range& range, const Make& make) {
+  Json list = Json::array();
+  for (const auto& element : range) list.push_back(std::invoke(make, element));
+  return list;
+}
+
+// Returns `value`, or null if it is not `known`.
+inline Json OrNull(bool known, Json value) { return known ? std::move(value) : Json(); }
+inline Json TimeOrNull(int64_t time_us) { return OrNull(time_us != 0, JsonTime(time_us)); }
+
+// Sets json["payload"] if the bytes are UTF-8 text, otherwise json["payload_base64"].
+void SetPayload(const std::string& payload, Json* json);
+Json RecordJson(const v1::Record& record);
+
+using Layout = std::function<std::string(const Json&)>;
+
+// Prints a line of text, in which "{PATH}" is replaced by that part of the value.
+Layout Line(std::string text);
+
+// Prints a table with a row for each element of the list at `path`, or nothing if it is empty.
+// `columns` gives the header and the path of each column: "SITE {name} | SIZE {bytes:bytes}".
+Layout Rows(std::string path, std::string columns);
+inline Layout Rows(std::string columns) { return Rows("", std::move(columns)); }
+// Applies `layout` to each element of the list at `path`.
+Layout Each(std::string path, Layout layout);
+// Applies `layout` to the whole value, unless the part at `path` is null, false, 0 or empty.
+Layout If(std::string path, Layout layout);
+// Prints all `layouts`, one below the other.
+Layout Stack(std::vector<Layout> layouts);
+// Prints `text` as it is. The caller has translated it and made it printable.
+Layout Fixed(std::string text);
+
+// The result of a command. It is printed as JSON or by its layout. A null value is not printed.
+struct Answer {
+  Json json;
+  Layout layout;
+  int code = 0;    // the exit code
+  Status trouble;  // if not OK: printed after the value, and the exit code is 1
+};
+
+}  // namespace kembar::ctl
