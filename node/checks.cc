@@ -48,8 +48,9 @@ Status CheckCertificate(const NodeConfig& config) {
   const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());
   if (alarms.empty()) return {};
   return {Code::kPrecondition,
-          config.tls.certificate + " ends in " + alarms.front().values.front() + " days",
-          "kembar-certificates node " + OwnIdentity()->institution + " " + config.name};
+          Msg("{} ends in {} days",
+              {config.tls.certificate, Msg::Finished(alarms.front().values.front())}),
+          Msg("kembar-certificates node {} {}", {OwnIdentity()->institution, config.name})};
 }
 
 // While a log is empty here, its members are not known. So on a node with several peers, only the
@@ -66,16 +67,17 @@ Status CheckAccess(const NodeConfig& config) {
   if (config.peers.size() < 2 || !many_logs) return {};
   for (const PeerConfig& peer : config.peers) {
     if (peer.institution.empty()) {
-      return {Code::kPrecondition, "another institution could take the name of peer " + peer.name,
-              "write its institution into its section [[peer]]"};
+      return {Code::kPrecondition,
+              Msg("another institution could take the name of peer {}", {peer.name}),
+              Msg("write its institution into its section [[peer]]")};
     }
     const Identity node{peer.institution, Identity::Kind::kNode, peer.name};
     const Wish any_log{.right = Right::kReplicate, .log = "*"};
     if (peer.institution != self->institution &&
         rules.Judge(node, any_log, self->institution, WallUs()).allowed) {
-      return {Code::kPrecondition, "peer " + peer.name + " may replicate every log",
-              "give it its own logs only, in the file that tls.access names: see the sample "
-              "hub-access.toml"};
+      return {Code::kPrecondition, Msg("peer {} may replicate every log", {peer.name}),
+              Msg("give it its own logs only, in the file that tls.access names: see the sample "
+                  "hub-access.toml")};
     }
   }
   return {};
@@ -88,7 +90,7 @@ Status CheckPort(const NodeConfig& config) {
   const Result<v1::StatusResponse> user = Ask(config.address);
   if (user.ok() && user->node() == config.name) return {};
   const std::string port = config.listen.substr(config.listen.rfind(':') + 1);
-  return {Code::kPrecondition, free.message(), "sudo ss -ltnp 'sport = :" + port + "'"};
+  return {Code::kPrecondition, free.what(), Msg("sudo ss -ltnp 'sport = :{}'", {port})};
 }
 
 Status CheckData(const NodeConfig& config) {
@@ -99,19 +101,19 @@ Status CheckData(const NodeConfig& config) {
   // A directory that is missing will be created.
   while (!fs::exists(folder, error) && folder.has_relative_path()) folder = folder.parent_path();
   if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
-    return {Code::kPrecondition, UserName() + " cannot write to " + folder.string(),
-            "sudo install -d -o " + UserName() + " -m 700 " + ShellWord(config.data)};
+    return {Code::kPrecondition, Msg("{} cannot write to {}", {UserName(), folder.string()}),
+            Msg("sudo install -d -o {} -m 700 {}", {UserName(), ShellWord(config.data)})};
   }
   const Result<uint64_t> free = FreeBytesAt(folder.string());
   if (!free.ok()) {
-    return {Code::kIo, "cannot read the free space of the disk with " + folder.string()};
+    return {Code::kIo, Msg("cannot read the free space of the disk with {}", {folder.string()})};
   }
   const uint64_t needed = kBlobReserves * config.disk_reserve_bytes;
   if (*free >= needed) return {};
   return {Code::kPrecondition,
-          "only " + std::to_string(*free >> 20) + " MiB are free on the disk with " +
-              folder.string() + ", and " + std::to_string(needed >> 20) + " are needed",
-          "make room there, enlarge the disk, or lower node.disk_reserve"};
+          Msg("only {} MiB are free on the disk with {}, and {} are needed",
+              {*free >> 20, folder.string(), needed >> 20}),
+          Msg("make room there, enlarge the disk, or lower node.disk_reserve")};
 }
 
 // A peer without an address dials this node, so it cannot be asked.
@@ -119,20 +121,21 @@ Status CheckPeer(const PeerConfig& peer) {
   const int64_t asked_us = WallUs();
   const Result<v1::StatusResponse> answer = Ask(peer.address);
   if (!answer.ok()) {
-    return {answer.status().code(), peer.address + " does not answer: " + answer.status().message(),
-            IsMisfit(answer.status())
-                ? "trust its authority here: kembar-certificates trust FILE. Has its certificate "
-                  "ended? Renew it there"
-                : "start kembard there, let this server through its firewall, and trust the "
-                  "authority of this site there"};
+    return {answer.status().code(),
+            Msg("{} does not answer: {}", {peer.address, answer.status().what()}),
+            answer.status().cause() == Cause::kMisfit
+                ? Msg("trust its authority here: kembar-certificates trust FILE. Has its "
+                      "certificate ended? Renew it there")
+                : Msg("start kembard there, let this server through its firewall, and trust the "
+                      "authority of this site there")};
   }
   if (answer->node() != peer.name) {
     return {Code::kPrecondition,
-            "at " + peer.address + " is node " + answer->node() + ", not " + peer.name,
-            "correct the section [[peer]] here"};
+            Msg("at {} is node {}, not {}", {peer.address, answer->node(), peer.name}),
+            Msg("correct the section [[peer]] here")};
   }
-  RETURN_IF_ERROR(
-      CheckTogether("node " + peer.name, ReleaseOf(*answer), "this kembard", ThisRelease()));
+  RETURN_IF_ERROR(CheckTogether(Msg("node {}", {peer.name}), ReleaseOf(*answer),
+                                Msg("this kembard"), ThisRelease()));
   return CheckClock(peer.name, answer->wall_us(), asked_us, WallUs());
 }
 
@@ -142,15 +145,16 @@ Status CheckExposure(const NodeConfig& config) {
   if (const Identity* const self = OwnIdentity()) {
     if (self->kind == Identity::Kind::kNode && self->name == config.name) return {};
     return {Code::kPrecondition,
-            config.tls.certificate + " is the certificate of " + self->ToString() +
-                ", not of node " + config.name,
-            "kembar-certificates node " + self->institution + " " + config.name};
+            Msg("{} is the certificate of {}, not of node {}",
+                {config.tls.certificate, self->ToString(), config.name}),
+            Msg("kembar-certificates node {} {}", {self->institution, config.name})};
   }
   ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(config.listen));
   if (IsLoopback(at.host)) return {};
-  return {Code::kPrecondition,
-          "node.listen is " + config.listen + ", which other machines reach, and there is no [tls]",
-          "create certificates with kembar-certificates, or listen on 127.0.0.1"};
+  return {
+      Code::kPrecondition,
+      Msg("node.listen is {}, which other machines reach, and there is no [tls]", {config.listen}),
+      Msg("create certificates with kembar-certificates, or listen on 127.0.0.1")};
 }
 
 // The logs of a damaged directory are not known. So a hub, whose peers each hold some of them, is
@@ -168,21 +172,22 @@ Status WithWayOut(const NodeConfig& config, const Status& damage) {
     if (!has_copy) return damage;
   }
   return damage.WithHint(
-      "check the disk. The other site holds a copy; make it the primary, if it is not. Then start "
-      "this node once with kembard --config FILE --rebuild: this renames the directory, deletes "
-      "nothing, and fetches everything from there");
+      Msg("check the disk. The other site holds a copy; make it the primary, if it is not. Then "
+          "start this node once with kembard --config FILE --rebuild: this renames the directory, "
+          "deletes nothing, and fetches everything from there"));
 }
 
 std::vector<Check> CheckNode(const NodeConfig& config) {
   std::vector<Check> checks = {{"certificate", CheckCertificate(config)}};
   if (!checks.front().result.ok()) return checks;  // the other checks need the certificate
-  if (!config.mistake.ok()) checks.push_back({"names in the configuration", config.mistake});
+  if (!config.mistake.ok())
+    checks.push_back({Msg("names in the configuration").English(), config.mistake});
   if (OwnIdentity() != nullptr) checks.push_back({"access", CheckAccess(config)});
   checks.push_back({"port", CheckPort(config)});
   if (!config.page.listen.empty()) {
-    checks.push_back({"certificate of the page", CheckPageCertificate(config.page)});
+    checks.push_back({Msg("certificate of the page").English(), CheckPageCertificate(config.page)});
   }
-  checks.push_back({"data directory", CheckData(config)});
+  checks.push_back({Msg("data directory").English(), CheckData(config)});
   if (Status bucket = CheckChunkBucket(config); config.blobs.store == "s3" || !bucket.ok()) {
     checks.push_back({"bucket", std::move(bucket)});
   }

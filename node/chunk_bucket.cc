@@ -10,6 +10,7 @@
 #include "node/chunks/bucket_packs.h"
 #include "node/engine/engine.h"
 #include "node/objects/bucket.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 namespace {
@@ -120,7 +121,9 @@ ChunkBucket::Refused ChunkBucket::AddRefused(Refused refused, const Engine& engi
   const std::optional<BucketFacts> facts = Facts();
   if (!facts || !facts->room_full) return refused;
   for (const std::string& log : engine.Logs()) {
-    refused.emplace(log, "the local room is full, and the bucket cannot be used: " + facts->fault);
+    refused.emplace(
+        log,
+        Msg("the local room is full, and the bucket cannot be used: {}", {facts->fault}).English());
   }
   return refused;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // facts.cc — what a node says about itself: the methods of Parts that collect it from all parts.
 #include "node/parts.h"
+#include "node/watch/hooks.h"
 #include "node/watch/notified.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/limits.h"

@@ -8,12 +8,14 @@
 #include "node/migrate/from_copy.h"
 #include "node/migrate/migrate.h"
 #include "node/node.h"
+#include "node/service/language.h"
+#include "replicator/text/catalog.h"
 
 namespace kembar {
 namespace {
 
-void SayLine(const std::string& line) {
-  std::puts(line.c_str());
+void SayLine(const Msg& line) {
+  std::puts(TextIn(ReaderLanguage(), line).c_str());
   std::fflush(stdout);
 }
 

@@ -78,7 +78,7 @@ Status Parts::OpenStore() {
   RETURN_IF_ERROR(DeleteUnfinishedFiles(config.data));
   std::error_code error;
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);
-  if (error) return {Code::kIo, "protect " + config.data + ": " + error.message()};
+  if (error) return {Code::kIo, Msg("protect {}: {}", {config.data, ErrnoMsg(error.value())})};
   directory.Opened(store->node_uuid());
   spdlog::info("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
 
@@ -318,9 +318,9 @@ void Parts::Watch() {
   if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), *sources, delays.get());
   std::string error = engine->stats().store_error;
   if (!error.empty()) {
-    error = "the store is closed after a failed write: " + error;
+    error = Msg("the store is closed after a failed write: {}", {error}).English();
   } else if (error = store->BackgroundError(); !error.empty()) {
-    error = "the store is closed after a failure in the background: " + error;
+    error = Msg("the store is closed after a failure in the background: {}", {error}).English();
     spdlog::critical("store_closed error=\"{}\"", error);
   } else if (const Status chunks = blobs->failure(); !chunks.ok()) {
     error = chunks.ToString();
@@ -373,7 +373,7 @@ Status Parts::Stop() {
   if (links) links->Stop();
   server.Stop(milliseconds(Current()->stop_ms));
   const MutexLock lock(&mutex);
-  return broken.empty() ? Status() : Status(Code::kIo, broken);
+  return broken.empty() ? Status() : Status(Code::kIo, Msg::Finished(broken));
 }
 
 namespace {
@@ -411,7 +411,7 @@ class Node final : public Daemon {
     parts->rebuilt_from = aside;
     if (const Status started = parts->Start(); !started.ok()) {
       parts.reset();
-      return started.hint().ends_with(kDamageHint) ? WithWayOut(config_, started) : started;
+      return started.cause() == Cause::kDamagedLog ? WithWayOut(config_, started) : started;
     }
     parts_ = std::move(parts);
     return "node=" + config_.name + " grpc=" + parts_->listener->address() +
@@ -446,13 +446,13 @@ std::unique_ptr<Daemon> NewNode(NodeConfig config, std::function<void()> on_fail
 Result<std::string> SetDataAside(const NodeConfig& config, int64_t wall_s) {
   if (config.peers.empty()) {
     return Status(Code::kInvalid,
-                  "no [[peer]] is configured, so the data could not be fetched from anywhere",
-                  "add the other site; without one, this directory is the only copy");
+                  Msg("no [[peer]] is configured, so the data could not be fetched from anywhere"),
+                  Msg("add the other site; without one, this directory is the only copy"));
   }
   std::string dir = config.data;
   while (dir.size() > 1 && dir.back() == '/') dir.pop_back();
   const std::string to = dir + ".damaged-" + FormatTime(wall_s * 1'000'000, "%Y%m%d-%H%M%S");
-  RETURN_IF_ERROR(RocksStore::MoveAside(dir, to).Prepend("--rebuild"));
+  RETURN_IF_ERROR(RocksStore::MoveAside(dir, to).Prepend(Msg("--rebuild")));
   return to;
 }
 

@@ -25,6 +25,7 @@
 #include "node/view/refused_writers.h"
 #include "node/view/sources.h"
 #include "node/watch/data_directory.h"
+#include "node/watch/hooks.h"
 #include "node/watch/watch.h"
 #include "node/web.h"
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The pure core: no gRPC, no RocksDB, no threads, no clock. Four libraries, each of which knows only
+# The pure core: no gRPC, no RocksDB, no threads, no clock. Five libraries, each of which knows only
 # those before it.
 file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.cc)
 add_library(kembar_base STATIC ${BASE_SOURCES})
@@ -13,6 +13,15 @@ file(GLOB SCHEMA_SOURCES CONFIGURE_DEPENDS schema/*.cc)
 add_library(kembar_schema STATIC ${SCHEMA_SOURCES})
 target_link_libraries(kembar_schema PUBLIC kembar_base PRIVATE nlohmann_json::nlohmann_json)
 
+# What people read, in their language.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_custom_command(OUTPUT catalog_rows.cc DEPENDS text/id.po text/make_catalog.py
+  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/text/make_catalog.py
+          ${CMAKE_CURRENT_SOURCE_DIR}/text/id.po catalog_rows.cc)
+file(GLOB TEXT_SOURCES CONFIGURE_DEPENDS text/*.cc)
+add_library(kembar_text STATIC ${TEXT_SOURCES} ${CMAKE_CURRENT_BINARY_DIR}/catalog_rows.cc)
+target_link_libraries(kembar_text PUBLIC kembar_schema)
+
 # Records, their hashes, and what a store must do.
 file(GLOB LOG_SOURCES CONFIGURE_DEPENDS log/*.cc)
 add_library(kembar_log STATIC ${LOG_SOURCES})
@@ -20,9 +29,9 @@ target_link_libraries(kembar_log PUBLIC kembar_schema)
 
 # The state machines that decide.
 file(GLOB REPLICATOR_SOURCES CONFIGURE_DEPENDS core/*.cc checkpoints/*.cc link/*.cc content/*.cc failover/*.cc
-  health/*.cc proof/*.cc text/*.cc)
+  health/*.cc proof/*.cc )
 add_library(kembar_replicator STATIC ${REPLICATOR_SOURCES})
-target_link_libraries(kembar_replicator PUBLIC kembar_log)
+target_link_libraries(kembar_replicator PUBLIC kembar_log kembar_text)
 # g++ 12 warns of the alternatives that a moved std::variant does not hold.
 target_compile_options(kembar_replicator PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 

@@ -28,7 +28,7 @@ target_link_libraries(kembar_archive PUBLIC kembar_objects kembar_copy PRIVATE O
 
 # Messages to people, by mail and webhook.
 add_library(kembar_notify STATIC notify/config.cc notify/letter.cc notify/memory.cc notify/post.cc notify/round.cc)
-target_link_libraries(kembar_notify PUBLIC kembar_service PRIVATE nlohmann_json::nlohmann_json PkgConfig::CURL)
+target_link_libraries(kembar_notify PUBLIC kembar_transfer PRIVATE nlohmann_json::nlohmann_json)
 kembar_optimise_less(kembar_notify)
 
 # From here on with gRPC.
@@ -63,7 +63,8 @@ target_sources(kembar_restore PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/restore/thresh
 kembar_tool_library(incidents kembar_restore)
 
 kembar_tool_library(settings kembar_documents kembar_config kembar_postgres)
-
+# kembar-notify needs this file, and not what the others need.
+set_source_files_properties(settings/saved_sites.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 file(GLOB AGENT_SOURCES CONFIGURE_DEPENDS agent/*.cc agent/postgres/*.cc)
 list(REMOVE_ITEM AGENT_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/agent/main.cc)
@@ -75,11 +76,21 @@ add_executable(kembar-agent agent/main.cc)
 target_link_libraries(kembar-agent PRIVATE kembar_allocator kembar_agent_core kembar_daemon)
 target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 
-file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc status/*.cc site/*.cc recover/*.cc takeover/*.cc
-  copies/*.cc terminal/*.cc)
+# The work of kembarctl. These libraries print nothing.
+kembar_tool_library(json kembar_client)
+kembar_tool_library(status kembar_json)
+kembar_tool_library(site kembar_settings kembar_status kembar_propose kembar_transfer OpenSSL::Crypto)
+kembar_tool_library(recover kembar_status kembar_settings kembar_incidents)
+kembar_tool_library(takeover kembar_recover kembar_site)
+kembar_tool_library(copies kembar_archive kembar_import kembar_documents kembar_recover)
+kembar_tool_library(terminal kembar_json)
+kembar_optimise_less(kembar_json kembar_settings kembar_status kembar_site kembar_recover kembar_takeover kembar_copies
+  kembar_terminal)
+
+file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc)
 list(REMOVE_ITEM CTL_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kembarctl/main.cc)
 add_library(kembar_ctl STATIC ${CTL_SOURCES})
-target_link_libraries(kembar_ctl PUBLIC kembar_archive kembar_import kembar_settings kembar_incidents kembar_propose CLI11::CLI11)
+target_link_libraries(kembar_ctl PUBLIC kembar_takeover kembar_copies kembar_terminal CLI11::CLI11)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)
 add_executable(kembarctl kembarctl/main.cc)
@@ -88,6 +99,6 @@ target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)
 
 
 add_executable(kembar-notify notify/main.cc notify/watch.cc)
-target_link_libraries(kembar-notify PRIVATE kembar_notify kembar_ctl)
+target_link_libraries(kembar-notify PRIVATE kembar_notify kembar_settings kembar_status)
 target_precompile_headers(kembar-notify REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar-notify)

@@ -112,7 +112,8 @@ Result<std::unique_ptr<BlobStore>> BlobStore::Open(const BlobStoreOptions& optio
   std::unique_ptr<BlobStore> store(new BlobStore());
   store->parts_->quotas = options.quotas;
   RETURN_IF_ERROR(store->parts_->OpenIndex(options));
-  RETURN_IF_ERROR(store->parts_->OpenPacks(options, store.get()).Prepend("open " + options.dir));
+  RETURN_IF_ERROR(
+      store->parts_->OpenPacks(options, store.get()).Prepend(Msg("open {}", {options.dir})));
   return store;
 }
 
@@ -148,7 +149,7 @@ Status BlobStore::Parts::OpenIndex(const BlobStoreOptions& options) {
   } while (loaded.code() == Code::kCorrupt && files->Run());
   if (loaded.ok() && ledgers_rescued) loaded = saved_ledgers::DropAll(index.get());
   rescued = ledgers_rescued = false;
-  return loaded.Prepend("open " + options.dir);
+  return loaded.Prepend(Msg("open {}", {options.dir}));
 }
 
 Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* store) {
@@ -203,18 +204,17 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
 Status BlobStore::Parts::CheckRoom(uint64_t bytes, uint64_t reserve) const {
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(db->dir()));
   if (free >= reserve + bytes) return {};
-  return {
-      Code::kFull,
-      "the disk is nearly full, less than " + std::to_string(reserve + bytes) + " bytes are free",
-      "free some space where " + db->dir() + " is"};
+  return {Code::kFull,
+          Msg("the disk is nearly full, less than {} bytes are free", {reserve + bytes}),
+          Msg("free some space where {} is", {db->dir()})};
 }
 
 Status BlobStore::Parts::Admit(const std::string& log, size_t chunks, uint64_t bytes) {
-  constexpr char kRefused[] = "contents of documents are refused";
+  constexpr Words kRefused("contents of documents are refused");
   const Status room = CheckRoom(bytes, reserve_bytes);
   MutexLock lock(&mutex);
   if (const auto why = refused.find(log); why != refused.end() && !why->second.empty()) {
-    return Status(Code::kFull, why->second).Prepend(kRefused);
+    return Status(Code::kFull, Msg::Finished(why->second)).Prepend(kRefused);
   }
   if (room.code() == Code::kFull) totals.refused_chunks += chunks;
   lock.Unlock();
@@ -250,12 +250,12 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
 // If two Puts have the same chunk, one writes it, and the other returns once it is durable.
 Status BlobStore::PutHashed(const std::string& log, std::span<const HashedChunk> chunks,
                             uint64_t* fresh) {
-  if (!keys::IsLogId(log)) return {Code::kInvalid, "chunks: their log has no valid name"};
+  if (!keys::IsLogId(log)) return {Code::kInvalid, Msg("chunks: their log has no valid name")};
   std::set<ChunkId> ids;
   for (const HashedChunk& chunk : chunks) {
     if (chunk.bytes.empty() || chunk.bytes.size() > kChunkBytesMax) {
-      return {Code::kInvalid, "a chunk of " + std::to_string(chunk.bytes.size()) +
-                                  " bytes: must be 1 to " + std::to_string(kChunkBytesMax)};
+      return {Code::kInvalid,
+              Msg("a chunk of {} bytes: must be 1 to {}", {chunk.bytes.size(), kChunkBytesMax})};
     }
     ids.insert({log, chunk.digest});
   }
@@ -404,7 +404,7 @@ Status BlobStore::Tend() {
   if (MonoMs() < parts_->replace_at_ms) return {};
   const Status replaced = parts_->collector->ReplaceSomePacks();
   if (!replaced.ok()) parts_->replace_at_ms = MonoMs() + kReplaceAgainMs;
-  return replaced.Prepend("write a pack anew");
+  return replaced.Prepend(Msg("write a pack anew"));
 }
 
 // The index goes first. A pack that a crash leaves then is no damage, and the next call deletes it.

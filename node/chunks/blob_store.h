@@ -65,11 +65,7 @@ struct HashedChunk {
 };
 
 struct BlobStats {
-  struct Log {
-    uint64_t chunks = 0;  // how many chunks are held
-    uint64_t bytes = 0;   // the size of their contents
-  };
-  std::map<std::string, Log> logs;
+  std::map<std::string, HeldChunks> logs;
   uint64_t chunks = 0, bytes = 0;  // the sums over all logs
   uint64_t aside = 0;              // damaged chunks that are kept as evidence
   bool disk_full = false;          // contents are refused, because the disk is nearly full

@@ -35,8 +35,9 @@ Status CheckFolderExists(const std::string& folder, ObjectStore* bucket) {
   if (folders.contains(folder) && CheckObjectKey(folder).ok()) return {};
   std::string names;
   for (const std::string& name : folders) names += " " + name;
-  return {Code::kNotFound, bucket->where() + " has no folder " + PlainLine(folder),
-          names.empty() ? "no node has used this bucket" : "it has these:" + PlainLine(names)};
+  return {Code::kNotFound, Msg("{} has no folder {}", {bucket->where(), PlainLine(folder)}),
+          names.empty() ? Msg("no node has used this bucket")
+                        : Msg("it has these:{}", {PlainLine(names)})};
 }
 
 }  // namespace
@@ -66,14 +67,14 @@ Result<PackId> PackOfKey(const std::string& key) {
     PackId pack{PercentToBytes(log), ReadBigEndian64(number)};
     if (!log.empty() && pack.number != 0 && KeyOfPack(pack) == key) return pack;
   }
-  return Status(Code::kInvalid, PlainLine(key) + " is not the key of a pack");
+  return Status(Code::kInvalid, Msg("{} is not the key of a pack", {PlainLine(key)}));
 }
 
 Status CheckNoBucket(const std::string& data) {
   if (::access((data + kBucketFile).c_str(), F_OK) != 0) return {};
-  return {Code::kPrecondition, "documents of " + data + " are in a bucket",
-          "keep store = \"s3\" in [blobs], or fetch them first: kembard --config FILE "
-          "--leave-bucket"};
+  return {Code::kPrecondition, Msg("documents of {} are in a bucket", {data}),
+          Msg("keep store = \"s3\" in [blobs], or fetch them first: kembard --config FILE "
+              "--leave-bucket")};
 }
 
 Result<std::unique_ptr<BucketClaim>> BucketClaim::Open(const std::string& data,
@@ -88,13 +89,14 @@ Result<std::unique_ptr<BucketClaim>> BucketClaim::Open(const std::string& data,
   std::string format, folder;
   State state;
   if (!(in >> format >> folder >> state.before >> state.token)) {
-    return Status(
-        Code::kCorrupt, data + kBucketFile + " is damaged, or cannot be read",
-        "write it anew; a wrong FOLDER lists the right ones: " + TakeBucketCommand("FOLDER"));
+    return Status(Code::kCorrupt, Msg("{}{} is damaged, or cannot be read", {data, kBucketFile}),
+                  Msg("write it anew; a wrong FOLDER lists the right ones: {}",
+                      {TakeBucketCommand("FOLDER")}));
   }
   if (format != kBucketFileFormat) {
-    return Status(Code::kInvalid, data + kBucketFile + " has a format that this program lacks",
-                  "another version of kembard wrote it: install that one again");
+    return Status(Code::kInvalid,
+                  Msg("{}{} has a format that this program lacks", {data, kBucketFile}),
+                  Msg("another version of kembard wrote it: install that one again"));
   }
   if (state.before == kNoToken) state.before.clear();
   for (std::string key; in >> key;) state.condemned.insert(key);
@@ -115,8 +117,9 @@ Status BucketClaim::Take(const std::string& data, const std::string& folder, Obj
   } else if ((*known)->folder_ == folder) {
     state.condemned = (*known)->Condemned();
   } else {
-    return {Code::kPrecondition, "the packs of this node are in the folder " + (*known)->folder_,
-            "only a node with an empty data directory can take another folder"};
+    return {Code::kPrecondition,
+            Msg("the packs of this node are in the folder {}", {(*known)->folder_}),
+            Msg("only a node with an empty data directory can take another folder")};
   }
   state.before = state.token = NewBucketToken();
   RETURN_IF_ERROR(bucket->Put(kOwners + folder, state.token, 0).status());
@@ -151,16 +154,17 @@ Result<std::string> BucketClaim::ReadOwnToken() const {
   std::string token = read.ok() ? *read : "";
   if (own.contains(token)) return token;
   if (!read.ok()) {
-    return Status(Code::kPrecondition,
-                  bucket_->where() + " lacks the folder of this node, so it is another bucket, " +
-                      "or it was emptied",
-                  "correct [blobs]. Only if the packs are lost for good, stop kembard and type: " +
-                      TakeBucketCommand(folder_));
+    return Status(
+        Code::kPrecondition,
+        Msg("{} lacks the folder of this node, so it is another bucket, or it was emptied",
+            {bucket_->where()}),
+        Msg("correct [blobs]. Only if the packs are lost for good, stop kembard and type: {}",
+            {TakeBucketCommand(folder_)}));
   }
-  return Status(
-      Code::kPrecondition,
-      "another copy of this data directory has used " + bucket_->where() + " since",
-      "only if that copy never runs again, stop kembard and type: " + TakeBucketCommand(folder_));
+  return Status(Code::kPrecondition,
+                Msg("another copy of this data directory has used {} since", {bucket_->where()}),
+                Msg("only if that copy never runs again, stop kembard and type: {}",
+                    {TakeBucketCommand(folder_)}));
 }
 
 Status BucketClaim::Check() const { return ReadOwnToken().status(); }

@@ -9,6 +9,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 namespace {
@@ -21,7 +22,7 @@ std::chrono::steady_clock::time_point SteadyAtMs(int64_t mono_ms) {
 
 // Whatever is wrong with a bucket, the owner of the packs must not take it for damage.
 Status BucketNotNow(const Status& fault) {
-  return {Code::kUnavailable, "the bucket cannot be used: " + fault.message(), fault.hint()};
+  return {Code::kUnavailable, Msg("the bucket cannot be used: {}", {fault.what()}), fault.advice()};
 }
 
 }  // namespace
@@ -107,15 +108,16 @@ Status BucketPacks::TakeRoom(uint64_t bytes) {
   const auto until = SteadyAtMs(MonoMs() + options_.wait_ms);
   MutexLock lock(&mutex_);
   for (bool in_time = true; !room_.Fits(bytes); in_time = freed_.WaitUntil(&lock, until)) {
-    const std::string full = "the local room of " + SizeText(room_.bytes()) + " is full";
+    const std::string full =
+        Msg("the local room of {} is full", {SizeText(room_.bytes())}).English();
     if (const Status fault = away_.ok() ? write_fault_ : away_; !fault.ok()) {
       refused_ = true;
-      return {Code::kFull, full + ", and " + BucketNotNow(fault).message(), fault.hint()};
+      return {Code::kFull, Msg("{}, and {}", {full, BucketNotNow(fault).what()}), fault.advice()};
     }
     // Without a sealed pack no room comes free, until the owner has sealed one.
     if (!in_time || stopping_ || room_.sealed_bytes() == 0) {
-      return {Code::kUnavailable, full + " until the bucket has taken more packs",
-              "if this lasts, raise blobs.local_room"};
+      return {Code::kUnavailable, Msg("{} until the bucket has taken more packs", {full}),
+              Msg("if this lasts, raise blobs.local_room")};
     }
   }
   room_.Begin(bytes);

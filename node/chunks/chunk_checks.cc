@@ -28,18 +28,18 @@ std::string PlaceInPack(const PackId& pack, uint64_t offset) {
 }
 
 // Names the kind of damage in an error of RocksDB, which distinguishes them only in its texts.
-std::string KindOfDamage(const std::string& error) {
+Msg KindOfDamage(const std::string& error) {
   const auto has = [&error](const char* word) { return error.find(word) != std::string::npos; };
-  if (has("No such file")) return "missing";
-  if (has("checksum") || has("CRC")) return "altered";
+  if (has("No such file")) return Msg("missing");
+  if (has("checksum") || has("CRC")) return Msg("altered");
   // RocksDB looks for the footer at the end of the file, so these words mean a truncated file.
   for (const char* word : {"alformed", "runcated", "size", "beyond", "short", "footer"}) {
-    if (has(word)) return "truncated";
+    if (has(word)) return Msg("truncated");
   }
-  return "altered";
+  return Msg("altered");
 }
 
-std::string ChunkName(const ChunkId& chunk) { return "chunk " + ToHex(chunk.digest); }
+Msg ChunkName(const ChunkId& chunk) { return Msg("chunk {}", {ToHex(chunk.digest)}); }
 
 bool ConcernsOneChunk(const Status& status) {
   return status.code() == Code::kCorrupt || status.code() == Code::kNotFound;
@@ -70,7 +70,7 @@ Status ChunkChecks::Load() {
 Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* content) const {
   content->clear();
   const Result<std::optional<ChunkPlace>> found = index_->Find(chunk);
-  if (!found.ok()) return found.status().Prepend("look up " + ChunkName(chunk));
+  if (!found.ok()) return found.status().Prepend(Msg("look up {}", {ChunkName(chunk)}));
   const ChunkPlace place = found->value_or(ChunkPlace());
   if (place.pack == 0) return ReadOld(chunk, found->has_value(), content);
   const PackId pack{chunk.log, place.pack};
@@ -78,14 +78,14 @@ Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* conten
   if (read.status().code() == Code::kNotFound) {
     // A damaged table may have lost the news that the chunk went back into a blob file.
     if (ReadOld(chunk, /*listed=*/false, content).ok()) return {};
-    return {Code::kCorrupt, ChunkName(chunk) + " is missing: " + read.status().message()};
+    return {Code::kCorrupt, Msg("{} is missing: {}", {ChunkName(chunk), read.status().what()})};
   }
   ASSIGN_OR_RETURN(*content, std::move(read).Prepend(ChunkName(chunk)));
   if (Sha256({*content}) == chunk.digest) return {};
-  const std::string what = content->size() < place.size
-                               ? " is truncated: the file ends too early: "
-                               : " is altered: its content does not match its name, in ";
-  return {Code::kCorrupt, ChunkName(chunk) + what + PackPath(pack)};
+  const Msg what = content->size() < place.size
+                       ? Msg(" is truncated: the file ends too early: ")
+                       : Msg(" is altered: its content does not match its name, in ");
+  return {Code::kCorrupt, Msg("{}{}{}", {ChunkName(chunk), what, PackPath(pack)})};
 }
 
 // A blob file may have a chunk whose entry the index has lost.
@@ -94,14 +94,14 @@ Status ChunkChecks::ReadOld(const ChunkId& chunk, bool listed, std::string* cont
   const Status error = read.status();
   if (error.ok()) *content = std::move(*read).value_or("");
   if (!content->empty() && Sha256({*content}) == chunk.digest) return {};
-  const std::string name = ChunkName(chunk);
-  if (!listed) return {Code::kNotFound, name + " is not held here"};
+  const Msg name = ChunkName(chunk);
+  if (!listed) return {Code::kNotFound, Msg("{} is not held here", {name})};
   if (!content->empty()) {
-    return {Code::kCorrupt, name + " is altered: its content does not match its name"};
+    return {Code::kCorrupt, Msg("{} is altered: its content does not match its name", {name})};
   }
-  if (error.ok()) return {Code::kCorrupt, name + " is missing: only the index lists it"};
+  if (error.ok()) return {Code::kCorrupt, Msg("{} is missing: only the index lists it", {name})};
   if (error.code() != Code::kCorrupt) return error.Prepend(name);
-  return {Code::kCorrupt, name + " is " + KindOfDamage(error.message()) + ": " + error.message()};
+  return {Code::kCorrupt, Msg("{} is {}: {}", {name, KindOfDamage(error.message()), error.what()})};
 }
 
 // The chunk itself may be sound, while the way to it is not: a table, or an end of its blob file.
@@ -168,7 +168,7 @@ Status ChunkChecks::CheckEach(const std::string& prefix,
     if (trouble.ok() && !ConcernsOneChunk(status)) trouble = status;
     if (status.code() == Code::kUnavailable) return false;  // so are the others, probably
     if (go_on()) return true;
-    trouble = {Code::kCancelled, "not all chunks were checked"};
+    trouble = {Code::kCancelled, Msg("not all chunks were checked")};
     return false;
   }));
   return trouble;

@@ -13,10 +13,10 @@ namespace {
 
 using blob::ChunkId;
 
-constexpr char kChunksDamagedHint[] =
+constexpr Words kChunksDamagedHint(
     "move this directory away, put its folder \"packs\" back into an empty one, and start: the "
     "index is made from the packs, and what they lack is fetched from another node; keep the old "
-    "directory if this is the only copy";
+    "directory if this is the only copy");
 constexpr char kChunksFormatKey[] = "format";
 constexpr char kPackKeyPrefix[] = "pack/";
 constexpr uint32_t kUnsavedChangesMax = 8'192;
@@ -26,7 +26,7 @@ std::string PackKey(const PackId& pack) {
 }
 
 Status MalformedIndexEntry() {
-  return {Code::kCorrupt, "an entry of the index of chunks is malformed", kChunksDamagedHint};
+  return {Code::kCorrupt, Msg("an entry of the index of chunks is malformed"), kChunksDamagedHint};
 }
 
 std::string EncodePlace(const ChunkPlace& place) {
@@ -110,12 +110,12 @@ Status ChunkIndex::Load(bool rescued, rocksdb::WriteBatch first) {
 
 // The index is small: some 70 bytes for each chunk.
 Status ChunkIndex::ReadAll() {
-  std::map<std::string, BlobStats::Log> counts;
+  std::map<std::string, HeldChunks> counts;
   bool has_old = false;
   PrefixScan chunks(*db_, Family::kChunkSizes, "");
   for (chunks.SeekToFirst(); chunks.Valid(); chunks.Next()) {
     ASSIGN_OR_RETURN(const HeldChunk chunk, HeldChunkAt(chunks));
-    BlobStats::Log& log = counts[chunk.id.log];
+    HeldChunks& log = counts[chunk.id.log];
     ++log.chunks;
     log.bytes += chunk.place.size;
     has_old = has_old || chunk.place.pack == 0;
@@ -220,7 +220,7 @@ void ChunkIndex::Change(const ChunkId& chunk, const std::optional<ChunkPlace>& b
   if (before == after) return;
   const std::string key = ChunkKey(chunk);
   const MutexLock lock(&mutex_);
-  BlobStats::Log& count = counts_[chunk.log];
+  HeldChunks& count = counts_[chunk.log];
   if (before) {
     --count.chunks;
     count.bytes -= before->size;
@@ -242,7 +242,7 @@ void ChunkIndex::MarkUnnamed(const ChunkId& chunk) {
   batch_.Put(db_->family(Family::kUnnamed), UnnamedKey(chunk), WaitsFromNow());
 }
 
-std::map<std::string, BlobStats::Log> ChunkIndex::Counts() const {
+std::map<std::string, HeldChunks> ChunkIndex::Counts() const {
   const MutexLock lock(&mutex_);
   return counts_;
 }
@@ -360,7 +360,8 @@ Status ChunkIndex::RemoveLog(const std::string& log) {
 
 Status ChunkIndex::Close(const Status& why) {
   const MutexLock lock(&mutex_);
-  if (failed_.ok()) failed_ = why.Prepend("the store of chunks is closed after a failed write");
+  if (failed_.ok())
+    failed_ = why.Prepend(Msg("the store of chunks is closed after a failed write"));
   return failed_;
 }
 

@@ -23,10 +23,10 @@
 #include <utility>
 #include <vector>
 
-#include "node/chunks/blob_store.h"
 #include "node/chunks/pack_store.h"
 #include "node/service/mutex.h"
 #include "node/store/rocks_database.h"
+#include "replicator/content/ledger.h"
 
 namespace kembar {
 
@@ -97,7 +97,7 @@ class ChunkIndex {
               const std::optional<ChunkPlace>& after);
   // Notes that a chunk waits for its record from now on.
   void MarkUnnamed(const blob::ChunkId& chunk);
-  std::map<std::string, BlobStats::Log> Counts() const;
+  std::map<std::string, HeldChunks> Counts() const;
   bool has_old_chunks() const { return has_old_chunks_; }  // false: all chunks are in packs
   void NoteNoOldChunks() { has_old_chunks_ = false; }
 
@@ -154,7 +154,7 @@ class ChunkIndex {
   std::map<blob::ChunkId, Unsaved> unsaved_ GUARDED_BY(mutex_);
   uint64_t next_save_ GUARDED_BY(mutex_) = 1;
   Status failed_ GUARDED_BY(mutex_);
-  std::map<std::string, BlobStats::Log> counts_ GUARDED_BY(mutex_);
+  std::map<std::string, HeldChunks> counts_ GUARDED_BY(mutex_);
   std::map<PackId, uint64_t> packs_ GUARDED_BY(mutex_);  // with IndexedPack::bytes
   std::set<PackId> wasteful_ GUARDED_BY(mutex_);
   std::set<PackId> damaged_ GUARDED_BY(mutex_);  // each of them is wasteful too

@@ -209,7 +209,7 @@ Status Collector::MoveGroup(std::span<const HeldChunk> chunks) {
     ASSIGN_OR_RETURN(const auto place, parts_.index->Find(chunks[i].id));
     if (place != chunks[i].place) continue;
     if (contents[i].empty()) {
-      return {Code::kUnavailable, "chunk " + ToHex(chunks[i].id.digest) + " cannot be read now"};
+      return {Code::kUnavailable, Msg("chunk {} cannot be read now", {ToHex(chunks[i].id.digest)})};
     }
     moved.push_back({chunks[i].id.digest, contents[i], place});
   }

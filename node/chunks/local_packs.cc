@@ -44,13 +44,13 @@ std::string PackStemOf(const PackId& pack) {
 // Nothing was changed yet. A node that has no descriptor left may have one soon.
 Status PackNotOpened(const std::string& path) {
   const bool passes = errno == EMFILE || errno == ENFILE;
-  const Status error = SystemError("open " + path);
-  return passes ? Status(Code::kUnavailable, error.message()) : error;
+  const Status error = SystemError(Msg("open {}", {path}));
+  return passes ? Status(Code::kUnavailable, error.what()) : error;
 }
 
 // Whatever the reason was, nobody knows now what is on the disk.
 Status AsFailedSync(const Status& status) {
-  return status.ok() ? status : Status(Code::kIo, status.message());
+  return status.ok() ? status : Status(Code::kIo, status.what());
 }
 
 class LocalPacks final : public PackStore {
@@ -59,7 +59,8 @@ class LocalPacks final : public PackStore {
 
   Status Load() {
     namespace fs = std::filesystem;
-    if (::mkdir(dir_.c_str(), 0700) != 0 && errno != EEXIST) return SystemError("create " + dir_);
+    if (::mkdir(dir_.c_str(), 0700) != 0 && errno != EEXIST)
+      return SystemError(Msg("create {}", {dir_}));
     RETURN_IF_ERROR(SyncParentDirectory(dir_));
     std::error_code error;
     fs::recursive_directory_iterator at(dir_, fs::directory_options::follow_directory_symlink,
@@ -73,11 +74,11 @@ class LocalPacks final : public PackStore {
       const Result<PackId> pack = PackOfPath(path);
       if (!pack.ok()) continue;
       const uint64_t bytes = at->file_size(error);
-      if (error) return FileError("look at " + at->path().string(), error);
+      if (error) return FileError(Msg("look at {}", {at->path().string()}), error);
       // A copy of a running node may have a pack under both names. The sealed one is complete.
       if (sealed || ::access(SealedPath(*pack).c_str(), F_OK) != 0) Note({*pack, bytes, sealed});
     }
-    return error ? FileError("list " + dir_, error) : Status();
+    return error ? FileError(Msg("list {}", {dir_}), error) : Status();
   }
 
   Status Append(const PackId& pack, uint64_t offset,
@@ -93,7 +94,7 @@ class LocalPacks final : public PackStore {
       }
       end += part.size();
     }
-    if (::fdatasync(file.get()) != 0) return AsFailedSync(SystemError("sync " + path));
+    if (::fdatasync(file.get()) != 0) return AsFailedSync(SystemError(Msg("sync {}", {path})));
     // The process that created the pack may have been killed before it synced the names.
     if (offset == 0 || parts.empty()) {
       RETURN_IF_ERROR(AsFailedSync(SyncDirectory(FolderPath(pack.log))));
@@ -115,7 +116,7 @@ class LocalPacks final : public PackStore {
     struct stat facts = {};
     if (::fdatasync(file.get()) != 0 || ::fstat(file.get(), &facts) != 0 ||
         std::rename(path.c_str(), SealedPath(pack).c_str()) != 0) {
-      return AsFailedSync(SystemError("seal " + path));
+      return AsFailedSync(SystemError(Msg("seal {}", {path})));
     }
     RETURN_IF_ERROR(AsFailedSync(SyncDirectory(FolderPath(pack.log))));
     Note({pack, static_cast<uint64_t>(facts.st_size), true});
@@ -133,14 +134,15 @@ class LocalPacks final : public PackStore {
     if (how == PackRead::kFresh) DropRange(file, offset, wanted);
     std::string read;
     const Result<bool> whole = ReadAt(file.get(), path, offset, wanted, &read);
-    if (!whole.ok()) return Status(Code::kCorrupt, whole.status().message());
-    if (!*whole) return Status(Code::kCorrupt, path + " became shorter while it was read");
+    if (!whole.ok()) return Status(Code::kCorrupt, whole.status().what());
+    if (!*whole) return Status(Code::kCorrupt, Msg("{} became shorter while it was read", {path}));
     return read;
   }
 
   Status Delete(const PackId& pack) override {
     for (const std::string& path : {OpenPath(pack), SealedPath(pack)}) {
-      if (::unlink(path.c_str()) != 0 && errno != ENOENT) return SystemError("delete " + path);
+      if (::unlink(path.c_str()) != 0 && errno != ENOENT)
+        return SystemError(Msg("delete {}", {path}));
     }
     Forget(pack);
     const std::string folder = FolderPath(pack.log);
@@ -159,7 +161,7 @@ class LocalPacks final : public PackStore {
       Forget(pack.id);
     }
     std::filesystem::remove_all(folder, error);
-    if (error) return FileError("delete " + folder, error);
+    if (error) return FileError(Msg("delete {}", {folder}), error);
     return SyncDirectory(dir_);
   }
 
@@ -190,13 +192,12 @@ class LocalPacks final : public PackStore {
 
   Result<Fd> OpenToAppend(const PackId& pack, uint64_t offset) const {
     const std::string path = OpenPath(pack);
-    const Status wrong(Code::kCorrupt,
-                       path + " is missing, or has not " + std::to_string(offset) + " bytes");
+    const Status wrong(Code::kCorrupt, Msg("{} is missing, or has not {} bytes", {path, offset}));
     if (offset == 0) {
       if (::access(SealedPath(pack).c_str(), F_OK) == 0) return wrong;
       const std::string folder = FolderPath(pack.log);
       if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) {
-        return SystemError("create " + folder);
+        return SystemError(Msg("create {}", {folder}));
       }
     }
     Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (offset == 0 ? O_CREAT : 0), 0600));
@@ -212,7 +213,7 @@ class LocalPacks final : public PackStore {
       if (file.ok()) return file;
       if (errno != ENOENT) return PackNotOpened(path);
     }
-    return Status(Code::kNotFound, SealedPath(pack) + " is missing");
+    return Status(Code::kNotFound, Msg("{} is missing", {SealedPath(pack)}));
   }
 
   // The kernel drops only pages that lie wholly in the range, and a page may be a large one.
@@ -271,7 +272,7 @@ Result<PackId> PackOfPath(std::string_view path) {
       if (pack.number != 0 && PackPath(pack) == path) return pack;
     }
   }
-  return Status(Code::kInvalid, std::string(path) + " is not the name of a pack");
+  return Status(Code::kInvalid, Msg("{} is not the name of a pack", {path}));
 }
 
 }  // namespace kembar

@@ -110,7 +110,7 @@ Status PackRecovery::Run(const std::function<bool()>& go_on) {
   const MutexLock running(&running_);
   bool has_read = false;
   while (pending()) {
-    if (!go_on()) return {Code::kCancelled, "not all packs were read"};
+    if (!go_on()) return {Code::kCancelled, Msg("not all packs were read")};
     RETURN_IF_ERROR(List());
     MutexLock lock(&mutex_);
     if (unread_.empty()) continue;
@@ -148,8 +148,9 @@ Status PackRecovery::ReadPieceOf(const PackId& pack) {
   RETURN_IF_ERROR(piece.status());
   if (unread.from == 0 && pack::HasOtherVersion(bytes) && piece->entries.empty() &&
       !index_->FindPack(pack)) {
-    return {Code::kInvalid, "pack " + PackPath(pack) + " has a format that this program lacks",
-            "another version of kembard wrote it: install that one again. The pack is not changed"};
+    return {Code::kInvalid, Msg("pack {} has a format that this program lacks", {PackPath(pack)}),
+            Msg("another version of kembard wrote it: install that one again. The pack is not "
+                "changed")};
   }
   RETURN_IF_ERROR(Adopt(pack, *piece, unread));
   return index_->SaveIfMany();

@@ -83,4 +83,9 @@ class PackStore {
   virtual std::vector<PackId> WantedSealed() { return {}; }
 };
 
+struct HeldChunks {
+  uint64_t chunks = 0;  // how many chunks are held
+  uint64_t bytes = 0;   // the size of their contents
+};
+
 }  // namespace kembar

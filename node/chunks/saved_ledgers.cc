@@ -55,7 +55,7 @@ Result<LedgerStep> Load(ChunkIndex* index, const std::string& log) {
       continue;
     }
     if (saved.rest().size() != kReferenceBytes) {
-      return Status(Code::kCorrupt, "a ledger of documents is malformed");
+      return Status(Code::kCorrupt, Msg("a ledger of documents is malformed"));
     }
     const std::string_view digest = saved.rest().substr(0, sizeof(Digest));
     while (held.Valid() && held.rest() < digest) held.Next();
@@ -88,7 +88,7 @@ Result<BlobStore::Named> NamedChunk(const RocksDatabase& db, const std::string& 
     return BlobStore::Named{DigestFromBytes(saved.rest().substr(0, sizeof(Digest))),
                             saved.Number()};
   }
-  return Status(Code::kNotFound, "log " + log + " names no documents");
+  return Status(Code::kNotFound, Msg("log {} names no documents", {log}));
 }
 
 Result<std::vector<uint64_t>> DocumentsWith(const RocksDatabase& db, const blob::ChunkId& chunk) {

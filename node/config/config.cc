@@ -25,14 +25,15 @@ static_assert(kSilenceMs.max >= kHeartbeatsPerSilence * kHeartbeatMs.max);
 
 Status CheckLogPattern(const std::string& log) {
   if (log == "*" || log.find_first_of(" *") == std::string::npos) return {};
-  return {Code::kInvalid, Quoted(log) + " is not a log id", "\"*\" alone stands for every log"};
+  return {Code::kInvalid, Msg("{} is not a log id", {Quoted(log)}),
+          Msg("\"*\" alone stands for every log")};
 }
 constinit const ConfigRange kLogIds{.text = "a list of log ids, or `[\"*\"]`",
                                     .check = CheckLogPattern};
 
 Status CheckProgram(const std::string& text) {
   if (text.starts_with('/')) return {};
-  return {Code::kInvalid, Quoted(text) + " does not begin with /"};
+  return {Code::kInvalid, Msg("{} does not begin with /", {Quoted(text)})};
 }
 
 std::vector<ConfigKey> NodeKeys(NodeConfig* c) {
@@ -78,8 +79,8 @@ Status ReadPage(const ConfigSection& section, const std::string& file, PageConfi
   page->key = BesideFile(page->key, file);
   if (page->listen.empty() || !page->certificate.empty()) return {};
   return section.Error(
-      "listen", "the page needs a certificate",
-      "make one with kembar-certificates page HOST, and name it in page.certificate");
+      "listen", Msg("the page needs a certificate"),
+      Msg("make one with kembar-certificates page HOST, and name it in page.certificate"));
 }
 
 std::vector<ConfigKey> PeerKeys(PeerConfig* peer) {
@@ -169,7 +170,7 @@ std::vector<ConfigKey> MirrorKeys(NodeConfig* c) {
 
 Status CheckBlobsStore(const std::string& store) {
   if (store == "disk" || store == "s3") return {};
-  return {Code::kInvalid, Quoted(store) + " is neither \"disk\" nor \"s3\""};
+  return {Code::kInvalid, Msg("{} is neither \"disk\" nor \"s3\"", {Quoted(store)})};
 }
 
 std::vector<ConfigKey> BlobsKeys(BlobsConfig* blobs) {
@@ -190,8 +191,8 @@ Status ReadBlobs(const ConfigSection& section, const std::string& file, BlobsCon
   RETURN_IF_ERROR(section.Read(BlobsKeys(blobs)));
   RETURN_IF_ERROR(FinishBucketConfig(section, file, &blobs->bucket));
   if (blobs->store == "disk" || !blobs->bucket.endpoint.empty()) return {};
-  return section.Error("store", "\"s3\" needs a bucket",
-                       "add endpoint, bucket, access_key and secret_key_file");
+  return section.Error("store", Msg("\"s3\" needs a bucket"),
+                       Msg("add endpoint, bucket, access_key and secret_key_file"));
 }
 
 Status ReadNode(const ConfigSection& section, const std::string& file, NodeConfig* config) {
@@ -199,8 +200,8 @@ Status ReadNode(const ConfigSection& section, const std::string& file, NodeConfi
   config->data = BesideFile(config->data, file);
   ASSIGN_OR_RETURN(const HostPort listen, ParseHostPort(config->listen));
   if (config->address.empty() && IsWildcard(listen.host)) {
-    return section.Error("listen", "no one can connect to " + listen.host,
-                         "set node.address to where the other site reaches this node");
+    return section.Error("listen", Msg("no one can connect to {}", {listen.host}),
+                         Msg("set node.address to where the other site reaches this node"));
   }
   if (config->address.empty()) config->address = config->listen;
   return {};
@@ -212,8 +213,9 @@ Status ReadLinkLimits(const std::vector<ConfigSection>& sections, NodeConfig* co
     RETURN_IF_ERROR(section.Read(LinkLimitKeys(&limit)));
     for (const LinkLimit& other : config->link_limits) {
       if (!Overlap(limit, other)) continue;
-      return section.Error("from", "overlaps the limit from " + MinuteText(other.from_minute) +
-                                       " to " + MinuteText(other.to_minute));
+      return section.Error("from",
+                           Msg("overlaps the limit from {} to {}",
+                               {MinuteText(other.from_minute), MinuteText(other.to_minute)}));
     }
     config->link_limits.push_back(limit);
   }
@@ -228,7 +230,8 @@ Status ReadEach(const std::vector<ConfigSection>& sections, std::vector<ConfigKe
   for (const ConfigSection& section : sections) {
     One& one = all->emplace_back();
     RETURN_IF_ERROR(section.Read(keys(&one)));
-    if (!seen.insert(one.*id).second) return section.Error(key, Quoted(one.*id) + " occurs twice");
+    if (!seen.insert(one.*id).second)
+      return section.Error(key, Msg("{} occurs twice", {Quoted(one.*id)}));
   }
   return {};
 }
@@ -237,21 +240,20 @@ Status ReadPeers(const std::vector<ConfigSection>& sections, NodeConfig* config)
   RETURN_IF_ERROR(ReadEach(sections, PeerKeys, "name", &PeerConfig::name, &config->peers));
   for (size_t i = 0; i < sections.size(); ++i) {
     if (config->peers[i].name == config->name) {
-      return sections[i].Error("name", Quoted(config->name) + " is this node's own name");
+      return sections[i].Error("name", Msg("{} is this node's own name", {Quoted(config->name)}));
     }
   }
   if (sections.size() <= kPeersMax) return {};
-  return sections[kPeersMax].Error("name", "more than " + std::to_string(kPeersMax) + " peers");
+  return sections[kPeersMax].Error("name", Msg("more than {} peers", {kPeersMax}));
 }
 
 Status ReadLimits(const ConfigSection& section, NodeConfig* config) {
   RETURN_IF_ERROR(section.Read(LimitKeys(config)));
   if (config->silence_ms >= kHeartbeatsPerSilence * config->heartbeat_ms) return {};
   return section.Error("silence_ms",
-                       std::to_string(config->silence_ms) + " is less than " +
-                           std::to_string(kHeartbeatsPerSilence) + " heartbeats of " +
-                           std::to_string(config->heartbeat_ms) + " ms",
-                       "raise silence_ms or lower heartbeat_ms");
+                       Msg("{} is less than {} heartbeats of {} ms",
+                           {config->silence_ms, kHeartbeatsPerSilence, config->heartbeat_ms}),
+                       Msg("raise silence_ms or lower heartbeat_ms"));
 }
 
 Status FindMistakes(const ConfigFile& toml, const NodeConfig& config) {
@@ -259,8 +261,8 @@ Status FindMistakes(const ConfigFile& toml, const NodeConfig& config) {
   const auto check_log = [&mistakes](const ConfigSection& section, const char* key,
                                      const std::string& log) {
     if (log == "*" || IsPlainName(log, kLogIdBytesMax)) return;
-    mistakes.Add(section.Error(key, "no log can have the id " + Quoted(log),
-                               "an id has only letters, digits, '-', '_' and '.'"));
+    mistakes.Add(section.Error(key, Msg("no log can have the id {}", {Quoted(log)}),
+                               Msg("an id has only letters, digits, '-', '_' and '.'")));
   };
   for (const std::string& log : config.accept_logs)
     check_log(toml.One("mirror"), "accept_logs", log);
@@ -270,12 +272,13 @@ Status FindMistakes(const ConfigFile& toml, const NodeConfig& config) {
     const std::string& institution = config.peers[i].institution;
     if (institution.empty() || IsPlainName(institution, kIdentityPartBytesMax)) continue;
     mistakes.Add(toml.All("peer")[i].Error(
-        "institution", "no certificate can have the institution " + Quoted(institution),
-        "write e.g. \"jambi.go.id\""));
+        "institution", Msg("no certificate can have the institution {}", {Quoted(institution)}),
+        Msg("write e.g. \"jambi.go.id\"")));
   }
   if (!config.access.empty() && config.tls.certificate.empty()) {
-    mistakes.Add(toml.One("tls").Error("access", "nobody is refused while tls.certificate is empty",
-                                       "give the node a certificate, or remove this line"));
+    mistakes.Add(toml.One("tls").Error("access",
+                                       Msg("nobody is refused while tls.certificate is empty"),
+                                       Msg("give the node a certificate, or remove this line")));
   }
   return mistakes.status();
 }

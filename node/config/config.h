@@ -12,12 +12,12 @@
 #include <string_view>
 #include <vector>
 
+#include "node/config/hook_config.h"
 #include "node/config/page_config.h"
 #include "node/objects/bucket_config.h"
 #include "node/service/config_file.h"
 #include "node/service/peer.h"
 #include "node/service/rate_limit.h"
-#include "node/watch/hooks.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/status.h"
 #include "replicator/core/replica.h"

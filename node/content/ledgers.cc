@@ -78,7 +78,7 @@ Status Ledgers::Apply(const std::string& log, std::span<const RecordView> record
   const Ledger& ledger = logs_[log].ledger;
   if (ledger.missing_chunks() >= options_.chunks_max) {
     return {Code::kUnavailable,
-            std::to_string(ledger.missing_chunks()) + " chunks of documents are missing already"};
+            Msg("{} chunks of documents are missing already", {ledger.missing_chunks()})};
   }
   const LedgerPosition at = ledger.position();
   lock.Unlock();

@@ -24,7 +24,7 @@ constexpr size_t kSavedTogetherBytes = size_t{8} << 20;
 constexpr size_t kFreshChunksMax = 4'096;
 constexpr milliseconds kOfferAheadFor{500};
 
-Status RunnerStopped() { return {Code::kCancelled, "the node is stopping"}; }
+Status RunnerStopped() { return {Code::kCancelled, Msg("the node is stopping")}; }
 
 }  // namespace
 
@@ -174,9 +174,10 @@ void BlobRunner::SaveWaiting(const std::string& log) {
 void BlobRunner::Do(blob::Ensured& action) { Finish(action.id, action.sites); }
 
 void BlobRunner::Do(blob::GaveUp& action) {
-  Finish(action.id,
-         Status(Code::kTimeout, action.lacking,
-                "these chunks are durable at the primary; ask again, or see: kembarctl status"));
+  Finish(
+      action.id,
+      Status(Code::kTimeout, action.lacking,
+             Msg("these chunks are durable at the primary; ask again, or see: kembarctl status")));
 }
 
 void BlobRunner::Finish(uint64_t id, Result<uint32_t> result) {
@@ -215,7 +216,8 @@ Result<blob::EnsureChanged> BlobRunner::MirrorsOf(const std::string& log) const 
   ASSIGN_OR_RETURN(const auto statuses, engine_->ReadStatus(log));
   const ReplicaStatus& status = statuses.begin()->second;
   if (status.role != Role::kPrimary) {
-    return Status(Code::kNotPrimary, "node " + options_.node + " is not the primary of log " + log);
+    return Status(Code::kNotPrimary,
+                  Msg("node {} is not the primary of log {}", {options_.node, log}));
   }
   blob::EnsureChanged now{.need = status.control.config.RequiredMirrors()};
   for (const PeerStatus& peer : status.peers) {
@@ -230,9 +232,9 @@ Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log,
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, digests));
   if (!missing.empty()) {
     return {Code::kPrecondition,
-            std::to_string(missing.size()) + " of these chunks are not held by node " +
-                options_.node + ", such as " + ToHex(missing.front()),
-            "find them with Missing, and Put them first"};
+            Msg("{} of these chunks are not held by node {}, such as {}",
+                {missing.size(), options_.node, ToHex(missing.front())}),
+            Msg("find them with Missing, and Put them first")};
   }
   const MutexLock lock(&mutex_);
   const auto waiting = waiting_.find(id);

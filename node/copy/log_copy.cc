@@ -21,7 +21,7 @@ namespace kembar {
 namespace {
 
 constexpr size_t kSizeBytes = 4;
-constexpr char kDamagedHint[] = "export the log into an empty directory";
+constexpr Words kDamagedHint("export the log into an empty directory");
 // Format 1 states no number. Its export could write a new root over damaged records, so its LOG.end
 // vouches for nothing.
 constexpr uint64_t kCopyFormat = 2;
@@ -35,7 +35,7 @@ constexpr size_t kGapHeaderBytes = 1 + 2 * sizeof(uint64_t);
 Status LogCopy::OpenFile(const std::string& path, bool write, File* file, const Part& each) {
   const int flags = (write ? O_RDWR | O_CREAT : O_RDONLY) | O_CLOEXEC;
   *file = {.path = path, .fd = Fd(open(path.c_str(), flags, 0600))};
-  if (!file->fd.ok()) return SystemError("open " + path);
+  if (!file->fd.ok()) return SystemError(Msg("open {}", {path}));
   // Drop the page cache, so that we read from the disk and not what an export has just written.
   posix_fadvise(file->fd.get(), 0, 0, POSIX_FADV_DONTNEED);
   const Status read = ReadParts(file, each);
@@ -46,7 +46,7 @@ Status LogCopy::OpenFile(const std::string& path, bool write, File* file, const 
 // An interrupted export may leave an incomplete part at the end.
 Status LogCopy::Cut(File* file) {
   if (!file->cut && ftruncate(file->fd.get(), static_cast<off_t>(file->bytes)) != 0) {
-    return SystemError("cut " + file->path);
+    return SystemError(Msg("cut {}", {file->path}));
   }
   file->cut = true;
   return {};
@@ -61,7 +61,7 @@ Status LogCopy::ReadParts(File* file, const Part& each) {
     if (!whole) return {};
     const uint64_t size = ReadBigEndian64(std::string(kSizeBytes, '\0') + part);
     if (size > kAppendBytesMax) {
-      return {Code::kCorrupt, file->path + " is damaged at byte " + std::to_string(file->bytes),
+      return {Code::kCorrupt, Msg("{} is damaged at byte {}", {file->path, file->bytes}),
               kDamagedHint};
     }
     ASSIGN_OR_RETURN(whole, ReadAt(fd, file->path, begin, size, &part));
@@ -84,7 +84,7 @@ Status LogCopy::AddPart(File* file, std::string_view part) {
 Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bool write) {
   std::error_code error;
   if (write) std::filesystem::create_directories(dir, error);
-  if (error) return Status(Code::kIo, "create " + dir + ": " + error.message());
+  if (error) return Status(Code::kIo, Msg("create {}: {}", {dir, ErrnoMsg(error.value())}));
   LogCopy copy;
   copy.end_path_ = dir + "/" + log + ".end";
   std::string word;
@@ -92,9 +92,9 @@ Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bo
       word >> copy.end_format_;
   if (copy.end_format_ > kCopyFormat) {
     return Status(Code::kPrecondition,
-                  copy.end_path_ + " states format " + std::to_string(copy.end_format_) +
-                      ", and this program knows formats up to " + std::to_string(kCopyFormat),
-                  "use a newer kembarctl");
+                  Msg("{} states format {}, and this program knows formats up to {}",
+                      {copy.end_path_, copy.end_format_, kCopyFormat}),
+                  Msg("use a newer kembarctl"));
   }
   const auto record = [&](std::string_view frame, uint64_t) { return copy.TakeRecord(frame); };
   RETURN_IF_ERROR(OpenFile(dir + "/" + log + ".records", write, &copy.records_, record));
@@ -108,10 +108,9 @@ Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bo
 
 // Without an edge, zeros stand for it, and the root only shows whether the copy has changed.
 Status LogCopy::TakeGap(std::string_view part) {
-  Status damaged(
-      Code::kCorrupt,
-      "the gap after record " + std::to_string(records()) + " in " + records_.path + " is damaged",
-      kDamagedHint);
+  Status damaged(Code::kCorrupt,
+                 Msg("the gap after record {} in {} is damaged", {records(), records_.path}),
+                 kDamagedHint);
   if (part.size() < kGapHeaderBytes) return damaged;
   const uint64_t first = ReadBigEndian64(part.substr(1, sizeof(uint64_t)));
   const uint64_t last = ReadBigEndian64(part.substr(1 + sizeof(uint64_t), sizeof(uint64_t)));
@@ -136,8 +135,7 @@ Status LogCopy::TakeRecord(std::string_view frame) {
   if (frame.starts_with(kGapMark)) return TakeGap(frame);
   const Result<RecordView> record = ViewRecord(frame);
   if (!record.ok() || record->index != records() + 1) {
-    return {Code::kCorrupt,
-            "record " + std::to_string(records() + 1) + " in " + records_.path + " is damaged",
+    return {Code::kCorrupt, Msg("record {} in {} is damaged", {records() + 1, records_.path}),
             kDamagedHint};
   }
   if (record->kind == RecordKind::kPut && IsDocument(record->item)) {
@@ -182,7 +180,7 @@ Result<bool> LogCopy::CheckAgainst(
   // Two logs that share a record share all before it. So either sign shows that the copy is
   // damaged, and that it is not the last copy of another history.
   if (!same_last && (whole || !same_end)) {
-    return Status(Code::kDiverged, records_.path + " holds another history of the log",
+    return Status(Code::kDiverged, Msg("{} holds another history of the log", {records_.path}),
                   kDamagedHint);
   }
   RETURN_IF_ERROR(BeginAnew());
@@ -197,7 +195,7 @@ Status LogCopy::BeginAnew() {
   RETURN_IF_ERROR(DeleteDurably(path));
   records_ = {.path = path,
               .fd = Fd(open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600))};
-  if (!records_.fd.ok()) return SystemError("open " + path);
+  if (!records_.fd.ok()) return SystemError(Msg("open {}", {path}));
   tree_ = {};
   named_.clear();
   gaps_.clear();
@@ -207,7 +205,8 @@ Status LogCopy::BeginAnew() {
 
 Status LogCopy::CheckLast(std::string_view frame) const {
   if (merkle::HashLeaf(frame) == last_leaf_) return {};
-  return {Code::kDiverged, records_.path + " holds another history of the log", kDamagedHint};
+  return {Code::kDiverged, Msg("{} holds another history of the log", {records_.path}),
+          kDamagedHint};
 }
 
 Status LogCopy::AddRecord(std::string_view frame) {
@@ -248,15 +247,16 @@ Status LogCopy::AddChunk(const Digest& digest, std::string_view chunk) {
 Status LogCopy::Sync() {
   for (File* file : {&records_, &chunks_}) {
     RETURN_IF_ERROR(Cut(file));
-    if (fsync(file->fd.get()) != 0) return SystemError("sync " + file->path);
+    if (fsync(file->fd.get()) != 0) return SystemError(Msg("sync {}", {file->path}));
   }
   if (!replaced_.empty()) {
     if (records() < end_records_) return MoreThanTheNode();
     if (fills_gaps_ && !CheckEnd().ok()) {
-      return {Code::kDiverged, replaced_ + " holds another history of the log", kDamagedHint};
+      return {Code::kDiverged, Msg("{} holds another history of the log", {replaced_}),
+              kDamagedHint};
     }
     if (std::rename(records_.path.c_str(), replaced_.c_str()) != 0)
-      return SystemError("replace " + replaced_);
+      return SystemError(Msg("replace {}", {replaced_}));
     records_.path = std::exchange(replaced_, {});
   }
   return WriteFile(end_path_, std::to_string(records()) + " " + ToHex(root()) + "\nformat " +
@@ -265,12 +265,12 @@ Status LogCopy::Sync() {
 
 Status LogCopy::CheckEnd() const {
   if (end_root_.empty()) {
-    return {Code::kCorrupt, end_path_ + " cannot be read: no export into this copy has finished"};
+    return {Code::kCorrupt,
+            Msg("{} cannot be read: no export into this copy has finished", {end_path_})};
   }
   if (records() >= end_records_ && ToHex(tree_at_end_.Root()) == end_root_) return {};
-  return {Code::kCorrupt, records_.path + " was cut or changed: it has " +
-                              std::to_string(std::min(records(), end_records_)) + " of " +
-                              std::to_string(end_records_) + " records"};
+  return {Code::kCorrupt, Msg("{} was cut or changed: it has {} of {} records",
+                              {records_.path, std::min(records(), end_records_), end_records_})};
 }
 
 Status LogCopy::ForEachRecord(const std::function<Status(std::string_view frame)>& each) {
@@ -281,17 +281,19 @@ Status LogCopy::ForEachRecord(const std::function<Status(std::string_view frame)
 
 Result<std::string> LogCopy::ReadChunk(const Digest& digest) const {
   const auto held = held_.find(digest);
-  if (held == held_.end()) return Status(Code::kNotFound, "the copy lacks chunk " + ToHex(digest));
+  if (held == held_.end())
+    return Status(Code::kNotFound, Msg("the copy lacks chunk {}", {ToHex(digest)}));
   const auto& [begin, size] = held->second;
   std::string chunk;
   ASSIGN_OR_RETURN(const bool whole, ReadAt(chunks_.fd.get(), chunks_.path, begin, size, &chunk));
   if (whole && Sha256({chunk}) == digest) return chunk;
-  return Status(Code::kCorrupt, "chunk " + ToHex(digest) + " in " + chunks_.path + " is damaged");
+  return Status(Code::kCorrupt, Msg("chunk {} in {} is damaged", {ToHex(digest), chunks_.path}));
 }
 
 Status MoreThanTheNode() {
-  return {Code::kPrecondition, "the copy has more records than the node has committed",
-          "use a node that is in sync; if a failover has lost records, use an empty directory"};
+  return {
+      Code::kPrecondition, Msg("the copy has more records than the node has committed"),
+      Msg("use a node that is in sync; if a failover has lost records, use an empty directory")};
 }
 
 }  // namespace kembar

@@ -23,7 +23,9 @@ constexpr bool kCheckInvariants = false;
 
 Now EngineNow() { return {.mono_ms = MonoMs(), .wall_us = WallUs()}; }
 
-Status Stopping() { return {Code::kCancelled, "the node is stopping", "retry in a moment"}; }
+Status Stopping() {
+  return {Code::kCancelled, Msg("the node is stopping"), Msg("retry in a moment")};
+}
 
 // The greatest size that the frames of an append can have.
 size_t FrameBytesOf(const AppendRequest& request) {
@@ -37,22 +39,23 @@ size_t FrameBytesOf(const AppendRequest& request) {
 }
 
 Status CheckAppendForm(const AppendRequest& request) {
-  if (request.drafts.empty()) return {Code::kInvalid, "drafts: an append needs at least one"};
+  if (request.drafts.empty()) return {Code::kInvalid, Msg("drafts: an append needs at least one")};
   RETURN_IF_ERROR(ValidateSource(request.source));
-  if (request.position == 0) return {Code::kInvalid, "position: must be above 0"};
+  if (request.position == 0) return {Code::kInvalid, Msg("position: must be above 0")};
   for (size_t i = 0; i < request.drafts.size(); ++i) {
     Status status = ValidateDraft(request.drafts[i]);
     if (status.ok() && request.drafts[i].item.starts_with(kSchemaPrefix) &&
         !request.source.starts_with(kDatabaseSources)) {
-      status = {Code::kDenied, "only the capture of a database may append the SQL of its schema"};
+      status = {Code::kDenied,
+                Msg("only the capture of a database may append the SQL of its schema")};
     }
-    if (!status.ok()) return status.Prepend("drafts[" + std::to_string(i) + "]");
+    if (!status.ok()) return status.Prepend(Msg("drafts[{}]", {i}));
   }
   if (const size_t bytes = FrameBytesOf(request); bytes > kAppendBytesMax) {
     return {Code::kInvalid,
-            "drafts: " + std::to_string(bytes) + " bytes, more than the " +
-                std::to_string(kAppendBytesMax) + " that one append may hold",
-            "append it in smaller batches"};
+            Msg("drafts: {} bytes, more than the {} that one append may hold",
+                {bytes, kAppendBytesMax}),
+            Msg("append it in smaller batches")};
   }
   return {};
 }
@@ -60,16 +63,16 @@ Status CheckAppendForm(const AppendRequest& request) {
 // A log id is a part of keys, URLs, metrics and file names.
 Status CheckLogId(const std::string& log) {
   if (!IsPlainName(log, kLogIdBytesMax) || log.front() == '.') {
-    return {Code::kInvalid, "log id \"" + log +
-                                "\": must be letters, digits, '-', '_' or '.', not beginning "
-                                "with '.', and at most " +
-                                std::to_string(kLogIdBytesMax) + " bytes"};
+    return {Code::kInvalid, Msg("log id \"{}\": must be letters, digits, '-', '_' or '.', not "
+                                "beginning with '.', and at most {} bytes",
+                                {log, kLogIdBytesMax})};
   }
   return {};
 }
 
 Status UnknownLog(const std::string& log, const std::string& node) {
-  return {Code::kNotFound, "node " + node + " does not hold log " + log, "see: kembarctl status"};
+  return {Code::kNotFound, Msg("node {} does not hold log {}", {node, log}),
+          Msg("see: kembarctl status")};
 }
 
 }  // namespace
@@ -100,7 +103,7 @@ Engine::Engine(EngineOptions options, Store* store, SendToPeer send)
           options_.is_lost) {}
 
 Status Engine::Start() {
-  ASSIGN_OR_RETURN(const auto logs, store_->Logs().Prepend("list the logs of the store"));
+  ASSIGN_OR_RETURN(const auto logs, store_->Logs().Prepend(Msg("list the logs of the store")));
   const Now now = EngineNow();
   for (const std::string& log : logs) RETURN_IF_ERROR(pump_.Open(log, now));
   loop_->RunAndWait([this] {
@@ -175,8 +178,8 @@ Ticket Engine::Append(const std::string& log, AppendRequest request, ReplyFn don
   const Ticket ticket = request.ticket = next_ticket_++;
   Status status = CheckAppendForm(request);
   if (const MutexLock lock(&mutex_); status.ok() && jobs_.size() >= options_.queue_max) {
-    status = Status(Code::kUnavailable, "this node is too busy: its queue is full",
-                    "retry with the same position in a moment");
+    status = Status(Code::kUnavailable, Msg("this node is too busy: its queue is full"),
+                    Msg("retry with the same position in a moment"));
   }
   if (status.ok()) {
     PostOrder(log, std::move(request), ticket, std::move(done));
@@ -263,25 +266,20 @@ Status Engine::WhyWaiting(const std::string& log, const Waiter& waiter, Now now)
     Result<uint64_t> found = store_->FindPosition(log, waiter.source, waiter.position);
     if (found.ok()) index = *found;
   }
-  std::string text = "not acknowledged in time: ";
-  if (index != 0) {
-    text += "held here on " + options_.node + " at index " + std::to_string(index);
-  } else {
-    text += "not yet durable here on " + options_.node;
-  }
-  std::string waits;
+  Msg text =
+      index != 0
+          ? Msg("not acknowledged in time: held here on {} at index {}", {options_.node, index})
+          : Msg("not acknowledged in time: not yet durable here on {}", {options_.node});
+  std::vector<Msg> waits;
   for (const PeerStatus& peer : status.peers) {
     if (!peer.member || (index != 0 && peer.durable_index >= index)) continue;
-    waits += (waits.empty() ? "" : ", ") + peer.name;
-    if (!peer.connected) {
-      waits += " (no link)";
-    } else {
-      waits += " (linked, holds up to " + std::to_string(peer.durable_index) + ")";
-    }
-    if (!peer.trouble.empty()) waits += " [" + peer.trouble + "]";
+    waits.push_back(peer.connected
+                        ? Msg("{} (linked, holds up to {})", {peer.name, peer.durable_index})
+                        : Msg("{} (no link)", {peer.name}));
+    if (!peer.trouble.empty()) waits.back() += " [" + Msg::Finished(peer.trouble) + "]";
   }
-  if (!waits.empty()) text += ", waits for mirror " + waits;
-  return {Code::kTimeout, text, "safe to retry with the same source and position"};
+  if (!waits.empty()) text = Msg("{}, waits for mirror {}", {text, Msg::Join(waits, ", ")});
+  return {Code::kTimeout, text, Msg("safe to retry with the same source and position")};
 }
 
 void Engine::Remove(const std::string& log, RemoveLog order, ReplyFn done) {
@@ -306,11 +304,11 @@ Status Engine::CheckGone(const std::string& log, Now now) const {
   for (const Member& other : replica->status(now).control.config.Nodes()) {
     if (other.name == options_.node || !options_.accept_log) continue;
     if (!options_.accept_log(log, other.name)) continue;
-    return {Code::kPrecondition,
-            "the configuration of " + options_.node + " lets " + other.name + " bring log " + log +
-                " back",
-            "remove " + log + " from accept_logs, or the [[peer]] " + other.name +
-                ", and type: systemctl reload kembard"};
+    return {
+        Code::kPrecondition,
+        Msg("the configuration of {} lets {} bring log {} back", {options_.node, other.name, log}),
+        Msg("remove {} from accept_logs, or the [[peer]] {}, and type: systemctl reload kembard",
+            {log, other.name})};
   }
   return {};
 }
@@ -353,7 +351,7 @@ void Engine::PeerMessage(const std::string& peer, const std::string& log, Messag
 Status Engine::Join(const std::string& log, const std::string& peer, Now now) {
   RETURN_IF_ERROR(CheckLogId(log));
   if (!options_.accept_log || !options_.accept_log(log, peer)) {
-    return {Code::kInvalid, "the configuration does not allow this node to mirror it"};
+    return {Code::kInvalid, Msg("the configuration does not allow this node to mirror it")};
   }
   const auto [count, uncounted] = logs_of_.try_emplace(peer, 0);
   if (uncounted) {
@@ -364,8 +362,8 @@ Status Engine::Join(const std::string& log, const std::string& peer, Now now) {
     }
   }
   if (count->second >= options_.logs_per_peer_max) {
-    return {Code::kFull, "this node mirrors " + std::to_string(count->second) + " logs of " + peer +
-                             " already (mirror.logs_per_peer)"};
+    return {Code::kFull, Msg("this node mirrors {} logs of {} already (mirror.logs_per_peer)",
+                             {count->second, peer})};
   }
   RETURN_IF_ERROR(pump_.Open(log, now));
   ++count->second;

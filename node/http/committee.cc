@@ -44,7 +44,7 @@ Result<std::optional<Account>> CommitteePages::FindAccount(const std::string& lo
 Result<WebAnswer> CommitteePages::Route(const WebRequest& request) {
   if (request.post && request.from_other_site) {
     ReportRefusal(Refused::kHttp, request.address, "another site has sent the form");
-    return LoginForm(request, 403, {"Log in on this page.", "Silakan masuk di halaman ini."});
+    return LoginForm(request, 403, Words("Log in on this page."));
   }
   const auto cookie = request.cookies.find(cookie_);
   const std::string secret = cookie == request.cookies.end() ? "" : cookie->second;
@@ -74,9 +74,7 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
   if (const int64_t wait_ms = attempts_.Begin(who, request.address, MonoMs()); wait_ms > 0) {
     ReportRefusal(Refused::kHttp, request.address, "too many wrong passwords");
     WebAnswer refused =
-        LoginForm(request, 429,
-                  {"There were too many wrong attempts. Try again in {} min.",
-                   "Terlalu banyak percobaan yang salah. Coba lagi dalam {} menit."},
+        LoginForm(request, 429, Words("There were too many wrong attempts. Try again in {} min."),
                   {std::to_string((wait_ms + 59'999) / 60'000)});
     refused.headers["Retry-After"] = std::to_string((wait_ms + 999) / 1'000);
     return refused;
@@ -92,8 +90,7 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
     // What was typed as an unknown name may be a password.
     ReportRefusal(Refused::kHttp, request.address,
                   account ? "a wrong password for " + who : "a login with an unknown name");
-    return LoginForm(request, 403,
-                     {"The name or the password is wrong.", "Nama atau kata sandi salah."});
+    return LoginForm(request, 403, Words("The name or the password is wrong."));
   }
   attempts_.Succeed(who, request.address);
   spdlog::info("page_login log={} account={} from={}", log, name, request.address);
@@ -105,10 +102,10 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
 WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status, const Words& trouble,
                                     const std::vector<std::string>& values) const {
   HtmlPage page(request.query, WallUs());
-  page.Head(page.Say({"Log in to Kembar", "Masuk ke Kembar"}));
-  page.Html("<main class=login><h1>{}</h1>\n", {page.Say({"Log in to Kembar", "Masuk ke Kembar"})});
-  page.Paragraph(page.Say({"See whether your tender packages are stored whole at both sites.",
-                           "Lihat apakah paket tender Anda tersimpan lengkap di kedua situs."}));
+  page.Head(page.Say(Words("Log in to Kembar")));
+  page.Html("<main class=login><h1>{}</h1>\n", {page.Say(Words("Log in to Kembar"))});
+  page.Paragraph(
+      page.Say(Words("See whether your tender packages are stored whole at both sites.")));
   if (!trouble.english.empty()) {
     page.Html("<p role=alert>");
     page.State(Severity::kCritical, page.Say(trouble, values));
@@ -120,17 +117,16 @@ WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status, const
       R"(<label>{}<input name={} value="{}" required autocapitalize=none {}></label>)";
   if (packages_.catalog->Logs().size() > 1) {
     const std::string office = Parameter(request.form, "office");
-    page.Html(kField, {page.Say({"Office", "Kantor"}), "office",
+    page.Html(kField, {page.Say(Words("Office")), "office",
                        office.empty() ? page.Asked("log") : office, ""});
   }
-  page.Html(kField, {page.Say({"Name", "Nama"}), "name", Parameter(request.form, "name"),
+  page.Html(kField, {page.Say(Words("Name")), "name", Parameter(request.form, "name"),
                      "autocomplete=username"});
-  page.Html(kField, {page.Say({"Password", "Kata sandi"}), "password", "",
+  page.Html(kField, {page.Say(Words("Password")), "password", "",
                      "type=password autocomplete=current-password"});
   page.Html("<button>{}</button></form>\n<small>{}</small>\n",
-            {page.Say({"Log in", "Masuk"}),
-             page.Say({"The IT staff of the LPSE give you an account, or a new password.",
-                       "Akun dan kata sandi baru diberikan oleh staf TI LPSE."})});
+            {page.Say(Words("Log in")),
+             page.Say(Words("The IT staff of the LPSE give you an account, or a new password."))});
   WebAnswer answer{page.End()};
   answer.status = status;
   return answer;
@@ -147,7 +143,7 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
   NodeSnapshot snapshot = snapshot_();
   std::erase_if(snapshot.logs, [&log](const auto& one) { return one.first != log; });
   if (snapshot.logs.empty()) {
-    return {RenderFailure(query, {Code::kUnavailable, "the state of " + log + " is not known"})};
+    return {RenderFailure(query, {Code::kUnavailable, Msg("the state of {} is not known", {log})})};
   }
   // A hub has links with other offices too.
   const Config& members = snapshot.logs.at(log).control.config;
@@ -158,7 +154,8 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
   std::erase_if(snapshot.clocks_apart_ms, is_stranger);
   if (request.path == "/") return {RenderStatusPage(snapshot, query, packages)};
   if (request.path == "/package") return {RenderPackage(snapshot, query, packages)};
-  if (request.path != "/report") return {RenderFailure(query, {Code::kNotFound, "no such page"})};
+  if (request.path != "/report")
+    return {RenderFailure(query, {Code::kNotFound, Msg("no such page")})};
   WebAnswer report{RenderReport(snapshot, query, packages)};
   if (report.type.starts_with("text/markdown")) {
     report.headers["Content-Disposition"] = "attachment; filename=kembar.md";

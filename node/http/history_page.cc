@@ -29,16 +29,15 @@ int64_t HeightOf(int64_t ms) {
 // Draws a bar for each delay that is known. A sentence above the picture says what matters in it.
 void PlotOfDay(const std::vector<Delays>& slots, HtmlPage* page) {
   const auto ago = [page](int64_t count) {
-    if (count == 0) return page->Say({"now", "sekarang"});
-    return page->Say({"{} ago", "{} yang lalu"}, {page->Duration(count * kOneDay.slot_s * 1'000)});
+    if (count == 0) return page->Say(Words("now"));
+    return page->Say(Words("{} ago"), {page->Duration(count * kOneDay.slot_s * 1'000)});
   };
   const auto longest = std::ranges::max_element(slots, {}, &Delays::other_site_ms);
-  page->Section(
-      {"Delay to the other site, last 24 hours", "Jeda ke situs lain, 24 jam terakhir"},
-      longest->other_site_ms < 0
-          ? page->Say({"Nothing is known yet.", "Belum ada yang diketahui."})
-          : page->Say({"At most {}, {}.", "Paling lama {}, {}."},
-                      {page->Duration(longest->other_site_ms), ago(slots.end() - longest - 1)}));
+  page->Section(Words("Delay to the other site, last 24 hours"),
+                longest->other_site_ms < 0
+                    ? page->Say(Words("Nothing is known yet."))
+                    : page->Say(Words("At most {}, {}."), {page->Duration(longest->other_site_ms),
+                                                           ago(slots.end() - longest - 1)}));
   std::string bars;
   for (size_t i = 0; i < slots.size(); ++i) {
     const int64_t ms = slots[i].other_site_ms;
@@ -79,10 +78,9 @@ class DayStrip {
       const char* const top = !days_[i] ? "18" : *days_[i] ? "10" : "0";
       path += "M" + std::to_string(10 * i) + " 20V" + top + "h7V20";
     }
-    std::string text = page_->Say(fine.empty() ? Words{"nothing is known", "belum ada catatan"}
-                                               : Words{"no trouble", "tanpa gangguan"});
+    std::string text = page_->Say(fine.empty() ? Words("nothing is known") : Words("no trouble"));
     if (troubled_us_ != 0) {
-      text = page_->Say({"last trouble on {}", "gangguan terakhir {}"}, {page_->Day(troubled_us_)});
+      text = page_->Say(Words("last trouble on {}"), {page_->Day(troubled_us_)});
     }
     page_->Html(R"(<div class=strip><div>{}<small>{}</small></div><svg aria-hidden=true )"
                 R"(preserveAspectRatio=none viewBox="0 0 297 20"><path d="{}"/>)"
@@ -105,19 +103,6 @@ void StripOfChecks(const LogAccess& access, const char* prefix, const Words& nam
   strip.Write(name);
 }
 
-// The mirror that is least behind. -1: none is known.
-int64_t DelayToMirrorMs(const ReplicaStatus& status) {
-  if (status.role != Role::kPrimary) return MirrorLagMs(status);
-  int64_t best_ms = -1;
-  for (const PeerStatus& peer : status.peers) {
-    // A disconnected mirror may hold everything, but is known to exist only up to the last contact.
-    int64_t ms = PeerLagMs(status, peer);
-    if (ms == 0 && !peer.connected) ms = peer.contact_ms_ago;
-    if (peer.member && ms >= 0 && (best_ms < 0 || ms < best_ms)) best_ms = ms;
-  }
-  return best_ms;
-}
-
 }  // namespace
 
 void HistorySections(const NodeSnapshot& node, const std::string& log, const LogAccess* access,
@@ -125,9 +110,8 @@ void HistorySections(const NodeSnapshot& node, const std::string& log, const Log
   if (node.delays == nullptr) return;
   page->Html("<div class=two>");
   PlotOfDay(node.delays->Of(log, kOneDay, node.wall_us), page);
-  page->Section({"Last 30 days", "30 hari terakhir"},
-                page->Say({"One bar is one day. A high bar means trouble.",
-                           "Satu balok, satu hari. Balok tinggi berarti gangguan."}));
+  page->Section(Words("Last 30 days"),
+                page->Say(Words("One bar is one day. A high bar means trouble.")));
   DayStrip line(page), recording(page);
   const int64_t late_ms = node.source_silence_ms > 0 ? node.source_silence_ms / 3 : kSourceLateMs;
   const std::vector<Delays> slots = node.delays->Of(log, kOneMonth, node.wall_us);
@@ -137,28 +121,14 @@ void HistorySections(const NodeSnapshot& node, const std::string& log, const Log
     if (slots[i].other_site_ms >= 0) line.Note(time_us, slots[i].other_site_ms <= kLineLateMs);
     if (slots[i].source_ms >= 0) recording.Note(time_us, slots[i].source_ms <= late_ms);
   }
-  line.Write({"Line between the sites", "Saluran antarsitus"});
-  recording.Write({"Recording of SPSE", "Perekaman SPSE"});
+  line.Write(Words("Line between the sites"));
+  recording.Write(Words("Recording of SPSE"));
   if (access != nullptr && access->reader.SeesAll()) {
-    StripOfChecks(*access, kAuditPrefix, {"Audit of the content", "Audit isi"}, page);
-    StripOfChecks(*access, kDrillPrefix, {"Restore drill", "Uji pemulihan"}, page);
+    StripOfChecks(*access, kAuditPrefix, Words("Audit of the content"), page);
+    StripOfChecks(*access, kDrillPrefix, Words("Restore drill"), page);
   }
   page->EndSection();
   page->Html("</div>\n");
-}
-
-void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history) {
-  const auto logs = engine->ReadStatus({});
-  if (!logs.ok()) return;
-  std::map<std::string, Delays> now;
-  for (const auto& [log, status] : *logs) {
-    Delays& delays = now[log];
-    delays.other_site_ms = DelayToMirrorMs(status);
-    for (const SourceSeen& source : sources.Of(log)) {
-      if (!source.retired) delays.source_ms = std::max(delays.source_ms, source.silent_ms);
-    }
-  }
-  history->Note(WallUs(), now);
 }
 
 }  // namespace kembar

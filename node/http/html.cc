@@ -98,11 +98,11 @@ void HtmlPage::Begin(Severity worst, const std::string& title, const std::string
     Html(R"(<form role=search action="./"><label>{}<input type=search name=q value="{}"></label>)",
          {Say(search), Asked("q")});
     KeepInForm(log);
-    Html("<button>{}</button></form>", {Say({"Search", "Cari"})});
+    Html("<button>{}</button></form>", {Say(Words("Search"))});
   }
   Html("</header>\n<p class=old role=status>{}</p>\n<main>\n",
-       {Say({"This page is more than 5 minutes old. Load it again before you decide anything.",
-             "Halaman ini sudah lebih dari 5 menit. Muat ulang sebelum memutuskan apa pun."})});
+       {Say(Words(
+           "This page is more than 5 minutes old. Load it again before you decide anything."))});
 }
 
 HttpAnswer HtmlPage::End(const std::string& facts, const Account* account) {
@@ -115,7 +115,7 @@ HttpAnswer HtmlPage::End(const std::string& facts, const Account* account) {
   Link("", other, english ? "Bahasa Indonesia" : "English");
   if (account != nullptr) {
     Html(R"(<form method=post action="{}"><button>{}</button></form>)",
-         {Url("/logout", {}), Say({"Log out ({})", "Keluar ({})"}, {account->name})});
+         {Url("/logout", {}), Say(Words("Log out ({})"), {account->name})});
   }
   Html("</footer></body></html>\n");
   return {.body = std::move(out_), .type = "text/html; charset=utf-8"};
@@ -152,7 +152,7 @@ void HtmlPage::State(Severity severity, const std::string& text) {
 
 void HtmlPage::Calls(const std::vector<std::string>& calls) {
   if (calls.empty()) {
-    return Paragraph(Say({"Tell the IT staff of the LPSE.", "Beri tahu staf TI LPSE."}));
+    return Paragraph(Say(Words("Tell the IT staff of the LPSE.")));
   }
   for (const std::string& call : calls) {
     // The telephone number is what the text ends with.
@@ -161,10 +161,10 @@ void HtmlPage::Calls(const std::vector<std::string>& calls) {
     std::string number = call.substr(begin);
     std::erase_if(number, [](char c) { return c != '+' && (c < '0' || c > '9'); });
     if (number.size() < kTelephoneDigitsMin) {
-      Paragraph(Say({"Call: ", "Hubungi: "}) + call);
+      Paragraph(Say(Words("Call: ")) + call);
     } else {
       Html("<p>{}<a href=\"tel:{}\">{}</a></p>\n",
-           {Say({"Call: ", "Hubungi: "}) + call.substr(0, begin), number, call.substr(begin)});
+           {Say(Words("Call: ")) + call.substr(0, begin), number, call.substr(begin)});
     }
   }
 }
@@ -185,10 +185,11 @@ void HtmlPage::KeepInForm(const std::string& log) {
 
 void HtmlPage::BeginTable(const std::vector<Words>& headings) {
   Html("<table><thead><tr>");
-  for (Words heading : headings) {
+  for (const Words& heading : headings) {
     const bool number = heading.english.starts_with('#');
-    heading.english.remove_prefix(number ? 1 : 0);
-    Html(number ? "<th scope=col class=n>{}" : "<th scope=col>{}", {Say(heading)});
+    const std::string text = Say(heading);
+    Html(number ? "<th scope=col class=n>{}" : "<th scope=col>{}",
+         {text.substr(text.starts_with('#') ? 1 : 0)});
   }
   Html("</thead>\n");
 }

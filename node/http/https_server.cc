@@ -57,12 +57,13 @@ Result<PagePem> ReadPemOfPage(const PageConfig& config) {
   ERR_clear_error();
   std::tm ends{};
   if (!certificate || ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &ends) != 1) {
-    return Status(Code::kInvalid, config.certificate + " holds no certificate",
-                  "kembar-certificates page HOST");
+    return Status(Code::kInvalid, Msg("{} holds no certificate", {config.certificate}),
+                  Msg("kembar-certificates page HOST"));
   }
   if (!fits) {
-    return Status(Code::kInvalid, key_file + " does not hold the key of " + config.certificate,
-                  "name the file with the key, without a pass phrase, in page.key");
+    return Status(Code::kInvalid,
+                  Msg("{} does not hold the key of {}", {key_file, config.certificate}),
+                  Msg("name the file with the key, without a pass phrase, in page.key"));
   }
   keys.ends_us = int64_t{::timegm(&ends)} * 1'000'000;
   return keys;
@@ -168,7 +169,8 @@ void OnBrowserRequestEnd(void* /*unused*/, MHD_Connection* /*connection*/, void*
 Status CheckPageCertificate(const PageConfig& config) {
   ASSIGN_OR_RETURN(const PagePem keys, ReadPemOfPage(config));
   if (keys.ends_us > WallUs()) return {};
-  return {Code::kPrecondition, config.certificate + " has ended", "kembar-certificates page HOST"};
+  return {Code::kPrecondition, Msg("{} has ended", {config.certificate}),
+          Msg("kembar-certificates page HOST")};
 }
 
 void HttpsServer::Serve(const PageConfig& config) {
@@ -190,7 +192,8 @@ Status HttpsServer::Start(const PageConfig& config) {
   Stop();
   ASSIGN_OR_RETURN(const ListeningSocket socket, ListeningSocket::Open(config.listen));
   Fd fd(::fcntl(socket.fd().get(), F_DUPFD_CLOEXEC, 0));
-  if (!fd.ok()) return {Code::kIo, "cannot listen on " + config.listen + ": no descriptor is left"};
+  if (!fd.ok())
+    return {Code::kIo, Msg("cannot listen on {}: no descriptor is left", {config.listen})};
   listen_ = config.listen;
   certificate_ = std::move(keys.certificate);
   key_ = std::move(keys.key);
@@ -203,7 +206,8 @@ Status HttpsServer::Start(const PageConfig& config) {
       MHD_OPTION_PER_IP_CONNECTION_LIMIT, kBrowsersOfAddressMax, MHD_OPTION_CONNECTION_TIMEOUT,
       kBrowserIdleSeconds, MHD_OPTION_NOTIFY_COMPLETED, OnBrowserRequestEnd, nullptr,
       MHD_OPTION_END);
-  if (daemon_ == nullptr) return {Code::kIo, "HTTPS does not start with " + config.certificate};
+  if (daemon_ == nullptr)
+    return {Code::kIo, Msg("HTTPS does not start with {}", {config.certificate})};
   spdlog::info("page_listens address=https://{}/", socket.address());
   const MutexLock lock(&mutex_);
   ends_us_ = keys.ends_us;
@@ -218,7 +222,8 @@ void HttpsServer::Stop() {
 
 std::string HttpsServer::fault() const {
   const MutexLock lock(&mutex_);
-  return fault_.empty() && ends_us_ <= WallUs() ? "its certificate has ended" : fault_;
+  return fault_.empty() && ends_us_ <= WallUs() ? Msg("its certificate has ended").English()
+                                                : fault_;
 }
 
 }  // namespace kembar

@@ -46,9 +46,9 @@ class HubPage : HtmlPage {
   HttpAnswer Write() {
     Severity worst = offices_.empty() ? Severity::kWarning : offices_.front().verdict.severity;
     worst = std::min(worst, WorstOf(own_alarms_), IsWorse);
-    Begin(worst, Say({"Kembar at {}", "Kembar di {}"}, {SiteName(node_.node)}),
-          Say({"As of {}", "Keadaan per {}"}, {DatedMoment(now_us)}),
-          offices_.empty() ? Words() : Words{"Name of an office", "Nama kantor"});
+    Begin(worst, Say(Words("Kembar at {}"), {SiteName(node_.node)}),
+          Say(Words("As of {}"), {DatedMoment(now_us)}),
+          offices_.empty() ? Words() : Words("Name of an office"));
     ReadStakes();
     HubVerdict(worst);
     AlarmList(own_alarms_, /*see_all=*/true, this);
@@ -63,8 +63,7 @@ class HubPage : HtmlPage {
       Html("</details>\n");
     }
     return End(NodeLine(node_, *this) + " · " +
-               Say({"{} free on the disk", "sisa ruang disk {}"},
-                   {BytesText(node_.disk_free_bytes, language)}));
+               Say(Words("{} free on the disk"), {BytesText(node_.disk_free_bytes, language)}));
   }
 
  private:
@@ -105,36 +104,29 @@ class HubPage : HtmlPage {
       if (!office.stake) continue;
       all = {all.packages + office.stake->packages, AddDecimals(all.value, office.stake->value)};
     }
-    const std::string count = Count(offices_.size(), "office", {"offices", "kantor"});
+    const std::string count = Count(offices_.size(), Words("{office|offices}"));
     std::string sentence =
-        Say({"Of {}, {} critical and {} in need of a look.",
-             "Dari {}, {} kritis dan {} perlu diperhatikan."},
+        Say(Words("Of {}, {} critical and {} in need of a look."),
             {count, Number(critical), Number(offices_.size() - critical - safe)});
-    if (safe == offices_.size()) sentence = Say({"All {} are safe.", "Semua {} aman."}, {count});
+    if (safe == offices_.size()) sentence = Say(Words("All {} are safe."), {count});
     if (offices_.empty()) {
-      sentence = Say({"This server does not hold a log yet.", "Server ini belum menyimpan log."});
+      sentence = Say(Words("This server does not hold a log yet."));
     }
     Verdict(worst, SeverityWord(worst, language), sentence);
     if (all.packages > 0) {
-      Paragraph(Say(known ? Words{"At stake: {} worth {}.", "Yang terdampak: {} senilai {}."}
-                          : Words{"At stake: at least {} worth {}.",
-                                  "Yang terdampak: sedikitnya {} senilai {}."},
-                    {Packages(all.packages), Rupiah(all.value)}));
+      Paragraph(
+          Say(known ? Words("At stake: {} worth {}.") : Words("At stake: at least {} worth {}."),
+              {Packages(all.packages), Rupiah(all.value)}));
     }
     EndSection();
   }
 
   void ActionSection() {
     if (offices_.empty() || offices_.front().verdict.safe) return;
-    Section({"In need of action", "Perlu tindakan"},
-            Say({"The worst first. At stake are the incomplete packages, or the open tenders; "
-                 "without any schedule, all packages.",
-                 "Terburuk dahulu. Yang terdampak adalah paket yang tidak lengkap, atau tender "
-                 "yang berjalan; bila tidak ada jadwal, semua paket."}));
-    BeginTable({{"Office", "Kantor"},
-                {"State", "Keadaan"},
-                {"#Safe until", "Aman sampai"},
-                {"#At stake", "Terdampak"}});
+    Section(Words("In need of action"),
+            Say(Words("The worst first. At stake are the incomplete packages, or the open tenders; "
+                      "without any schedule, all packages.")));
+    BeginTable({Words("Office"), Words("State"), Words("#Safe until"), Words("#At stake")});
     for (size_t i = 0; i < std::min(offices_.size(), kOfficesInTable); ++i) {
       const HubOffice& office = offices_[i];
       const LogVerdict& verdict = office.verdict;
@@ -154,14 +146,12 @@ class HubPage : HtmlPage {
   }
 
   void GridSection() {
-    Section({"All offices", "Semua kantor"},
-            Say({"The number is the age of the newest data that is proven at a mirror site. An "
-                 "office without a sign is safe.",
-                 "Angkanya adalah umur data terbaru yang terbukti ada di situs cermin. Kantor "
-                 "tanpa tanda berarti aman."}));
+    Section(Words("All offices"),
+            Say(Words("The number is the age of the newest data that is proven at a mirror site. "
+                      "An office without a sign is safe.")));
     Html("<nav>");
-    for (const auto& [sort, words] : {std::pair("", Words{"Worst first", "Terburuk dahulu"}),
-                                      std::pair("name", Words{"By name", "Menurut nama"})}) {
+    for (const auto& [sort, words] :
+         {std::pair("", Words("Worst first")), std::pair("name", Words("By name"))}) {
       if (Asked("sort") == sort) {
         Html("<span aria-current=page>{}</span>", {Say(words)});
       } else {
@@ -183,7 +173,7 @@ class HubPage : HtmlPage {
       Html("<span>{}</span></a>\n", {Age(office.verdict.safe_until_us)});
     }
     Html("</div>\n");
-    if (offices_.empty()) Paragraph(Say({"No office was found.", "Kantor itu tidak ditemukan."}));
+    if (offices_.empty()) Paragraph(Say(Words("No office was found.")));
     EndSection();
   }
 

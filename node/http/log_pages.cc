@@ -15,17 +15,19 @@ namespace {
 constexpr size_t kRowKeyBytesMin = 4;
 
 Status NoSuchPackage(const std::string& typed) {
-  return {Code::kNotFound, "there is no package " + typed, "kembarctl package find WORD"};
+  return {Code::kNotFound, Msg("there is no package {}", {typed}),
+          Msg("kembarctl package find WORD")};
 }
 
 }  // namespace
 
 Result<LogAccess> LogAccess::Open(const NodeSnapshot& snapshot, const PackageReader& packages,
                                   std::string log) {
-  if (packages.catalog == nullptr) return Status(Code::kDenied, "packages are not shown here");
+  if (packages.catalog == nullptr) return Status(Code::kDenied, Msg("packages are not shown here"));
   if (log.empty() && snapshot.logs.size() == 1) log = snapshot.logs.begin()->first;
   const auto facts = snapshot.logs.find(log);
-  if (facts == snapshot.logs.end()) return Status(Code::kNotFound, "there is no log " + log);
+  if (facts == snapshot.logs.end())
+    return Status(Code::kNotFound, Msg("there is no log {}", {log}));
   LogAccess access{&snapshot, packages, packages.catalog->Sight(log, facts->second), {}};
   ASSIGN_OR_RETURN(access.settings, ReadPageSettings(access.sight));
   return access;
@@ -75,8 +77,8 @@ Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
   if (found.empty()) return NoSuchPackage(typed);
   if (found.size() == 1) return Tender(found.front()->package);
   return Status(Code::kInvalid,
-                "there are " + found[0]->package + " and " + found[1]->package + "; which one?",
-                "give the whole name");
+                Msg("there are {} and {}; which one?", {found[0]->package, found[1]->package}),
+                Msg("give the whole name"));
 }
 
 Result<std::vector<NeededDocument>> LogAccess::DocumentsOf(const TenderInfo& tender) const {
@@ -96,10 +98,9 @@ std::string LogAccess::SilentSitesText(const Wording& wording) const {
     if (peer.member && !peer.connected) silent.push_back(peer.name);
   }
   if (silent.empty()) return {};
-  return wording.Say({"There is no answer from {} now. What is said of it is its last report.",
-                      "Saat ini tidak ada jawaban dari {}. Keterangan tentangnya berasal dari "
-                      "laporan terakhirnya."},
-                     {wording.Sites(silent)});
+  return wording.Say(
+      Words("There is no answer from {} now. What is said of it is its last report."),
+      {wording.Sites(silent)});
 }
 
 void SortByValue(std::vector<const TenderInfo*>* tenders) {
@@ -117,7 +118,7 @@ void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* 
 }
 
 std::string NodeLine(const NodeSnapshot& node, const Wording& wording) {
-  return wording.Say({"Kembar {}, running for {}", "Kembar {}, berjalan selama {}"},
+  return wording.Say(Words("Kembar {}, running for {}"),
                      {node.version, wording.Duration(node.uptime_ms)});
 }
 
@@ -136,12 +137,12 @@ void AlarmList(const std::vector<Alarm>& alarms, bool see_all, HtmlPage* page) {
 
 void BeginStaffDetails(const std::vector<Alarm>& alarms, HtmlPage* page) {
   page->Html("<details><summary>{}</summary>\n<ul class=alarms>",
-             {page->Say({"For the IT staff", "Untuk staf TI"})});
+             {page->Say(Words("For the IT staff"))});
   for (const Alarm& alarm : alarms) {
     bool cut = false;
     page->Html("<li>");
     page->State(SeverityOf(alarm), page->StaffSentence(alarm, &cut));
-    page->Html("<small>{}", {SiteName(InfoOf(alarm.condition).advice.In(page->language))});
+    page->Html("<small>{}", {SiteName(PatternIn(page->language, InfoOf(alarm.condition).advice))});
     LinkToRunbook(alarm, page);
     if (cut) {
       page->Html(" ");

@@ -54,8 +54,7 @@ class LogAccess {
 // The greater value first.
 void SortByValue(std::vector<const TenderInfo*>* tenders);
 // The field of the header that searches packages.
-inline constexpr Words kSearchPackages = {"Tender code or name of a package",
-                                          "Kode tender atau nama paket"};
+inline constexpr Words kSearchPackages = Words("Tender code or name of a package");
 
 // The list of packages, with its filters. The page's query: q, a tender's code or a part of the
 // name, the title or the unit; state, such as "incomplete" or "open"; unit; min, a value; skip.

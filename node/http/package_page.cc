@@ -27,10 +27,10 @@ class PackagePage : HtmlPage {
   Result<HttpAnswer> Write() {
     ASSIGN_OR_RETURN(tender_, access_.Tender(Asked("package")));
     ASSIGN_OR_RETURN(documents_, access_.DocumentsOf(tender_));
-    Begin(SeverityOfPackage(tender_), TitleOfPackage(tender_),
-          Say({"As of {}, as {} sees it", "Keadaan per {}, menurut situs {}"},
-              {DatedMoment(now_us), SiteName(access_.sight.node)}),
-          kSearchPackages, access_.log());
+    Begin(
+        SeverityOfPackage(tender_), TitleOfPackage(tender_),
+        Say(Words("As of {}, as {} sees it"), {DatedMoment(now_us), SiteName(access_.sight.node)}),
+        kSearchPackages, access_.log());
     Html("<nav>");
     Link("./", {{"log", access_.log()}}, "‹ " + access_.Office());
     Html("</nav>\n");
@@ -46,27 +46,23 @@ class PackagePage : HtmlPage {
     Verdict(SeverityOfPackage(tender_), StateWord(tender_),
             PackageSentence(tender_, SitesOfPackage(access_.sight, tender_)));
     if (tender_.gone) {
-      Paragraph(Say({"Kembar keeps what it held. The IT staff can bring it back.",
-                     "Kembar masih menyimpan isinya. Staf TI dapat mengembalikannya."}));
+      Paragraph(Say(Words("Kembar keeps what it held. The IT staff can bring it back.")));
     } else {
       Flaws();
-      Paragraph(SiteName(CaveatText(tender_.assignment, tender_.unchecked_documents, language)));
+      Paragraph(
+          SiteName(TextIn(language, CaveatMsg(tender_.assignment, tender_.unchecked_documents))));
       Paragraph(Say(
-          {"Stored: {} and {}. The last change came at {}.",
-           "Tersimpan: {} dan {}. Perubahan terakhir masuk pada {}."},
+          Words("Stored: {} and {}. The last change came at {}."),
           {Documents(tender_.documents), Rows(tender_.items), DatedMoment(tender_.last_time_us)}));
     }
     // The package may be whole as far as it was recorded, while SPSE has gone on.
     const LogVerdict log = VerdictOf(*access_.node, access_.log(), NodeAlarms(*access_.node));
     const auto is_stale = [](const Evidence& one) { return !one.ok && one.name != "alarms"; };
     if (std::ranges::any_of(log.evidence, is_stale)) {
-      Paragraph(
-          log.safe_until_us == 0
-              ? Say({"The first copy is not proven yet, so SPSE may hold more of it.",
-                     "Salinan pertama belum terbukti, jadi di SPSE mungkin ada lebih banyak."})
-              : MomentSentence(log, now_us, language) + " " +
-                    Say({"What SPSE accepted later may be missing here.",
-                         "Yang masuk ke SPSE setelah itu mungkin belum ada di sini."}));
+      Paragraph(log.safe_until_us == 0
+                    ? Say(Words("The first copy is not proven yet, so SPSE may hold more of it."))
+                    : MomentSentence(log, now_us, language) + " " +
+                          Say(Words("What SPSE accepted later may be missing here.")));
     }
     Paragraph(access_.SilentSitesText(*this));
     if (SeverityOfPackage(tender_) != Severity::kOk) Calls(access_.settings.calls);
@@ -79,60 +75,54 @@ class PackagePage : HtmlPage {
     if (lacks == 0) return;
     Html("<ol>");
     for (size_t i = 0; i < std::min(lacks, kFlawsShown); ++i) {
-      Html("<li>{}", {FlawText(documents_[i], language)});
+      Html("<li>{}", {TextIn(language, FlawMsg(documents_[i]))});
     }
     Html("</ol>\n");
     const auto is_lost = [this](const NeededDocument& one) {
       return IsLack(one.flaw) &&
              (one.flaw != Flaw::kNotWhole || SitesOfDocument(access_.sight, one).empty());
     };
-    Paragraph(std::ranges::any_of(documents_, is_lost)
-                  ? Say({"If the IT staff cannot bring a file back, ask whoever uploaded it to "
-                         "upload it again in SPSE.",
-                         "Bila staf TI tidak dapat mengembalikan sebuah berkas, minta "
-                         "pengunggahnya mengunggah ulang di SPSE."})
-                  : Say({"The other site has these files, and this site fetches them from there.",
-                         "Berkas itu ada di situs lain, dan situs ini mengambilnya dari sana."}));
+    Paragraph(
+        std::ranges::any_of(documents_, is_lost)
+            ? Say(Words("If the IT staff cannot bring a file back, ask whoever uploaded it to "
+                        "upload it again in SPSE."))
+            : Say(Words("The other site has these files, and this site fetches them from there.")));
   }
 
   std::string Rows(uint64_t count) const {
-    return Count(count, "row of the database", {"rows of the database", "baris basis data"});
+    return Count(count, Words("{row|rows} of the database"));
   }
 
   void Facts() {
     const std::pair<Words, std::string> facts[] = {
-        {{"Tender code", "Kode tender"}, tender_.codes.empty() ? "" : tender_.Code()},
-        {{"Package code", "Kode paket"}, tender_.package},
-        {{"Work unit", "Satuan kerja"}, tender_.unit},
-        {{"Value", "Nilai"}, tender_.value.empty() ? "" : Rupiah(tender_.value)},
-        {{"Stage", "Tahap"}, StageText(tender_, now_us)}};
+        {Words("Tender code"), tender_.codes.empty() ? "" : tender_.Code()},
+        {Words("Package code"), tender_.package},
+        {Words("Work unit"), tender_.unit},
+        {Words("Value"), tender_.value.empty() ? "" : Rupiah(tender_.value)},
+        {Words("Stage"), StageText(tender_, now_us)}};
     Html("<div class=facts><dl>");
     for (const auto& [name, value] : facts) {
       if (!value.empty()) Html("<div><dt>{}<dd>{}</div>", {Say(name), value});
     }
     Html("</dl><a class=button href=\"{}\">{}</a></div>\n",
          {Url("report", {{"log", access_.log()}, {"package", tender_.package}}),
-          Say({"Print the statement", "Cetak surat keterangan"})});
+          Say(Words("Print the statement"))});
   }
 
   void DocumentsSection() {
     if (documents_.empty()) {
-      Section({"Documents", "Dokumen"});
-      Paragraph(Say({"This package has no documents.", "Paket ini tidak memiliki dokumen."}));
+      Section(Words("Documents"));
+      Paragraph(Say(Words("This package has no documents.")));
       return EndSection();
     }
-    Section({"Documents", "Dokumen"},
-            Say({"SHA-256 is the fingerprint of a file's content. This page shows no content.",
-                 "SHA-256 adalah sidik isi berkas. Halaman ini tidak menampilkan isinya."}));
-    BeginTable({{"Document", "Dokumen"},
-                {"Received", "Diterima"},
-                {"#Size", "Ukuran"},
-                {"Stored in", "Tersimpan di"}});
+    Section(
+        Words("Documents"),
+        Say(Words("SHA-256 is the fingerprint of a file's content. This page shows no content.")));
+    BeginTable({Words("Document"), Words("Received"), Words("#Size"), Words("Stored in")});
     for (size_t i = 0; i < std::min(documents_.size(), kDocumentsShown); ++i) Row(documents_[i]);
     Html("</table>\n");
     if (documents_.size() > kDocumentsShown) {
-      Paragraph(Say({"The statement lists all {}.", "Surat keterangan memuat semua {}."},
-                    {Documents(documents_.size())}));
+      Paragraph(Say(Words("The statement lists all {}."), {Documents(documents_.size())}));
     }
     EndSection();
   }
@@ -179,23 +169,20 @@ class PackagePage : HtmlPage {
     RETURN_IF_ERROR(ForEachVersion(*access_.sight.store, access_.log(), query, each));
     constexpr std::string_view kFolded = "<details><summary>{}</summary><table class=pairs>";
     if (!tables.empty()) {
-      Html(kFolded,
-           {Say({"{} in {}", "{} di {}"},
-                {Rows(tender_.items), Count(tables.size(), "table", {"tables", "tabel"})})});
+      Html(kFolded, {Say(Words("{} in {}"),
+                         {Rows(tender_.items), Count(tables.size(), Words("{table|tables}"))})});
       for (const auto& [table, rows] : tables) {
         Html("<tr><td>{}<td class=n>{}", {table, Number(rows)});
       }
       Html("</table></details>\n");
     }
-    const auto counted = [this](uint64_t n) {
-      return Count(n, "change", {"changes", "perubahan"});
-    };
-    Html(kFolded, {Say({"History: {}", "Riwayat: {}"}, {counted(changes)})});
+    const auto counted = [this](uint64_t n) { return Count(n, Words("{change|changes}")); };
+    Html(kFolded, {Say(Words("History: {}"), {counted(changes)})});
     size_t shown = 0;
     for (const auto& [date, day] : days) {
       if (++shown > kDaysOfChangesShown) break;
       Html("<tr><td>{}<td class=n>{}",
-           {Say({"Until {}", "Sampai {}"}, {DatedMoment(day.last_us)}), counted(day.changes)});
+           {Say(Words("Until {}"), {DatedMoment(day.last_us)}), counted(day.changes)});
     }
     Html("</table></details>\n");
     return {};

@@ -18,14 +18,13 @@ constexpr size_t kPackagesOfPage = 50;
 constexpr int64_t kListIsOldUs = 5'000'000;
 
 // The values of the parameter `state`.
-constexpr std::pair<std::string_view, Words> kStateTabs[] = {
-    {"", {"All", "Semua"}},
-    {"incomplete", {"Incomplete", "Tidak lengkap"}},
-    {"at-risk", {"At risk", "Belum pasti"}},
-    {"unproven", {"Unproven", "Belum terbukti"}},
-    {"open", {"Open", "Sedang berjalan"}},
-    {"complete", {"Complete", "Lengkap"}},
-    {"deleted", {"Deleted", "Dihapus"}}};
+constexpr std::pair<std::string_view, Words> kStateTabs[] = {{"", Words("All")},
+                                                             {"incomplete", Words("Incomplete")},
+                                                             {"at-risk", Words("At risk")},
+                                                             {"unproven", Words("Unproven")},
+                                                             {"open", Words("Open")},
+                                                             {"complete", Words("Complete")},
+                                                             {"deleted", Words("Deleted")}};
 constexpr const char* kValueSteps[] = {"200000000", "1000000000", "10000000000", "50000000000"};
 
 std::string_view StateNameOf(const PackageInfo& package) {
@@ -108,20 +107,20 @@ class PackageList {
     std::set<std::string> units;
     for (const TenderInfo* tender : seen_.tenders) units.insert(tender->unit);
     units.erase("");
-    const std::string any = page_->Say({"Any", "Semua"});
+    const std::string any = page_->Say(Words("Any"));
     page_->Html(R"(<form action="./"><label>{}<select name=unit>)",
-                {page_->Say({"Work unit", "Satuan kerja"})});
+                {page_->Say(Words("Work unit"))});
     Option("unit", "", any);
     for (const std::string& unit : units) Option("unit", unit, unit);
     page_->Html("</select></label><label>{}<select name=min>",
-                {page_->Say({"Value of at least", "Nilai sekurangnya"})});
+                {page_->Say(Words("Value of at least"))});
     Option("min", "", any);
     for (const char* value : kValueSteps) Option("min", value, page_->Rupiah(value));
     page_->Html(R"(</select></label><input type=hidden name=q value="{}">)"
                 R"(<input type=hidden name=state value="{}"><input type=hidden name=skip value=0>)",
                 {page_->Asked("q"), page_->Asked("state")});
     page_->KeepInForm(access_.log());
-    page_->Html("<button>{}</button></form>\n<nav>", {page_->Say({"Show", "Tampilkan"})});
+    page_->Html("<button>{}</button></form>\n<nav>", {page_->Say(Words("Show"))});
     for (const auto& tab : kStateTabs) {
       const std::string state(tab.first);
       const auto count = static_cast<uint64_t>(
@@ -138,44 +137,38 @@ class PackageList {
 
   void Table(const std::vector<const TenderInfo*>& chosen) {
     if (chosen.empty()) {
-      return page_->Paragraph(
-          page_->Say({"No package was found.", "Tidak ada paket yang ditemukan."}));
+      return page_->Paragraph(page_->Say(Words("No package was found.")));
     }
     if (by_key_) {
-      page_->Paragraph(page_->Say({"A row of these packages has the number that you have typed.",
-                                   "Sebuah baris data paket berikut memakai nomor yang dicari."}));
+      page_->Paragraph(
+          page_->Say(Words("A row of these packages has the number that you have typed.")));
     }
     size_t skip = 0;
     if (!ReadNumber(page_->Asked("skip"), &skip) || skip >= chosen.size()) skip = 0;
     const bool at_first = !AsksForPackages(*page_);
     const size_t end =
         std::min(chosen.size(), at_first ? kPackagesAtFirst : skip + kPackagesOfPage);
-    page_->BeginTable({{"Package", "Paket"},
-                       {"Stage", "Tahap"},
-                       {"#Documents", "Dokumen"},
-                       {"#Value", "Nilai"},
-                       {"State", "Keadaan"}});
+    page_->BeginTable(
+        {Words("Package"), Words("Stage"), Words("#Documents"), Words("#Value"), Words("State")});
     for (size_t i = skip; i < end; ++i) Row(*chosen[i]);
-    page_->Html(
-        "</table>\n<nav><span>{}</span>",
-        {page_->Say({"{} to {} of {}", "{} sampai {} dari {}"},
-                    {page_->Number(skip + 1), page_->Number(end), page_->Number(chosen.size())})});
+    page_->Html("</table>\n<nav><span>{}</span>",
+                {page_->Say(Words("{} to {} of {}"), {page_->Number(skip + 1), page_->Number(end),
+                                                      page_->Number(chosen.size())})});
     const std::string state = page_->Asked("state");
     if (skip > 0) {
       page_->Link("./", With(state, skip - std::min(skip, kPackagesOfPage)),
-                  page_->Say({"Previous", "Sebelumnya"}));
+                  page_->Say(Words("Previous")));
     }
     if (end < chosen.size()) {
       page_->Link("./", With(state, at_first ? 0 : end),
-                  at_first ? page_->Say({"Show more", "Tampilkan lebih banyak"})
-                           : page_->Say({"Next", "Berikutnya"}));
+                  at_first ? page_->Say(Words("Show more")) : page_->Say(Words("Next")));
     }
     page_->Html("</nav>\n");
   }
 
   std::string DocumentCount(const TenderInfo& tender) const {
     if (tender.missing_documents == 0) return page_->Number(tender.documents);
-    return page_->Say({"lacks {}", "kurang {}"}, {page_->Number(tender.missing_documents)});
+    return page_->Say(Words("lacks {}"), {page_->Number(tender.missing_documents)});
   }
 
   void Row(const TenderInfo& tender) {
@@ -205,18 +198,17 @@ std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen
     if (SeverityOfPackage(*tender) == Severity::kOk) ++complete;
   }
   std::string text = wording.Say(
-      {"{} worth {} in all; {} whole.", "{} senilai {} seluruhnya; {} lengkap."},
+      Words("{} worth {} in all; {} whole."),
       {wording.Packages(all.packages), wording.Rupiah(all.value), wording.Packages(complete)});
   if (!access.reader.SeesAll()) {
     std::string units;
     for (const std::string& unit : access.reader.account->units) {
       units += (units.empty() ? "" : "; ") + unit;
     }
-    text = wording.Say({"Your work units: {}. ", "Satuan kerja Anda: {}. "}, {units}) + text;
+    text = wording.Say(Words("Your work units: {}. "), {units}) + text;
   }
   if (wording.now_us - seen.list->read_us < kListIsOldUs) return text;
-  return text + wording.Say({" This list is as of {}.", " Daftar ini per {}."},
-                            {wording.Moment(seen.list->read_us)});
+  return text + wording.Say(Words(" This list is as of {}."), {wording.Moment(seen.list->read_us)});
 }
 
 }  // namespace
@@ -227,7 +219,7 @@ bool AsksForPackages(const HtmlPage& page) {
 }
 
 void PackagesSection(const LogAccess& access, const Result<LogAccess::Seen>& seen, HtmlPage* page) {
-  page->Section({"Packages", "Paket"}, seen.ok() ? PackagesSummary(access, *seen, *page) : "");
+  page->Section(Words("Packages"), seen.ok() ? PackagesSummary(access, *seen, *page) : "");
   const Status listed = seen.ok() ? PackageList(access, *seen, page).Write() : seen.status();
   if (!listed.ok()) page->Paragraph(page->Say(FailureWords(listed)));
   page->EndSection();

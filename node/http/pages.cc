@@ -70,35 +70,19 @@ HttpAnswer MirrorPage(const NodeSnapshot& snapshot, const HttpQuery& query) {
 
 }  // namespace
 
-int64_t MirrorLagMs(const ReplicaStatus& mirror) {
-  // Without contact nobody knows what the primary has appended since, so silence counts as lag.
-  const bool heard = mirror.state != LogState::kNoPrimary;
-  return heard && mirror.durable_index >= mirror.primary_last_index ? 0 : mirror.in_sync_ms_ago;
-}
-
-int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
-  return mirror.durable_index >= primary.last_index ? 0 : mirror.in_sync_ms_ago;
-}
-
 Words FailureWords(const Status& failure) {
   switch (failure.code()) {
     case Code::kNotFound:
-      return {"There is no such page, or it is not among the packages that you may see.",
-              "Halaman ini tidak ada, atau tidak termasuk paket yang boleh Anda lihat."};
+      return Words("There is no such page, or it is not among the packages that you may see.");
     case Code::kDenied:
-      return {
-          "Packages are shown only after a login, or at a local address of this server.",
-          "Paket hanya ditampilkan setelah masuk dengan akun, atau di alamat lokal server ini."};
+      return Words("Packages are shown only after a login, or at a local address of this server.");
     case Code::kInvalid:
-      return {"Name one package, or a start that lies before the end and not in the future.",
-              "Sebutkan satu paket, atau waktu mulai yang sudah lewat dan sebelum waktu selesai."};
+      return Words("Name one package, or a start that lies before the end and not in the future.");
     case Code::kTimeout:
-      return {"The packages are being read. Load this page again in a moment.",
-              "Daftar paket sedang dibaca. Muat ulang halaman ini sebentar lagi."};
+      return Words("The packages are being read. Load this page again in a moment.");
     default:
       spdlog::warn("page_failed error=\"{}\"", PlainLine(failure.ToString()));
-      return {"This cannot be read now. Tell the IT staff of the LPSE.",
-              "Bagian ini tidak dapat dibaca sekarang. Beri tahu staf TI LPSE."};
+      return Words("This cannot be read now. Tell the IT staff of the LPSE.");
   }
 }
 
@@ -108,8 +92,7 @@ HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure) {
   HtmlPage page({{"lang", Parameter(query, "lang")}}, /*now=*/0);
   page.Head("Kembar");
   page.Html("<main class=login><h1>{}</h1>\n<p>", {page.Say(FailureWords(failure))});
-  page.Link("/", {{"log", Parameter(query, "log")}},
-            page.Say({"Back to the state", "Kembali ke keadaan"}));
+  page.Link("/", {{"log", Parameter(query, "log")}}, page.Say(Words("Back to the state")));
   page.Html("</p>\n");
   HttpAnswer answer = page.End();
   answer.status = statuses.contains(failure.code()) ? statuses.at(failure.code()) : 503;

@@ -21,6 +21,7 @@
 #include "node/service/program.h"
 #include "node/view/catalog.h"
 #include "node/view/sources.h"
+#include "node/watch/delays.h"
 #include "node/watch/watch.h"
 #include "replicator/content/exchange.h"
 #include "replicator/health/alarms.h"
@@ -41,15 +42,6 @@ struct NodeSnapshot : NodeFacts {
   std::map<std::string, DocumentsHere> documents;  // by log
   const DelayHistory* delays = nullptr;            // null: the page shows no delays
 };
-
-// These return how many milliseconds a mirror is behind: 0 if it holds everything, otherwise the
-// time since it last did. -1: it never did, or that is not known. The first is for this node, the
-// second for a primary's peer.
-int64_t MirrorLagMs(const ReplicaStatus& mirror);
-int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror);
-
-// Records the current delays of all logs, for the plots of the status page.
-void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history);
 
 // Where the pages read packages, and who reads them.
 struct PackageReader {

@@ -40,13 +40,11 @@ class StatementWriter : Wording {
     out_.language = language;
     out_.office = access_.Office();
     out_.origin = Say(
-        {"Made by Kembar {} at the site {} on {}, from the log {}.",
-         "Dibuat oleh Kembar {} di situs {} pada {}, dari log {}."},
+        Words("Made by Kembar {} at the site {} on {}, from the log {}."),
         {access_.node->version, SiteName(access_.sight.node), DatedMoment(now_us), access_.log()});
     // The number of records would tell how much the other work units do.
     if (access_.reader.SeesAll()) {
-      out_.origin += Say({" It is as of record {}.", " Keadaannya menurut catatan ke-{}."},
-                         {Number(access_.sight.scope.as_of)});
+      out_.origin += Say(Words(" It is as of record {}."), {Number(access_.sight.scope.as_of)});
     }
     out_.facts = facts_.dump(-1, ' ', false, StatedFacts::error_handler_t::replace);
     return std::move(out_);
@@ -58,29 +56,28 @@ class StatementWriter : Wording {
   Status OfPackage() {
     ASSIGN_OR_RETURN(const TenderInfo tender, access_.TenderOfCode(wish_.package));
     ASSIGN_OR_RETURN(const std::vector<NeededDocument> documents, access_.DocumentsOf(tender));
-    out_.title = Say({"Statement about a tender package", "Surat Keterangan Paket Tender"});
+    out_.title = Say(Words("Statement about a tender package"));
     facts_.update({{"package", tender.package},
                    {"code", tender.Code()},
                    {"safe_until", StatedTime(verdict_.safe_until_us)}});
     std::string codes;
     for (const std::string& code : tender.codes) codes = code + (codes.empty() ? "" : ", ") + codes;
-    StatementPart about{.facts = {{Say({"Package", "Nama paket"}), tender.title},
-                                  {Say({"Tender code", "Kode tender"}), codes},
-                                  {Say({"Package code", "Kode paket"}), tender.package},
-                                  {Say({"Work unit", "Satuan kerja"}), tender.unit},
-                                  {Say({"Value", "Nilai"}), Rupiah(tender.value)},
-                                  {Say({"Stage", "Tahap"}), StageText(tender, now_us)},
-                                  {Say({"State", "Keadaan"}), StateWord(tender)}}};
+    StatementPart about{.facts = {{Say(Words("Package")), tender.title},
+                                  {Say(Words("Tender code")), codes},
+                                  {Say(Words("Package code")), tender.package},
+                                  {Say(Words("Work unit")), tender.unit},
+                                  {Say(Words("Value")), Rupiah(tender.value)},
+                                  {Say(Words("Stage")), StageText(tender, now_us)},
+                                  {Say(Words("State")), StateWord(tender)}}};
     std::erase_if(about.facts, [](const auto& fact) { return fact.second.empty(); });
     about.paragraphs = {PackageSentence(tender, SitesOfPackage(access_.sight, tender))};
     for (const NeededDocument& document : documents) {
-      if (IsLack(document.flaw)) about.paragraphs.push_back(FlawText(document, language));
+      if (IsLack(document.flaw)) about.paragraphs.push_back(TextIn(language, FlawMsg(document)));
     }
     about.paragraphs.insert(
         about.paragraphs.end(),
-        {SiteName(CaveatText(tender.assignment, tender.unchecked_documents, language)),
-         Say({"Rows of the database that are stored: {}. The last change came at {}.",
-              "Baris basis data yang tersimpan: {}. Perubahan terakhir masuk pada {}."},
+        {SiteName(TextIn(language, CaveatMsg(tender.assignment, tender.unchecked_documents))),
+         Say(Words("Rows of the database that are stored: {}. The last change came at {}."),
              {Number(tender.items), DatedMoment(tender.last_time_us)}),
          SafeSentence(verdict_.safe_until_us, verdict_.mirrors), access_.SilentSitesText(*this)});
     out_.parts = {std::move(about), DocumentsPart(documents)};
@@ -88,19 +85,15 @@ class StatementWriter : Wording {
   }
 
   StatementPart DocumentsPart(const std::vector<NeededDocument>& documents) {
-    StatementPart part{
-        .heading = Say({"Documents", "Dokumen"}),
-        .columns = {Say({"Document", "Dokumen"}), Say({"Received", "Diterima"}),
-                    Say({"#Size", "#Ukuran"}), Say({"Stored in", "Tersimpan di"}), "`SHA-256"}};
+    StatementPart part{.heading = Say(Words("Documents")),
+                       .columns = {Say(Words("Document")), Say(Words("Received")),
+                                   Say(Words("#Size")), Say(Words("Stored in")), "`SHA-256"}};
     part.paragraphs = {
         documents.empty()
-            ? Say({"This package has no documents.", "Paket ini tidak memiliki dokumen."})
-            : Say({"\"Received\" is when Kembar first stored the file. SPSE accepted it earlier, "
-                   "so this time does not show that a bid was late. SHA-256 is the fingerprint of "
-                   "the file's content.",
-                   "\"Diterima\" adalah saat Kembar pertama kali menyimpan berkas itu. SPSE "
-                   "menerimanya lebih awal, jadi waktu ini bukan bukti bahwa penawaran terlambat. "
-                   "SHA-256 adalah sidik isi berkas."})};
+            ? Say(Words("This package has no documents."))
+            : Say(Words("\"Received\" is when Kembar first stored the file. SPSE accepted it "
+                        "earlier, so this time does not show that a bid was late. SHA-256 is the "
+                        "fingerprint of the file's content."))};
     StatedFacts list = StatedFacts::array();
     for (const NeededDocument& document : documents) {
       const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
@@ -122,14 +115,12 @@ class StatementWriter : Wording {
 
   std::string SafeSentence(int64_t until_us, const std::vector<std::string>& sites) const {
     if (until_us == 0 || sites.empty()) {
-      return Say({"No moment is known up to which the data of SPSE is safe at a second site.",
-                  "Belum diketahui sampai kapan data SPSE aman di situs kedua."});
+      return Say(
+          Words("No moment is known up to which the data of SPSE is safe at a second site."));
     }
-    return Say({"Everything that SPSE accepted before {} is stored in {}. What it "
-                "accepted later may be missing there.",
-                "Semua yang diterima SPSE sebelum {} tersimpan di {}. Yang diterima "
-                "sesudahnya mungkin tidak ada di sana."},
-               {DatedMoment(until_us), InSites(sites, language)});
+    return Say(Words("Everything that SPSE accepted before {} is stored in {}. What it accepted "
+                     "later may be missing there."),
+               {DatedMoment(until_us), TextIn(language, InSites(sites))});
   }
 
   // ---- About a disturbance ---------------------------------------------------------------------
@@ -141,8 +132,9 @@ class StatementWriter : Wording {
     }
     const int64_t end_us = wish_.to_us == 0 ? kOutageLasts : wish_.to_us;
     if (wish_.from_us <= 0 || wish_.from_us >= std::min(end_us, now_us) || wish_.to_us > now_us) {
-      return Status(Code::kInvalid,
-                    "a disturbance must begin before it ends, and neither may be in the future");
+      return Status(
+          Code::kInvalid,
+          Msg("a disturbance must begin before it ends, and neither may be in the future"));
     }
     ASSIGN_OR_RETURN(Outage outage,
                      StatedOutage(store, access_.log(), log_.commit_index, wish_.from_us, end_us));
@@ -159,7 +151,7 @@ class StatementWriter : Wording {
   }
 
   Status OfDisturbance() {
-    out_.title = Say({"Statement of disturbance", "Berita Acara Gangguan"});
+    out_.title = Say(Words("Statement of disturbance"));
     ASSIGN_OR_RETURN(const std::optional<Outage> found, FindOutage());
     const Outage outage = found.value_or(Outage{.start_us = now_us,
                                                 .end_us = now_us,
@@ -173,16 +165,13 @@ class StatementWriter : Wording {
                    {"safe_until", StatedTime(outage.safe_until_us)}});
     StatementPart what;
     if (found) what.facts = OutageFacts(outage);
-    what.facts.emplace_back(Say({"Data safe until", "Data aman sampai"}),
-                            outage.safe_until_us == 0 ? Say({"not known", "tidak diketahui"})
-                                                      : DatedMoment(outage.safe_until_us));
+    what.facts.emplace_back(Say(Words("Data safe until")), outage.safe_until_us == 0
+                                                               ? Say(Words("not known"))
+                                                               : DatedMoment(outage.safe_until_us));
     what.paragraphs = {
-        found ? CauseSentence(outage)
-              : Say({"Kembar has recorded no disturbance.",
-                     "Kembar tidak mencatat adanya gangguan."}),
+        found ? CauseSentence(outage) : Say(Words("Kembar has recorded no disturbance.")),
         outage.cause == OutageCause::kIncident
-            ? Say({"SPSE can be restored as it was at {}.",
-                   "SPSE dapat dipulihkan ke keadaannya pada {}."},
+            ? Say(Words("SPSE can be restored as it was at {}."),
                   {DatedMoment(outage.safe_until_us)})
             : SafeSentence(outage.safe_until_us, outage.successor.empty()
                                                      ? verdict_.mirrors
@@ -197,21 +186,20 @@ class StatementWriter : Wording {
     const int64_t seconds =
         (lasts ? now_us : outage.end_us) / 1'000'000 - outage.start_us / 1'000'000;
     std::string duration;
-    const std::pair<int64_t, Words> parts[] = {{seconds / 86'400, {"{} d", "{} hari"}},
-                                               {seconds / 3'600 % 24, {"{} h", "{} jam"}},
-                                               {seconds / 60 % 60, {"{} min", "{} menit"}}};
+    const std::pair<int64_t, Words> parts[] = {{seconds / 86'400, Words("{} d")},
+                                               {seconds / 3'600 % 24, Words("{} h")},
+                                               {seconds / 60 % 60, Words("{} min")}};
     for (const auto& [count, words] : parts) {
       if (count > 0) duration += Say(words, {std::to_string(count)}) + " ";
     }
-    duration += Say({"{} s", "{} detik"}, {std::to_string(std::max<int64_t>(seconds, 0) % 60)});
+    duration += Say(Words("{} s"), {std::to_string(std::max<int64_t>(seconds, 0) % 60)});
     std::vector<std::pair<std::string, std::string>> facts = {
-        {Say({"Start", "Mulai"}), DatedMoment(outage.start_us)},
-        {Say({"End", "Selesai"}),
-         lasts ? Say({"not yet, as of {}", "belum, per {}"}, {DatedMoment(now_us)})
-               : DatedMoment(outage.end_us)},
-        {Say({"Duration", "Lama"}), duration}};
+        {Say(Words("Start")), DatedMoment(outage.start_us)},
+        {Say(Words("End")), lasts ? Say(Words("not yet, as of {}"), {DatedMoment(now_us)})
+                                  : DatedMoment(outage.end_us)},
+        {Say(Words("Duration")), duration}};
     if (outage.taken_over_us != 0) {
-      facts.emplace_back(Say({"Taken over by {}", "Diambil alih {}"}, {SiteName(outage.successor)}),
+      facts.emplace_back(Say(Words("Taken over by {}"), {SiteName(outage.successor)}),
                          DatedMoment(outage.taken_over_us));
     }
     return facts;
@@ -222,30 +210,22 @@ class StatementWriter : Wording {
     switch (outage.cause) {
       case OutageCause::kNotRecorded:
         return Say(
-            {"In this time Kembar received nothing from SPSE. It cannot tell whether SPSE "
-             "itself was working.",
-             "Selama itu Kembar tidak menerima apa pun dari SPSE. Kembar tidak dapat "
-             "memastikan apakah SPSE sendiri bekerja."});
+            Words("In this time Kembar received nothing from SPSE. It cannot tell whether SPSE "
+                  "itself was working."));
       case OutageCause::kMirrorSilent:
-        return Say({"The mirror site {} does not answer.", "Situs cermin {} tidak menjawab."},
-                   {site});
+        return Say(Words("The mirror site {} does not answer."), {site});
       case OutageCause::kPrimarySilent:
-        return Say({"The primary site {} does not answer.", "Situs utama {} tidak menjawab."},
-                   {site});
+        return Say(Words("The primary site {} does not answer."), {site});
       case OutageCause::kFailover:
-        return Say({"The primary site {} was lost, and {} took over. The start is the time of the "
-                    "last record from {}. The end is when recording went on.",
-                    "Situs utama {} terputus, dan {} mengambil alih. Waktu mulai adalah saat "
-                    "catatan terakhir dari {}. Waktu selesai adalah saat perekaman berlanjut."},
+        return Say(Words("The primary site {} was lost, and {} took over. The start is the time of "
+                         "the last record from {}. The end is when recording went on."),
                    {site, SiteName(outage.successor), site});
       case OutageCause::kIncident:
-        return Say({"SPSE lost much data at once. The end is when a person closed the incident.",
-                    "SPSE kehilangan banyak data sekaligus. Waktu selesai adalah saat insiden itu "
-                    "ditutup oleh petugas."});
+        return Say(
+            Words("SPSE lost much data at once. The end is when a person closed the incident."));
       case OutageCause::kStated: break;
     }
-    return Say({"The person who made this statement has given the start and the end.",
-                "Waktu mulai dan selesai diisi oleh pembuat berita acara ini."});
+    return Say(Words("The person who made this statement has given the start and the end."));
   }
 
   // The packages are read as they were before the disturbance, because schedules are moved after
@@ -260,25 +240,20 @@ class StatementWriter : Wording {
       if (tender->stages.empty() && recent && !tender->gone) unscheduled.push_back(tender);
     }
     StatementPart part = TendersPart("open", open, outage.start_us);
-    part.heading = Say({"Tenders that were open", "Tender yang sedang berjalan"});
+    part.heading = Say(Words("Tenders that were open"));
     if (!access_.reader.SeesAll()) {
-      part.paragraphs.push_back(Say({"Only the work units of this account are counted.",
-                                     "Yang dihitung hanya satuan kerja pemilik akun ini."}));
+      part.paragraphs.push_back(Say(Words("Only the work units of this account are counted.")));
     }
     out_.parts.push_back(std::move(part));
     part = TendersPart("unscheduled", unscheduled, outage.start_us);
     if (part.rows.empty()) return {};
-    part.heading =
-        Say({"Packages whose schedule is not known", "Paket yang jadwalnya tidak diketahui"});
+    part.heading = Say(Words("Packages whose schedule is not known"));
     part.paragraphs.push_back(
-        Say({"They changed in the 30 days before, so they may have been open.",
-             "Paket ini berubah dalam 30 hari sebelumnya, jadi mungkin sedang "
-             "berjalan."}));
+        Say(Words("They changed in the 30 days before, so they may have been open.")));
     if (part.rows.size() > kUnscheduledListed) {
       part.rows.resize(kUnscheduledListed);
-      part.paragraphs.push_back(Say({"The {} with the greatest value are listed.",
-                                     "Yang dicantumkan adalah {} dengan nilai terbesar."},
-                                    {Packages(kUnscheduledListed)}));
+      part.paragraphs.push_back(
+          Say(Words("The {} with the greatest value are listed."), {Packages(kUnscheduledListed)}));
     }
     out_.parts.push_back(std::move(part));
     return {};
@@ -288,11 +263,10 @@ class StatementWriter : Wording {
                             int64_t time_us) {
     SortByValue(&tenders);
     const bool staged = key == "open";
-    StatementPart part{.columns = {Say({"Code", "Kode"}), Say({"Package", "Paket"}),
-                                   Say({"Work unit", "Satuan kerja"}), Say({"#Value", "#Nilai"})}};
+    StatementPart part{.columns = {Say(Words("Code")), Say(Words("Package")),
+                                   Say(Words("Work unit")), Say(Words("#Value"))}};
     if (staged) {
-      part.columns.insert(part.columns.end() - 1,
-                          Say({"Stage, and its end", "Tahap dan batas waktunya"}));
+      part.columns.insert(part.columns.end() - 1, Say(Words("Stage, and its end")));
     }
     Stake stake;
     StatedFacts list = StatedFacts::array();
@@ -312,18 +286,16 @@ class StatementWriter : Wording {
       list.back().update({{"stage", stage.name}, {"stage_ends", JsonTime(stage.ends_us)}});
     }
     facts_[key] = {{"packages", stake.packages}, {"value", stake.value}, {"list", std::move(list)}};
-    part.paragraphs = {tenders.empty()
-                           ? Say({"No schedule shows an open tender.",
-                                  "Tidak ada jadwal yang menunjukkan tender yang sedang berjalan."})
-                           : Say({"In all {}, worth {}.", "Seluruhnya {}, senilai {}."},
-                                 {Packages(stake.packages), Rupiah(stake.value)})};
+    part.paragraphs = {tenders.empty() ? Say(Words("No schedule shows an open tender."))
+                                       : Say(Words("In all {}, worth {}."),
+                                             {Packages(stake.packages), Rupiah(stake.value)})};
     return part;
   }
 
   // The verdict, and who chose the present primary, when, and why.
   Status PresentPart() {
     const bool see_all = access_.reader.SeesAll();
-    StatementPart part{.heading = Say({"State when this was made", "Keadaan saat dibuat"})};
+    StatementPart part{.heading = Say(Words("State when this was made"))};
     part.facts = {{SeverityWord(verdict_.severity, language), Headline(verdict_, see_all)}};
     uint64_t index = 0;
     for (const EpochEntry& epoch : log_.history.entries()) {
@@ -335,24 +307,21 @@ class StatementWriter : Wording {
       ASSIGN_OR_RETURN(const Record first, ReadRecord(*access_.sight.store, access_.log(), index));
       ASSIGN_OR_RETURN(const ControlState control, DecodeControl(first.payload));
       part.facts.emplace_back(
-          Say({"Primary site", "Situs utama"}),
-          Say({"the node {} is the primary site since {}", "{} menjadi situs utama sejak {}"},
+          Say(Words("Primary site")),
+          Say(Words("the node {} is the primary site since {}"),
               {language == Language::kEnglish ? control.primary : SiteName(control.primary),
                DatedMoment(first.time_us)}));
       // An operator's reason may name any package.
       if (see_all && index > 1) {
-        part.facts.emplace_back(Say({"Decided by", "Diputuskan oleh"}), control.actor);
-        part.facts.emplace_back(Say({"Reason given", "Alasan yang dicatat"}), control.reason);
+        part.facts.emplace_back(Say(Words("Decided by")), control.actor);
+        part.facts.emplace_back(Say(Words("Reason given")), control.reason);
       }
       if (!control.assurance.empty()) {
         part.paragraphs = {
-            Say({"The operator has assured that the silent site did not go on alone.",
-                 "Operator menjamin bahwa situs yang tidak menjawab tidak berjalan "
-                 "sendiri."})};
+            Say(Words("The operator has assured that the silent site did not go on alone."))};
       }
       if (control.lossy) {
-        part.paragraphs.push_back(Say({"The operator has accepted that data may be lost.",
-                                       "Operator menerima kemungkinan hilangnya data."}));
+        part.paragraphs.push_back(Say(Words("The operator has accepted that data may be lost.")));
       }
     }
     out_.parts.push_back(std::move(part));
@@ -393,14 +362,12 @@ std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
   std::string out =
       access.reader.account != nullptr
           ? html(R"(<aside><nav><button onclick="{}">{}</button>)",
-                 {kPrintScript, page.Say({"Print", "Cetak"})})
-          : html("<aside><nav>{}",
-                 {page.Say({"Print this with your browser.", "Cetak dengan peramban Anda."})});
+                 {kPrintScript, page.Say(Words("Print"))})
+          : html("<aside><nav>{}", {page.Say(Words("Print this with your browser."))});
   out += html(
       R"(<a href="{}">{}</a><a href="{}">{}</a><a href="{}">{}</a></nav>)",
       {page.Url(package.empty() ? "./" : "package", {{"log", access.log()}, {"package", package}}),
-       page.Say({"Back", "Kembali"}), with("format", "markdown"),
-       page.Say({"Download as Markdown", "Unduh sebagai Markdown"}),
+       page.Say(Words("Back")), with("format", "markdown"), page.Say(Words("Download as Markdown")),
        with("lang", english ? "id" : "en"), english ? "Bahasa Indonesia" : "English"});
   if (!package.empty()) return out + "</aside>\n";
   return out +
@@ -409,10 +376,10 @@ std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
               R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
               R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
               "<button>{}</button></form></details></aside>\n",
-              {page.Say({"Give the times yourself", "Isi sendiri waktunya"}),
-               page.Say({"Start ({})", "Mulai ({})"}, {FormatTime(page.now_us, "%Z")}),
-               page.Asked("from"), page.Say({"End", "Selesai"}), page.Asked("to"), access.log(),
-               english ? "en" : "id", page.Say({"Show", "Tampilkan"})});
+              {page.Say(Words("Give the times yourself")),
+               page.Say(Words("Start ({})"), {FormatTime(page.now_us, "%Z")}), page.Asked("from"),
+               page.Say(Words("End")), page.Asked("to"), access.log(), english ? "en" : "id",
+               page.Say(Words("Show"))});
 }
 
 Result<HttpAnswer> WriteReport(const NodeSnapshot& snapshot, const HttpQuery& query,

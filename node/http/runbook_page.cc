@@ -77,14 +77,11 @@ HttpAnswer RenderRunbook(const HttpQuery& query) {
   const std::string asked = page.Asked("section"), title = RunbookTitle(page.language, 0);
   page.Head(title);
   page.Html("<main class=runbook><nav>");
-  page.Link("./", {{"log", page.Asked("log")}},
-            page.Say({"Back to the state", "Kembali ke keadaan"}));
-  if (!asked.empty()) page.Link("runbook", {}, page.Say({"All sections", "Semua bagian"}));
+  page.Link("./", {{"log", page.Asked("log")}}, page.Say(Words("Back to the state")));
+  if (!asked.empty()) page.Link("runbook", {}, page.Say(Words("All sections")));
   page.Html("</nav>\n<h1>{}</h1>\n<p class=example>{}</p>\n",
-            {title, page.Say({"This guide is for the IT staff. Its names, times and numbers are "
-                              "examples: use those that your own commands print.",
-                              "Panduan ini untuk staf TI. Nama, waktu, dan angka di dalamnya hanya "
-                              "contoh: pakai yang ditampilkan oleh perintah Anda sendiri."})});
+            {title, page.Say(Words("This guide is for the IT staff. Its names, times and numbers "
+                                   "are examples: use those that your own commands print."))});
   for (size_t number = 0; !RunbookSection(page.language, number).empty(); ++number) {
     if (asked.empty() || asked == std::to_string(number)) WriteSection(number, &page);
   }

@@ -9,9 +9,9 @@
 namespace kembar {
 namespace {
 
-constexpr Words kStatementNumber = {"Number:", "Nomor:"};
-constexpr Words kSignedAt = {"Place and date:", "Tempat dan tanggal:"};
-constexpr Words kSignedBy = {"Name, office and signature:", "Nama, jabatan, dan tanda tangan:"};
+constexpr Words kStatementNumber = Words("Number:");
+constexpr Words kSignedAt = Words("Place and date:");
+constexpr Words kSignedBy = Words("Name, office and signature:");
 
 constexpr std::string_view kPaperStyle = R"(
 @page{size:A4;margin:18mm 18mm 20mm}
@@ -125,7 +125,7 @@ std::string PaperTable(const StatementPart& part) {
 
 std::string StatementMarkdown(const Statement& statement) {
   const auto blank = [&statement](const Words& words) {
-    return "\n" + std::string(words.In(statement.language)) + " ____________\n";
+    return "\n" + std::string(PatternIn(statement.language, words)) + " ____________\n";
   };
   // The office's name has a mark before it, so that it cannot begin a list or a block.
   std::string out = "# " + MarkdownText(statement.title) + "\n\n## " +
@@ -151,11 +151,11 @@ std::string StatementHtml(const Statement& statement, std::string_view controls)
     out += Fill(html, texts);
   };
   const auto say = [&statement](const Words& words) {
-    return std::string(words.In(statement.language));
+    return std::string(PatternIn(statement.language, words));
   };
   add("<!doctype html>\n<html lang={}><head><meta charset=utf-8><title>{}</title>"
       R"(<meta name=viewport content="width=device-width,initial-scale=1">)",
-      {say({"en", "id"}), statement.title});
+      {statement.language == Language::kEnglish ? "en" : "id", statement.title});
   out += "<style>" + std::string(kPaperStyle) + "</style></head><body>\n" + std::string(controls);
   add("<header>{}<h1>{}</h1>{} ____________________</header>\n<main>\n",
       {statement.office, statement.title, say(kStatementNumber)});

@@ -28,16 +28,15 @@ struct Site {
 
 // The primary comes first.
 std::vector<Site> SitesOf(const std::string& self, const ReplicaStatus& status) {
-  constexpr Words kPrimary = {"primary site", "situs utama"};
-  constexpr Words kMirror = {"mirror site", "situs cermin"};
+  constexpr Words kPrimary = Words("primary site");
+  constexpr Words kMirror = Words("mirror site");
   if (status.role != Role::kPrimary) {
     if (status.primary.empty()) return {{self, kMirror}};
     return {{status.primary, kPrimary, status.state == LogState::kNoPrimary}, {self, kMirror}};
   }
   std::vector<Site> sites = {{self, kPrimary}};
   for (const PeerStatus& peer : status.peers) {
-    sites.push_back(
-        {peer.name, peer.member ? kMirror : Words{"left out", "dikeluarkan"}, !peer.connected});
+    sites.push_back({peer.name, peer.member ? kMirror : Words("left out"), !peer.connected});
   }
   return sites;
 }
@@ -57,8 +56,7 @@ class StatusPage : HtmlPage {
 
   HttpAnswer Write() {
     Begin(verdict_.severity, access_.ok() ? access_->Office() : SiteName(log_),
-          Say({"As of {}, as {} sees it", "Keadaan per {}, menurut situs {}"},
-              {DatedMoment(now_us), SiteName(node_.node)}),
+          Say(Words("As of {}, as {} sees it"), {DatedMoment(now_us), SiteName(node_.node)}),
           access_.ok() ? kSearchPackages : Words(), log_);
     if (access_.ok() && AsksForPackages(*this)) {
       ShortVerdict();
@@ -77,8 +75,8 @@ class StatusPage : HtmlPage {
     if (reader_.account == nullptr) StaffSection();
     Html("<nav>");
     if (access_.ok()) LinkToStatement();
-    Link("runbook", {{"log", log_}}, Say({"Runbook", "Panduan operasi"}));
-    if (node_.logs.size() > 1) Link("./", {}, Say({"All offices", "Semua kantor"}));
+    Link("runbook", {{"log", log_}}, Say(Words("Runbook")));
+    if (node_.logs.size() > 1) Link("./", {}, Say(Words("All offices")));
     Html("</nav>\n");
     return End(NodeLine(node_, *this), reader_.account);
   }
@@ -101,9 +99,8 @@ class StatusPage : HtmlPage {
     return Chosen([](const auto& one) { return one.state == PackageState::kIncomplete; }, stake);
   }
   std::string IncompleteSentence(const Stake& stake) const {
-    return Say(
-        {"{} incomplete, worth {}.", "{} tidak lengkap. Nilainya {}."},
-        {Count(stake.packages, "package is", {"packages are", "paket"}), Rupiah(stake.value)});
+    return Say(Words("{} incomplete, worth {}."),
+               {Count(stake.packages, Words("{package is|packages are}")), Rupiah(stake.value)});
   }
 
   bool LeadsWithPackages() const {
@@ -121,15 +118,14 @@ class StatusPage : HtmlPage {
     Html("<p>");
     State(verdict_.severity, SeverityWord(verdict_.severity, language) + ": " + FirstSentence());
     Html(" ");
-    Link("./", {{"log", log_}}, Say({"See the state", "Lihat keadaan"}));
+    Link("./", {{"log", log_}}, Say(Words("See the state")));
     Html("</p>\n");
   }
 
   void WholeVerdict() {
     Verdict(verdict_.severity, SeverityWord(verdict_.severity, language), FirstSentence());
     if (verdict_.safe) {
-      Paragraph(Undisturbed() +
-                Say({"There is nothing to do.", "Tidak ada yang perlu dilakukan."}));
+      Paragraph(Undisturbed() + Say(Words("There is nothing to do.")));
       return EndSection();
     }
     if (LeadsWithPackages()) IncompletePackages();
@@ -159,7 +155,7 @@ class StatusPage : HtmlPage {
   }
 
   void LinkToStatement() {
-    Link("report", {{"log", log_}}, Say({"Statement of disturbance", "Berita acara gangguan"}));
+    Link("report", {{"log", log_}}, Say(Words("Statement of disturbance")));
   }
 
   std::string Undisturbed() const {
@@ -170,9 +166,9 @@ class StatusPage : HtmlPage {
     const int64_t since_us = outage->has_value() ? (*outage)->end_us : facts_.drills.log_begun_us;
     if (since_us == kOutageLasts || since_us == 0) return {};
     if (since_us < first_us) {
-      return Say({"Undisturbed for more than 30 days. ", "Tanpa gangguan lebih dari 30 hari. "});
+      return Say(Words("Undisturbed for more than 30 days. "));
     }
-    return Say({"Undisturbed since {}. ", "Tanpa gangguan sejak {}. "}, {Moment(since_us)});
+    return Say(Words("Undisturbed since {}. "), {Moment(since_us)});
   }
 
   // Names the first of these packages, each with the text that `more` gives for it.
@@ -189,7 +185,7 @@ class StatusPage : HtmlPage {
     if (tenders.size() > kPackagesInVerdict) {
       Html("<li>");
       Link("./", {{"log", log_}, {"state", state}},
-           Say({"and {} more", "dan {} lainnya"}, {Number(tenders.size() - kPackagesInVerdict)}));
+           Say(Words("and {} more"), {Number(tenders.size() - kPackagesInVerdict)}));
     }
     Html("</ul>\n");
   }
@@ -200,7 +196,7 @@ class StatusPage : HtmlPage {
       const auto documents = access_->DocumentsOf(tender);
       if (!documents.ok()) return Say(FailureWords(documents.status()));
       const bool one = tender.missing_documents == 1 && !documents->empty();
-      return one ? FlawText(documents->front(), language) : PackageSentence(tender, {});
+      return one ? TextIn(language, FlawMsg(documents->front())) : PackageSentence(tender, {});
     });
   }
 
@@ -210,13 +206,11 @@ class StatusPage : HtmlPage {
     const auto tenders =
         Chosen([this](const auto& one) { return one.IsOpen(now_us, now_us); }, &open);
     if (!tenders.empty()) {
-      Paragraph(
-          Say({"{} open, worth {}:", "{} sedang berjalan, senilai {}:"},
-              {Count(open.packages, "tender is", {"tenders are", "tender"}), Rupiah(open.value)}));
+      Paragraph(Say(Words("{} open, worth {}:"),
+                    {Count(open.packages, Words("{tender is|tenders are}")), Rupiah(open.value)}));
       NamePackages(tenders, "open", [this](const TenderInfo& one) { return Rupiah(one.value); });
     } else if (!Chosen([](const auto&) { return true; }, &all).empty()) {
-      Paragraph(Say({"It concerns {} worth {}. None is known to be open.",
-                     "Ini menyangkut {} senilai {}. Tidak ada yang diketahui sedang berjalan."},
+      Paragraph(Say(Words("It concerns {} worth {}. None is known to be open."),
                     {Packages(all.packages), Rupiah(all.value)}));
     }
   }
@@ -234,17 +228,15 @@ class StatusPage : HtmlPage {
       const bool here = site.name == node_.node, first = &site == &sites.front();
       Html("<div class=\"{}{}\">" + std::string(kServer) + "<b>{}</b><small>{}</small>",
            {site.silent ? "bad" : "ok", first ? "" : " far", SiteName(site.name),
-            Say(site.role) + (here ? Say({", this site", ", situs ini"}) : "")});
+            Say(site.role) + (here ? Say(Words(", this site")) : "")});
       State(site.silent ? Severity::kCritical : Severity::kOk,
-            site.silent ? Say({"Does not answer", "Tidak menjawab"})
-                        : Say({"Connected", "Terhubung"}));
+            site.silent ? Say(Words("Does not answer")) : Say(Words("Connected")));
       if (here && reader_.SeesAll()) DiskBar();
       Html("</div>");
       if (!first || sites.size() < 2) continue;
       Html("<div class=\"between {}\"><b>{}</b><small>{}</small></div>",
            {fine ? "ok" : "bad", Age(verdict_.safe_until_us),
-            Say({"age of the newest data that is proven at the other site",
-                 "umur data terbaru yang terbukti ada di situs lain"})});
+            Say(Words("age of the newest data that is proven at the other site"))});
     }
     EndSection();
   }
@@ -255,23 +247,21 @@ class StatusPage : HtmlPage {
     if (room == 0) return;
     Html(R"(<span class=bar><i style="width:{}%"></i></span><small>{}</small>)",
          {std::to_string(used / (room / 100 + 1)),
-          Say({"disk: {} of {}", "disk: {} dari {}"},
-              {BytesText(used, language), BytesText(room, language)})});
+          Say(Words("disk: {} of {}"), {BytesText(used, language), BytesText(room, language)})});
     if (node_.disk_full_us == 0) return;
-    Html("<small>{}</small>",
-         {Say({"full around {}", "penuh sekitar {}"}, {Day(node_.disk_full_us)})});
+    Html("<small>{}</small>", {Say(Words("full around {}"), {Day(node_.disk_full_us)})});
   }
 
   // Where no package is shown, the page still has their numbers.
   void CountsSection() {
-    Section({"Packages", "Paket"});
+    Section(Words("Packages"));
     if (facts_.packages && reader_.SeesAll()) {
       const PackageCounts& counts = *facts_.packages;
-      std::string line = Say({"{} whole", "{} lengkap"}, {Packages(counts.complete)});
+      std::string line = Say(Words("{} whole"), {Packages(counts.complete)});
       const std::pair<uint64_t, Words> others[] = {
-          {counts.incomplete, {"{} incomplete", "{} tidak lengkap"}},
-          {counts.at_risk, {"{} perhaps at one site only", "{} mungkin baru di satu situs"}},
-          {counts.unproven, {"{} unproven", "{} belum terbukti"}}};
+          {counts.incomplete, Words("{} incomplete")},
+          {counts.at_risk, Words("{} perhaps at one site only")},
+          {counts.unproven, Words("{} unproven")}};
       for (const auto& [count, words] : others) {
         if (count > 0) line += " · " + Say(words, {Number(count)});
       }
@@ -285,20 +275,19 @@ class StatusPage : HtmlPage {
   std::string Claim(const Evidence& evidence) const {
     const std::string& name = evidence.name;
     const std::string rest = name.substr(name.find('/') + 1);
-    if (name.starts_with("capture/")) return Say({"{} is recorded", "{} terekam"}, {Part(rest)});
+    if (name.starts_with("capture/")) return Say(Words("{} is recorded"), {Part(rest)});
     if (name.starts_with(kStandbyPrefix)) {
-      return Say({"the warm standby {} works", "salinan siaga {} bekerja"}, {Part(name)});
+      return Say(Words("the warm standby {} works"), {Part(name)});
     }
     if (name.starts_with("notify/")) {
-      return Say({"messages from {} arrive", "pesan dari {} terkirim"}, {SiteName(rest)});
+      return Say(Words("messages from {} arrive"), {SiteName(rest)});
     }
     if (name == "source" && evidence.ok && !verdict_.captures_nothing) return {};
     const std::pair<std::string_view, Words> claims[] = {
-        {"source", {"data has been recorded", "ada data yang tercatat"}},
-        {"sites", {"the other site holds it all", "situs lain menyimpan semuanya"}},
-        {"drill",
-         {"no restore drill has failed or is late", "uji pemulihan tidak gagal atau telat"}},
-        {"alarms", {"no alarm is open", "tidak ada alarm yang aktif"}}};
+        {"source", Words("data has been recorded")},
+        {"sites", Words("the other site holds it all")},
+        {"drill", Words("no restore drill has failed or is late")},
+        {"alarms", Words("no alarm is open")}};
     for (const auto& [known, words] : claims) {
       if (known == name) return Say(words);
     }
@@ -307,19 +296,17 @@ class StatusPage : HtmlPage {
 
   void EvidenceRow(const std::string& claim, bool ok, int64_t time_us) {
     Html("<tr><td>{}<td class=w>", {SiteName(claim)});
-    State(ok ? Severity::kOk : Severity::kWarning,
-          ok ? Say({"Met", "Terpenuhi"}) : Say({"Not met", "Tidak terpenuhi"}));
+    State(ok ? Severity::kOk : Severity::kWarning, ok ? Say(Words("Met")) : Say(Words("Not met")));
     if (time_us == 0) return Html("<td class=wide><td>");
     Html("<td class=wide>{}<td class=n>{}",
-         {Moment(time_us), Say({"{} ago", "{} yang lalu"}, {Age(time_us)})});
+         {Moment(time_us), Say(Words("{} ago"), {Age(time_us)})});
   }
 
   void EvidenceSection() {
-    Section({"Evidence", "Bukti"},
-            Say({"The data is called safe only while all of this is proven, and recently so.",
-                 "Data disebut aman hanya selama semua ini terbukti, dan buktinya masih baru."}));
-    BeginTable(
-        {{"What must hold", "Syarat"}, {"State", "Keadaan"}, {"Time", "Waktu"}, {"#Age", "Umur"}});
+    Section(
+        Words("Evidence"),
+        Say(Words("The data is called safe only while all of this is proven, and recently so.")));
+    BeginTable({Words("What must hold"), Words("State"), Words("Time"), Words("#Age")});
     for (const Evidence& evidence : verdict_.evidence) {
       const std::string claim = Claim(evidence);
       if (!claim.empty()) EvidenceRow(claim, evidence.ok, evidence.time_us);
@@ -331,20 +318,18 @@ class StatusPage : HtmlPage {
 
   void LastChecks() {
     const auto say = [this](const Words& words, int64_t time_us, bool passed) {
-      const Words result = passed ? Words{"passed", "berhasil"} : Words{"not passed", "gagal"};
-      Paragraph(Say(words, {time_us == 0 ? Say({"never", "belum pernah"})
-                                         : Moment(time_us) + ", " + Say(result)}));
+      const Words result = passed ? Words("passed") : Words("not passed");
+      Paragraph(
+          Say(words, {time_us == 0 ? Say(Words("never")) : Moment(time_us) + ", " + Say(result)}));
     };
     const Drill& drill = facts_.drills.last;
-    say({"Last restore drill: {}.", "Uji pemulihan terakhir: {}."}, drill.time_us,
-        drill.result == DrillResult::kPassed);
+    say(Words("Last restore drill: {}."), drill.time_us, drill.result == DrillResult::kPassed);
     if (!access_.ok() || facts_.sources.empty()) return;
     // Without a time to look back to, these are the newest audits of all sources.
     const auto audits = ReadPastChecks(*access_->sight.store, log_, facts_.commit_index,
                                        kAuditPrefix, /*since_us=*/INT64_MAX);
     if (!audits.ok()) return Paragraph(Say(FailureWords(audits.status())));
-    say({"Last comparison with SPSE: {}.", "Audit isi terakhir terhadap SPSE: {}."},
-        audits->empty() ? 0 : audits->back().time_us,
+    say(Words("Last comparison with SPSE: {}."), audits->empty() ? 0 : audits->back().time_us,
         std::ranges::all_of(*audits, &PastCheck::passed));
   }
 
@@ -353,13 +338,12 @@ class StatusPage : HtmlPage {
     if (verdict_.reasons.empty() && facts_.sources.empty()) return;
     BeginStaffDetails(verdict_.reasons, this);
     if (!facts_.sources.empty()) {
-      BeginTable({{"Source", "Sumber"}, {"Last heard", "Terakhir mengirim"}, {"#Limit", "Batas"}});
+      BeginTable({Words("Source"), Words("Last heard"), Words("#Limit")});
       for (const SourceSeen& source : facts_.sources) {
         Html("<tr><td>{}<td>{}<td class=\"n wide\">{}",
              {source.source,
-              source.retired
-                  ? Say({"retired", "tidak dipakai lagi"})
-                  : Say({"sent {} ago", "mengirim {} yang lalu"}, {Duration(source.silent_ms)}),
+              source.retired ? Say(Words("retired"))
+                             : Say(Words("sent {} ago"), {Duration(source.silent_ms)}),
               node_.source_silence_ms > 0 ? Duration(node_.source_silence_ms) : "–"});
       }
       Html("</table>");

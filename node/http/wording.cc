@@ -54,25 +54,22 @@ bool IsIncidentAlarm(const Alarm& alarm) {
 
 // The alarm of an incident has its id, what was lost, the packages, their value, and a time.
 std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wording) {
-  std::string text =
-      wording.Say({"SPSE has lost much data at once.", "SPSE kehilangan banyak data sekaligus."});
+  std::string text = wording.Say(Words("SPSE has lost much data at once."));
   std::string value = alarm.values.at(3);
   std::erase_if(value, [](char c) { return c != '.' && (c < '0' || c > '9'); });
   if (uint64_t packages = 0; see_all && ReadNumber(alarm.values.at(2), &packages) && packages > 0) {
-    text += wording.Say({" It concerns {} worth {}.", " Ini menyangkut {} senilai {}."},
+    text += wording.Say(Words(" It concerns {} worth {}."),
                         {wording.Packages(packages), wording.Rupiah(value)});
   }
   const Result<int64_t> good_us = ParseTime(alarm.values.at(4));
   if (!good_us.ok()) return text;
-  return text + wording.Say({" The last good moment is {}.", " Saat baik terakhir adalah {}."},
-                            {wording.Moment(*good_us)});
+  return text + wording.Say(Words(" The last good moment is {}."), {wording.Moment(*good_us)});
 }
 
 }  // namespace
 
-std::string Wording::Count(uint64_t count, std::string_view one, const Words& many) const {
-  const bool singular = count == 1 && language == Language::kEnglish;
-  return Number(count) + " " + std::string(singular ? one : many.In(language));
+std::string Wording::Count(uint64_t count, const Words& things) const {
+  return Fill("{} " + std::string(PatternIn(language, things)), {Number(count)});
 }
 
 std::string Wording::Day(int64_t time_us) const {
@@ -83,7 +80,7 @@ std::string Wording::Day(int64_t time_us) const {
 std::string Wording::Sites(const std::vector<std::string>& nodes) const {
   std::string text;
   for (size_t i = 0; i < nodes.size(); ++i) {
-    if (i > 0) text += i + 1 < nodes.size() ? ", " : Say({" and ", " dan "});
+    if (i > 0) text += i + 1 < nodes.size() ? ", " : Say(Words(" and "));
     text += SiteName(nodes[i]);
   }
   return text;
@@ -91,13 +88,13 @@ std::string Wording::Sites(const std::vector<std::string>& nodes) const {
 
 std::string Wording::Part(const std::string& name) const {
   if (name.find(' ') != std::string::npos) return name;
-  if (name.starts_with(kDatabaseSources)) return Say({"SPSE's database", "basis data SPSE"});
+  if (name.starts_with(kDatabaseSources)) return Say(Words("SPSE's database"));
   if (name.starts_with(kDocumentsSources)) {
-    return Say({"SPSE's folder of documents", "folder dokumen SPSE"});
+    return Say(Words("SPSE's folder of documents"));
   }
   if (!name.starts_with(kStandbyPrefix)) return name;
-  return name.ends_with("/documents") ? Say({"of the documents", "untuk dokumen"})
-                                      : Say({"of the database", "untuk basis data"});
+  return name.ends_with("/documents") ? Say(Words("of the documents"))
+                                      : Say(Words("of the database"));
 }
 
 std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
@@ -109,10 +106,9 @@ std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
   }
   std::string text = WithoutLeftOut(AlarmText(alarm, language));
   if (!see_all && !TellsNothingOfPackages(alarm)) {
-    text = Say({"the IT staff must look at a problem", "ada masalah yang perlu diperiksa staf TI"});
+    text = Say(Words("the IT staff must look at a problem"));
     if (alarm.condition == Condition::kNotProtectedYet) {
-      text = Say({"not protected yet: the first copy is not finished",
-                  "belum terlindungi: salinan pertama belum selesai"});
+      text = Say(Words("not protected yet: the first copy is not finished"));
     }
     return SiteName(text) + ".";
   }
@@ -120,7 +116,7 @@ std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
     text = Part(source) + ": " + text;
   }
   if (since_us != 0) {
-    text += " " + Say({"since {}", "sejak {}"}, {Moment(since_us)});
+    text += " " + Say(Words("since {}"), {Moment(since_us)});
   }
   return SiteName(text) + ".";
 }
@@ -141,63 +137,58 @@ std::string Wording::StaffSentence(Alarm alarm, bool* cut) const {
 }
 
 std::string Wording::StateWord(const PackageInfo& package) const {
-  if (package.gone) return Say({"Deleted", "Dihapus"});
+  if (package.gone) return Say(Words("Deleted"));
   switch (package.state) {
-    case PackageState::kComplete: return Say({"Complete", "Lengkap"});
-    case PackageState::kIncomplete: return Say({"Incomplete", "Tidak lengkap"});
-    case PackageState::kUnproven: return Say({"Unproven", "Belum terbukti"});
+    case PackageState::kComplete: return Say(Words("Complete"));
+    case PackageState::kIncomplete: return Say(Words("Incomplete"));
+    case PackageState::kUnproven: return Say(Words("Unproven"));
     case PackageState::kAtRisk: break;
   }
-  return Say({"At risk", "Belum pasti"});
+  return Say(Words("At risk"));
 }
 
 std::string Wording::PackageSentence(const PackageInfo& package,
                                      const std::vector<std::string>& sites) const {
   if (package.gone) {
-    return Say({"This package was deleted in SPSE at {}.", "Paket ini dihapus di SPSE pada {}."},
+    return Say(Words("This package was deleted in SPSE at {}."),
                {DatedMoment(package.last_time_us)});
   }
   switch (package.state) {
     case PackageState::kComplete:
-      return Say({"This package is whole in {}.", "Paket ini lengkap di {}."},
-                 {InSites(sites, language)});
+      return Say(Words("This package is whole in {}."), {TextIn(language, InSites(sites))});
     case PackageState::kIncomplete:
       if (package.missing_documents == 0) {
-        return Say({"A part of this package is damaged.", "Sebagian paket ini rusak."});
+        return Say(Words("A part of this package is damaged."));
       }
-      return Say({"This package lacks {}.", "Paket ini kekurangan {}."},
-                 {Documents(package.missing_documents)});
+      return Say(Words("This package lacks {}."), {Documents(package.missing_documents)});
     case PackageState::kUnproven:
-      return Say({"Nothing proves that the files of this package are all there.",
-                  "Belum ada bukti bahwa semua berkas paket ini ada."});
+      return Say(Words("Nothing proves that the files of this package are all there."));
     case PackageState::kAtRisk: break;
   }
-  return Say(
-      {"This package is perhaps at one site only.", "Paket ini mungkin baru ada di satu situs."});
+  return Say(Words("This package is perhaps at one site only."));
 }
 
 std::string Wording::StageText(const TenderInfo& tender, int64_t time_us) const {
   if (tender.stages.empty()) return {};
   const TenderStage* const stage = tender.StageAt(time_us);
-  if (stage == nullptr) return Say({"The schedule is over", "Jadwal sudah selesai"});
-  if (!tender.IsOpen(time_us, time_us)) return Say({"Not begun", "Belum dimulai"});
-  const std::string name = stage->name.empty() ? Say({"Open", "Berjalan"}) : stage->name;
-  return stage->begins_us <= time_us ? name : Say({"Next: {}", "Berikutnya: {}"}, {name});
+  if (stage == nullptr) return Say(Words("The schedule is over"));
+  if (!tender.IsOpen(time_us, time_us)) return Say(Words("Not begun"));
+  const std::string name = stage->name.empty() ? Say(Words("Open")) : stage->name;
+  return stage->begins_us <= time_us ? name : Say(Words("Next: {}"), {name});
 }
 
 std::string Wording::DocumentName(const NeededDocument& document) const {
   if (!document.item.empty()) return PercentToBytes(ParseItem(document.item).key);
-  return Say({"Attachment {}", "Lampiran {}"}, {document.number});
+  return Say(Words("Attachment {}"), {document.number});
 }
 
 std::string Wording::WhereText(const NeededDocument& document,
                                const std::vector<std::string>& sites) const {
   if (sites.empty()) {
-    return IsLack(document.flaw) ? Say({"Missing", "Tidak ada"})
-                                 : Say({"Not checked yet", "Belum diperiksa"});
+    return IsLack(document.flaw) ? Say(Words("Missing")) : Say(Words("Not checked yet"));
   }
   const bool differs = document.flaw == Flaw::kSizeDiffers || document.flaw == Flaw::kHashDiffers;
-  return Sites(sites) + (differs ? Say({", but it differs", ", tetapi berbeda"}) : "");
+  return Sites(sites) + (differs ? Say(Words(", but it differs")) : "");
 }
 
 Severity SeverityOfPackage(const PackageInfo& package) {

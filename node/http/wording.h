@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // wording.h — what the pages and the statements say to officials, in Bahasa Indonesia or English.
 //
-// Each text stands in both languages where it is used, so none can be left untranslated.
-//
+
 // Thread-safety: pure functions and values, except for the machine's time zone.
 #pragma once
 
@@ -21,16 +20,14 @@ class Wording {
   Wording(Language chosen, int64_t now) : language(chosen), now_us(now) {}
 
   std::string Say(const Words& words, const std::vector<std::string>& values = {}) const {
-    return Fill(words.In(language), values);
+    return Fill(PatternIn(language, words), values);
   }
-  std::string Number(uint64_t value) const { return GroupDigits(std::to_string(value), language); }
-  // "1 package", "2 packages": `one` is the English word for one thing.
-  std::string Count(uint64_t count, std::string_view one, const Words& many) const;
-  std::string Packages(uint64_t count) const {
-    return Count(count, "package", {"packages", "paket"});
-  }
+  std::string Number(uint64_t value) const { return TextIn(language, CountMsg(value)); }
+  // "1 package", "2 packages": `things` is "{package|packages}".
+  std::string Count(uint64_t count, const Words& things) const;
+  std::string Packages(uint64_t count) const { return Count(count, Words("{package|packages}")); }
   std::string Documents(uint64_t count) const {
-    return Count(count, "document", {"documents", "dokumen"});
+    return Count(count, Words("{document|documents}"));
   }
   std::string Rupiah(const std::string& value) const {
     return value.empty() ? "–" : RupiahText(value, language);

@@ -31,12 +31,12 @@ struct StoppedHub {
 
 Result<StoppedHub> OpenStoppedHub(const BucketJob& job) {
   if (job.bucket.endpoint.empty()) {
-    return Status(Code::kInvalid, "the configuration names no bucket",
-                  "write endpoint, bucket, access_key and secret_key_file into [blobs]");
+    return Status(Code::kInvalid, Msg("the configuration names no bucket"),
+                  Msg("write endpoint, bucket, access_key and secret_key_file into [blobs]"));
   }
   if (const std::string mount = MissingMount(job.data); !mount.empty()) {
-    return Status(Code::kPrecondition, "the disk of " + job.data + " is not mounted",
-                  "mount " + mount);
+    return Status(Code::kPrecondition, Msg("the disk of {} is not mounted", {job.data}),
+                  Msg("mount {}", {mount}));
   }
   StoppedHub hub;
   ASSIGN_OR_RETURN(hub.bucket, OpenBucket(job.bucket));
@@ -51,7 +51,7 @@ Status FetchPack(ObjectStore* bucket, const std::string& key, const std::filesys
   ASSIGN_OR_RETURN(const std::string bytes, bucket->Get({key}, {}));
   std::error_code error;
   std::filesystem::create_directories(file.parent_path(), error);
-  if (error) return FileError("create " + file.parent_path().string(), error);
+  if (error) return FileError(Msg("create {}", {file.parent_path().string()}), error);
   RETURN_IF_ERROR(SyncParentDirectory(file.parent_path()));
   return WriteFile(file, bytes, kPrivateFile);
 }
@@ -63,8 +63,9 @@ Status TakeBucket(const BucketJob& job, const std::string& folder) {
   RETURN_IF_ERROR(BucketClaim::Take(job.data, folder, hub.bucket.get()));
   // The folder may lack packs. Without this file, the scrub reads everything as if it were late.
   RETURN_IF_ERROR(DeleteDurably(job.data + kScrubFile));
-  job.say("The folder " + folder + " of " + hub.bucket->where() + " belongs to this node now.");
-  job.say("Start the node. It reads all packs, and fetches what they lack from the other sites.");
+  job.say(Msg("The folder {} of {} belongs to this node now.", {folder, hub.bucket->where()}));
+  job.say(
+      Msg("Start the node. It reads all packs, and fetches what they lack from the other sites."));
   return {};
 }
 
@@ -72,7 +73,7 @@ Status LeaveBucket(const BucketJob& job) {
   ASSIGN_OR_RETURN(const StoppedHub hub, OpenStoppedHub(job));
   ASSIGN_OR_RETURN(const auto claim, BucketClaim::Open(job.data, job.node, hub.bucket.get()));
   if (!claim->made()) {
-    job.say("This node has no packs in a bucket.");
+    job.say(Msg("This node has no packs in a bucket."));
     return {};
   }
   RETURN_IF_ERROR(claim->Check());
@@ -85,22 +86,22 @@ Status LeaveBucket(const BucketJob& job) {
   for (const PackInfo& pack : packs) bytes += pack.bytes;
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(job.data));
   if (free < bytes + job.reserve_bytes) {
-    return {Code::kFull,
-            "the packs need " + std::to_string((bytes + job.reserve_bytes) >> 20) +
-                " MiB with the reserve, and only " + std::to_string(free >> 20) +
-                " MiB are free on the disk with " + job.data,
-            "enlarge the disk, or keep the bucket"};
+    return {
+        Code::kFull,
+        Msg("the packs need {} MiB with the reserve, and only {} MiB are free on the disk with {}",
+            {(bytes + job.reserve_bytes) >> 20, free >> 20, job.data}),
+        Msg("enlarge the disk, or keep the bucket")};
   }
-  job.say("Fetching " + std::to_string(packs.size()) + " packs with " +
-          std::to_string(bytes >> 20) + " MiB.");
+  job.say(Msg("Fetching {} packs with {} MiB.", {packs.size(), bytes >> 20}));
   for (const PackInfo& pack : packs) {
     RETURN_IF_ERROR(
         FetchPack(hub.bucket.get(), claim->prefix() + KeyOfPack(pack.id), dir + PackPath(pack.id)));
   }
   RETURN_IF_ERROR(DeleteDurably(job.data + kBucketFile));
+  job.say(Msg(
+      "All packs are on the local disk. Write store = \"disk\" into [blobs], and start the node."));
   job.say(
-      "All packs are on the local disk. Write store = \"disk\" into [blobs], and start the node.");
-  job.say("When it is safe again, you may delete " + hub.bucket->where() + "/" + claim->prefix());
+      Msg("When it is safe again, you may delete {}/{}", {hub.bucket->where(), claim->prefix()}));
   return {};
 }
 

@@ -68,8 +68,8 @@ class ConvertedLog {
   }
 
  private:
-  std::string PlaceOf(const Record& record) const {
-    return "record " + std::to_string(record.index) + " of log " + log_;
+  Msg PlaceOf(const Record& record) const {
+    return Msg("record {} of log {}", {record.index, log_});
   }
 
   const OldStore* const old_;
@@ -155,7 +155,7 @@ class LogComparer {
       : old_(old), log_(log), store_(store) {}
 
   // Returns the lines that tell the result.
-  Result<std::vector<std::string>> Compare() {
+  Result<std::vector<Msg>> Compare() {
     const std::string& log = log_->name();
     ASSIGN_OR_RETURN(const Recovered recovered, store_->records->Recover(log));
     const auto read = [&](uint64_t from) -> Result<Frames> {
@@ -165,34 +165,34 @@ class LogComparer {
     };
     ASSIGN_OR_RETURN(const HardState hard, log_->Visit(ComparerWith(read)));
     const uint64_t records = std::exchange(compared_, 0);
-    if (hard != recovered.hard || records != recovered.last_index) return Differs("its end");
+    if (hard != recovered.hard || records != recovered.last_index) return Differs(Msg("its end"));
     ASSIGN_OR_RETURN(const auto quarantines, old_->Quarantines(log));
     ASSIGN_OR_RETURN(const auto copied, store_->records->Quarantines(log));
-    if (copied.size() != quarantines.size()) return Differs("its quarantine");
+    if (copied.size() != quarantines.size()) return Differs(Msg("its quarantine"));
     for (const QuarantineInfo& info : quarantines) {
       const auto read_aside = [&](uint64_t from) {
         return store_->records->QuarantinedFrames(log, info.id, from, kCopyBytes);
       };
       RETURN_IF_ERROR(log_->VisitQuarantine(info, ComparerWith(read_aside)));
     }
-    std::vector<std::string> lines = {
-        "log " + log + ": " + std::to_string(records) + " records, " + std::to_string(compared_) +
-        " in quarantine, " + std::to_string(documents_) + " versions of documents, Merkle root " +
-        ToHex(recovered.frontier.Root())};
+    std::vector<Msg> lines = {
+        Msg("log {}: {} records, {} in quarantine, {} versions of documents, Merkle root {}",
+            {log, records, compared_, documents_, ToHex(recovered.frontier.Root())})};
     if (lacking_ == 0) return lines;
-    lines.push_back("warning: " + std::to_string(lacking_) + " versions of documents of log " +
-                    log + " are not whole in the old directory. The node fetches them from the " +
-                    "other site. Among them are:");
-    for (const std::string& item : named_) lines.push_back("  " + item);
+    lines.push_back(
+        Msg("warning: {} versions of documents of log {} are not whole in the old directory. The "
+            "node fetches them from the other site. Among them are:",
+            {lacking_, log}));
+    for (const std::string& item : named_) lines.push_back("  " + Msg::Plain(item));
     return lines;
   }
 
  private:
   using Frames = std::vector<std::string>;
 
-  Status Differs(const std::string& what) const {
-    return {Code::kCorrupt, "the copy of log " + log_->name() + " differs in " + what,
-            "check the disk and the memory of this server, and repeat the command"};
+  Status Differs(const Msg& what) const {
+    return {Code::kCorrupt, Msg("the copy of log {} differs in {}", {log_->name(), what}),
+            Msg("check the disk and the memory of this server, and repeat the command")};
   }
 
   // `read` returns some stored frames, from an index on.
@@ -204,7 +204,7 @@ class LogComparer {
         next = 0;
       }
       if (frames.empty() || frames[next++] != EncodeRecord(record)) {
-        return Differs("record " + std::to_string(record.index));
+        return Differs(Msg("record {}", {record.index}));
       }
       ++compared_;
       return CompareChunks(record);
@@ -219,7 +219,7 @@ class LogComparer {
                      store_->chunks->Missing(log_->name(), ChunksNamedBy(record)));
     for (const Digest& digest : missing) {
       ASSIGN_OR_RETURN(const auto chunk, old_->Chunk(digest));
-      if (chunk) return Differs("the content of " + record.item);
+      if (chunk) return Differs(Msg("the content of {}", {record.item}));
     }
     if (missing.empty()) return {};
     ++lacking_;
@@ -243,7 +243,7 @@ Status CopyAll(const Conversion& conversion, const OldStore& old, std::vector<Co
     RETURN_IF_ERROR(store.records->SavePeer(peer, {UuidOf(peer), created_us, ""}));
   }
   for (ConvertedLog& log : *logs) {
-    conversion.say("converting log " + log.name());
+    conversion.say(Msg("converting log {}", {log.name()}));
     RETURN_IF_ERROR(log.Survey());
     RETURN_IF_ERROR(LogCopier(&old, &log, &store).Copy());
   }
@@ -252,17 +252,18 @@ Status CopyAll(const Conversion& conversion, const OldStore& old, std::vector<Co
 
 Status CompareAll(const Conversion& conversion, const OldStore& old,
                   std::vector<ConvertedLog>* logs) {
-  conversion.say("comparing the new directory with the old one");
+  conversion.say(Msg("comparing the new directory with the old one"));
   ASSIGN_OR_RETURN(const NewStore store, OpenNewStore(conversion, old));
   RETURN_IF_ERROR(store.records->CheckFiles());
   RETURN_IF_ERROR(store.chunks->CheckAll([] { return true; }));
   for (ConvertedLog& log : *logs) {
     ASSIGN_OR_RETURN(const auto lines, LogComparer(&old, &log, &store).Compare());
-    for (const std::string& line : lines) conversion.say(line);
+    for (const Msg& line : lines) conversion.say(line);
     if (!log.surveyed().EndsWithinCopy()) continue;
-    conversion.say("warning: log " + log.name() + " ends within a copy of its database. If the " +
-                   "primary holds the end of that copy, this node may report that its log " +
-                   "differs. Then type: kembarctl repair --node " + conversion.node);
+    conversion.say(Msg(
+        "warning: log {} ends within a copy of its database. If the primary holds the end of that "
+        "copy, this node may report that its log differs. Then type: kembarctl repair --node {}",
+        {log.name(), conversion.node}));
   }
   return {};
 }
@@ -274,9 +275,9 @@ Status ConvertDirectory(const Conversion& conversion) {
   ASSIGN_OR_RETURN(const std::string owner, old.NodeName());
   if (!owner.empty() && owner != conversion.node) {
     return {Code::kPrecondition,
-            "data directory " + conversion.from + " belongs to node " + owner + ", not to " +
-                conversion.node,
-            "use the configuration of node " + owner};
+            Msg("data directory {} belongs to node {}, not to {}",
+                {conversion.from, owner, conversion.node}),
+            Msg("use the configuration of node {}", {owner})};
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, old.Logs());
   std::vector<ConvertedLog> logs;

@@ -75,13 +75,13 @@ Status Epochs::Convert(Record* record) {
     const bool goes_on = current_ != 0 && number == NumberOfOld(old_);
     const uint64_t next = goes_on ? current_ + 1 : MakeEpoch(number, DirectoryOfNode(primary));
     if (next <= current_ || EpochNumber(next) != number || (goes_on && EpochCount(next) == 0)) {
-      return {Code::kCorrupt, "its epoch cannot follow epoch " + EpochText(current_)};
+      return {Code::kCorrupt, Msg("its epoch cannot follow epoch {}", {EpochText(current_)})};
     }
     old_ = record->epoch;
     current_ = next;
   }
   if (current_ == 0 || record->epoch != old_) {
-    return {Code::kCorrupt, "no record begins its epoch"};
+    return {Code::kCorrupt, Msg("no record begins its epoch")};
   }
   record->epoch = current_;
   return {};

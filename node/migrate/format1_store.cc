@@ -9,15 +9,15 @@
 namespace kembar::format1 {
 namespace {
 
-constexpr char kDamagedLogHint[] =
+constexpr Words kDamagedLogHint(
     "keep this directory, which is not changed. If the other site could be migrated and holds the "
-    "whole log, move this directory away and start the node: it fetches everything from there";
-constexpr char kDamagedChunksHint[] =
+    "whole log, move this directory away and start the node: it fetches everything from there");
+constexpr Words kDamagedChunksHint(
     "if the other site holds the documents, move the folder blobs away and repeat the command; "
-    "the documents are fetched from there. If not, restore that folder from a backup";
+    "the documents are fetched from there. If not, restore that folder from a backup");
 
 Result<std::unique_ptr<RocksDatabase>> OpenToRead(const std::string& dir, Families families,
-                                                  const char* hint) {
+                                                  Words hint) {
   return RocksDatabase::Open({.dir = dir,
                               .families = std::move(families),
                               .damage_hint = hint,
@@ -55,7 +55,7 @@ Result<Record> DecodeFrame(std::string_view frame) {
   record.payload = text(kPayloadBytesMax);
   const bool known = (version == 1 || version == 2) && kind != 0 && flags <= 1;
   if (known && fits && record.index != 0 && in.AtEnd()) return record;
-  return Status(Code::kCorrupt, "it is not a frame of format 1");
+  return Status(Code::kCorrupt, Msg("it is not a frame of format 1"));
 }
 
 Result<OldStore> OldStore::Open(const std::string& dir) {
@@ -64,15 +64,15 @@ Result<OldStore> OldStore::Open(const std::string& dir) {
                                           kDamagedLogHint));
   std::error_code error;
   const bool has_chunks = std::filesystem::exists(dir + "/blobs", error);
-  if (error) return FileError("look at " + dir + "/blobs", error);
+  if (error) return FileError(Msg("look at {}/blobs", {dir}), error);
   if (!has_chunks) return store;
   ASSIGN_OR_RETURN(store.chunks_,
                    OpenToRead(dir + "/blobs", {Family::kChunks}, kDamagedChunksHint));
   return store;
 }
 
-Status OldStore::Damaged(const std::string& what) const {
-  return {Code::kCorrupt, "data directory " + log_->dir() + ": " + what, kDamagedLogHint};
+Status OldStore::Damaged(const Msg& what) const {
+  return {Code::kCorrupt, Msg("data directory {}: {}", {log_->dir(), what}), kDamagedLogHint};
 }
 
 Result<std::string> OldStore::NodeValue(const char* name) const {
@@ -86,7 +86,7 @@ Result<int64_t> OldStore::CreatedUs() const {
   ASSIGN_OR_RETURN(const std::string text, NodeValue("born_us"));
   int64_t created_us = 0;
   if (text.empty() || ReadNumber(text, &created_us)) return created_us;
-  return Damaged("the time of its creation is malformed");
+  return Damaged(Msg("the time of its creation is malformed"));
 }
 
 Result<std::map<std::string, int64_t>> OldStore::Peers() const {
@@ -95,7 +95,7 @@ Result<std::map<std::string, int64_t>> OldStore::Peers() const {
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
     const std::string_view created = scan.value().substr(0, scan.value().find(' '));
     if (ReadNumber(created, &peers[std::string(scan.rest())])) continue;
-    return Damaged("the identity of a peer is malformed");
+    return Damaged(Msg("the identity of a peer is malformed"));
   }
   RETURN_IF_ERROR(scan.status());
   return peers;
@@ -108,7 +108,7 @@ Result<std::vector<std::string>> OldStore::Logs() const {
   for (scan.Seek("\x01"); scan.Valid(); scan.Seek(keys::PrefixEnd(keys::LogPrefix(logs.back())))) {
     keys::Parser key(scan.key());
     logs.push_back(key.Log());
-    if (!key.ok()) return Damaged("the name of a log is malformed");
+    if (!key.ok()) return Damaged(Msg("the name of a log is malformed"));
   }
   RETURN_IF_ERROR(scan.status());
   return logs;
@@ -131,14 +131,14 @@ Result<Promises> OldStore::PromisesOf(const std::string& log) const {
   hard.alarm = in.Str();
   if (version == 2) hard.alarm_index = in.U64();
   if (in.ok() && (version == 1 || version == 2)) return promises;
-  return Damaged("the hard state of log " + log + " is malformed");
+  return Damaged(Msg("the hard state of log {} is malformed", {log}));
 }
 
 Status OldStore::VisitLog(const std::string& log, const Visitor& each) const {
   ASSIGN_OR_RETURN(const auto stored, log_->Get(Family::kMeta, keys::EndKey(log)));
   LogEnd end{.last_index = 0, .root = merkle::EmptyRoot()};
   if (stored) {
-    ASSIGN_OR_RETURN(end, DecodeLogEnd(*stored).Prepend("log " + log));
+    ASSIGN_OR_RETURN(end, DecodeLogEnd(*stored).Prepend(Msg("log {}", {log})));
   }
   merkle::Frontier frontier;
   std::vector<merkle::Node> nodes;
@@ -148,27 +148,26 @@ Status OldStore::VisitLog(const std::string& log, const Visitor& each) const {
     frontier.Append(merkle::HashLeaf(scan.value()), &nodes);
     Result<Record> record = DecodeFrame(scan.value());
     if (!record.ok() || record->index != frontier.size()) {
-      return Damaged("record " + std::to_string(frontier.size()) + " of log " + log +
-                     " is missing or malformed");
+      return Damaged(Msg("record {} of log {} is missing or malformed", {frontier.size(), log}));
     }
     RETURN_IF_ERROR(each(*std::move(record)));
   }
-  RETURN_IF_ERROR(
-      scan.status().Prepend("after record " + std::to_string(frontier.size()) + " of log " + log));
+  RETURN_IF_ERROR(scan.status().Prepend(Msg("after record {} of log {}", {frontier.size(), log})));
   if (end == LogEnd{frontier.size(), frontier.Root()}) return {};
-  return Damaged("the records of log " + log + " do not give its Merkle root");
+  return Damaged(Msg("the records of log {} do not give its Merkle root", {log}));
 }
 
 Result<Record> OldStore::Read(const std::string& log, uint64_t index) const {
   ASSIGN_OR_RETURN(const auto frame, log_->Get(Family::kLog, keys::LogKey(log, index)));
-  return DecodeFrame(frame.value_or("")).Prepend("record " + std::to_string(index));
+  return DecodeFrame(frame.value_or("")).Prepend(Msg("record {}", {index}));
 }
 
 Result<std::vector<QuarantineInfo>> OldStore::Quarantines(const std::string& log) const {
   std::vector<QuarantineInfo> all;
   PrefixScan scan(*log_, Family::kMeta, keys::QuarantineInfoPrefix(log));
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
-    ASSIGN_OR_RETURN(all.emplace_back(), DecodeQuarantineInfo(scan.value()).Prepend("log " + log));
+    ASSIGN_OR_RETURN(all.emplace_back(),
+                     DecodeQuarantineInfo(scan.value()).Prepend(Msg("log {}", {log})));
     all.back().id = scan.Number();
   }
   RETURN_IF_ERROR(scan.status());
@@ -182,8 +181,8 @@ Status OldStore::VisitQuarantine(const std::string& log, const QuarantineInfo& i
                      log_->Get(Family::kQuarantine, keys::QuarantineKey(log, info.id, index)));
     Result<Record> record = DecodeFrame(frame.value_or(""));
     if (!record.ok() || record->index != index) {
-      return Damaged("record " + std::to_string(index) + " in quarantine " +
-                     std::to_string(info.id) + " of log " + log + " is missing or malformed");
+      return Damaged(Msg("record {} in quarantine {} of log {} is missing or malformed",
+                         {index, info.id, log}));
     }
     RETURN_IF_ERROR(each(*std::move(record)));
   }

@@ -62,7 +62,7 @@ class OldStore {
 
  private:
   Result<std::string> NodeValue(const char* name) const;
-  Status Damaged(const std::string& what) const;
+  Status Damaged(const Msg& what) const;
 
   std::unique_ptr<RocksDatabase> log_;
   std::unique_ptr<RocksDatabase> chunks_;  // null: the directory has none

@@ -20,8 +20,8 @@
 #include "node/signing/checkpoint_files.h"
 #include "node/store/rocks_database.h"
 #include "node/store/rocks_store.h"
+#include "replicator/base/join.h"
 #include "replicator/base/time.h"
-#include "replicator/core/enough.h"
 
 namespace kembar::migrate {
 namespace {
@@ -45,10 +45,10 @@ Result<std::vector<std::string>> LogsOfCopy(const std::string& dir) {
   for (const auto& entry : std::filesystem::directory_iterator(dir, error)) {
     if (entry.path().extension() == ".records") logs.push_back(entry.path().stem());
   }
-  if (error) return FileError("read " + dir, error);
+  if (error) return FileError(Msg("read {}", {dir}), error);
   if (logs.empty()) {
-    return Status(Code::kNotFound, dir + " holds no copy of a log",
-                  "name a directory that kembarctl export or kembarctl archive restore wrote");
+    return Status(Code::kNotFound, Msg("{} holds no copy of a log", {dir}),
+                  Msg("name a directory that kembarctl export or kembarctl archive restore wrote"));
   }
   std::ranges::sort(logs);
   return logs;
@@ -61,7 +61,7 @@ Status SurveyCopy(CopiedLog* log) {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
     const bool begins_log = record.index == 1;
     if (!MayFollow(record, log->epoch, time_us) || (begins_log && !IsControl(record.kind))) {
-      return {Code::kCorrupt, "record " + std::to_string(record.index) + " is not a valid record"};
+      return {Code::kCorrupt, Msg("record {} is not a valid record", {record.index})};
     }
     if (IsControl(record.kind)) {
       ASSIGN_OR_RETURN(log->control, DecodeControl(record.payload));
@@ -76,20 +76,20 @@ Status SurveyCopy(CopiedLog* log) {
 }
 
 Result<CopiedLog> OpenCopiedLog(const std::string& dir, const std::string& name) {
-  const std::string salvage = "to get what is left: kembarctl import export DIR --incomplete";
-  if (!keys::IsLogId(name)) return Status(Code::kInvalid, "this is no name of a log");
+  const Msg salvage = Msg("to get what is left: kembarctl import export DIR --incomplete");
+  if (!keys::IsLogId(name)) return Status(Code::kInvalid, Msg("this is no name of a log"));
   ASSIGN_OR_RETURN(LogCopy copy, LogCopy::Open(dir, name, /*write=*/false));
   RETURN_IF_ERROR(copy.CheckEnd().WithHint(salvage));
   if (!copy.gaps().empty()) {
     return Status(Code::kCorrupt,
-                  "the copy lacks records from " + std::to_string(copy.gaps().begin()->first) +
-                      " on, which its node could not read",
+                  Msg("the copy lacks records from {} on, which its node could not read",
+                      {copy.gaps().begin()->first}),
                   salvage);
   }
   CopiedLog log{name, std::move(copy)};
   RETURN_IF_ERROR(SurveyCopy(&log));
   ASSIGN_OR_RETURN(log.checkpoints, ReadFileIfAny(dir + "/" + name + ".checkpoints"));
-  if (log.records == 0) return Status(Code::kCorrupt, "the copy has no record");
+  if (log.records == 0) return Status(Code::kCorrupt, Msg("the copy has no record"));
   return log;
 }
 
@@ -108,11 +108,12 @@ Result<merkle::Frontier> HeldPart(const RestoreJob& job, const RocksStore& store
   }));
   const bool fits = continues ? held.last_index <= log->records : held.last_index == log->records;
   if (fits && copied.Root() == held.frontier.Root()) return std::move(held.frontier);
-  return Status(Code::kExists,
-                "node " + job.node + " has a log " + log->name + " already, with " +
-                    std::to_string(held.last_index) + " records",
-                "a restore fills only an empty node; if you do not need what it holds, rename " +
-                    job.data + ", and type the command again");
+  return Status(
+      Code::kExists,
+      Msg("node {} has a log {} already, with {} records", {job.node, log->name, held.last_index}),
+      Msg("a restore fills only an empty node; if you do not need what it holds, rename {}, and "
+          "type the command again",
+          {job.data}));
 }
 
 Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held, CopiedLog* log) {
@@ -142,9 +143,9 @@ Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held,
 }
 
 void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root) {
-  job.say("Log " + log.name + " is restored: " + std::to_string(log.records) +
-          " records, the last of " + FormatTime(log.time_us, "%Y-%m-%d %H:%M:%S %Z") + ".");
-  job.say("Its Merkle root is " + ToHex(root) + ".");
+  job.say(Msg("Log {} is restored: {} records, the last of {}.",
+              {log.name, log.records, FormatTime(log.time_us, "%Y-%m-%d %H:%M:%S %Z")}));
+  job.say(Msg("Its Merkle root is {}.", {ToHex(root)}));
   std::vector<std::string> sites;
   std::string without;
   for (const Member& node : log.control.config.Nodes()) {
@@ -154,27 +155,28 @@ void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root
     }
   }
   if (log.control.config.Find(job.node) == nullptr) {
-    job.say("warning: the sites of this log are " + Join(sites, " and ") + ". Node " + job.node +
-            " is none of them, so it cannot become the primary.");
+    job.say(
+        Msg("warning: the sites of this log are {}. Node {} is none of them, so it cannot become "
+            "the primary.",
+            {AndMsg(sites), job.node}));
     return;
   }
-  job.say("Start the node. If all other sites are lost, make it the primary:");
-  job.say("  kembarctl --log " + log.name + " failover --to " + job.node + without +
-          " --accept-loss");
+  job.say(Msg("Start the node. If all other sites are lost, make it the primary:"));
+  job.say(Msg::Plain("  kembarctl --log " + log.name + " failover --to " + job.node + without +
+                     " --accept-loss"));
 }
 
 // Adds to `lacks` what the copy could not give. Damaged signatures do not hold the data back.
-Status RestoreSignatures(const RestoreJob& job, const CopiedLog& log,
-                         std::vector<std::string>* lacks) {
+Status RestoreSignatures(const RestoreJob& job, const CopiedLog& log, std::vector<Msg>* lacks) {
   if (log.checkpoints.empty()) return {};
   Status restored = RestoreCheckpoints(job.data, log.name, log.checkpoints);
   if (restored.code() != Code::kInvalid && restored.code() != Code::kCorrupt) return restored;
-  lacks->push_back("the signed checkpoints of log " + log.name + " (" + restored.message() + ")");
+  lacks->push_back(Msg("the signed checkpoints of log {} ({})", {log.name, restored.what()}));
   return {};
 }
 
 // Returns what the copy lacks.
-Result<std::vector<std::string>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLog>* logs) {
+Result<std::vector<Msg>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLog>* logs) {
   const std::string marker = job.data + kRestoringFile;
   const bool continues = !CheckNotRestoring(job.data).ok();
   if (!continues) RETURN_IF_ERROR(PrepareStart(job.data));
@@ -184,21 +186,22 @@ Result<std::vector<std::string>> RestoreLogs(const RestoreJob& job, std::vector<
   std::map<std::string, merkle::Frontier> held;
   for (CopiedLog& log : *logs) {
     if (std::ranges::count(removed, log.name) != 0) {
-      return Status(Code::kPrecondition, "the removal of log " + log.name + " has not ended",
-                    "start the node once, stop it, and type the command again");
+      return Status(Code::kPrecondition, Msg("the removal of log {} has not ended", {log.name}),
+                    Msg("start the node once, stop it, and type the command again"));
     }
     ASSIGN_OR_RETURN(held[log.name],
-                     HeldPart(job, *store, continues, &log).Prepend("nothing was restored"));
+                     HeldPart(job, *store, continues, &log).Prepend(Msg("nothing was restored")));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<BlobStore> chunks, job.open_chunks());
   RETURN_IF_ERROR(WriteFile(marker, "kembard --restore has not ended.\n"));
-  std::vector<std::string> lacks;
+  std::vector<Msg> lacks;
   for (CopiedLog& log : *logs) {
-    RETURN_IF_ERROR(FillFromCopy(store.get(), chunks.get(), std::move(held[log.name]), &log)
-                        .Prepend("restore log " + log.name)
-                        .WithHint("remove the cause, and type the command again: it continues"));
+    RETURN_IF_ERROR(
+        FillFromCopy(store.get(), chunks.get(), std::move(held[log.name]), &log)
+            .Prepend(Msg("restore log {}", {log.name}))
+            .WithHint(Msg("remove the cause, and type the command again: it continues")));
     if (const size_t missing = log.copy.Missing().size(); missing > 0) {
-      lacks.push_back(std::to_string(missing) + " parts of documents of log " + log.name);
+      lacks.push_back(Msg("{} parts of documents of log {}", {missing, log.name}));
     }
     RETURN_IF_ERROR(RestoreSignatures(job, log, &lacks));
   }
@@ -207,8 +210,8 @@ Result<std::vector<std::string>> RestoreLogs(const RestoreJob& job, std::vector<
   for (const std::string& name : continues ? names : std::vector<std::string>()) {
     ASSIGN_OR_RETURN(const Recovered stored, store->Recover(name));
     if (stored.hard != HardState()) continue;
-    return Status(Code::kPrecondition, "the restore of log " + name + " has not ended",
-                  "type the command again with the copy of that log");
+    return Status(Code::kPrecondition, Msg("the restore of log {} has not ended", {name}),
+                  Msg("type the command again with the copy of that log"));
   }
   RETURN_IF_ERROR(DeleteDurably(marker));
   for (const CopiedLog& log : *logs) {
@@ -222,29 +225,31 @@ Result<std::vector<std::string>> RestoreLogs(const RestoreJob& job, std::vector<
 
 Status RestoreFromCopy(const RestoreJob& job) {
   if (const std::string mount = MissingMount(job.data); !mount.empty()) {
-    return {Code::kPrecondition, "the disk of " + job.data + " is not mounted", "mount " + mount};
+    return {Code::kPrecondition, Msg("the disk of {} is not mounted", {job.data}),
+            Msg("mount {}", {mount})};
   }
   RaiseDescriptorLimit();  // the copy of a hub has two files for each log
   ASSIGN_OR_RETURN(const std::vector<std::string> names, LogsOfCopy(job.from));
   std::vector<CopiedLog> logs;
   for (const std::string& name : names) {
-    ASSIGN_OR_RETURN(CopiedLog log,
-                     OpenCopiedLog(job.from, name).Prepend("nothing was restored: log " + name));
+    ASSIGN_OR_RETURN(
+        CopiedLog log,
+        OpenCopiedLog(job.from, name).Prepend(Msg("nothing was restored: log {}", {name})));
     logs.push_back(std::move(log));
   }
   // The files of the copy are open now, so the node's user need not be able to open them.
   RETURN_IF_ERROR(BecomeOwnerOf(job.data));
-  ASSIGN_OR_RETURN(const std::vector<std::string> lacks, RestoreLogs(job, &logs));
+  ASSIGN_OR_RETURN(const std::vector<Msg> lacks, RestoreLogs(job, &logs));
   if (lacks.empty()) return {};
   return {Code::kNotFound,
-          "the copy lacks " + Join(lacks, ", and ") + "; everything else was restored",
-          "start the node; kembarctl package list shows which packages are not complete"};
+          Msg("the copy lacks {}; everything else was restored", {Msg::Join(lacks, ", ")}),
+          Msg("start the node; kembarctl package list shows which packages are not complete")};
 }
 
 Status CheckNotRestoring(const std::string& data) {
   if (::access((data + kRestoringFile).c_str(), F_OK) != 0) return {};
-  return {Code::kPrecondition, "a restore into " + data + " has not ended",
-          "type the command again: kembard --config FILE --restore DIR"};
+  return {Code::kPrecondition, Msg("a restore into {} has not ended", {data}),
+          Msg("type the command again: kembard --config FILE --restore DIR")};
 }
 
 }  // namespace kembar::migrate

@@ -25,7 +25,7 @@ struct RestoreJob {
   std::string data;  // the node's data directory
   std::string node;  // its name
   std::function<Result<std::unique_ptr<BlobStore>>()> open_chunks;
-  std::function<void(const std::string& line)> say;
+  std::function<void(const Msg& line)> say;
 };
 
 // Checks all logs of the copy before it writes anything. If root calls it, the process becomes the

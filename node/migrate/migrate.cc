@@ -57,7 +57,7 @@ Result<std::unique_ptr<RocksDatabase>> OpenPart(const Part& part, DatabaseUse us
   return RocksDatabase::Open(
       {.dir = part.dir,
        .families = use == DatabaseUse::kWrite ? part.families : Families{part.family},
-       .damage_hint = "keep the directory, and see \"A disk with errors\" in the runbook",
+       .damage_hint = Msg("keep the directory, and see \"A disk with errors\" in the runbook"),
        .cache = rocksdb::NewLRUCache(size_t{16} << 20),
        .write_buffer_bytes = size_t{64} << 20,
        .use = use});
@@ -87,9 +87,10 @@ bool MayHaveFormat1(const std::string& dir) {
 }
 
 Status NeedsConversion(const std::string& dir) {
-  return {Code::kPrecondition,
-          "data directory " + dir + " has format 1, and this program needs format " + kLogFormat,
-          "stop the node, and convert the directory once: kembard --config FILE --migrate"};
+  return {
+      Code::kPrecondition,
+      Msg("data directory {} has format 1, and this program needs format {}", {dir, kLogFormat}),
+      Msg("stop the node, and convert the directory once: kembard --config FILE --migrate")};
 }
 
 // Whether a node starts with this stored format.
@@ -114,9 +115,9 @@ Status CheckRoom(const std::string& dir) {
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(dir));
   if (free >= needed) return {};
   return {Code::kFull,
-          "the copy of " + dir + " needs about " + std::to_string(needed >> 20) +
-              " MiB, and only " + std::to_string(free >> 20) + " MiB are free",
-          "make room, or move the directory to a larger disk and change node.data"};
+          Msg("the copy of {} needs about {} MiB, and only {} MiB are free",
+              {dir, needed >> 20, free >> 20}),
+          Msg("make room, or move the directory to a larger disk and change node.data")};
 }
 
 // Ends with the beginning of the swap.
@@ -127,9 +128,9 @@ Status ConvertAndVerify(const format1::Conversion& conversion) {
   const Status converted = format1::ConvertDirectory(conversion);
   if (converted.ok()) return BeginSwap(dir);
   if (const Status cleared = ClearForSwap(dir); !cleared.ok()) {
-    conversion.say("warning: " + cleared.ToString());
+    conversion.say(Msg("warning: {}", {cleared.Told()}));
   }
-  return converted.Prepend("nothing was changed");
+  return converted.Prepend(Msg("nothing was changed"));
 }
 
 Status ReplaceFormat1(const format1::Conversion& conversion) {
@@ -139,8 +140,9 @@ Status ReplaceFormat1(const format1::Conversion& conversion) {
   // Another run may have done it all before this one got the lock.
   if (MayHaveFormat1(dir)) RETURN_IF_ERROR(ConvertAndVerify(conversion));
   if (IsSwapping(dir)) RETURN_IF_ERROR(FinishSwap(dir));
-  conversion.say("The old files are in " + OldStoreIn(dir) +
-                 ". Delete them when both sites run, and kembarctl verify has passed.");
+  conversion.say(Msg(
+      "The old files are in {}. Delete them when both sites run, and kembarctl verify has passed.",
+      {OldStoreIn(dir)}));
   return {};
 }
 
@@ -177,7 +179,7 @@ Check CheckFormatOf(const std::string& dir) {
 }
 
 Status Migrate(const std::string& dir, const std::string& node,
-               const std::function<void(const std::string& line)>& say) {
+               const std::function<void(const Msg& line)>& say) {
   RETURN_IF_ERROR(CheckDirectoryOwner(dir));
   ASSIGN_OR_RETURN(const std::string before, ReadFormat(LogPart(dir)));
   const bool converts = before == "1" || IsSwapping(dir);
@@ -195,20 +197,21 @@ Status Migrate(const std::string& dir, const std::string& node,
     RETURN_IF_ERROR(TakeAllSteps(dir));
   }
   if (before.empty() && !converts) {
-    say("There is no store in " + dir + ". Nothing was changed.");
+    say(Msg("There is no store in {}. Nothing was changed.", {dir}));
   } else {
-    say("Data directory " + dir + " has format " + kLogFormat +
-        (converts || has_steps ? " now. Start the node." : " already. Nothing was changed."));
+    say(Msg("Data directory {} has format {}{}",
+            {dir, kLogFormat,
+             converts || has_steps ? Msg(" now. Start the node.")
+                                   : Msg(" already. Nothing was changed.")}));
   }
   return {};
 }
 
-Status MigrateBack(const std::string& dir,
-                   const std::function<void(const std::string& line)>& say) {
+Status MigrateBack(const std::string& dir, const std::function<void(const Msg& line)>& say) {
   RETURN_IF_ERROR(CheckDirectoryOwner(dir));
   const Part chunks = ChunksPart(dir);
   if (!HoldsDatabase(chunks)) {
-    say("There is no store of documents in " + dir + ". Nothing was changed.");
+    say(Msg("There is no store of documents in {}. Nothing was changed.", {dir}));
     return {};
   }
   ASSIGN_OR_RETURN(const std::string format, ReadFormat(chunks));
@@ -216,8 +219,8 @@ Status MigrateBack(const std::string& dir,
   RETURN_IF_ERROR(BecomeOwnerOf(dir));
   ASSIGN_OR_RETURN(const auto lock, LockDirectory(dir));
   RETURN_IF_ERROR(Unpack(chunks.dir));
-  say("The documents in " + dir + " have format " + kChunksFormatWithoutPacks +
-      " now. Install the older programs, and start the node.");
+  say(Msg("The documents in {} have format {} now. Install the older programs, and start the node.",
+          {dir, kChunksFormatWithoutPacks}));
   return {};
 }
 

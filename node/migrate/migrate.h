@@ -30,9 +30,9 @@ Check CheckFormatOf(const std::string& dir);
 // root calls it for a directory of another user, the process becomes that user. kUnavailable: a
 // node uses the directory. kFull: there is no room for the copy. kInvalid: an unknown format.
 Status Migrate(const std::string& dir, const std::string& node,
-               const std::function<void(const std::string& line)>& say);
+               const std::function<void(const Msg& line)>& say);
 
 // For `kembard --migrate-back`: makes the directory fit for programs that know no packs (unpack.h).
-Status MigrateBack(const std::string& dir, const std::function<void(const std::string& line)>& say);
+Status MigrateBack(const std::string& dir, const std::function<void(const Msg& line)>& say);
 
 }  // namespace kembar::migrate

@@ -17,7 +17,7 @@ Status BecomeOwnerOf(const std::string& dir) {
   if (::geteuid() != 0 || (::stat((dir + "/LOCK").c_str(), &owner) == 0 && owner.st_uid == 0)) {
     return {};
   }
-  const std::string doing = "become the owner of " + dir;
+  const Msg doing = Msg("become the owner of {}", {dir});
   std::error_code error;
   std::filesystem::path nearest = std::filesystem::absolute(dir, error);
   while (::stat(nearest.c_str(), &owner) != 0) {

@@ -32,7 +32,7 @@ Status TakeSteps(RocksDatabase* db, Family family, const std::string& key,
     if (step == nullptr) return {};
     spdlog::info("migrating dir=\"{}\" from={} to={}", db->dir(), step->from, step->from + 1);
     RETURN_IF_ERROR(store(UnderWay(*step)));
-    RETURN_IF_ERROR(step->run(db).Prepend("migrate from format " + std::to_string(step->from)));
+    RETURN_IF_ERROR(step->run(db).Prepend(Msg("migrate from format {}", {step->from})));
     RETURN_IF_ERROR(store(std::to_string(step->from + 1)));
   }
 }

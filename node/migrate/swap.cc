@@ -34,7 +34,7 @@ bool IsOfStore(const fs::path& path) {
 Status RenameEntry(const std::string& from, const std::string& to) {
   std::error_code error;
   fs::rename(from, to, error);
-  return error ? FileError("rename " + from + " to " + to, error) : Status();
+  return error ? FileError(Msg("rename {} to {}", {from, to}), error) : Status();
 }
 
 Status RenameDurably(const std::string& from, const std::string& to) {
@@ -50,7 +50,7 @@ Status MoveStore(const std::string& from, const std::string& to) {
   for (const auto& entry : fs::directory_iterator(from, error)) {
     if (IsOfStore(entry.path())) names.push_back("/" + entry.path().filename().string());
   }
-  if (error) return FileError("list " + from, error);
+  if (error) return FileError(Msg("list {}", {from}), error);
   for (const std::string& name : names) RETURN_IF_ERROR(RenameEntry(from + name, to + name));
   RETURN_IF_ERROR(SyncParentDirectory(to + kCurrent));
   return SyncParentDirectory(from + kCurrent);
@@ -61,8 +61,8 @@ Status MoveStore(const std::string& from, const std::string& to) {
 Status ClearForSwap(const std::string& dir) {
   std::error_code error;
   if (IsThere(OldStoreIn(dir)) && !fs::is_empty(OldStoreIn(dir), error)) {
-    return {Code::kExists, OldStoreIn(dir) + " exists already",
-            "move it away; the old files get this name after the migration"};
+    return {Code::kExists, Msg("{} exists already", {OldStoreIn(dir)}),
+            Msg("move it away; the old files get this name after the migration")};
   }
   RETURN_IF_ERROR(DeleteDurably(dir + kGuard));
   return DeleteDurably(NewStoreIn(dir));
@@ -71,10 +71,10 @@ Status ClearForSwap(const std::string& dir) {
 Status BeginSwap(const std::string& dir) {
   std::error_code error;
   fs::create_directory(OldStoreIn(dir), error);
-  if (error) return FileError("create " + OldStoreIn(dir), error);
+  if (error) return FileError(Msg("create {}", {OldStoreIn(dir)}), error);
   const std::string guard = dir + kGuard;
   const Fd file(::open(guard.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-  if (!file.ok()) return FileError("create " + guard, {errno, std::generic_category()});
+  if (!file.ok()) return FileError(Msg("create {}", {guard}), {errno, std::generic_category()});
   RETURN_IF_ERROR(SyncParentDirectory(guard));
   return RenameDurably(dir + kCurrent, OldStoreIn(dir) + kCurrent);
 }

@@ -15,19 +15,19 @@ namespace {
 
 constexpr size_t kUnpackBufferBytes = size_t{32} << 20;
 
-Status CannotUnpack(const std::string& why) {
+Status CannotUnpack(const Msg& why) {
   return {Code::kPrecondition, why,
-          "start this version of the node, let kembarctl verify pass, and try again; a node that "
-          "keeps its packs in a bucket cannot go back"};
+          Msg("start this version of the node, let kembarctl verify pass, and try again; a node "
+              "that keeps its packs in a bucket cannot go back")};
 }
 
 Status CheckAllPacksAreHere(const ChunkIndex& index, const std::vector<PackInfo>& local) {
   ASSIGN_OR_RETURN(const bool unlisted, PackRecovery::IsUnlisted(index.db()));
-  if (unlisted) return CannotUnpack("the node does not know all its packs yet");
+  if (unlisted) return CannotUnpack(Msg("the node does not know all its packs yet"));
   for (const IndexedPack& pack : index.Packs()) {
     // An earlier run may have been killed just after it had deleted a pack. That one is wasteful.
     if (pack.wasteful || std::ranges::binary_search(local, pack.id, {}, &PackInfo::id)) continue;
-    return CannotUnpack("pack " + PackPath(pack.id) + " is not on this machine");
+    return CannotUnpack(Msg("pack {} is not on this machine", {PackPath(pack.id)}));
   }
   return {};
 }
@@ -47,8 +47,8 @@ Status UnpackOne(ChunkIndex* index, PackStore* packs, const PackInfo& pack) {
   const uint64_t needed = pack.bytes + 4 * kUnpackBufferBytes;
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(index->db().dir()));
   if (free < needed) {
-    return {Code::kFull, "the work needs " + std::to_string(needed >> 20) + " MiB of free room",
-            "make room, and type the command again"};
+    return {Code::kFull, Msg("the work needs {} MiB of free room", {needed >> 20}),
+            Msg("make room, and type the command again")};
   }
   const uint64_t covered = index->FindPack(pack.id).value_or(IndexedPack()).bytes;
   std::string bytes;
@@ -56,7 +56,7 @@ Status UnpackOne(ChunkIndex* index, PackStore* packs, const PackInfo& pack) {
     const uint64_t end = at < covered ? covered : pack.bytes;
     ASSIGN_OR_RETURN(const pack::Piece piece, pack::ReadPiece(packs, pack.id, at, end, &bytes));
     if (piece.flawed && (at < covered || pack.sealed)) {
-      return CannotUnpack("pack " + PackPath(pack.id) + " is damaged");
+      return CannotUnpack(Msg("pack {} is damaged", {PackPath(pack.id)}));
     }
     for (const pack::Entry& entry : piece.entries) {
       RETURN_IF_ERROR(UnpackEntry(index, {pack.id.log, entry.digest},
@@ -84,7 +84,7 @@ Status Unpack(const std::string& dir) {
   Status left;
   RETURN_IF_ERROR(index.Scan({}, {}, [&left](const HeldChunk& chunk) {
     if (chunk.place.pack == 0) return true;
-    left = CannotUnpack("pack " + PackPath({chunk.id.log, chunk.place.pack}) + " is missing");
+    left = CannotUnpack(Msg("pack {} is missing", {PackPath({chunk.id.log, chunk.place.pack})}));
     return false;
   }));
   RETURN_IF_ERROR(left);

@@ -28,7 +28,7 @@ Result<std::string> Md5Header(std::string_view body) {
   std::array<unsigned char, 16> md5{};
   std::array<unsigned char, 25> base64{};
   if (EVP_Digest(body.data(), body.size(), md5.data(), nullptr, EVP_md5(), nullptr) != 1) {
-    return Status(Code::kPrecondition, "OpenSSL has no MD5 on this server, and S3 needs it");
+    return Status(Code::kPrecondition, Msg("OpenSSL has no MD5 on this server, and S3 needs it"));
   }
   EVP_EncodeBlock(base64.data(), md5.data(), static_cast<int>(md5.size()));
   return "Content-MD5: " + std::string(reinterpret_cast<const char*>(base64.data()));
@@ -72,7 +72,7 @@ Status TurnPage(const Page& page, std::set<std::string>* begun,
     if (!page.next.version.empty()) (*query)["version-id-marker"] = page.next.version;
     return {};
   }
-  return {Code::kUnavailable, "the server repeats a page"};
+  return {Code::kUnavailable, Msg("the server repeats a page")};
 }
 
 class Bucket final : public ObjectStore {
@@ -94,7 +94,7 @@ class Bucket final : public ObjectStore {
       request.headers.push_back("x-amz-object-lock-retain-until-date: " + LockTime(lock_until_us));
     }
     std::string version;
-    RETURN_IF_ERROR(Call("write", request, [&](Answer& answer) {
+    RETURN_IF_ERROR(Call(Msg("write"), request, [&](Answer& answer) {
       // Without an ETag, whoever has said "200" has stored nothing.
       if (!IsSuccess(answer) || answer.etag.empty()) return Refusal(answer, locks);
       version = answer.version == "null" ? "" : answer.version;
@@ -114,13 +114,14 @@ class Bucket final : public ObjectStore {
     const std::string from = std::to_string(offset) + "-";
     if (!whole) request.headers = {"Range: bytes=" + from + std::to_string(offset + size - 1)};
     std::string bytes;
-    RETURN_IF_ERROR(Call("read", request, [&](Answer& answer) -> Status {
+    RETURN_IF_ERROR(Call(Msg("read"), request, [&](Answer& answer) -> Status {
       if (answer.status == 416) return {};  // the object ends before the range
       if (answer.status / 100 != 2 || answer.etag.empty()) return Refusal(answer, false);
       if (answer.cut && size > kObjectBytesMax) return ObjectTooLarge(name.key);
       const bool fits = answer.status == 206 ? answer.content_range.starts_with("bytes " + from)
                                              : offset == 0 || answer.body.empty();
-      if (answer.cut || !fits) return {Code::kUnavailable, "the server has sent another range"};
+      if (answer.cut || !fits)
+        return {Code::kUnavailable, Msg("the server has sent another range")};
       bytes = std::move(answer.body);
       return {};
     }));
@@ -130,7 +131,7 @@ class Bucket final : public ObjectStore {
 
   Status Delete(const ObjectName& name) override {
     RETURN_IF_ERROR(CheckName(name));
-    return Call("delete", RequestAbout("DELETE", name), [](Answer& answer) {
+    return Call(Msg("delete"), RequestAbout("DELETE", name), [](Answer& answer) {
       if (IsSuccess(answer) && answer.body.empty()) return Status();
       const Status refusal = Refusal(answer, false);
       return refusal.code() == Code::kNotFound ? Status() : refusal;
@@ -149,7 +150,7 @@ class Bucket final : public ObjectStore {
     Request request = RequestAbout("GET", name);
     request.query["retention"] = "";
     ObjectLock lock;
-    RETURN_IF_ERROR(Call("read the lock of", request, [&lock](Answer& answer) -> Status {
+    RETURN_IF_ERROR(Call(Msg("read the lock of"), request, [&lock](Answer& answer) -> Status {
       // Servers differ in their word for a version without a lock.
       const std::string code = ErrorCode(answer.body);
       if (code == "NoSuchObjectLockConfiguration" || code == "ObjectLockConfigurationNotFoundError")
@@ -172,7 +173,7 @@ class Bucket final : public ObjectStore {
     request.query["retention"] = "";
     request.headers = {md5};
     request.body = body;
-    return Call("extend the lock of", request, [](Answer& answer) {
+    return Call(Msg("extend the lock of"), request, [](Answer& answer) {
       return IsSuccess(answer) && answer.body.empty() ? Status() : Refusal(answer, true);
     });
   }
@@ -187,7 +188,7 @@ class Bucket final : public ObjectStore {
   }
 
   // Sends the request until `take` accepts an answer, or refuses it for good.
-  Status Call(const char* doing, const Request& request,
+  Status Call(const Msg& doing, const Request& request,
               const std::function<Status(Answer&)>& take) {
     int64_t pause_ms = options_.first_pause_ms;
     for (int attempt = 1;; ++attempt) {
@@ -201,10 +202,10 @@ class Bucket final : public ObjectStore {
           pause_ms = std::min(2 * pause_ms, kPauseMsMax);
           continue;
         }
-        status = {Code::kCancelled, "the request was stopped"};
+        status = {Code::kCancelled, Msg("the request was stopped")};
       }
-      const std::string what = request.key.empty() ? " " : " " + Quoted(request.key) + " in ";
-      return status.Prepend(doing + what + where_);
+      const Msg what = request.key.empty() ? Msg(" ") : Msg(" {} in ", {Quoted(request.key)});
+      return status.Prepend(Msg("{}{}{}", {doing, what, where_}));
     }
   }
 
@@ -216,14 +217,14 @@ class Bucket final : public ObjectStore {
     std::set<std::string> begun;
     for (;;) {
       Page page;
-      RETURN_IF_ERROR(Call("list", request, [&page](Answer& answer) -> Status {
+      RETURN_IF_ERROR(Call(Msg("list"), request, [&page](Answer& answer) -> Status {
         if (!IsSuccess(answer)) return Refusal(answer, false);
         ASSIGN_OR_RETURN(page, ReadPage(answer.body));
         return {};
       }));
       for (const ObjectInfo& entry : page.entries) RETURN_IF_ERROR(visit(entry));
       if (!page.more) return {};
-      RETURN_IF_ERROR(TurnPage(page, &begun, &request.query).Prepend("list " + where_));
+      RETURN_IF_ERROR(TurnPage(page, &begun, &request.query).Prepend(Msg("list {}", {where_})));
     }
   }
 
@@ -235,15 +236,15 @@ class Bucket final : public ObjectStore {
 Result<std::string> ReadSecretKey(const std::string& file) {
   const Result<std::string> text = ReadConfigFile(file);
   if (!text.ok()) {
-    return Status(Code::kInvalid, "secret_key_file: " + text.status().message(),
-                  "write the secret key into this file, and let this program's user read it");
+    return Status(Code::kInvalid, Msg("secret_key_file: {}", {text.status().what()}),
+                  Msg("write the secret key into this file, and let this program's user read it"));
   }
   std::string secret = text->substr(0, text->find_last_not_of(" \t\r\n") + 1);
   secret.erase(0, secret.find_first_not_of(" \t\r\n"));
   const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' '; };
   if (!secret.empty() && std::ranges::none_of(secret, is_control)) return secret;
-  return Status(Code::kInvalid, "secret_key_file: " + file + " must have exactly one line",
-                "write the secret key into it, and nothing else");
+  return Status(Code::kInvalid, Msg("secret_key_file: {} must have exactly one line", {file}),
+                Msg("write the secret key into it, and nothing else"));
 }
 
 }  // namespace
@@ -253,10 +254,11 @@ namespace kembar {
 
 Result<std::unique_ptr<ObjectStore>> OpenBucket(const BucketConfig& config,
                                                 const BucketOptions& options) {
-  RETURN_IF_ERROR(CheckEndpoint(config.endpoint).Prepend("endpoint"));
+  RETURN_IF_ERROR(CheckEndpoint(config.endpoint).Prepend(Msg("endpoint")));
   ASSIGN_OR_RETURN(std::string secret, s3::ReadSecretKey(config.secret_key_file));
   if (!config.authorities.empty() && ::access(config.authorities.c_str(), R_OK) != 0) {
-    return Status(Code::kInvalid, SystemError("authorities: read " + config.authorities).message());
+    return Status(Code::kInvalid,
+                  SystemError(Msg("authorities: read {}", {config.authorities})).what());
   }
   return std::unique_ptr<ObjectStore>(new s3::Bucket(config, std::move(secret), options));
 }

@@ -28,41 +28,44 @@ Status CheckBucketName(const std::string& name) {
       HasOnlyLettersDigitsAnd(name, "-._")) {
     return {};
   }
-  return {Code::kInvalid, Quoted(name) + " is not the name of a bucket",
-          "a name has 3 to 63 letters, digits, '-' and '.', and no '/'"};
+  return {Code::kInvalid, Msg("{} is not the name of a bucket", {Quoted(name)}),
+          Msg("a name has 3 to 63 letters, digits, '-' and '.', and no '/'")};
 }
 
 Status CheckRegion(const std::string& region) {
   if (!region.empty() && region.size() <= 63 && HasOnlyLettersDigitsAnd(region, "-_.")) return {};
-  return {Code::kInvalid, Quoted(region) + " is not the name of a region",
-          "write e.g. \"us-east-1\""};
+  return {Code::kInvalid, Msg("{} is not the name of a region", {Quoted(region)}),
+          Msg("write e.g. \"us-east-1\"")};
 }
 
 Status CheckAccessKey(const std::string& key) {
   if (HasOnlyLettersDigitsAnd(key, "-_.:@+=")) return {};
-  return {Code::kInvalid, "an access key has no spaces, commas or slashes",
-          "the secret key belongs into the file that secret_key_file names"};
+  return {Code::kInvalid, Msg("an access key has no spaces, commas or slashes"),
+          Msg("the secret key belongs into the file that secret_key_file names")};
 }
 
 }  // namespace
 
 Status CheckEndpoint(const std::string& endpoint) {
   const bool plain = endpoint.starts_with("http://");
-  const auto wrong = [](const std::string& why) {
-    return Status(Code::kInvalid, "this is not the address of an S3 server: " + why,
-                  "write \"https://HOST\" or \"https://HOST:PORT\"; the bucket has its own key");
+  const auto wrong = [](const Msg& why) {
+    return Status(
+        Code::kInvalid, Msg("this is not the address of an S3 server: {}", {why}),
+        Msg("write \"https://HOST\" or \"https://HOST:PORT\"; the bucket has its own key"));
   };
-  if (!plain && !endpoint.starts_with("https://")) return wrong("it must begin with https://");
+  if (!plain && !endpoint.starts_with("https://")) return wrong(Msg("it must begin with https://"));
   std::string server = endpoint.substr(endpoint.find("//") + 2);
   if (server.ends_with('/')) server.pop_back();
-  if (!HasOnlyLettersDigitsAnd(server, "-_.:[]")) return wrong("it has more than host and port");
+  if (!HasOnlyLettersDigitsAnd(server, "-_.:[]"))
+    return wrong(Msg("it has more than host and port"));
   if (server.ends_with(']') || server.find(':') == std::string::npos) server += ":443";
   const Result<HostPort> parsed = ParseHostPort(server);
-  if (!parsed.ok() || parsed->port == 0) return wrong("its host or its port is malformed");
+  if (!parsed.ok() || parsed->port == 0) return wrong(Msg("its host or its port is malformed"));
   if (!plain || IsSurelyLoopback(parsed->host)) return {};
-  return {Code::kInvalid, "plain http is allowed only on loopback, because others could read it",
-          "write https://; if the server has its own certificate authority, name that file in "
-          "authorities"};
+  return {Code::kInvalid,
+          Msg("plain http is allowed only on loopback, because others could read it"),
+          Msg("write https://; if the server has its own certificate authority, name that file in "
+              "authorities")};
 }
 
 std::vector<ConfigKey> BucketKeys(BucketConfig* config) {
@@ -106,8 +109,8 @@ Status FinishBucketConfig(const ConfigSection& section, const std::string& file,
   note("access_key", config->access_key);
   note("secret_key_file", config->secret_key_file);
   if (given != nullptr && missing != nullptr) {
-    return section.Error(missing, "is missing",
-                         "a bucket needs endpoint, bucket, access_key and secret_key_file");
+    return section.Error(missing, Msg("is missing"),
+                         Msg("a bucket needs endpoint, bucket, access_key and secret_key_file"));
   }
   if (config->endpoint.ends_with('/')) config->endpoint.pop_back();
   config->secret_key_file = BesideFile(config->secret_key_file, file);

@@ -33,13 +33,13 @@ class ObjectDirectory final : public ObjectStore {
   explicit ObjectDirectory(std::string dir) : dir_(std::move(dir)) {}
 
   Status Usable() const {
-    if (stopped_) return {Code::kCancelled, "the work in " + dir_ + " was stopped"};
+    if (stopped_) return {Code::kCancelled, Msg("the work in {} was stopped", {dir_})};
     struct stat facts {};
     const bool found = ::stat(dir_.c_str(), &facts) == 0;
-    if (!found && errno != ENOENT) return SystemError("look for " + dir_);
+    if (!found && errno != ENOENT) return SystemError(Msg("look for {}", {dir_}));
     if (found && S_ISDIR(facts.st_mode)) return {};
-    return {Code::kPrecondition, "the directory " + dir_ + " does not exist",
-            "mount its disk, or create the directory"};
+    return {Code::kPrecondition, Msg("the directory {} does not exist", {dir_}),
+            Msg("mount its disk, or create the directory")};
   }
 
   Result<std::string> Put(const std::string& key, std::string_view bytes,
@@ -61,18 +61,20 @@ class ObjectDirectory final : public ObjectStore {
     RETURN_IF_ERROR(Usable());
     const std::string path = PathOf(name.key);
     const Fd file(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-    if (!file.ok() && errno != ENOENT && errno != ENOTDIR) return SystemError("open " + path);
+    if (!file.ok() && errno != ENOENT && errno != ENOTDIR)
+      return SystemError(Msg("open {}", {path}));
     struct stat facts {};
-    if (file.ok() && ::fstat(file.get(), &facts) != 0) return SystemError("look at " + path);
+    if (file.ok() && ::fstat(file.get(), &facts) != 0)
+      return SystemError(Msg("look at {}", {path}));
     if (!S_ISREG(facts.st_mode) || !name.version.empty()) {
-      return Status(Code::kNotFound, path + " is missing");
+      return Status(Code::kNotFound, Msg("{} is missing", {path}));
     }
     const auto size = static_cast<uint64_t>(facts.st_size);
     const uint64_t wanted = std::min(range.size, size - std::min(size, range.offset));
     if (wanted > kObjectBytesMax) return ObjectTooLarge(name.key);
     std::string bytes;
     ASSIGN_OR_RETURN(const bool whole, ReadAt(file.get(), path, range.offset, wanted, &bytes));
-    if (!whole) return Status(Code::kIo, path + " became shorter while it was read");
+    if (!whole) return Status(Code::kIo, Msg("{} became shorter while it was read", {path}));
     return bytes;
   }
 
@@ -83,7 +85,7 @@ class ObjectDirectory final : public ObjectStore {
     const std::filesystem::path path = PathOf(name.key);
     if (::unlink(path.c_str()) == 0) return SyncDirectory(path.parent_path());
     if (errno == ENOENT || errno == ENOTDIR || errno == EISDIR) return {};
-    return SystemError("delete " + path.string());
+    return SystemError(Msg("delete {}", {path.string()}));
   }
 
   Status List(const std::string& prefix, const Visit& visit) override {
@@ -101,23 +103,24 @@ class ObjectDirectory final : public ObjectStore {
  private:
   std::string PathOf(const std::string& key) const { return dir_ + "/" + key; }
   Status NoLocks() const {
-    return {Code::kPrecondition, "the directory " + dir_ + " has no object lock"};
+    return {Code::kPrecondition, Msg("the directory {} has no object lock", {dir_})};
   }
 
   Status Write(const std::string& unfinished, const std::string& key, std::string_view bytes) {
     const Fd file(::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
-    if (!file.ok()) return SystemError("create a file in " + dir_);
+    if (!file.ok()) return SystemError(Msg("create a file in {}", {dir_}));
     const std::string path = PathOf(key);
     RETURN_IF_ERROR(WriteAt(file.get(), path, 0, bytes));
-    if (::fsync(file.get()) != 0) return SystemError("sync " + path);
+    if (::fsync(file.get()) != 0) return SystemError(Msg("sync {}", {path}));
     std::vector<std::string> folders = {dir_};
     for (size_t end = key.find('/'); end != std::string::npos; end = key.find('/', end + 1)) {
       const std::string& folder = folders.emplace_back(PathOf(key.substr(0, end)));
       if (::mkdir(folder.c_str(), 0777) != 0 && errno != EEXIST) {
-        return SystemError("create " + folder);
+        return SystemError(Msg("create {}", {folder}));
       }
     }
-    if (std::rename(unfinished.c_str(), path.c_str()) != 0) return SystemError("write " + path);
+    if (std::rename(unfinished.c_str(), path.c_str()) != 0)
+      return SystemError(Msg("write {}", {path}));
     // A folder that exists may have been made by a Put that has not synced it.
     for (const std::string& folder : folders) RETURN_IF_ERROR(SyncDirectory(folder));
     return {};
@@ -148,7 +151,7 @@ class ObjectDirectory final : public ObjectStore {
       if (!CheckObjectKey(key).ok()) continue;  // such as "lost+found"
       struct stat facts {};
       if (::lstat(it->path().c_str(), &facts) != 0 && errno != ENOENT) {
-        return SystemError("look at " + it->path().string());
+        return SystemError(Msg("look at {}", {it->path().string()}));
       }
       if (S_ISDIR(facts.st_mode)) key += '/';
       const bool wanted =
@@ -156,7 +159,7 @@ class ObjectDirectory final : public ObjectStore {
       if (!wanted || !(S_ISDIR(facts.st_mode) || S_ISREG(facts.st_mode))) continue;
       entries.push_back({{key}, static_cast<uint64_t>(facts.st_size), ModifiedUsOf(facts)});
     }
-    if (error) return {Code::kIo, "list " + PathOf(folder) + ": " + error.message()};
+    if (error) return {Code::kIo, Msg("list {}: {}", {PathOf(folder), ErrnoMsg(error.value())})};
     std::ranges::sort(entries, {}, [](const ObjectInfo& one) { return one.name.key; });
     for (const ObjectInfo& entry : entries) {
       const std::string& key = entry.name.key;

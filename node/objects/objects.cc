@@ -13,12 +13,12 @@ Status CheckObjectKey(std::string_view key) {
       path.find("//") == std::string::npos && path.find("/.") == std::string::npos) {
     return {};
   }
-  return {Code::kInvalid, Quoted(key) + " cannot be the key of an object"};
+  return {Code::kInvalid, Msg("{} cannot be the key of an object", {Quoted(key)})};
 }
 
 Status ObjectTooLarge(const std::string& key) {
   return {Code::kInvalid,
-          "the object " + Quoted(key) + " is larger than " + SizeText(kObjectBytesMax)};
+          Msg("the object {} is larger than {}", {Quoted(key), SizeText(kObjectBytesMax)})};
 }
 
 }  // namespace kembar

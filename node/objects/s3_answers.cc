@@ -80,9 +80,9 @@ class TreeReader {
   size_t elements_ = 0;
 };
 
-Status Unreadable(const std::string& what) {
-  return {Code::kUnavailable, "the server's answer is not " + what,
-          "check that the endpoint is that of an S3 server"};
+Status Unreadable(const Msg& what) {
+  return {Code::kUnavailable, Msg("the server's answer is not {}", {what}),
+          Msg("check that the endpoint is that of an S3 server")};
 }
 
 // With encoding-type=url, keys are written as in a form, where '+' is a space.
@@ -100,7 +100,7 @@ Result<ObjectInfo> ReadEntry(const Element& entry, bool encoded) {
   const Result<int64_t> modified = ParseTime(entry.Text("LastModified"));
   if (info.name.key.empty() || number.ec != std::errc() ||
       number.ptr != size.data() + size.size() || !modified.ok()) {
-    return Unreadable("a listing: an entry lacks its key, its size or its time");
+    return Unreadable(Msg("a listing: an entry lacks its key, its size or its time"));
   }
   info.modified_us = *modified;
   return info;
@@ -139,7 +139,7 @@ Result<Page> ReadPage(std::string_view xml) {
   const std::string truncated = root.Text("IsTruncated");
   if (!IsOneOf(root.name, {"ListBucketResult", "ListVersionsResult"}) ||
       !IsOneOf(truncated, {"true", "false"})) {
-    return Unreadable("a listing");
+    return Unreadable(Msg("a listing"));
   }
   const bool encoded = root.Text("EncodingType") == "url";
   Page page{.more = truncated == "true",
@@ -151,18 +151,18 @@ Result<Page> ReadPage(std::string_view xml) {
     page.entries.push_back(std::move(info));
   }
   if (page.more && page.next_token.empty() && page.next.key.empty()) {
-    return Unreadable("a listing: it does not say where the next page begins");
+    return Unreadable(Msg("a listing: it does not say where the next page begins"));
   }
   return page;
 }
 
 Result<ObjectLock> ReadLock(std::string_view xml) {
   const Element root = TreeReader().Read(xml);
-  if (!IsOneOf(root.name, {"Retention", "ObjectLockRetention"})) return Unreadable("a lock");
+  if (!IsOneOf(root.name, {"Retention", "ObjectLockRetention"})) return Unreadable(Msg("a lock"));
   const std::string until = root.Text("RetainUntilDate");
   if (until.empty()) return ObjectLock();
   const Result<int64_t> until_us = ParseTime(until);
-  if (!until_us.ok()) return Unreadable("a lock: its time is malformed");
+  if (!until_us.ok()) return Unreadable(Msg("a lock: its time is malformed"));
   return ObjectLock{*until_us, root.Text("Mode") == "COMPLIANCE"};
 }
 
@@ -174,8 +174,8 @@ std::string ErrorCode(std::string_view xml) {
 }
 
 Status NoObjectLock() {
-  return {Code::kPrecondition, "the bucket has no object lock",
-          "create a new bucket with object lock; most servers cannot add it later"};
+  return {Code::kPrecondition, Msg("the bucket has no object lock"),
+          Msg("create a new bucket with object lock; most servers cannot add it later")};
 }
 
 Status Refusal(const Answer& answer, bool sets_lock) {
@@ -185,52 +185,58 @@ Status Refusal(const Answer& answer, bool sets_lock) {
       "HTTP " + std::to_string(answer.status) +
       PlainLine(((code.empty() ? "" : " ") + code + (words.empty() ? "" : ": ") + words)
                     .substr(0, kQuoteBytesMax));
-  const auto means = [&said](Code kind, const std::string& what, const char* hint = "") {
-    return Status(kind, what + " (" + said + ")", hint);
+  const auto means = [&said](Code kind, const Msg& what, const Msg& hint = {}) {
+    return Status(kind, what + " (" + Msg::Plain(said) + ")", hint);
   };
   const bool refused = answer.status == 400 || answer.status == 403;
-  if (IsOneOf(code, {"NoSuchKey", "NoSuchVersion"})) return means(Code::kNotFound, "it is missing");
+  if (IsOneOf(code, {"NoSuchKey", "NoSuchVersion"}))
+    return means(Code::kNotFound, Msg("it is missing"));
   if (code == "NoSuchBucket") {
-    return means(Code::kPrecondition, "the bucket does not exist",
-                 "create it on the server, or correct its name");
+    return means(Code::kPrecondition, Msg("the bucket does not exist"),
+                 Msg("create it on the server, or correct its name"));
   }
   if (code == "RequestTimeTooSkewed" || (refused && std::abs(answer.clock_ahead_s) > kSkewMaxS)) {
-    return means(Code::kPrecondition, "the clocks of this server and the S3 server differ too much",
-                 "sudo timedatectl set-ntp true    (on the server whose clock is wrong)");
+    return means(Code::kPrecondition,
+                 Msg("the clocks of this server and the S3 server differ too much"),
+                 Msg("sudo timedatectl set-ntp true    (on the server whose clock is wrong)"));
   }
   if (code == "InvalidAccessKeyId") {
-    return means(Code::kDenied, "the server does not know this access key", "correct access_key");
+    return means(Code::kDenied, Msg("the server does not know this access key"),
+                 Msg("correct access_key"));
   }
   if (code == "SignatureDoesNotMatch") {
-    return means(Code::kDenied, "the secret key is wrong",
-                 "correct the file that secret_key_file names");
+    return means(Code::kDenied, Msg("the secret key is wrong"),
+                 Msg("correct the file that secret_key_file names"));
   }
   if (code == "AuthorizationHeaderMalformed" || answer.status / 100 == 3) {
-    return means(Code::kPrecondition, "the bucket is at another endpoint, or in another region",
-                 "correct endpoint and region; Kembar follows no redirection");
+    return means(Code::kPrecondition,
+                 Msg("the bucket is at another endpoint, or in another region"),
+                 Msg("correct endpoint and region; Kembar follows no redirection"));
   }
   if (IsOneOf(code, {"QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded"}) ||
       answer.status == 507) {
-    return means(Code::kFull, "the bucket is full", "raise its quota, or add disks to the server");
+    return means(Code::kFull, Msg("the bucket is full"),
+                 Msg("raise its quota, or add disks to the server"));
   }
   if (code == "AccessDenied" || (refused && words.find("WORM") != std::string::npos)) {
-    return means(Code::kDenied, "the server refuses it",
-                 "if no lock forbids this, give the access key the right to it");
+    return means(Code::kDenied, Msg("the server refuses it"),
+                 Msg("if no lock forbids this, give the access key the right to it"));
   }
   if (sets_lock && IsOneOf(code, {"InvalidRequest", "InvalidBucketState", "NotImplemented",
                                   "ObjectLockConfigurationNotFoundError"})) {
-    return means(Code::kPrecondition, NoObjectLock().message(), NoObjectLock().hint().c_str());
+    return means(Code::kPrecondition, NoObjectLock().what(), NoObjectLock().advice());
   }
   // Without a code it is not S3 that answers, so even a 404 says nothing about the object.
   if (code.empty()) {
-    return means(Code::kUnavailable, "the answer is not that of an S3 server",
-                 "check the endpoint, and that the S3 server behind it runs");
+    return means(Code::kUnavailable, Msg("the answer is not that of an S3 server"),
+                 Msg("check the endpoint, and that the S3 server behind it runs"));
   }
   if (answer.status / 100 != 4 || answer.status == 408 || answer.status == 429 ||
       IsOneOf(code, {"RequestTimeout", "BadDigest", "IncompleteBody", "OperationAborted"})) {
-    return means(Code::kUnavailable, "the server has failed", "read the log of the S3 server");
+    return means(Code::kUnavailable, Msg("the server has failed"),
+                 Msg("read the log of the S3 server"));
   }
-  return means(answer.status == 403 ? Code::kDenied : Code::kInvalid, "the server refuses it");
+  return means(answer.status == 403 ? Code::kDenied : Code::kInvalid, Msg("the server refuses it"));
 }
 
 }  // namespace kembar::s3

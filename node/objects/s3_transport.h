@@ -38,16 +38,16 @@ class Transport {
   void Stop();
 
  private:
-  class Transfer;
+  class Exchange;
   using Handle = std::unique_ptr<void, void (*)(void*)>;  // of libcurl; it keeps its connection
 
   Handle TakeHandle();
-  void SetServer(Transfer* transfer) const;
+  void SetServer(Exchange* transfer) const;
 
   const BucketConfig config_;
   const std::string secret_;
   const BucketOptions options_;
-  const std::string authorities_;
+
   std::atomic<bool> stopped_ = false;
   Mutex mutex_;
   CondVar wake_;

@@ -11,6 +11,7 @@
 #include "node/service/clock.h"
 #include "node/store/rescue.h"
 #include "node/store/small_file.h"
+#include "replicator/base/msg.h"
 #include "replicator/base/utf8.h"
 #include "replicator/content/inventory.h"
 
@@ -104,7 +105,8 @@ Status Repairs::CheckFiles() {
     if (found.empty()) found = finding.empty() ? one->trouble() : finding;
   }
   if (found.empty()) return {};
-  return {Code::kCorrupt, found, "the node repairs what it can; see kembarctl status"};
+  return {Code::kCorrupt, Msg::Finished(found),
+          Msg("the node repairs what it can; see kembarctl status")};
 }
 
 Status Repairs::Save() {
@@ -186,7 +188,7 @@ Status Repairs::Survey() {
     RETURN_IF_ERROR(statuses.status());
     const uint64_t last = statuses->at(name).durable_index;
     for (CheckedRecords checked{.next = 1}; checked.next <= last && !checked.ended;) {
-      if (stopping_) return {Code::kCancelled, "the node is stopping"};
+      if (stopping_) return {Code::kCancelled, Msg("the node is stopping")};
       ASSIGN_OR_RETURN(checked, log.mender.Check(checked.next, last, kSurveyBytes));
     }
     log.reread = true;  // the damaged table may have hidden sound records from the folds
@@ -433,9 +435,11 @@ std::string Repairs::files() const {
   for (const Rescue* one : {&of_log, &of_index, &of_chunks}) {
     if (std::string trouble = one->trouble(); !trouble.empty()) return trouble;
   }
-  if (of_log.has_lost() || must_survey_) return "all records are read, to find out what is lost";
-  if (of_chunks.has_lost()) return "all documents are read, to find out what is lost";
-  return of_index.has_lost() ? "the index is made again" : "";
+  if (of_log.has_lost() || must_survey_)
+    return Msg("all records are read, to find out what is lost").English();
+  if (of_chunks.has_lost())
+    return Msg("all documents are read, to find out what is lost").English();
+  return of_index.has_lost() ? Msg("the index is made again").English() : "";
 }
 
 LogDamage Repairs::DamageOf(const std::string& log) const {

@@ -9,6 +9,7 @@
 
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 namespace {
@@ -47,7 +48,7 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
       return;
     }
     if (last.unanswered >= kUnansweredMax) {
-      last.trouble = "it does not show what it holds";
+      last.trouble = Msg("it does not show what it holds").English();
     }
     // A mirror that is silent or wrong gets the same question again, not an easier one.
     if (last.unanswered > 0 || !last.trouble.empty()) question = last.question;
@@ -124,9 +125,10 @@ void SpotChecks::Judge(const std::string& peer, const std::string& log, const Sp
     asked.pause = kPause;
     return;
   }
-  asked.trouble = "it cannot show record " + std::to_string(asked.question.index) +
-                  (asked.question.chunk.empty() ? "" : " or a document") +
-                  ", although it had acknowledged it";
+  asked.trouble =
+      Msg("it cannot show record {}{}, although it had acknowledged it",
+          {asked.question.index, asked.question.chunk.empty() ? Msg() : Msg(" or a document")})
+          .English();
   spdlog::error("spot_check_failed log={} peer={} index={} chunk={}", log, peer,
                 asked.question.index, ToHex(asked.question.chunk));
 }

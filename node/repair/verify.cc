@@ -55,14 +55,14 @@ class Verifier {
         root_(store->RootAt(range.log, range.last_index)) {}
 
   void Run() {
-    if (!root_.ok()) Error(0, "root of the whole log: " + root_.status().ToString());
+    if (!root_.ok()) Error(0, Msg("root of the whole log: {}", {root_.status().Told()}).English());
     while (next_ <= range_.last_index && !cut_) {
       CheckSomeRecords();
       Report(/*done=*/false);
       if (stopped_) return;
     }
     if (root_.ok() && frontier_.Root() != *root_) {
-      Error(range_.last_index, "the root of the records is not the stored root");
+      Error(range_.last_index, Msg("the root of the records is not the stored root").English());
     }
     if (!cut_) CheckControl();
     if (!cut_) CheckIndex();
@@ -103,9 +103,9 @@ class Verifier {
       Error(next_, record.status().ToString());
       unreadable_ = true;
     } else if (record->index != next_) {
-      Error(next_, "contains record " + std::to_string(record->index));
+      Error(next_, Msg("contains record {}", {record->index}).English());
     } else if (merkle::HashLeaf(frame) != leaf) {
-      Error(next_, "frame differs from its leaf hash");
+      Error(next_, Msg("frame differs from its leaf hash").English());
       unreadable_ = true;
     } else {
       CollectFrom(*record);
@@ -115,8 +115,9 @@ class Verifier {
     for (const merkle::Node& node : nodes_) {
       if (hashes.substr(node.level * sizeof(Digest), sizeof(Digest)) == AsBytes(node.hash))
         continue;
-      Error(next_, "tree node " + std::to_string(node.level) + "/" + std::to_string(node.offset) +
-                       ": does not match the records");
+      Error(
+          next_,
+          Msg("tree node {}/{}: does not match the records", {node.level, node.offset}).English());
     }
     ++checked_;
     ++next_;
@@ -147,20 +148,24 @@ class Verifier {
 
   // A restart relies on copies of the control records.
   void CheckControl() {
-    if (unreadable_) return Error(0, "control records not checked, because records are unreadable");
+    if (unreadable_)
+      return Error(0, Msg("control records not checked, because records are unreadable").English());
     const Result<Recovered> kept = store_->Recover(range_.log);
-    if (!kept.ok()) return Error(0, "control records: " + kept.status().ToString());
+    if (!kept.ok()) return Error(0, Msg("control records: {}", {kept.status().Told()}).English());
     std::vector<EpochEntry> epochs = kept->history.entries();
     std::erase_if(epochs, [this](const EpochEntry& epoch) {
       return epoch.first_index > range_.commit_index;
     });
     const bool newer = kept->control_index > range_.commit_index;
     if (epochs == epochs_ && (newer || kept->control == control_)) return;
-    Error(0, "the copies of control records do not match the records: rebuild this node");
+    Error(
+        0,
+        Msg("the copies of control records do not match the records: rebuild this node").English());
   }
 
   void CheckIndex() {
-    if (unreadable_) return Error(0, "the index is not checked, because records are unreadable");
+    if (unreadable_)
+      return Error(0, Msg("the index is not checked, because records are unreadable").English());
     EntrySums index;
     const auto add_item = [&](const ItemVersion& version) {
       index.Add(version);
@@ -172,17 +177,19 @@ class Verifier {
     Status status =
         store_->VisitItems(range_.log, {.as_of = range_.last_index, .statements = true}, add_item);
     if (status.ok()) status = store_->VisitPositions(range_.log, add_position);
-    if (!status.ok()) return Error(0, "the index: " + status.ToString());
+    if (!status.ok()) return Error(0, Msg("the index: {}", {status.ToString()}).English());
     if (index.by_name == sums_.by_name || NoticeCut()) return;
     for (const auto& [name, sum] : sums_.by_name) {
-      if (index.by_name[name] != sum) Error(0, name + " do not match its records");
+      if (index.by_name[name] != sum)
+        Error(0, Msg("{} do not match its records", {name}).English());
     }
     for (const auto& [name, sum] : index.by_name) {
-      if (!sums_.by_name.contains(name)) Error(0, name + " have no records");
+      if (!sums_.by_name.contains(name)) Error(0, Msg("{} have no records", {name}).English());
     }
     const Status marked = store_->MarkStale();
-    Error(0, marked.ok() ? "restart this node: it will rebuild its index from its records"
-                         : marked.ToString());
+    Error(0, marked.ok()
+                 ? Msg("restart this node: it will rebuild its index from its records").English()
+                 : marked.ToString());
   }
 
   void CheckQuarantine() {
@@ -206,7 +213,7 @@ class Verifier {
     const Result<Record> record = ReadRecord(*store_, range_.log, index);
     if (!record.ok()) return;  // Check has reported it
     const std::string place = " (record " + std::to_string(index) + "): ";
-    const std::string where = " package " + record->package + " document ";
+    const std::string where = Msg(" package {} document ", {record->package}).English();
     const Result<Document> document = DecodeDocument(record->payload);
     if (!document.ok()) return Tell(where + record->item + place + document.status().message());
     std::string first;
@@ -218,8 +225,8 @@ class Verifier {
     }
     if (bad == 0) return;
     if (bad > 1) {
-      first += " (and " + std::to_string(bad - 1) + " more of its " +
-               std::to_string(document->chunks.size()) + " chunks)";
+      first = Msg("{} (and {} more of its {} chunks)", {first, bad - 1, document->chunks.size()})
+                  .English();
     }
     Tell(where + EncodePath(document->path) + place + first);
   }
@@ -232,7 +239,7 @@ class Verifier {
     const Status status = range_.blobs->Get(range_.log, digest, PackRead::kFresh).status();
     const std::string damage = range_.blobs->TakeDamage(range_.log, digest);
     if (!damage.empty()) {
-      trouble = damage + "; it will be fetched again";
+      trouble = Msg("{}; it will be fetched again", {damage}).English();
     } else if (!status.ok()) {
       trouble = (status.code() == Code::kNotFound ? "missing: " : "") + status.ToString();
     }
@@ -250,7 +257,7 @@ class Verifier {
   // Index 0: the error concerns no single record.
   void Error(uint64_t index, const std::string& text) {
     if (cut_ || (index > range_.commit_index && NoticeCut())) return;
-    Tell((index == 0 ? "" : " index " + std::to_string(index)) + ": " + text);
+    Tell((index == 0 ? "" : Msg(" index {}", {index}).English()) + ": " + text);
   }
 
   // Reports the error `what` for the log.
@@ -260,8 +267,8 @@ class Verifier {
 
   void Report(bool done) {
     if (done && error_count_ > kErrorsMax) {
-      errors_.push_back("log " + range_.log + ": " + std::to_string(error_count_ - kErrorsMax) +
-                        " more errors");
+      errors_.push_back(
+          Msg("log {}: {} more errors", {range_.log, error_count_ - kErrorsMax}).English());
     }
     stopped_ = !report_({.records = checked_,
                          .chunks = chunks_.size(),

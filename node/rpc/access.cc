@@ -85,14 +85,14 @@ bool Grants(std::string_view granted, const Wish& wish) {
 
 Status CheckWho(const std::string& text) {
   if (text.starts_with("spiffe://") || text == "*") return {};
-  return {Code::kInvalid, Quoted(text) + " is not an identity",
-          "write e.g. \"spiffe://tebo.go.id/person/siti\""};
+  return {Code::kInvalid, Msg("{} is not an identity", {Quoted(text)}),
+          Msg("write e.g. \"spiffe://tebo.go.id/person/siti\"")};
 }
 Status CheckRight(const std::string& text) {
   constexpr std::string_view kAppendAs = "append:";
   if (text.starts_with(kAppendAs) && text.size() > kAppendAs.size()) return {};
   if (std::ranges::count(kRights, text) != 0) return {};
-  return {Code::kInvalid, Quoted(text) + " is not a right",
+  return {Code::kInvalid, Msg("{} is not a right", {Quoted(text)}),
           DidYouMean(text, {kRights.begin(), kRights.end()})};
 }
 // Whether a certificate can have a name that fits the pattern.
@@ -126,7 +126,7 @@ Result<Right> RightFor(std::string_view method) {
     if (!method.starts_with(service)) continue;
     if (std::ranges::count(names, method.substr(service.size())) != 0) return right;
   }
-  return Status(Code::kNotFound, "nobody may call " + std::string(method));
+  return Status(Code::kNotFound, Msg("nobody may call {}", {method}));
 }
 
 std::string Wish::ToString() const {
@@ -150,7 +150,7 @@ Result<AccessRules> AccessRules::Parse(std::string_view text, const std::string&
          {"letter", &entry.letter, kAnyText, "the letter that grants these rights"}}));
     if (!until.empty()) {
       const Result<int64_t> time = ParseTime(until);
-      if (!time.ok()) return section.Error("until", time.status().message());
+      if (!time.ok()) return section.Error("until", time.status().what());
       entry.until_us = *time;
     }
     rules.entries_.push_back(std::move(entry));
@@ -187,29 +187,31 @@ Status AccessRules::FindMistakes(const std::vector<ConfigSection>& sections) con
   ConfigMistakes mistakes;
   for (size_t i = 0; i < entries_.size(); ++i) {
     const Entry& entry = entries_[i];
-    const auto add = [&](const char* key, const std::string& what, const std::string& hint) {
+    const auto add = [&](const char* key, const Msg& what, const Msg& hint) {
       mistakes.Add(sections[i].Error(key, what, hint));
     };
     const std::string lower = absl::AsciiStrToLower(entry.who);
     const bool limits_somebody = entry.may.empty() || lower.find("/person/") != lower.npos;
     if (!CanFitIdentity(entry.who)) {
-      add("who", "no certificate can have the name " + Quoted(entry.who),
-          "write spiffe://INSTITUTION/KIND/NAME; kinds are node, agent and person");
+      add("who", Msg("no certificate can have the name {}", {Quoted(entry.who)}),
+          Msg("write spiffe://INSTITUTION/KIND/NAME; kinds are node, agent and person"));
     } else if (limits_somebody && !by_who.contains(lower)) {
-      add("who", Quoted(entry.who) + " has capital letters, and does not apply to " + lower,
-          "write it as the certificate does. If that has capitals, add an entry for " + lower +
-              " too");
+      add("who",
+          Msg("{} has capital letters, and does not apply to {}", {Quoted(entry.who), lower}),
+          Msg("write it as the certificate does. If that has capitals, add an entry for {} too",
+              {lower}));
     } else if (entry.logs.empty() && !entry.may.empty()) {
-      add("logs", "is empty, so nothing is granted", "name the logs, or remove the line");
+      add("logs", Msg("is empty, so nothing is granted"), Msg("name the logs, or remove the line"));
     } else if (const Entry* earlier = entry.logs.empty() ? nullptr : overruling(entry)) {
       add("who",
-          "an earlier entry for " + earlier->who + " decides in place of this one for " + entry.who,
-          "move this entry above it, because the first entry that fits decides");
+          Msg("an earlier entry for {} decides in place of this one for {}",
+              {earlier->who, entry.who}),
+          Msg("move this entry above it, because the first entry that fits decides"));
     }
     for (const std::string& log : entry.logs) {
       if (CanFitLog(log)) continue;
-      add("logs", "no log can have the id " + Quoted(log),
-          "write e.g. logs = [\"tebo\", \"bungo\"]");
+      add("logs", Msg("no log can have the id {}", {Quoted(log)}),
+          Msg("write e.g. logs = [\"tebo\", \"bungo\"]"));
     }
   }
   return mistakes.status();
@@ -303,9 +305,10 @@ grpc::Status Access::Process(const InputMetadata& metadata, grpc::AuthContext* c
   if (verdict.allowed) return grpc::Status::OK;
   const std::string needed(right.ok() ? RightName(*right) : "none");
   ReportRefusal(Refused::kCall, caller->ToString(), method + " needs the right " + needed);
-  return {grpc::StatusCode::PERMISSION_DENIED, caller->ToString() + " may not call " + method +
-                                                   " here: it needs the right \"" + needed +
-                                                   "\" in the access.toml of this node"};
+  return {grpc::StatusCode::PERMISSION_DENIED,
+          Msg("{} may not call {} here: it needs the right \"{}\" in the access.toml of this node",
+              {caller->ToString(), method, needed})
+              .English()};
 }
 
 }  // namespace kembar

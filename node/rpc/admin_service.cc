@@ -63,8 +63,7 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
 
 Status CheckText(const char* field, const std::string& text) {
   if (text.size() <= kControlTextBytesMax) return {};
-  return {Code::kInvalid,
-          std::string(field) + ": longer than " + std::to_string(kControlTextBytesMax) + " bytes"};
+  return {Code::kInvalid, Msg("{}: longer than {} bytes", {field, kControlTextBytesMax})};
 }
 
 // The last epoch that began with an accepted loss; 0: none did.
@@ -108,7 +107,7 @@ void HideOtherPeers(const ServerContext& call, PeerViews* peers, NodeFacts* fact
 }
 
 // What only people of this node's institution may do to it; see CheckOwnPerson.
-constexpr char kRemovesData[] = "remove a log or records from";
+constexpr Words kRemovesData("remove a log or records from");
 
 // Gives an order, and waits for its reply. It may still be carried out after the wait has ended.
 Result<Reply> AwaitReply(const ServerContext& call,
@@ -118,8 +117,8 @@ Result<Reply> AwaitReply(const ServerContext& call,
   give([promise](const Reply& reply) { promise->set_value(reply); });
   const auto until = std::min(call.deadline(), std::chrono::system_clock::now() + kOrderWait);
   if (future.wait_until(until) != std::future_status::ready) {
-    return Status(Code::kTimeout, "the order was not carried out in time, but may be later",
-                  "see: kembarctl status");
+    return Status(Code::kTimeout, Msg("the order was not carried out in time, but may be later"),
+                  Msg("see: kembarctl status"));
   }
   Reply reply = future.get();
   RETURN_IF_ERROR(reply.status);
@@ -134,8 +133,9 @@ class AdminService final : public v1::Admin::Service {
   grpc::Status Status(ServerContext* call, const v1::StatusRequest* request,
                       v1::StatusResponse* response) override {
     if (request->has_caller()) {
-      const kembar::Status together = CheckTogether("node " + parts_.node, ThisRelease(),
-                                                    "this program", FromProto(request->caller()));
+      const kembar::Status together =
+          CheckTogether(Msg("node {}", {parts_.node}), ThisRelease(), Msg("this program"),
+                        FromProto(request->caller()));
       if (!together.ok()) return ToGrpc(together, call);
     }
     PeerViews peers = parts_.peers();
@@ -186,13 +186,13 @@ class AdminService final : public v1::Admin::Service {
                          v1::OrderResponse* response) override {
     const std::string& log = request->log();
     const auto create = [&]() -> kembar::Status {
-      if (log.empty()) return {Code::kInvalid, "log: must be named"};
+      if (log.empty()) return {Code::kInvalid, Msg("log: must be named")};
       RETURN_IF_ERROR(gate_.Check(*call, {.right = Right::kAdminister, .log = log}));
       kembar::CreateLog order{.state = {.log_uuid = RandomUuid(),
                                         .primary = parts_.node,
                                         .reason = request->reason(),
                                         .actor = gate_.Actor(*call, request->actor())}};
-      RETURN_IF_ERROR(FromProto(request->config(), &order.state.config).Prepend("config"));
+      RETURN_IF_ERROR(FromProto(request->config(), &order.state.config).Prepend(Msg("config")));
       RETURN_IF_ERROR(ValidateControl(order.state));
       return Order(*call, log, std::move(order), response);
     };
@@ -204,7 +204,7 @@ class AdminService final : public v1::Admin::Service {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       // Epoch 0 asks for no promise: the node says only what it holds.
       if (request->epoch() != 0) {
-        RETURN_IF_ERROR(ValidateNodeName(request->candidate()).Prepend("candidate"));
+        RETURN_IF_ERROR(ValidateNodeName(request->candidate()).Prepend(Msg("candidate")));
         NoteOrder(*call, log, request->epoch(), request->candidate());
       }
       const FenceRequest order{.epoch = request->epoch(), .candidate = request->candidate()};
@@ -232,11 +232,11 @@ class AdminService final : public v1::Admin::Service {
                        v1::OrderResponse* response) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       PromoteRequest order{.epoch = request->epoch()};
-      RETURN_IF_ERROR(FromProto(request->control(), &order.state).Prepend("control"));
+      RETURN_IF_ERROR(FromProto(request->control(), &order.state).Prepend(Msg("control")));
       order.state.actor = gate_.Actor(*call, order.state.actor);
       order.state.approved_by.clear();
       if (request->signed_order().size() > kSignedOrderBytesMax) {
-        return kembar::Status(Code::kInvalid, "signed_order: too long");
+        return kembar::Status(Code::kInvalid, Msg("signed_order: too long"));
       }
       if (!request->signed_order().empty()) order.state.order = request->signed_order();
       ASSIGN_OR_RETURN(const auto before, engine_->ReadStatus(log));
@@ -262,7 +262,7 @@ class AdminService final : public v1::Admin::Service {
       if (request->ask() || !gate_.knows_callers()) return SecondPerson(*call, log, act).status();
       ASSIGN_OR_RETURN(const Identity caller, CertifiedPeer(*call->auth_context()));
       if (caller.kind != Identity::Kind::kPerson) {
-        return kembar::Status(Code::kDenied, "only a person can agree");
+        return kembar::Status(Code::kDenied, Msg("only a person can agree"));
       }
       ASSIGN_OR_RETURN(const auto now, engine_->ReadStatus(log));
       const MutexLock lock(&mutex_);
@@ -276,8 +276,7 @@ class AdminService final : public v1::Admin::Service {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       const int64_t for_ms = request->for_ms();
       if (for_ms < 0 || for_ms > kPauseMsMax) {
-        return kembar::Status(Code::kInvalid,
-                              "for_ms: must be 0 to " + std::to_string(kPauseMsMax));
+        return kembar::Status(Code::kInvalid, Msg("for_ms: must be 0 to {}", {kPauseMsMax}));
       }
       return Order(*call, log, kembar::PauseAppends{.for_ms = for_ms}).status();
     });
@@ -288,7 +287,7 @@ class AdminService final : public v1::Admin::Service {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       kembar::ChangeConfig order{.actor = gate_.Actor(*call, request->actor()),
                                  .reason = request->reason()};
-      RETURN_IF_ERROR(FromProto(request->config(), &order.config).Prepend("config"));
+      RETURN_IF_ERROR(FromProto(request->config(), &order.config).Prepend(Msg("config")));
       RETURN_IF_ERROR(CheckText("actor", order.actor));
       RETURN_IF_ERROR(CheckText("reason", order.reason));
       return Order(*call, log, std::move(order), response);
@@ -325,12 +324,12 @@ class AdminService final : public v1::Admin::Service {
       // Sound chunks count as missing then, so no copy can be known to have all that is here.
       if (parts_.blobs != nullptr && parts_.blobs->doubtful()) {
         return kembar::Status(Code::kPrecondition,
-                              "this node is still reading its documents after damage",
-                              "wait until kembarctl verify ends, and type the command again");
+                              Msg("this node is still reading its documents after damage"),
+                              Msg("wait until kembarctl verify ends, and type the command again"));
       }
       RETURN_IF_ERROR(SecondPerson(*call, log, Act::kRemoval).status());
       if (request->root().size() != sizeof(Digest)) {
-        return kembar::Status(Code::kInvalid, "root: not a SHA-256");
+        return kembar::Status(Code::kInvalid, Msg("root: not a SHA-256"));
       }
       const kembar::RemoveLog order{.records = request->records(),
                                     .root = DigestFromBytes(request->root())};
@@ -377,8 +376,8 @@ class AdminService final : public v1::Admin::Service {
       const auto found = std::ranges::find(list, request->id(), &QuarantineInfo::id);
       if (found == list.end()) {
         return kembar::Status(Code::kNotFound,
-                              "log " + log + " has no quarantine " + std::to_string(request->id()),
-                              "see: kembarctl quarantine list");
+                              Msg("log {} has no quarantine {}", {log, request->id()}),
+                              Msg("see: kembarctl quarantine list"));
       }
       for (uint64_t next = found->first_index; next <= found->last_index;) {
         ASSIGN_OR_RETURN(const auto frames, engine_->store()->QuarantinedFrames(
@@ -387,7 +386,7 @@ class AdminService final : public v1::Admin::Service {
         v1::ReadQuarantineResponse response;
         for (const std::string& frame : frames) {
           RETURN_IF_ERROR(FrameToProto(frame, /*with_frame=*/true, response.add_records())
-                              .Prepend("quarantined record " + std::to_string(next)));
+                              .Prepend(Msg("quarantined record {}", {next})));
           ++next;
         }
         if (!writer->Write(response)) return CallerGone();
@@ -437,11 +436,12 @@ class AdminService final : public v1::Admin::Service {
       }
     }
     return kembar::Status(
-        Code::kPrecondition, "whoever destroys data needs a second person",
-        "a colleague runs: kembarctl approve " + parts_.node +
-            (act == Act::kRemoval ? " --remove"
-                                  : "; --emergency goes on without him, and check is critical "
-                                    "until he has used kembarctl acknowledge"));
+        Code::kPrecondition, Msg("whoever destroys data needs a second person"),
+        Msg("a colleague runs: kembarctl approve {}{}",
+            {parts_.node, act == Act::kRemoval
+                              ? Msg(" --remove")
+                              : Msg("; --emergency goes on without him, and check is critical "
+                                    "until he has used kembarctl acknowledge")}));
   }
 
   // Returns the status of the log `asked`, or of all logs on which the caller has this right.
@@ -451,7 +451,7 @@ class AdminService final : public v1::Admin::Service {
     const std::string institution = ForeignInstitution(call);
     auto logs = engine_->ReadStatus(asked);
     // Another institution cannot tell a log that is missing from one that is hidden.
-    const kembar::Status unknown(Code::kNotFound, "this node shows you no log " + asked);
+    const kembar::Status unknown(Code::kNotFound, Msg("this node shows you no log {}", {asked}));
     if (logs.status().code() == Code::kNotFound && !institution.empty()) return unknown;
     RETURN_IF_ERROR(logs.status());
     const std::set<std::string> theirs = NodesOf(institution, peers);

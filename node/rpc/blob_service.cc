@@ -11,12 +11,12 @@ namespace {
 
 Result<std::vector<Digest>> ReadDigests(const v1::ChunksRequest& in) {
   if (in.digests_size() > kDigestsMax) {
-    return Status(Code::kInvalid, "digests: more than " + std::to_string(kDigestsMax));
+    return Status(Code::kInvalid, Msg("digests: more than {}", {kDigestsMax}));
   }
   std::vector<Digest> digests;
   for (const std::string& digest : in.digests()) {
     if (digest.size() != sizeof(Digest)) {
-      return Status(Code::kInvalid, "digests: one is not 32 bytes long");
+      return Status(Code::kInvalid, Msg("digests: one is not 32 bytes long"));
     }
     digests.push_back(DigestFromBytes(digest));
   }
@@ -49,8 +49,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       size_t bytes = 0;
       for (const std::string_view chunk : chunks) bytes += chunk.size();
       if (bytes > kPutBytesMax) {
-        return Status(Code::kInvalid,
-                      "chunks: more than " + std::to_string(kPutBytesMax) + " bytes together");
+        return Status(Code::kInvalid, Msg("chunks: more than {} bytes together", {kPutBytesMax}));
       }
       ASSIGN_OR_RETURN(std::vector<Digest> digests, parts.blobs->Put(log, chunks));
       // After a small Put, the caller's Ensure comes at once.

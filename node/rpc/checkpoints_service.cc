@@ -34,7 +34,7 @@ class CheckpointsService final : public v1::Checkpoints::Service {
   grpc::Status RotateKeys(grpc::ServerContext* call, const v1::RotateKeysRequest* /*request*/,
                           v1::RotateKeysResponse* response) override {
     const auto rotate = [&]() -> Status {
-      RETURN_IF_ERROR(CheckOwnPerson(*call, "replace the keys of"));
+      RETURN_IF_ERROR(CheckOwnPerson(*call, Msg("replace the keys of")));
       ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, notary_->RotateKeys());
       response->set_node(parts_.node);
       for (const NoteKey& key : keys) response->add_keys(FormatNoteKey(key));
@@ -46,7 +46,7 @@ class CheckpointsService final : public v1::Checkpoints::Service {
   grpc::Status Acknowledge(grpc::ServerContext* call, const v1::AcknowledgeRequest* request,
                            v1::AcknowledgeResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
-      RETURN_IF_ERROR(CheckOwnPerson(*call, "end the alarms of"));
+      RETURN_IF_ERROR(CheckOwnPerson(*call, Msg("end the alarms of")));
       RETURN_IF_ERROR(notary_->Acknowledge(log, request->key()));
       std::string reason = ReadableText(request->reason().substr(0, kNameBytesMax));
       std::ranges::replace_if(

@@ -25,8 +25,7 @@ std::string BytesOf(const Digest& digest) { return std::string(AsBytes(digest));
 
 Status ReadDigest(const std::string& in, const char* field, Digest* out) {
   if (in.size() != out->size()) {
-    return {Code::kInvalid, std::string(field) + ": " + std::to_string(in.size()) +
-                                " bytes, must be " + std::to_string(out->size())};
+    return {Code::kInvalid, Msg("{}: {} bytes, must be {}", {field, in.size(), out->size()})};
   }
   *out = DigestFromBytes(in);
   return {};
@@ -35,7 +34,7 @@ Status ReadDigest(const std::string& in, const char* field, Digest* out) {
 // Names are stored and shown, so their length is limited.
 Status CheckNames(std::initializer_list<const std::string*> names) {
   for (const std::string* name : names) {
-    if (name->size() > kNameBytesMax) return {Code::kInvalid, "a name is too long"};
+    if (name->size() > kNameBytesMax) return {Code::kInvalid, Msg("a name is too long")};
   }
   return {};
 }
@@ -72,19 +71,19 @@ void WriteEntries(const Entries& in, size_t compress_from, v1::Entries* out) {
 }
 
 Status DecompressFrames(const v1::Entries& in, FrameBatch* out) {
-  if (in.frames_size() != 0) return {Code::kInvalid, "frames and frames_zstd: only one may be set"};
+  if (in.frames_size() != 0)
+    return {Code::kInvalid, Msg("frames and frames_zstd: only one may be set")};
   const uint64_t size = in.frames_bytes();
   if (size == 0 || size > kEntriesBytesMax) {
-    return {Code::kInvalid, "frames_bytes: " + std::to_string(size) + ", must be 1 to " +
-                                std::to_string(kEntriesBytesMax)};
+    return {Code::kInvalid, Msg("frames_bytes: {}, must be 1 to {}", {size, kEntriesBytesMax})};
   }
   std::string plain;
-  RETURN_IF_ERROR(Decompress(in.frames_zstd(), size, &plain).Prepend("frames_zstd"));
+  RETURN_IF_ERROR(Decompress(in.frames_zstd(), size, &plain).Prepend(Msg("frames_zstd")));
   ByteReader reader(plain);
   while (!reader.AtEnd()) {
     const std::string_view frame = reader.Str();
     if (!reader.ok() || frame.size() < kFrameBytesMin) {
-      return {Code::kCorrupt, "frames_zstd: the length of a frame is wrong"};
+      return {Code::kCorrupt, Msg("frames_zstd: the length of a frame is wrong")};
     }
     out->frames.emplace_back(frame);
   }
@@ -95,7 +94,7 @@ Status ReadGap(const v1::LostFrames& in, FrameBatch* out) {
   const std::string_view edge = in.edge();
   if (in.count() == 0 || in.count() > kLostRecordsMax || !out->frames.empty() || edge.empty() ||
       edge.size() % sizeof(Digest) != 0 || edge.size() > 64 * sizeof(Digest)) {
-    return {Code::kInvalid, "lost: the count or the edge is wrong, or frames come with it"};
+    return {Code::kInvalid, Msg("lost: the count or the edge is wrong, or frames come with it")};
   }
   for (size_t at = 0; at < edge.size(); at += sizeof(Digest)) {
     out->lost_edge.push_back(DigestFromBytes(edge.substr(at, sizeof(Digest))));
@@ -104,7 +103,7 @@ Status ReadGap(const v1::LostFrames& in, FrameBatch* out) {
   for (const std::string& frame : in.controls()) {
     const Result<RecordView> record = ViewRecord(frame);
     if (!record.ok() || record->index - out->first_index >= in.count()) {
-      return {Code::kInvalid, "lost: a control record is malformed, or is not one of them"};
+      return {Code::kInvalid, Msg("lost: a control record is malformed, or is not one of them")};
     }
     out->frames[record->index - out->first_index] = frame;
   }
@@ -126,17 +125,17 @@ Status Read(v1::Entries* in, Entries* out) {
   for (std::string& frame : *in->mutable_frames()) batch->frames.push_back(std::move(frame));
   if (!in->frames_zstd().empty()) RETURN_IF_ERROR(DecompressFrames(*in, batch.get()));
   if (in->has_lost()) RETURN_IF_ERROR(ReadGap(in->lost(), batch.get()));
-  if (batch->frames.empty()) return {Code::kInvalid, "frames: none"};
+  if (batch->frames.empty()) return {Code::kInvalid, Msg("frames: none")};
   for (const std::string& frame : batch->frames) {
     if (frame.empty() && in->has_lost()) continue;
-    if (frame.size() < kFrameBytesMin) return {Code::kInvalid, "frames: one is too short"};
+    if (frame.size() < kFrameBytesMin) return {Code::kInvalid, Msg("frames: one is too short")};
     batch->bytes += frame.size();
   }
   const uint64_t most = std::numeric_limits<uint64_t>::max() - batch->frames.size();
   if (batch->first_index == 0 || batch->first_index > most) {
-    return {Code::kInvalid, "first_index: " + std::to_string(batch->first_index)};
+    return {Code::kInvalid, Msg("first_index: {}", {batch->first_index})};
   }
-  if (batch->bytes > kEntriesBytesMax) return {Code::kInvalid, "frames: too many bytes"};
+  if (batch->bytes > kEntriesBytesMax) return {Code::kInvalid, Msg("frames: too many bytes")};
   out->batch = std::move(batch);
   return {};
 }
@@ -207,7 +206,7 @@ Status Read(v1::Ack* in, Ack* out) {
 Status Read(v1::Refusal* in, Refusal* out) {
   if (in->why() < static_cast<uint32_t>(Refusal::Why::kFenced) ||
       in->why() > static_cast<uint32_t>(Refusal::Why::kStopped)) {
-    return {Code::kInvalid, "why: unknown value " + std::to_string(in->why())};
+    return {Code::kInvalid, Msg("why: unknown value {}", {in->why()})};
   }
   *out = {.why = static_cast<Refusal::Why>(in->why()),
           .promised_epoch = in->promised_epoch(),
@@ -234,7 +233,7 @@ Result<LinkPayload> ReadList(const std::string& log, const v1::BlobDigests& in) 
   const std::string_view bytes = in.digests();
   if (bytes.size() % sizeof(Digest) != 0 ||
       bytes.size() > blob::kDigestsInMessageMax * sizeof(Digest)) {
-    return Status(Code::kInvalid, "digests: " + std::to_string(bytes.size()) + " bytes");
+    return Status(Code::kInvalid, Msg("digests: {} bytes", {bytes.size()}));
   }
   List out{.log = log, .digests = {}};
   for (size_t at = 0; at < bytes.size(); at += sizeof(Digest)) {
@@ -246,7 +245,7 @@ Result<LinkPayload> ReadList(const std::string& log, const v1::BlobDigests& in) 
 
 Status Read(v1::LinkMessage* message, blob::Piece* out) {
   v1::BlobPiece* in = message->mutable_blob_piece();
-  if (in->data().size() > blob::kPieceBytesMax) return {Code::kInvalid, "data: too long"};
+  if (in->data().size() > blob::kPieceBytesMax) return {Code::kInvalid, Msg("data: too long")};
   *out = {.id = {.log = message->log()},
           .offset = in->offset(),
           .total = in->total(),
@@ -259,18 +258,18 @@ Status Read(v1::BlobHolding* in, Holding* out) {
   out->known_to = in->known_to();
   out->epoch = in->epoch();
   out->missing.assign(in->missing().begin(), in->missing().end());
-  if (out->missing.size() > kHoldingMissingMax) return {Code::kInvalid, "missing: too many"};
+  if (out->missing.size() > kHoldingMissingMax) return {Code::kInvalid, Msg("missing: too many")};
   const bool grows = std::adjacent_find(out->missing.begin(), out->missing.end(),
                                         std::greater_equal<>()) == out->missing.end();
   if (grows && (out->missing.empty() || out->missing.back() <= out->known_to)) return {};
-  return {Code::kInvalid, "missing: not ascending, or beyond known_to"};
+  return {Code::kInvalid, Msg("missing: not ascending, or beyond known_to")};
 }
 
 Status Read(v1::SpotCheck* in, SpotCheck* out) {
   *out = {in->nonce(), in->index(), in->chunk(), in->proof()};
   RETURN_IF_ERROR(CheckNames({&out->nonce}));
   if (out->chunk.empty() || out->chunk.size() == sizeof(Digest)) return {};
-  return {Code::kInvalid, "chunk: not a digest"};
+  return {Code::kInvalid, Msg("chunk: not a digest")};
 }
 
 // ---- Checkpoints -------------------------------------------------------------------------------
@@ -281,15 +280,15 @@ void Write(const CheckpointMessage& in, v1::CheckpointMessage* out) {
 }
 
 Status Read(v1::CheckpointMessage* in, CheckpointMessage* out) {
-  if (in->note().size() > kSentNoteBytesMax) return {Code::kInvalid, "note: too long"};
+  if (in->note().size() > kSentNoteBytesMax) return {Code::kInvalid, Msg("note: too long")};
   if (static_cast<size_t>(in->keys_size()) > kSiteKeysMax)
-    return {Code::kInvalid, "keys: too many"};
+    return {Code::kInvalid, Msg("keys: too many")};
   for (const std::string& line : in->keys()) {
     RETURN_IF_ERROR(CheckNames({&line}));
-    ASSIGN_OR_RETURN(out->keys.emplace_back(), ParseNoteKey(line).Prepend("keys"));
+    ASSIGN_OR_RETURN(out->keys.emplace_back(), ParseNoteKey(line).Prepend(Msg("keys")));
   }
   if (in->note().empty()) return {};
-  ASSIGN_OR_RETURN(out->note, ParseCheckpointNote(in->note()).Prepend("note"));
+  ASSIGN_OR_RETURN(out->note, ParseCheckpointNote(in->note()).Prepend(Msg("note")));
   return {};
 }
 
@@ -318,7 +317,7 @@ void WriteRepair(RepairMessage* in, v1::LinkMessage* out) {
 
 Status Read(v1::DamageReport* in, DamageReport* out) {
   if (static_cast<size_t>(in->packages_size()) > kReportedPackagesMax) {
-    return {Code::kInvalid, "packages: too many"};
+    return {Code::kInvalid, Msg("packages: too many")};
   }
   *out = {.records = in->records(),
           .documents = in->documents(),
@@ -333,7 +332,7 @@ Status Read(v1::DamageReport* in, DamageReport* out) {
 Status Read(v1::MendRequest* in, MendRequest* out) {
   *out = {in->log_uuid(), in->first_index(), in->last_index()};
   if (out->first_index == 0 || out->first_index > out->last_index || out->last_index > INT64_MAX) {
-    return {Code::kInvalid, "first_index and last_index: not a range of records"};
+    return {Code::kInvalid, Msg("first_index and last_index: not a range of records")};
   }
   return CheckNames({&out->log_uuid});
 }
@@ -341,7 +340,7 @@ Status Read(v1::MendRequest* in, MendRequest* out) {
 Status Read(v1::MendAnswer* in, MendAnswer* out) {
   out->first_index = in->first_index();
   if (static_cast<uint64_t>(in->frames_size()) > kMendAnswerBytes / kFrameBytesMin + 1) {
-    return {Code::kInvalid, "frames: too many"};
+    return {Code::kInvalid, Msg("frames: too many")};
   }
   for (std::string& frame : *in->mutable_frames()) out->frames.push_back(std::move(frame));
   return {};
@@ -433,10 +432,10 @@ Status ParseFromPacket(const std::string& bytes, v1::LinkMessage* out) {
   const bool has_few = bytes.size() <= 2 * kMessageElementsMax ||
                        CountElements(&in, *v1::LinkMessage::descriptor(), &left);
   if (!has_few || !out->ParseFromString(bytes)) {
-    return {Code::kInvalid, "packet: a message is malformed, or has too many elements"};
+    return {Code::kInvalid, Msg("packet: a message is malformed, or has too many elements")};
   }
   if (out->more_size() != 0 || !out->entries().frames_zstd().empty()) {
-    return {Code::kInvalid, "packet: a message is compressed twice, or carries others"};
+    return {Code::kInvalid, Msg("packet: a message is compressed twice, or carries others")};
   }
   return {};
 }
@@ -449,7 +448,7 @@ Result<LinkPayload> FromProto(v1::LinkMessage* in) {
   const bool about_chunks =
       in->body_case() >= Body::kBlobOffer && in->body_case() <= Body::kBlobDiskFull;
   if (log.empty() && !about_chunks && !in->has_ping()) {
-    return Status(Code::kInvalid, "log: empty");
+    return Status(Code::kInvalid, Msg("log: empty"));
   }
   switch (in->body_case()) {
     case Body::kPing: return LinkPayload(Ping{in->ping().wall_us(), in->ping().ahead_us()});
@@ -472,7 +471,7 @@ Result<LinkPayload> FromProto(v1::LinkMessage* in) {
     case Body::kDamageReport: return ReadAs<DamageReport>(in->mutable_damage_report());
     case Body::kMendRequest: return ReadAs<MendRequest>(in->mutable_mend_request());
     case Body::kMendAnswer: return ReadAs<MendAnswer>(in->mutable_mend_answer());
-    default: return Status(Code::kUnimplemented, "body: this node does not know its kind");
+    default: return Status(Code::kUnimplemented, Msg("body: this node does not know its kind"));
   }
 }
 

@@ -8,7 +8,7 @@
 
 #include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
-#include "replicator/core/enough.h"
+#include "replicator/base/join.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -64,10 +64,10 @@ Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& 
   const auto counted = of_.find(caller);
   const bool too_many = counted != of_.end() && counted->second >= each_caller_;
   if (too_many || foreign_ + foreign > kForeignShares * each_caller_) {
-    const std::string why =
-        (too_many ? caller + " has" : "other institutions have") + " too many unread answers";
-    ReportRefusal(Refused::kStream, CallerOf(call), why);
-    return Status(Code::kFull, why, "read them to their end, or cancel them");
+    const Msg why = too_many ? Msg("{} has too many unread answers", {caller})
+                             : Msg("other institutions have too many unread answers");
+    ReportRefusal(Refused::kStream, CallerOf(call), why.English());
+    return Status(Code::kFull, why, Msg("read them to their end, or cancel them"));
   }
   ++of_[caller];
   foreign_ += foreign;
@@ -92,11 +92,11 @@ Status Gate::Check(const grpc::ServerContextBase& call, const Wish& wish) const 
   if (Allows(call, wish)) return {};
   const Result<Identity> known = CertifiedPeer(*call.auth_context());
   // A new connection may show a renewed certificate.
-  if (!known.ok()) return {Code::kUnavailable, known.status().message()};
+  if (!known.ok()) return {Code::kUnavailable, known.status().what()};
   const std::string caller = known->ToString();
   ReportRefusal(Refused::kCall, caller, "no right to " + wish.ToString());
-  return {Code::kDenied, caller + " has no right here to " + wish.ToString(),
-          "ask whoever keeps this node's access.toml"};
+  return {Code::kDenied, Msg("{} has no right here to {}", {caller, wish.ToString()}),
+          Msg("ask whoever keeps this node's access.toml")};
 }
 
 Result<std::string> Gate::Log(const grpc::ServerContextBase& call, Right right,
@@ -107,12 +107,14 @@ Result<std::string> Gate::Log(const grpc::ServerContextBase& call, Right right,
   std::erase_if(
       logs, [&](const std::string& log) { return !Allows(call, {.right = right, .log = log}); });
   if (!asked.empty()) {
-    return Status(Code::kNotFound, "this node does not hold log " + asked,
-                  logs.empty() ? "it holds no log yet" : "it holds: " + Join(logs, ", "));
+    return Status(
+        Code::kNotFound, Msg("this node does not hold log {}", {asked}),
+        logs.empty() ? Msg("it holds no log yet") : Msg("it holds: {}", {Join(logs, ", ")}));
   }
   if (logs.size() == 1) return logs.front();
-  if (logs.empty()) return Status(Code::kNotFound, "this node holds no log yet");
-  return Status(Code::kInvalid, "log: must be named, this node holds several: " + Join(logs, ", "));
+  if (logs.empty()) return Status(Code::kNotFound, Msg("this node holds no log yet"));
+  return Status(Code::kInvalid,
+                Msg("log: must be named, this node holds several: {}", {Join(logs, ", ")}));
 }
 
 Result<std::string> Gate::LogToAppend(const grpc::ServerContextBase& call, const std::string& asked,
@@ -125,7 +127,7 @@ Result<std::string> Gate::LogToAppend(const grpc::ServerContextBase& call, const
   if (access_ == nullptr || !source.starts_with(kPersonSource)) return log;
   if (source.substr(std::string_view(kPersonSource).size()) == CallerOf(call)) return log;
   ReportRefusal(Refused::kCall, CallerOf(call), "no right to append as " + source);
-  return Status(Code::kDenied, CallerOf(call) + " may not append as " + source);
+  return Status(Code::kDenied, Msg("{} may not append as {}", {CallerOf(call), source}));
 }
 
 std::string Gate::Actor(const grpc::ServerContextBase& call, const std::string& said) const {
@@ -135,7 +137,7 @@ std::string Gate::Actor(const grpc::ServerContextBase& call, const std::string& 
 grpc::Status Gate::Answer(const std::string& log, const Status& status,
                           grpc::ServerContextBase* call) const {
   if (status.code() == Code::kCancelled) {
-    return ToGrpc(Status(Code::kUnavailable, status.message(), status.hint()), call);
+    return ToGrpc(Status(Code::kUnavailable, status.what(), status.advice()), call);
   }
   if (status.code() == Code::kNotPrimary) {
     const Result<std::string> resolved = Log(*call, Right::kStatus, log);

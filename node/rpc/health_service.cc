@@ -6,6 +6,7 @@
 
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "node/rpc/services.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 namespace {
@@ -23,7 +24,7 @@ class HealthService final : public grpc::health::v1::Health::Service {
                      HealthCheckResponse* response) override {
     response->set_status(StatusOf(request->service()));
     if (response->status() != HealthCheckResponse::SERVICE_UNKNOWN) return grpc::Status::OK;
-    return {grpc::StatusCode::NOT_FOUND, "this node has no such service"};
+    return {grpc::StatusCode::NOT_FOUND, Msg("this node has no such service").English()};
   }
 
   grpc::Status Watch(grpc::ServerContext* call, const HealthCheckRequest* request,

@@ -80,11 +80,11 @@ Result<std::string> LinkCodec::Unstream(std::string_view packed) {
     ZSTD_outBuffer to{plain.data(), plain.size(), used};
     const size_t hint = ZSTD_decompressStream(in_.get(), &to, &from);
     if (ZSTD_isError(hint) != 0) {
-      return Status(Code::kCorrupt, std::string("packet: ") + ZSTD_getErrorName(hint));
+      return Status(Code::kCorrupt, Msg("packet: {}", {ZSTD_getErrorName(hint)}));
     }
     used = to.pos;
     if (used > link::kStreamedBytesMax || hint == 0) {
-      return Status(Code::kInvalid, "packet: its stream gives too many bytes, or has ended");
+      return Status(Code::kInvalid, Msg("packet: its stream gives too many bytes, or has ended"));
     }
     if (used == plain.size()) {
       plain.resize(std::min(4 * used, link::kStreamedBytesMax + 1));
@@ -106,7 +106,7 @@ bool LinkCodec::Pack(std::string_view plain, std::string* packed) {
 
 Result<std::string> LinkCodec::Unpack(std::string_view packed, size_t size) {
   std::string plain;
-  RETURN_IF_ERROR(Decompress(packed, size, &plain).Prepend("parcel"));
+  RETURN_IF_ERROR(Decompress(packed, size, &plain).Prepend(Msg("parcel")));
   return plain;
 }
 

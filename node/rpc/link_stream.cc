@@ -100,7 +100,7 @@ void LinkStream::ListenToLine() {
 void LinkStream::OnTimer() {
   if (was_link()) ListenToLine();
   if (reading_ && SilenceMs() > links_->options_.silence_ms) {
-    Close({Code::kTimeout, "nothing heard for " + std::to_string(SilenceMs()) + " ms"});
+    Close({Code::kTimeout, Msg("nothing heard for {} ms", {SilenceMs()})});
     if (line_) line_->Break();
     return;
   }
@@ -134,7 +134,7 @@ void LinkStream::FinishWhenIdle() {
       if (received_.error_code() == grpc::StatusCode::UNAUTHENTICATED) code = Code::kDenied;
       // An older node sends only gRPC's code, which is the same for these two.
       if (code == Code::kNotPrimary) code = Code::kPrecondition;
-      why_ = {code, received_.error_message()};
+      why_ = {code, Msg::Plain(received_.error_message())};
     }
     links_->OnEnd({shared_from_this(), this}, why_);
   });
@@ -275,13 +275,14 @@ void LinkStream::ReadMore() {
 void LinkStream::OnRead(bool ok) {
   peer_ended_ = !ok;
   heard_ms_ = MonoMs();
-  if (!ok) Close({Code::kUnavailable, "the peer ended the link"});
+  if (!ok) Close({Code::kUnavailable, Msg("the peer ended the link")});
   // The limit of the inbox holds only if one read brings at most one large message.
   if (static_cast<size_t>(in_.more_size()) >= kWriteMessagesMax ||
       std::any_of(in_.more().begin(), in_.more().end(), IsCompressed)) {
-    Close({Code::kInvalid, "more: too many messages, or a compressed one"});
+    Close({Code::kInvalid, Msg("more: too many messages, or a compressed one")});
   }
-  if (closed_ || !was_link()) return TakeAll(Status(Code::kInvalid, "the stream is not a link"));
+  if (closed_ || !was_link())
+    return TakeAll(Status(Code::kInvalid, Msg("the stream is not a link")));
   if (endpoint_ && in_.has_packet()) return TakePacket();
   if (!IsCompressed(in_)) return TakeAll(FromProto(&in_));
   links_->workers_.Run(Kept(
@@ -316,8 +317,8 @@ bool LinkStream::MaySpeak(const std::string& log) {
   if (links_->options_.access == nullptr) return true;
   const Result<Identity> peer = Certified();
   if (!peer.ok() || !links_->MayReplicate(*peer, "")) {
-    Close({Code::kDenied, peer.ok() ? peer->ToString() + " may not replicate here"
-                                    : "node " + peer_ + ": " + peer.status().message()});
+    Close({Code::kDenied, peer.ok() ? Msg("{} may not replicate here", {peer->ToString()})
+                                    : Msg("node {}: {}", {peer_, peer.status().what()})});
     return false;
   }
   if (log.empty() || links_->MayReplicate(*peer, log)) return true;
@@ -328,7 +329,8 @@ bool LinkStream::MaySpeak(const std::string& log) {
 void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) {
   if (closed_) return;
   if (!was_link()) {
-    if (!message.has_hello()) return Close({Code::kInvalid, "the first message must be hello"});
+    if (!message.has_hello())
+      return Close({Code::kInvalid, Msg("the first message must be hello")});
     const Status admitted = links_->OnHello({shared_from_this(), this}, message.hello());
     if (!admitted.ok()) Close(admitted);
     return;
@@ -336,10 +338,10 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
   const std::string& log = message.log();
   if (!MaySpeak(log)) return;
   if (!read.ok()) {
-    const Status bad = read.status().Prepend("message of log " + log);
+    const Status bad = read.status().Prepend(Msg("message of log {}", {log}));
     ReportRefusal(Refused::kMessage, peer_, bad.ToString());
     // A newer node may send what this one does not understand.
-    if (bad.code() != Code::kUnimplemented) Close(bad.Prepend("malformed"));
+    if (bad.code() != Code::kUnimplemented) Close(bad.Prepend(Msg("malformed")));
   } else if (const auto* ping = std::get_if<Ping>(&*read)) {
     // The ping took some time to arrive, so the peer's clock is ahead by at least this much.
     peer_ahead_us_ = std::max<int64_t>(ping->wall_us, 0) - WallUs();

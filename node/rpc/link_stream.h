@@ -31,7 +31,7 @@ class LinkStream final : public Call {
   void Dial(const std::string& peer, const std::shared_ptr<grpc::Channel>& channel);
   void Request(void* tag) override;
   void Begin() override;
-  void OnCancel() override { Close({Code::kCancelled, "the peer is gone or ended the link"}); }
+  void OnCancel() override { Close({Code::kCancelled, Msg("the peer is gone or ended the link")}); }
 
   // The peer's hello was accepted. Before this, Send drops its messages. `endpoint` is null
   // if the peer speaks an older protocol.

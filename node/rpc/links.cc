@@ -50,7 +50,7 @@ void Links::Configure(const std::vector<PeerConfig>& peers, std::vector<LinkLimi
       peer.listed = false;
       peer.refused.clear();
       for (const Stream& stream : {peer.link, peer.dialling}) {
-        if (stream) stream->Close({Code::kUnavailable, "the configuration has changed"});
+        if (stream) stream->Close({Code::kUnavailable, Msg("the configuration has changed")});
       }
     }
     for (const PeerConfig& config : peers) {
@@ -69,7 +69,7 @@ void Links::Stop() {
   server_->loop()->RunAndWait([this] {
     stopping_ = true;
     for (const Stream& stream : streams_) {
-      stream->Close({Code::kUnavailable, "node " + options_.node + " is stopping"});
+      stream->Close({Code::kUnavailable, Msg("node {} is stopping", {options_.node})});
     }
   });
 }
@@ -102,7 +102,7 @@ PeerViews Links::Peers() const {
 
 void Links::OnAccepted(const Stream& stream) {
   streams_.insert(stream);
-  if (stopping_) stream->Close({Code::kUnavailable, "node " + options_.node + " is stopping"});
+  if (stopping_) stream->Close({Code::kUnavailable, Msg("node {} is stopping", {options_.node})});
 }
 
 Status Links::OnHello(const Stream& stream, const v1::LinkHello& hello) {
@@ -171,7 +171,7 @@ Status Links::MakeRoomFor(const link::Endpoint& endpoint) {
     if (!peer.link) peer.endpoint.reset();
   }
   if (all_fit()) return {};
-  return {Code::kFull, "node " + options_.node + " receives too many large messages at a time"};
+  return {Code::kFull, Msg("node {} receives too many large messages at a time", {options_.node})};
 }
 
 // ---- Hellos ------------------------------------------------------------------------------------
@@ -180,12 +180,13 @@ Status Links::MakeRoomFor(const link::Endpoint& endpoint) {
 // alarm about the peer. CheckName comes first, so that only the real peer can cause that alarm.
 Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   if (hello.ByteSizeLong() > kHelloBytesMax || !IsPlainName(hello.node_uuid(), kUuidBytesMax)) {
-    return {Code::kInvalid, "hello: it is too long, or its identity is malformed"};
+    return {Code::kInvalid, Msg("hello: it is too long, or its identity is malformed")};
   }
   RETURN_IF_ERROR(CheckName(*stream, hello));
   const std::string& name = hello.node();
   const Release release = ReleaseOf(hello);
-  RETURN_IF_ERROR(CheckTogether("node " + name, release, "node " + options_.node, ThisRelease()));
+  RETURN_IF_ERROR(CheckTogether(Msg("node {}", {name}), release, Msg("node {}", {options_.node}),
+                                ThisRelease()));
   RETURN_IF_ERROR(CheckDirectory(hello));
   RETURN_IF_ERROR(CheckAgainstLink(*stream, hello));
 
@@ -196,7 +197,7 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   const PeerIdentity now{hello.node_uuid(), hello.created_us(),
                          shown.ok() ? shown->institution : peer.identity.institution};
   const Status saved = now == peer.identity ? Status() : options_.remember(name, now);
-  if (!saved.ok()) return {Code::kUnavailable, saved.ToString()};
+  if (!saved.ok()) return {Code::kUnavailable, saved.Told()};
   const PeerIdentity before = std::exchange(peer.identity, now);
   if (now.uuid != before.uuid && !before.uuid.empty()) {
     spdlog::warn("link_identity_changed peer={} was={} now={} made={}", name, before.uuid, now.uuid,
@@ -208,7 +209,7 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   peer.told.clear();
   if (peer.dialling == stream) peer.dialling.reset();
   if (peer.link) {
-    peer.link->Close({Code::kExists, "replaced by another stream"});
+    peer.link->Close({Code::kExists, Msg("replaced by another stream")});
     SetLink(name, nullptr);
   }
   RenewEndpoint(&peer, hello);
@@ -226,32 +227,34 @@ Status Links::CheckName(const LinkStream& stream, const v1::LinkHello& hello) co
   const Result<Identity> shown = stream.Certified();
   const bool certified = shown.ok() && shown->kind == Identity::Kind::kNode && shown->name == name;
   if (OwnIdentity() != nullptr && !certified) {
-    return {Code::kDenied, "node " + self + " is greeted as node " + name +
-                               ", but the certificate is of " +
-                               (shown.ok() ? shown->ToString() : "nobody")};
+    return {Code::kDenied,
+            Msg("node {} is greeted as node {}, but the certificate is of {}",
+                {self, name, shown.ok() ? Msg::Plain(shown->ToString()) : Msg("nobody")})};
   }
   if (stream.dialled() && name != stream.peer()) {
-    return {Code::kPrecondition, "at " + peers_.at(stream.peer()).config.address + " is node " +
-                                     name + ", not " + stream.peer() +
-                                     ": the configuration of node " + self + " is wrong"};
+    return {Code::kPrecondition,
+            Msg("at {} is node {}, not {}: the configuration of node {} is wrong",
+                {peers_.at(stream.peer()).config.address, name, stream.peer(), self})};
   }
   if (name == self) {
-    return {Code::kPrecondition, "node " + name + " has the name of node " + self +
-                                     ": a copied data directory or configuration"};
+    return {Code::kPrecondition,
+            Msg("node {} has the name of node {}: a copied data directory or configuration",
+                {name, self})};
   }
   const auto peer = peers_.find(name);
   if (peer == peers_.end() || !peer->second.listed) {
-    return {Code::kDenied, "node " + name + " is not among the peers of node " + self};
+    return {Code::kDenied, Msg("node {} is not among the peers of node {}", {name, self})};
   }
   if (!shown.ok()) return {};  // there is no TLS
   if (!MayReplicate(*shown, "")) {
-    return {Code::kDenied, shown->ToString() + " may not replicate at node " + self};
+    return {Code::kDenied, Msg("{} may not replicate at node {}", {shown->ToString(), self})};
   }
   // Each authority that is trusted here could make a certificate for a node of this name.
   const std::string& home = peer->second.institution();
   if (home.empty() || shown->institution == home) return {};
-  return {Code::kDenied, "node " + name + " belongs to " + home + ", but the certificate is of " +
-                             shown->ToString() + " (if it has moved: set peer.institution)"};
+  return {Code::kDenied, Msg("node {} belongs to {}, but the certificate is of {} (if it has "
+                             "moved: set peer.institution)",
+                             {name, home, shown->ToString()})};
 }
 
 // Is the peer's data directory its own, and not older than the one that is known here?
@@ -259,8 +262,9 @@ Status Links::CheckDirectory(const v1::LinkHello& hello) const {
   const std::string& name = hello.node();
   const std::string& uuid = hello.node_uuid();
   const auto copied_from = [&](const std::string& owner) {
-    return Status(Code::kPrecondition, "node " + name + " has the identity " + uuid + " of node " +
-                                           owner + ": a copied data directory");
+    return Status(Code::kPrecondition,
+                  Msg("node {} has the identity {} of node {}: a copied data directory",
+                      {name, uuid, owner}));
   };
   if (uuid == options_.identity.uuid) return copied_from(options_.node);
   for (const auto& [other, peer] : peers_) {
@@ -270,19 +274,19 @@ Status Links::CheckDirectory(const v1::LinkHello& hello) const {
   if (known.uuid == uuid) return {};
   const int64_t latest_us = WallUs() + kDayUs;  // a later time comes from a wrong clock
   if (hello.created_us() > latest_us) {
-    return {Code::kPrecondition, "the directory of " + name + " says that it was made on " +
-                                     FormatTime(hello.created_us()) + " (set the clock of " + name +
-                                     " and start it once with --rebuild)"};
+    return {Code::kPrecondition, Msg("the directory of {} says that it was made on {} (set the "
+                                     "clock of {} and start it once with --rebuild)",
+                                     {name, FormatTime(hello.created_us()), name})};
   }
   if (IsStandIn(known.uuid)) return {};  // the real disk is mounted again
   if (known.uuid.empty() || known.created_us > latest_us || hello.created_us() > known.created_us) {
     return {};
   }
-  return {Code::kPrecondition,
-          "an older directory of " + name + " has come back: identity " + uuid + ", made " +
-              FormatTime(hello.created_us()) + "; " + known.uuid + ", made " +
-              FormatTime(known.created_us) + ", has taken its place (if the clock of " + name +
-              " was wrong when it was made, set it and start " + name + " once with --rebuild)"};
+  return {Code::kPrecondition, Msg("an older directory of {} has come back: identity {}, made {}; "
+                                   "{}, made {}, has taken its place (if the clock of {} was wrong "
+                                   "when it was made, set it and start {} once with --rebuild)",
+                                   {name, uuid, FormatTime(hello.created_us()), known.uuid,
+                                    FormatTime(known.created_us), name, name})};
 }
 
 // If the peer has a link already, may the new stream replace it? See links.h.
@@ -291,14 +295,14 @@ Status Links::CheckAgainstLink(const LinkStream& stream, const v1::LinkHello& he
   const Stream& link = peers_.at(name).link;
   if (!link || link->SilenceMs() >= 2 * options_.ping_ms) return {};
   if (link->hello().run() != hello.run()) {
-    return {Code::kPrecondition, "two programs run as node " + name +
-                                     " at the same time, with the identity " + hello.node_uuid() +
-                                     ": a copied data directory or server"};
+    return {Code::kPrecondition, Msg("two programs run as node {} at the same time, with the "
+                                     "identity {}: a copied data directory or server",
+                                     {name, hello.node_uuid()})};
   }
   const bool same_dialler = link->dialled() == stream.dialled();
   const bool dialled_by_smaller = stream.dialled() == (options_.node < name);
   if (same_dialler || dialled_by_smaller) return {};
-  return {Code::kExists, "nodes " + options_.node + " and " + name + " are linked already"};
+  return {Code::kExists, Msg("nodes {} and {} are linked already", {options_.node, name})};
 }
 
 // ---- Peers -------------------------------------------------------------------------------------

@@ -53,7 +53,7 @@ struct LogService final : v1::Log::AsyncService {
   Status OnPosition(const std::shared_ptr<PositionCall>& call) {
     ASSIGN_OR_RETURN(const std::string log,
                      parts.gate->Log(call->context, Right::kRead, call->request.log()));
-    if (call->request.source().empty()) return {Code::kInvalid, "source: must be named"};
+    if (call->request.source().empty()) return {Code::kInvalid, Msg("source: must be named")};
     workers.Run([call, log, engine = parts.engine] {
       const auto last =
           engine->store()->LastPosition(log, call->request.source(), engine->CommitIndex(log));
@@ -269,7 +269,8 @@ class ReadCall final : public Call {
     }
     if (next_ > to || !follow_) return End({});
     // The engine wakes a call without a new record only when it stops.
-    if (woken) return End({Code::kUnavailable, "the node is stopping", "go on at another node"});
+    if (woken)
+      return End({Code::kUnavailable, Msg("the node is stopping"), Msg("go on at another node")});
     wait_id_ = engine_->WaitCommit(log_, next_ - 1,
                                    Kept([this] { Later([this] { Continue(/*woken=*/true); }); }));
   }
@@ -307,7 +308,7 @@ class ReadCall final : public Call {
     }
     for (const std::string& frame : batch.frames) {
       Status status = FrameToProto(frame, request_.with_frames(), response_.add_records());
-      if (!status.ok()) return status.Prepend("log " + log_ + " index " + std::to_string(next_));
+      if (!status.ok()) return status.Prepend(Msg("log {} index {}", {log_, next_}));
       ++next_;
     }
     return {};

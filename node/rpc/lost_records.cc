@@ -52,8 +52,7 @@ Status AddUnindexed(const ServiceParts& parts, const std::string& log, uint64_t 
   for (const auto& [first, last] : unindexed) {
     if (first > as_of) break;
     if (!request.past_damage()) {
-      return {Code::kCorrupt,
-              "log " + log + " index " + std::to_string(first) + ": the record is missing",
+      return {Code::kCorrupt, Msg("log {} index {}: the record is missing", {log, first}),
               kDamageHint};
     }
     v1::LostRecords* lost = out->add_lost();
@@ -67,7 +66,7 @@ Status AddUnindexed(const ServiceParts& parts, const std::string& log, uint64_t 
 Result<Record> ReadStandIn(const Store& store, const std::string& log, const ItemVersion& version,
                            v1::LostItem* lost) {
   NameLostItem(version, lost);
-  const Status none(Code::kNotFound, "no version of " + version.item + " can be read");
+  const Status none(Code::kNotFound, Msg("no version of {} can be read", {version.item}));
   for (ItemVersion older = version; older.kind == RecordKind::kPut;) {
     ASSIGN_OR_RETURN(older, FindItem(store, log, older.index - 1, version.package, version.item));
     if (older.kind != RecordKind::kPut) break;

@@ -12,14 +12,14 @@
 namespace kembar {
 
 // `act` completes the sentence "only people of … may ACT this node".
-inline Status CheckOwnPerson(const grpc::ServerContextBase& call, const std::string& act) {
+inline Status CheckOwnPerson(const grpc::ServerContextBase& call, const Msg& act) {
   if (OwnIdentity() == nullptr) return {};  // without certificates, nobody is known
   const Result<Identity> caller = CertifiedPeer(*call.auth_context());
   const bool is_person = caller.ok() && caller->kind == Identity::Kind::kPerson;
   if (is_person && ForeignInstitution(call).empty()) return {};
   return {Code::kDenied,
-          "only people of " + OwnIdentity()->institution + " may " + act + " this node",
-          "somebody of that site types this command"};
+          Msg("only people of {} may {} this node", {OwnIdentity()->institution, act}),
+          Msg("somebody of that site types this command")};
 }
 
 }  // namespace kembar

@@ -29,7 +29,7 @@ Result<uint64_t> CountUnindexed(const ServiceParts& parts, const std::string& lo
 }
 
 Status AddJoinedPath(const Result<merkle::Path>& path, const char* field, std::string* out) {
-  RETURN_IF_ERROR(path.status().Prepend(field));
+  RETURN_IF_ERROR(path.status().Prepend(Msg::Plain(field)));
   for (const Digest& hash : *path) out->append(AsBytes(hash));
   return {};
 }
@@ -38,7 +38,7 @@ Status AddJoinedPath(const Result<merkle::Path>& path, const char* field, std::s
 
 Result<std::string> ProvePackage(const ServiceParts& parts, const std::string& log,
                                  const v1::ProveRequest& request) {
-  if (parts.notary == nullptr) return Status(Code::kUnimplemented, "this node signs nothing");
+  if (parts.notary == nullptr) return Status(Code::kUnimplemented, Msg("this node signs nothing"));
   // The notes come first, so that all of them are within the commit index.
   ASSIGN_OR_RETURN(const KeptCheckpoints kept, parts.notary->Kept(log));
   ASSIGN_OR_RETURN(const uint64_t commit_index, CommittedForProof(parts, log));
@@ -57,14 +57,14 @@ Result<std::string> ProvePackage(const ServiceParts& parts, const std::string& l
 Status ProveTree(const ServiceParts& parts, const std::string& log,
                  const v1::TreeProofRequest& request, v1::TreeProofResponse* response) {
   const uint64_t size = request.size();
-  if (size == 0) return {Code::kInvalid, "size: it must be 1 or more"};
+  if (size == 0) return {Code::kInvalid, Msg("size: it must be 1 or more")};
   if (std::max(request.indices_size(), request.old_sizes_size()) > kTreeProofsMax) {
-    return {Code::kInvalid, "indices, old_sizes: at most " + std::to_string(kTreeProofsMax)};
+    return {Code::kInvalid, Msg("indices, old_sizes: at most {}", {kTreeProofsMax})};
   }
   ASSIGN_OR_RETURN(const uint64_t commit_index, CommittedForProof(parts, log));
   if (size > commit_index) {
-    return {Code::kGap, "size: log " + log + " is committed here only up to index " +
-                            std::to_string(commit_index)};
+    return {Code::kGap,
+            Msg("size: log {} is committed here only up to index {}", {log, commit_index})};
   }
   const merkle::NodeReader read = proof::StoredNodes(*parts.engine->store(), log);
   ASSIGN_OR_RETURN(const Digest root, merkle::RootAt(size, read));

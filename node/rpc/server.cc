@@ -26,7 +26,7 @@ void RpcServer::Poll(EventLoop::Clock::time_point until) {
 
 Status RpcServer::Start() {
   server_ = builder_.BuildAndStart();
-  if (server_ == nullptr) return {Code::kIo, "gRPC could not start"};
+  if (server_ == nullptr) return {Code::kIo, Msg("gRPC could not start")};
   for (const MakeCall& make : methods_) loop_.RunAndWait([&] { Accept(&make); });
   return {};
 }

@@ -71,7 +71,7 @@ std::unique_ptr<grpc::Service> NewHealthService(const ServiceParts& parts);
 // ---- For the services themselves ---------------------------------------------------------------
 
 // The result of a streamed answer that could not be written.
-inline Status CallerGone() { return {Code::kCancelled, "the caller went away"}; }
+inline Status CallerGone() { return {Code::kCancelled, Msg("the caller went away")}; }
 
 // A unary call that waits without a thread. `ask` is the service's generated method that asks for
 // the next call. `handle` begins the work: it returns an error, or makes sure that End is called.

@@ -291,9 +291,9 @@ class TenderService final : public v1::Tender::Service {
                          .others = OtherSitesOf(status, ledgers ? ledgers->Others(log) : Told()),
                          .documents = ledgers ? ledgers->Documents(log) : DocumentsHere()};
     if (scope.as_of > status.commit_index) {
-      return Status(Code::kGap, "as_of: index " + std::to_string(scope.as_of) + " of log " + log +
-                                    " is not committed here, only up to " +
-                                    std::to_string(status.commit_index));
+      return Status(Code::kGap,
+                    Msg("as_of: index {} of log {} is not committed here, only up to {}",
+                        {scope.as_of, log, status.commit_index}));
     }
     if (as_of.has_time_us()) {
       ASSIGN_OR_RETURN(scope.as_of, IndexAtTime(store_, log, scope.as_of, as_of.time_us()));

@@ -43,9 +43,15 @@ inline Status CheckClock(const std::string& node, int64_t its_us, int64_t asked_
   const int64_t apart_us = std::max(behind_us, ahead_us);
   if (apart_us <= kApartUsMax) return {};
   return {Code::kPrecondition,
-          "the clock of this server is " + std::to_string(apart_us / 1'000'000) + " s " +
-              (behind_us > 0 ? "behind" : "ahead of") + " that of " + node,
-          "sudo timedatectl set-ntp true    (on the server whose clock is wrong)"};
+          Msg("the clock of this server is {} s {} that of {}",
+              {apart_us / 1'000'000, behind_us > 0 ? Msg("behind") : Msg("ahead of"), node}),
+          Msg("sudo timedatectl set-ntp true    (on the server whose clock is wrong)")};
+}
+
+// Returns the seconds since `start_ns`, a result of MonoNs(), rounded down to milliseconds.
+inline double SecondsSince(int64_t start_ns) {
+  const int64_t whole_ms = (MonoNs() - start_ns) / kMsNs;
+  return static_cast<double>(whole_ms) / 1000;
 }
 
 }  // namespace kembar

@@ -32,7 +32,7 @@ bool Compress(std::string_view plain, std::string* packed) {
 
 Status Decompress(std::string_view packed, size_t size, std::string* plain) {
   if (ZSTD_getFrameContentSize(packed.data(), packed.size()) != size) {
-    return {Code::kCorrupt, "it is not zstd, or not of this size"};
+    return {Code::kCorrupt, Msg("it is not zstd, or not of this size")};
   }
   thread_local const std::unique_ptr<ZSTD_DCtx, Deleter> context(ZSTD_createDCtx());
   CHECK_MSG(context != nullptr, "there is memory to decompress");
@@ -40,7 +40,8 @@ Status Decompress(std::string_view packed, size_t size, std::string* plain) {
   const size_t got =
       ZSTD_decompressDCtx(context.get(), plain->data(), size, packed.data(), packed.size());
   if (got == size) return {};
-  return {Code::kCorrupt, ZSTD_isError(got) != 0 ? ZSTD_getErrorName(got) : "its size is wrong"};
+  return {Code::kCorrupt,
+          ZSTD_isError(got) != 0 ? Msg::Plain(ZSTD_getErrorName(got)) : Msg("its size is wrong")};
 }
 
 }  // namespace kembar

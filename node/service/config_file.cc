@@ -25,26 +25,26 @@ constexpr size_t kPlainNameBytesMax = 63;  // PostgreSQL's limit for an applicat
 
 Status CheckName(const std::string& text) {
   if (IsPlainName(text, kPlainNameBytesMax)) return {};
-  return {Code::kInvalid, Quoted(text) + " is not a name: " + std::string(kName.text)};
+  return {Code::kInvalid, Msg("{} is not a name: {}", {Quoted(text), kName.text})};
 }
 
 Status CheckListen(const std::string& text) {
   const Result<HostPort> parsed = ParseHostPort(text);
   if (parsed.ok()) return {};
-  return {Code::kInvalid, parsed.status().message(), "write e.g. \"127.0.0.1:7401\""};
+  return {Code::kInvalid, parsed.status().what(), Msg("write e.g. \"127.0.0.1:7401\"")};
 }
 
 Status CheckDial(const std::string& text) {
   RETURN_IF_ERROR(CheckListen(text));
   if (ParseHostPort(text)->port != 0) return {};
-  return {Code::kInvalid, Quoted(text) + " has port 0, which nobody can connect to"};
+  return {Code::kInvalid, Msg("{} has port 0, which nobody can connect to", {Quoted(text)})};
 }
 
 Status CheckLogLevel(const std::string& text) {
   for (const char* level : {"debug", "info", "warn", "error", "off"}) {
     if (text == level) return {};
   }
-  return {Code::kInvalid, Quoted(text) + " is not a log level: " + std::string(kLogLevel.text)};
+  return {Code::kInvalid, Msg("{} is not a log level: {}", {Quoted(text), kLogLevel.text})};
 }
 
 // -- Reading ------------------------------------------------------------------------------------
@@ -69,14 +69,15 @@ size_t SkipTomlText(std::string_view text, size_t at) {
 // key such as "a.b.c" by recursion, and has no limit for them.
 Status CheckTomlSigns(std::string_view text, const std::string& file) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
-    return {Code::kInvalid, file + ": not TOML: it is UTF-16 text", "save it as UTF-8"};
+    return {Code::kInvalid, Msg("{}: not TOML: it is UTF-16 text", {file}),
+            Msg("save it as UTF-8")};
   }
   size_t dots = 0;
   size_t brackets = 0;
   for (size_t at = 0; at < text.size();) {
-    const auto wrong = [&](const std::string& what, const char* hint) {
+    const auto wrong = [&](const Msg& what, const Msg& hint) {
       const auto line = std::ranges::count(text.substr(0, at), '\n') + 1;
-      return Status(Code::kInvalid, file + ":" + std::to_string(line) + ": " + what, hint);
+      return Status(Code::kInvalid, Msg("{}:{}: {}", {file, line, what}), hint);
     };
     const Utf8Character sign = FirstCharacter(text.substr(at));
     if (sign.code == '"' || sign.code == '\'' || sign.code == '#') {
@@ -84,15 +85,15 @@ Status CheckTomlSigns(std::string_view text, const std::string& file) {
       continue;
     }
     if (sign.code >= 0x2018 && sign.code <= 0x201f) {
-      return wrong("not TOML: it has curly quotes",
-                   "write straight quotes (\"), in a plain text editor");
+      return wrong(Msg("not TOML: it has curly quotes"),
+                   Msg("write straight quotes (\"), in a plain text editor"));
     }
     if (sign.code == '\n' || sign.code == ',' || sign.code == '=') dots = 0;
     if (sign.code == '.') ++dots;
     if (sign.code == '[' || sign.code == '{') ++brackets;
     if ((sign.code == ']' || sign.code == '}') && brackets > 0) --brackets;
     if (dots + brackets > kTomlNestingMax) {
-      return wrong("nested deeper than " + std::to_string(kTomlNestingMax), "");
+      return wrong(Msg("nested deeper than {}", {kTomlNestingMax}), Msg());
     }
     at += sign.bytes;
   }
@@ -111,20 +112,20 @@ std::string_view WithoutBrackets(std::string_view section) {
   return section.substr(brackets, section.size() - 2 * brackets);
 }
 
-Status WrongType(const toml::node& value, const std::string& wanted) {
-  return {Code::kInvalid, "must be " + wanted + ", not " + TomlText(value.type())};
+Status WrongType(const toml::node& value, const Msg& wanted) {
+  return {Code::kInvalid, Msg("must be {}, not {}", {wanted, TomlText(value.type())})};
 }
 
 Status CheckText(const std::string& text, const ConfigRange& range) {
-  if (HasControlCharacter(text)) return {Code::kInvalid, "contains a control character"};
+  if (HasControlCharacter(text)) return {Code::kInvalid, Msg("contains a control character")};
   return range.check == nullptr ? Status() : range.check(text);
 }
 
 Status Take(const toml::node& value, const ConfigKey& key, std::string* place) {
   std::optional<std::string> text = value.value_exact<std::string>();
   if (value.is_date()) text = TomlText(*value.value_exact<toml::date>());  // a date counts as text
-  if (!text) return WrongType(value, "a string in quotes");
-  if (text->empty() && !key.example.empty()) return {Code::kInvalid, "is empty"};
+  if (!text) return WrongType(value, Msg("a string in quotes"));
+  if (text->empty() && !key.example.empty()) return {Code::kInvalid, Msg("is empty")};
   if (!text->empty() || !place->empty()) RETURN_IF_ERROR(CheckText(*text, key.range));
   *place = *text;
   return {};
@@ -133,13 +134,13 @@ Status Take(const toml::node& value, const ConfigKey& key, std::string* place) {
 Status Take(const toml::node& value, const ConfigKey& key, std::vector<std::string>* place) {
   const toml::array* const list = value.as_array();
   if (list == nullptr || (!list->empty() && !list->is_homogeneous(toml::node_type::string))) {
-    return WrongType(value, "a list of strings");
+    return WrongType(value, Msg("a list of strings"));
   }
-  if (list->empty() && !key.example.empty()) return {Code::kInvalid, "is empty"};
+  if (list->empty() && !key.example.empty()) return {Code::kInvalid, Msg("is empty")};
   place->clear();
   for (const toml::node& element : *list) {
     const std::string& text = place->emplace_back(element.as_string()->get());
-    if (text.empty()) return {Code::kInvalid, "contains an empty string"};
+    if (text.empty()) return {Code::kInvalid, Msg("contains an empty string")};
     RETURN_IF_ERROR(CheckText(text, key.range));
   }
   return {};
@@ -147,17 +148,18 @@ Status Take(const toml::node& value, const ConfigKey& key, std::vector<std::stri
 
 Status Take(const toml::node& value, const ConfigKey&, bool* place) {
   const std::optional<bool> flag = value.value_exact<bool>();
-  if (!flag) return WrongType(value, "true or false");
+  if (!flag) return WrongType(value, Msg("true or false"));
   *place = *flag;
   return {};
 }
 
 Status Take(const toml::node& value, const ConfigKey&, int* minute) {
   const std::optional<std::string> text = value.value_exact<std::string>();
-  if (!text) return WrongType(value, "a time of day in quotes");
+  if (!text) return WrongType(value, Msg("a time of day in quotes"));
   const std::optional<int> parsed = ParseMinuteOfDay(*text);
   if (!parsed) {
-    return {Code::kInvalid, Quoted(*text) + " is not a time of day", "write e.g. \"07:00\""};
+    return {Code::kInvalid, Msg("{} is not a time of day", {Quoted(*text)}),
+            Msg("write e.g. \"07:00\"")};
   }
   *minute = *parsed;
   return {};
@@ -173,16 +175,17 @@ Status Take(const toml::node& value, const ConfigKey& key, Number* place) {
   if (const auto text = value.value_exact<std::string>(); text && key.range.bytes) {
     read = ParseSize(*text);
     if (!read) {
-      return {Code::kInvalid, Quoted(*text) + " is not a size",
-              "write e.g. \"512MiB\" or \"2GiB\""};
+      return {Code::kInvalid, Msg("{} is not a size", {Quoted(*text)}),
+              Msg("write e.g. \"512MiB\" or \"2GiB\"")};
     }
   }
   if (!read)
-    return WrongType(value, key.range.bytes ? "a size such as \"512MiB\"" : "a whole number");
+    return WrongType(value,
+                     key.range.bytes ? Msg("a size such as \"512MiB\"") : Msg("a whole number"));
   if (*read < key.range.min || *read > key.range.max) {
-    return {Code::kInvalid, NumberText(*read, key.range) +
-                                " is out of range: " + NumberText(key.range.min, key.range) +
-                                " to " + NumberText(key.range.max, key.range)};
+    return {Code::kInvalid, Msg("{} is out of range: {} to {}",
+                                {NumberText(*read, key.range), NumberText(key.range.min, key.range),
+                                 NumberText(key.range.max, key.range)})};
   }
   *place = static_cast<Number>(*read);
   return {};
@@ -228,10 +231,10 @@ std::string RangeText(const ConfigKey& key) {
 }  // namespace
 
 constinit const ConfigRange kAnyText{.text = "text"};
-constinit const ConfigRange kNotEmpty{.text = "text", .check = [](const std::string& text) {
-                                        return text.empty() ? Status(Code::kInvalid, "is empty")
-                                                            : Status();
-                                      }};
+constinit const ConfigRange kNotEmpty{
+    .text = "text", .check = [](const std::string& text) {
+      return text.empty() ? Status(Code::kInvalid, Msg("is empty")) : Status();
+    }};
 constinit const ConfigRange kName{.text = "1 to 63 letters, digits, '-', '_', '.'",
                                   .check = CheckName};
 constinit const ConfigRange kListen{.text = "HOST:PORT", .check = CheckListen};
@@ -260,13 +263,12 @@ struct ConfigSection::Written {
 ConfigSection::ConfigSection(Written written)
     : written_(std::make_shared<const Written>(std::move(written))) {}
 
-Status ConfigSection::Error(std::string_view key, const std::string& what, std::string hint) const {
+Status ConfigSection::Error(std::string_view key, const Msg& what, const Msg& hint) const {
   const auto& [file, name, first_line, values] = *written_;
   const auto value = values.find(key);
   const uint32_t line = value == values.end() ? first_line : value->first.source().begin.line;
   return {Code::kInvalid,
-          file + ":" + std::to_string(line) + ": " + (name.empty() ? "" : name + ".") +
-              std::string(key) + ": " + what,
+          Msg("{}:{}: {}{}: {}", {file, line, name.empty() ? "" : name + ".", key, what}),
           std::move(hint)};
 }
 
@@ -290,7 +292,7 @@ Status ConfigSection::Read(const std::vector<ConfigKey>& keys) const {
   for (const ConfigKey& key : keys) known.push_back(key.name);
   for (const auto& [name, text] : Texts()) {
     if (std::find(known.begin(), known.end(), name) == known.end()) {
-      return Error(name, "unknown key", DidYouMean(name, known));
+      return Error(name, Msg("unknown key"), DidYouMean(name, known));
     }
   }
   return ReadKnown(keys);
@@ -303,11 +305,11 @@ Status ConfigSection::ReadKnown(const std::vector<ConfigKey>& keys) const {
       if (key.example.empty()) continue;
       const bool list = std::holds_alternative<std::vector<std::string>*>(key.value);
       const std::string example = list ? "[" + Quoted(key.example) + "]" : Quoted(key.example);
-      return Error(key.name, "is missing", "write e.g. " + std::string(key.name) + " = " + example);
+      return Error(key.name, Msg("is missing"), Msg("write e.g. {} = {}", {key.name, example}));
     }
     const Status taken =
         std::visit([&](auto* place) { return Take(*value, key, place); }, key.value);
-    if (!taken.ok()) return Error(key.name, taken.message(), taken.hint());
+    if (!taken.ok()) return Error(key.name, taken.what(), taken.advice());
   }
   return {};
 }
@@ -319,8 +321,8 @@ Result<ConfigFile> ConfigFile::Parse(std::string_view text, const std::string& f
   try {
     root = toml::parse(text, file);
   } catch (const toml::parse_error& error) {
-    return Status(Code::kInvalid, file + ":" + std::to_string(error.source().begin.line) +
-                                      ": not TOML: " + std::string(error.description()));
+    return Status(Code::kInvalid, Msg("{}:{}: not TOML: {}",
+                                      {file, error.source().begin.line, error.description()}));
   }
   std::vector<std::string_view> names;
   names.reserve(sections.size());
@@ -336,7 +338,7 @@ Result<ConfigFile> ConfigFile::Parse(std::string_view text, const std::string& f
     const bool empty_list = node.is_array() && node.as_array()->empty();
     if (has_top && (known == names.end() || name.empty() || empty_list)) continue;
     if (known == names.end()) {
-      return Status(Code::kInvalid, where + ": unknown section", DidYouMean(name, names));
+      return Status(Code::kInvalid, Msg("{}: unknown section", {where}), DidYouMean(name, names));
     }
     const std::string_view written = sections[static_cast<size_t>(known - names.begin())];
     const bool repeated = written.starts_with("[[");
@@ -351,8 +353,9 @@ Result<ConfigFile> ConfigFile::Parse(std::string_view text, const std::string& f
       for (toml::node& one : *node.as_array()) add(one.as_table());
     } else {
       return Status(Code::kInvalid,
-                    where + (repeated ? ": must be a list of sections" : ": must be a section"),
-                    "write " + std::string(written) + (repeated ? ", once for each" : ""));
+                    Msg("{}{}", {where, repeated ? Msg(": must be a list of sections")
+                                                 : Msg(": must be a section")}),
+                    Msg("write {}{}", {written, repeated ? Msg(", once for each") : Msg()}));
     }
   }
   if (has_top) config.sections_[""].push_back(ConfigSection({file, "", 1, std::move(root)}));
@@ -424,16 +427,15 @@ std::string ConfigRow(const ConfigKey& key) {
 
 void ConfigMistakes::Add(const Status& mistake) {
   if (mistake.ok() || ++count_ > kMistakesNamed) return;
-  first_ = first_.ok()
-               ? mistake
-               : Status(first_.code(), first_.message() + "; " + mistake.message(), first_.hint());
+  first_ = first_.ok() ? mistake
+                       : Status(first_.code(), Msg("{}; {}", {first_.what(), mistake.what()}),
+                                first_.advice());
 }
 
 Status ConfigMistakes::status() const {
   if (count_ <= kMistakesNamed) return first_;
-  return {first_.code(),
-          first_.message() + "; and " + std::to_string(count_ - kMistakesNamed) + " more",
-          first_.hint()};
+  return {first_.code(), Msg("{}; and {} more", {first_.what(), count_ - kMistakesNamed}),
+          first_.advice()};
 }
 
 Result<std::string> ReadConfigFile(const std::string& file) {

@@ -93,7 +93,7 @@ class ConfigSection {
   // A value of any type, as JSON. Empty: the section does not have the key.
   std::string Json(std::string_view key) const;
   // An error at the line of `key`, or at the section's line if the section does not have the key.
-  Status Error(std::string_view key, const std::string& what, std::string hint = {}) const;
+  Status Error(std::string_view key, const Msg& what, const Msg& hint = {}) const;
   // All keys, each with its text; empty if the value has another type.
   std::map<std::string, std::string> Texts() const;
 

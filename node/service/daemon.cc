@@ -31,6 +31,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/fold_text.h"
+#include "node/service/language.h"
 #include "node/service/refusals.h"
 #include "node/service/users.h"
 #include "replicator/base/escape.h"
@@ -67,8 +68,11 @@ bool LogsToJournal() {
          journal == std::to_string(file.st_dev) + ":" + std::to_string(file.st_ino);
 }
 
-int Fail(const std::string& what, int exit_status) {
-  std::fprintf(stderr, "%serror: %s\n", LogsToJournal() ? SD_ERR : "", PlainLine(what).c_str());
+std::string ReadersLine(const Msg& text) { return PlainLine(TextIn(ReaderLanguage(), text)); }
+
+int Fail(const Status& why, int exit_status) {
+  std::fprintf(stderr, "%s%s\n", LogsToJournal() ? SD_ERR : "",
+               ReadersLine(Msg("error: {}", {why.Told()})).c_str());
   return exit_status;
 }
 
@@ -120,9 +124,9 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
   } catch (const CLI::ParseError& error) {
     // An unknown argument is named first: it may be the reason why something else is missing.
     const std::vector<std::string> unknown = app.remaining();
-    return Fail((unknown.empty() ? error.what() : "\"" + unknown.front() + "\" is not known") +
-                    " (hint: " + info.name + " --help)",
-                kExitMisused);
+    const Msg what =
+        unknown.empty() ? ParserMsg(error.what()) : Msg("\"{}\" is not known", {unknown.front()});
+    return Fail(WrongUsage(what, Msg::Plain(info.name + " --help")), kExitMisused);
   }
   return std::nullopt;
 }
@@ -208,23 +212,22 @@ Status BecomeServiceUser(bool reads_all_files) {
       (!reads_all_files || KeepOnlyReading())) {
     return {};
   }
-  return {Code::kIo,
-          "cannot become user " + std::string(kServiceUserName) + ": " + std::strerror(errno)};
+  return {Code::kIo, Msg("cannot become user {}: {}", {kServiceUserName, ErrnoMsg(errno)})};
 }
 
 std::string ChecksText(const std::vector<Check>& checks) {
   std::string text;
   for (const Check& check : checks) {
     if (check.result.ok()) {
-      text += "ok   " + PlainLine(check.what) + "\n";
+      text += "ok   " + ReadersLine(Msg::Finished(check.what)) + "\n";
       if (!check.warning.ok()) {
-        text += "     note: " + PlainLine(check.warning.message()) + "\n";
-        text += "     " + PlainLine(check.warning.hint()) + "\n";
+        text += "     " + ReadersLine(Msg("note: {}", {check.warning.what()})) + "\n";
+        text += "     " + ReadersLine(check.warning.advice()) + "\n";
       }
       continue;
     }
-    text += "FIX  " + PlainLine(check.what + ": " + check.result.message()) + "\n";
-    if (!check.result.hint().empty()) text += "     " + PlainLine(check.result.hint()) + "\n";
+    text += "FIX  " + ReadersLine(Msg::Finished(check.what) + ": " + check.result.what()) + "\n";
+    if (!check.result.hint().empty()) text += "     " + ReadersLine(check.result.advice()) + "\n";
   }
   return text;
 }
@@ -305,7 +308,7 @@ int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon) {
   if (const std::optional<int> done = Parse(argc, argv, info, &line)) return *done;
   if (line.check) return RunChecks(line, info, daemon);
   if (const Status loaded = daemon->Load(line.config); !loaded.ok()) {
-    return Fail(loaded.ToString(), kExitFailed);
+    return Fail(loaded, kExitFailed);
   }
   if (line.print) {
     std::fputs(ConfigText(daemon->Tables()).c_str(), stdout);
@@ -314,7 +317,7 @@ int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon) {
   if (line.job != nullptr) {
     StartLogging(info.name, daemon->LogLevel());
     const Status done = line.job->run(line.config, line.job_value);
-    return done.ok() ? 0 : Fail(done.ToString(), kExitFailed);
+    return done.ok() ? 0 : Fail(done, kExitFailed);
   }
   // The signals are blocked before the first thread starts. All threads inherit that, so only
   // sigwait receives the signals.
@@ -325,14 +328,14 @@ int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon) {
   spdlog::info("starting version={} file=\"{}\" {}", KEMBAR_VERSION, line.config,
                ConfigLine(daemon->Tables()));
   const Result<std::string> started = daemon->Start(line.options);
-  if (!started.ok()) return Fail(started.status().ToString(), kExitFailed);
+  if (!started.ok()) return Fail(started.status(), kExitFailed);
   std::fprintf(stderr, "%s ready %s\n", info.name.c_str(), started->c_str());
   sd_notify(0, "READY=1");
 
   WaitForEnd(signals, line.config, daemon);
   sd_notify(0, "STOPPING=1");
   ::alarm(kStopSeconds);
-  if (const Status ended = daemon->Stop(); !ended.ok()) return Fail(ended.ToString(), kExitFailed);
+  if (const Status ended = daemon->Stop(); !ended.ok()) return Fail(ended, kExitFailed);
   std::fprintf(stderr, "%s stopped\n", info.name.c_str());
   return 0;
 }

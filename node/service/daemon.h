@@ -13,16 +13,10 @@
 #include <vector>
 
 #include "node/service/config_file.h"
+#include "node/service/finding.h"
 #include "replicator/base/status.h"
 
 namespace kembar {
-
-// One result of `--check`. An error says what is wrong, and its hint says what to type.
-struct Check {
-  std::string what;  // what was checked, such as "clock"
-  Status result;
-  Status warning = {};  // a risk that the operator should know; the check still passes
-};
 
 // The part that each daemon implements. RunDaemon calls all methods from its own thread.
 class Daemon {

@@ -16,9 +16,9 @@
 namespace kembar {
 
 // The error in errno, as "DOING: reason". kFull: the disk or a quota is full. Otherwise kIo.
-Status SystemError(const std::string& doing);
+Status SystemError(const Msg& doing);
 // The same for an error of std::filesystem.
-Status FileError(const std::string& doing, const std::error_code& error);
+Status FileError(const Msg& doing, const std::error_code& error);
 
 // `path` names the file in errors. False: the file ends before `size` bytes were read.
 Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, std::string* out);

@@ -17,6 +17,7 @@
 
 #include "node/service/fd.h"
 #include "node/service/files.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 namespace {
@@ -27,7 +28,7 @@ Result<std::string> ReadProgramOutput(const Fd& file, const std::string& name) {
     std::string text(static_cast<size_t>(size), '\0');
     if (pread(file.get(), text.data(), text.size(), 0) == size) return text;
   }
-  return Status(Code::kIo, "the output of " + name + " is not readable, or above 256 MiB");
+  return Status(Code::kIo, Msg("the output of {} is not readable, or above 256 MiB", {name}));
 }
 
 // Returns a file without a name. It is in memory, unless the kernel is older than Linux 3.17.
@@ -39,7 +40,7 @@ Result<Fd> MakeOutputFile() {
   std::string path = std::string(folder == nullptr ? "/tmp" : folder) + "/kembar-output-XXXXXX";
   Fd file(mkostemp(path.data(), O_CLOEXEC));
   if (file.ok() && unlink(path.c_str()) == 0) return Result<Fd>(std::move(file));
-  return Status(Code::kIo, "cannot create " + path + ": " + std::strerror(errno));
+  return Status(Code::kIo, Msg("cannot create {}: {}", {path, ErrnoMsg(errno)}));
 }
 
 }  // namespace
@@ -97,7 +98,7 @@ Result<pid_t> StartProgram(Program program) {
   posix_spawn_file_actions_destroy(&files);
   if (error == 0) return child;
   return Status(error == ENOENT ? Code::kNotFound : Code::kIo,
-                "cannot start " + program.words[0] + ": " + std::strerror(error));
+                Msg("cannot start {}: {}", {program.words[0], ErrnoMsg(error)}));
 }
 
 std::string WaitForProgram(pid_t child) {
@@ -105,8 +106,8 @@ std::string WaitForProgram(pid_t child) {
   while (waitpid(child, &status, 0) < 0) {
     if (errno != EINTR) return std::string("waitpid: ") + std::strerror(errno);
   }
-  if (WIFSIGNALED(status)) return "killed by signal " + std::to_string(WTERMSIG(status));
-  return status == 0 ? "" : "exit status " + std::to_string(WEXITSTATUS(status));
+  if (WIFSIGNALED(status)) return Msg("killed by signal {}", {WTERMSIG(status)}).English();
+  return status == 0 ? "" : Msg("exit status {}", {WEXITSTATUS(status)}).English();
 }
 
 Result<ProgramEnd> RunProgram(Program program) {

@@ -7,8 +7,9 @@
 namespace kembar {
 
 Status QuotaIsMeasured(const std::string& log) {
-  return {Code::kUnavailable, "log " + log + " may have reached its quota, and is being measured",
-          "try again in a moment"};
+  return {Code::kUnavailable,
+          Msg("log {} may have reached its quota, and is being measured", {log}),
+          Msg("try again in a moment")};
 }
 
 bool Quotas::IsOver(const std::string& log, uint64_t bytes) const {

@@ -27,7 +27,7 @@ Status AsUser(const SystemUser& who, const std::function<Status()>& work) {
   const passwd* const user = ::getpwuid(who.user);
   const std::string name = user != nullptr ? user->pw_name : std::to_string(who.user);
   const auto refused = [&name] {
-    return Status(Code::kDenied, "cannot become user " + name, "use sudo");
+    return Status(Code::kDenied, Msg("cannot become user {}", {name}), Msg("use sudo"));
   };
   const gid_t own_group = ::getegid();
   std::vector<gid_t> own_groups(static_cast<size_t>(std::max(::getgroups(0, nullptr), 0)));

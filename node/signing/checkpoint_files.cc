@@ -173,7 +173,7 @@ Status CheckpointFiles::Remove(const std::string& log) {
   state_.Set(kStateNames + log, {});
   state_.Set(kKeysNames + log, {});
   const std::string path = NotesPath(log);
-  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return SystemError("delete " + path);
+  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return SystemError(Msg("delete {}", {path}));
   return Sync();
 }
 
@@ -229,10 +229,10 @@ Status RestoreCheckpoints(const std::string& data_dir, const std::string& log,
                           std::string_view text) {
   ASSIGN_OR_RETURN(KeptCheckpoints kept, ParseKeptCheckpoints(text));
   for (const CheckpointNote& one : kept.notes) {
-    const std::string which = "the checkpoint of record " + std::to_string(one.checkpoint.size);
+    const Msg which = Msg("the checkpoint of record {}", {one.checkpoint.size});
     const Result<std::vector<GoodSignature>> good = VerifyNote(one.note, kept.keys);
     if (!good.ok() || good->size() != one.note.signatures.size()) {
-      return {Code::kCorrupt, which + " has a wrong signature, or one of an unknown key"};
+      return {Code::kCorrupt, Msg("{} has a wrong signature, or one of an unknown key", {which})};
     }
   }
   std::erase_if(kept.notes, [](const CheckpointNote& one) { return !IsCosigned(one.note); });

@@ -21,7 +21,7 @@ constexpr int kLogsAgedInRoundMax = 2;
 constexpr int64_t kFaultAlarmsAfterMs = 120'000;
 
 Status NoSuchNote(const std::string& log) {
-  return {Code::kNotFound, "log " + log + " has no such signed checkpoint yet"};
+  return {Code::kNotFound, Msg("log {} has no such signed checkpoint yet", {log})};
 }
 
 Result<CheckpointNote> NoteIfItFits(const std::optional<CheckpointNote>& note,
@@ -257,7 +257,7 @@ PrimaryFacts Notary::PrimaryFactsOf(const std::string& log) const {
   facts.control_at = [this, log](uint64_t index) -> Result<ControlState> {
     ASSIGN_OR_RETURN(const auto frames, engine_->store()->ControlFrames(log, index, index));
     if (frames.empty()) {
-      return Status(Code::kNotFound, "record " + std::to_string(index) + " begins no epoch");
+      return Status(Code::kNotFound, Msg("record {} begins no epoch", {index}));
     }
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frames.begin()->second));
     return DecodeControl(record.payload);
@@ -340,7 +340,7 @@ std::vector<Contradiction> Notary::Evidence(const std::string& log) {
 
 Result<std::string> Notary::Seal(std::string_view text) {
   if (ParseOrigin(text.substr(0, text.find('\n')))) {
-    return Status(Code::kInvalid, "a sealed text must not begin like a checkpoint");
+    return Status(Code::kInvalid, Msg("a sealed text must not begin like a checkpoint"));
   }
   const MutexLock lock(&mutex_);
   const Status durable = MakeDurable();
@@ -370,7 +370,7 @@ Status Notary::Acknowledge(const std::string& log, const std::string& key) {
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   LogSigner& signer = SignerOf(log);
   if (!AcknowledgePrimary(key, signer.primaries()) && !signer.Acknowledge(key, held)) {
-    return {Code::kNotFound, "no alarm of log " + log + " has this key"};
+    return {Code::kNotFound, Msg("no alarm of log {} has this key", {log})};
   }
   Put(log, {});
   wake_ms_[log] = 0;

@@ -25,7 +25,7 @@ std::string SealOfLine(std::string_view text) {
 Status MakeFolderOf(const std::string& path) {
   const std::filesystem::path folder = std::filesystem::path(path).parent_path();
   if (::mkdir(folder.c_str(), 0700) == 0) return SyncDirectory(folder.parent_path());
-  return errno == EEXIST ? Status() : SystemError("create " + folder.string());
+  return errno == EEXIST ? Status() : SystemError(Msg("create {}", {folder.string()}));
 }
 
 }  // namespace
@@ -63,10 +63,10 @@ Status AppendSealedLines(const std::string& path, std::string_view lines) {
   const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
   if (!file.ok() && errno == ENOENT) return ReplaceSealedLines(path, lines);
   const off_t end = file.ok() ? ::lseek(file.get(), 0, SEEK_END) : -1;
-  if (end < 0) return SystemError("open " + path);
+  if (end < 0) return SystemError(Msg("open {}", {path}));
   // The line break ends what a torn write may have left.
   RETURN_IF_ERROR(WriteAt(file.get(), path, static_cast<uint64_t>(end), "\n" + std::string(lines)));
-  return ::fdatasync(file.get()) == 0 ? Status() : SystemError("sync " + path);
+  return ::fdatasync(file.get()) == 0 ? Status() : SystemError(Msg("sync {}", {path}));
 }
 
 Status ReplaceSealedLines(const std::string& path, std::string_view lines) {
@@ -106,7 +106,7 @@ Status SealedMap::Sync() {
   Fd file = std::exchange(file_, Fd());
   if (file.ok() && file_bytes_ + lines.size() <= replace_at_bytes_) {
     RETURN_IF_ERROR(WriteAt(file.get(), path_, file_bytes_, lines));
-    if (::fdatasync(file.get()) != 0) return SystemError("sync " + path_);
+    if (::fdatasync(file.get()) != 0) return SystemError(Msg("sync {}", {path_}));
     file_bytes_ += lines.size();
   } else {
     lines.clear();

@@ -29,7 +29,7 @@ constexpr size_t kTableFooterBytes = 53;
 constexpr size_t kDiskPageBytes = 4096;
 constexpr uint32_t kBlobMagic = 2395959;
 
-Status FailedOn(const std::string& path) { return SystemError("repair " + path); }
+Status FailedOn(const std::string& path) { return SystemError(Msg("repair {}", {path})); }
 
 // Returns fewer bytes at the end of the file, and none after an error.
 std::string BytesAt(const Fd& fd, uint64_t offset, size_t size) {
@@ -110,7 +110,7 @@ Status BringBack(const std::string& path) {
   for (const auto& entry : fs::directory_iterator("/proc/self/fd", error)) {
     if (fs::read_symlink(entry.path(), error) != deleted) continue;
     fs::copy_file(entry.path(), path, error);
-    return error ? FileError("bring back " + path, error) : Status();
+    return error ? FileError(Msg("bring back {}", {path}), error) : Status();
   }
   return {};
 }
@@ -207,7 +207,7 @@ std::optional<BadBlock> BadBlockIn(const rocksdb::Status& error) {
 // One byte for the kind of compression and four for the checksum follow the block.
 Status Blank(const DatabaseFile& table, const BadBlock& block) {
   if (block.bytes > table.bytes || block.offset + block.bytes + 5 > table.bytes) {
-    return {Code::kCorrupt, table.path + " names a block beyond its end"};
+    return {Code::kCorrupt, Msg("{} names a block beyond its end", {table.path})};
   }
   std::string blank(block.bytes + 1, '\0');
   const Fd fd(::open(table.path.c_str(), O_RDWR | O_CLOEXEC));
@@ -231,7 +231,7 @@ Status ReplaceByEmptyTable(const DatabaseFile& table) {
   rocksdb::Status status = writer.Open(empty.path);
   if (status.ok()) status = writer.Put(table.smallest, "");
   if (status.ok()) status = writer.Finish(&written);
-  if (!status.ok()) return {Code::kIo, "replace " + table.path + ": " + status.ToString()};
+  if (!status.ok()) return {Code::kIo, Msg("replace {}: {}", {table.path, status.ToString()})};
   empty.bytes = written.file_size;
   const Fd fd(::open(empty.path.c_str(), O_RDWR | O_CLOEXEC));
   if (!fd.ok() || !PutBytesAt(fd, 0, "\xff")) return FailedOn(empty.path);
@@ -242,7 +242,7 @@ Status ReplaceByEmptyTable(const DatabaseFile& table) {
   }
   const std::string footer = BytesAt(fd, empty.bytes - kTableFooterBytes, kTableFooterBytes);
   if (empty.bytes > table.bytes || !CheckOnDisk(empty, unlimited).ok()) {
-    return {Code::kCorrupt, "no file can stand in for " + table.path};
+    return {Code::kCorrupt, Msg("no file can stand in for {}", {table.path})};
   }
   const bool done = PutBytesAt(fd, table.bytes - kTableFooterBytes, footer) &&
                     ::fsync(fd.get()) == 0 &&
@@ -258,7 +258,7 @@ Status EraseBlobs(const std::string& file, const std::string& prefix) {
   constexpr off_t kFileHeader = 30;
   constexpr size_t kBlobHeader = 32;
   const auto failed = [&file] {
-    return FileError("erase documents in " + file, {errno, std::generic_category()});
+    return FileError(Msg("erase documents in {}", {file}), {errno, std::generic_category()});
   };
   const Fd fd(open(file.c_str(), O_RDWR | O_CLOEXEC));
   if (!fd.ok()) return failed();

@@ -109,7 +109,7 @@ Result<HardState> DecodeHardState(std::string_view bytes) {
   ByteReader in(bytes);
   if (const uint8_t version = in.U8(); version != kHardStateVersion) {
     return Status(Code::kCorrupt,
-                  "stored hard state has unknown version " + std::to_string(version));
+                  Msg("stored hard state has unknown version {}", {uint32_t{version}}));
   }
   HardState state;
   state.promised_epoch = in.U64();
@@ -118,7 +118,7 @@ Result<HardState> DecodeHardState(std::string_view bytes) {
   state.commit_index = in.U64();
   state.alarm = in.Str();
   state.alarm_index = in.U64();
-  if (!in.AtEnd()) return Status(Code::kCorrupt, "stored hard state is malformed");
+  if (!in.AtEnd()) return Status(Code::kCorrupt, Msg("stored hard state is malformed"));
   return state;
 }
 
@@ -137,7 +137,7 @@ Result<LogEnd> DecodeLogEnd(std::string_view bytes) {
   LogEnd end;
   end.last_index = reader.U64();
   end.root = ReadDigest(&reader);
-  if (!reader.AtEnd()) return Status(Code::kCorrupt, "stored end of log is malformed");
+  if (!reader.AtEnd()) return Status(Code::kCorrupt, Msg("stored end of log is malformed"));
   return end;
 }
 
@@ -199,7 +199,7 @@ Result<QuarantineInfo> DecodeQuarantineInfo(std::string_view bytes) {
   info.last_index = reader.U64();
   info.acknowledged_to = reader.U64();
   if (reader.AtEnd() && info.first_index <= info.last_index) return info;
-  return Status(Code::kCorrupt, "stored quarantine entry is malformed");
+  return Status(Code::kCorrupt, Msg("stored quarantine entry is malformed"));
 }
 
 }  // namespace kembar

@@ -106,13 +106,14 @@ Status StoreSorted(const RocksDatabase& db, Family some, Family many,
   const std::string path = db.dir() + "/new";  // overwrites one left by a crash
   rocksdb::ColumnFamilyHandle* const family = db.family(many);
   rocksdb::SstFileWriter file(rocksdb::EnvOptions(), db.rocks()->GetOptions(family), family);
-  RETURN_IF_ERROR(db.Map(file.Open(path), "write"));
-  for (const auto& [key, value] : entries) RETURN_IF_ERROR(db.Map(file.Put(key, value), "write"));
-  RETURN_IF_ERROR(db.Map(file.Finish(), "write"));
+  RETURN_IF_ERROR(db.Map(file.Open(path), Msg("write")));
+  for (const auto& [key, value] : entries)
+    RETURN_IF_ERROR(db.Map(file.Put(key, value), Msg("write")));
+  RETURN_IF_ERROR(db.Map(file.Finish(), Msg("write")));
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
   options.write_global_seqno = false;
-  return db.Map(db.rocks()->IngestExternalFile(family, {path}, options), "write");
+  return db.Map(db.rocks()->IngestExternalFile(family, {path}, options), Msg("write"));
 }
 
 Status StoreEntries(const IndexEntries& entries, RocksDatabase* db) {
@@ -206,13 +207,13 @@ Status RemoveAllAfter(const View& view, const std::string& log, uint64_t after, 
   return gaps.status();
 }
 
-Status Malformed(const std::string& log, std::string_view what) {
-  return {Code::kCorrupt, "log " + log + ": the index holds " + std::string(what), kDamageHint};
+Status Malformed(const std::string& log, const Msg& what) {
+  return DamagedLog(Msg("log {}: the index holds {}", {log, what}));
 }
 
 // Reads the value that is stored under a source's position: the last index of that batch.
 Result<uint64_t> LastIndexIn(const std::string& log, std::string_view value) {
-  if (value.size() != 8) return Malformed(log, "a malformed position");
+  if (value.size() != 8) return Malformed(log, Msg("a malformed position"));
   return ReadBigEndian64(value);
 }
 
@@ -221,7 +222,7 @@ Status DecodeInto(const std::string& log, uint64_t index, std::string_view value
                   ItemVersion* version) {
   version->index = index;
   if (DecodeItemVersion(value, version)) return {};
-  return CorruptAt(log, index, "stored item version is malformed");
+  return CorruptAt(log, index, Msg("stored item version is malformed"));
 }
 
 // Visits the versions of one item, from record `from` to the oldest. `item` is the item's key, and
@@ -323,8 +324,9 @@ Status IndexWriter::Read(const std::function<Status()>& reader) {
     RETURN_IF_ERROR(reader());
     if (before == losses()) return {};
   }
-  return {Code::kUnavailable, "the index of the log is made again, because the disk has damaged it",
-          "try again later, or ask another site"};
+  return {Code::kUnavailable,
+          Msg("the index of the log is made again, because the disk has damaged it"),
+          Msg("try again later, or ask another site")};
 }
 
 Status IndexWriter::Insert(const std::string& log, std::span<const RecordView> records,
@@ -425,26 +427,26 @@ Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) 
   while (scan.Valid()) {
     keys::Parser first(scan.rest());
     const std::string source = first.Str();
-    if (!first.ok()) return Malformed(log, "a malformed position");
+    if (!first.ok()) return Malformed(log, Msg("a malformed position"));
     scan.SeekForPrev(keys::PositionKey(log, source, UINT64_MAX));
-    RETURN_IF_ERROR(scan.status().Prepend("log " + log));
-    if (!scan.Valid()) return Malformed(log, "a malformed position");
+    RETURN_IF_ERROR(scan.status().Prepend(Msg("log {}", {log})));
+    if (!scan.Valid()) return Malformed(log, Msg("a malformed position"));
     const uint64_t position = scan.Number();
     ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
     if (index > end.last_index) {
-      return CorruptAt(log, index, "a position of source " + source + " beyond the log's end");
+      return CorruptAt(log, index, Msg("a position of source {} beyond the log's end", {source}));
     }
     positions[source] = {position, index};
     scan.Seek(keys::PrefixEnd(keys::WithText(keys::PositionsPrefix(log), source)));
   }
-  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+  RETURN_IF_ERROR(scan.status().Prepend(Msg("log {}", {log})));
   return positions;
 }
 
 Status RocksStore::MarkStale() {
   rocksdb::WriteBatch changes;
   changes.Delete(index_->db().family(Family::kPositions), keys::NodeKey("format"));
-  return index_->Change(&changes).Prepend("mark the index as stale");
+  return index_->Change(&changes).Prepend(Msg("mark the index as stale"));
 }
 
 Status RocksStore::VisitPositions(const std::string& log, const PositionVisitor& each) const {
@@ -454,11 +456,11 @@ Status RocksStore::VisitPositions(const std::string& log, const PositionVisitor&
       keys::Parser key(scan.rest());
       const std::string source = key.Str();
       const uint64_t position = key.Number();
-      if (!key.AtEnd()) return Malformed(log, "a malformed position");
+      if (!key.AtEnd()) return Malformed(log, Msg("a malformed position"));
       ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
       each(source, {position, index});
     }
-    return scan.status().Prepend("log " + log);
+    return scan.status().Prepend(Msg("log {}", {log}));
   });
 }
 
@@ -486,7 +488,7 @@ Result<SourcePosition> RocksStore::LastPosition(const std::string& log, const st
       found = {scan.Number(), index};
       break;
     }
-    return scan.status().Prepend("log " + log);
+    return scan.status().Prepend(Msg("log {}", {log}));
   }));
   return found;
 }
@@ -519,7 +521,7 @@ Status RocksStore::VisitStoredItems(const std::string& log, const ItemRange& ran
     version.package = key.Str();
     version.item = key.Str();
     if (!key.AtEnd() || items.value().size() < kNewestBytes) {
-      return Malformed(log, "a malformed item");
+      return Malformed(log, Msg("a malformed item"));
     }
     if (!range.statements && version.item.starts_with(kStatement)) {
       items.SkipTo(keys::PrefixEnd(item));

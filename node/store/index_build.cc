@@ -143,7 +143,7 @@ Status RocksStore::RebuildIndex(const std::function<bool()>& go_on) {
     RETURN_IF_ERROR(index_->Change(&changes));
     LogEnd applied;
     for (bool more = true; more;) {
-      if (!go_on()) return {Code::kCancelled, "the node is stopping"};
+      if (!go_on()) return {Code::kCancelled, Msg("the node is stopping")};
       const MutexLock lock(&writing_);
       ASSIGN_OR_RETURN(more, IndexMore(log, &applied));
     }

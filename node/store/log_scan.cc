@@ -16,28 +16,27 @@ namespace {
 // RocksDB compresses smaller blocks together with their neighbours.
 constexpr size_t kSmallBlockBytes = 4'096;
 
-std::string PlaceOfRecord(const std::string& log, uint64_t index) {
-  return "log " + log + " index " + std::to_string(index);
+Msg PlaceOfRecord(const std::string& log, uint64_t index) {
+  return Msg("log {} index {}", {log, index});
 }
 
 }  // namespace
 
-Status CorruptAt(const std::string& log, uint64_t index, std::string_view what) {
-  return {Code::kCorrupt, PlaceOfRecord(log, index) + ": " + std::string(what), kDamageHint};
+Status CorruptAt(const std::string& log, uint64_t index, const Msg& what) {
+  return DamagedLog(Msg("{}: {}", {PlaceOfRecord(log, index), what}));
 }
 
 Result<RecordView> CheckFrame(const std::string& log, uint64_t index, std::string_view frame) {
   Result<RecordView> record = ViewRecord(frame);
   if (!record.ok()) return record.status().Prepend(PlaceOfRecord(log, index));
   if (record->index == index) return record;
-  return CorruptAt(log, index,
-                   "the record stored there says index " + std::to_string(record->index));
+  return CorruptAt(log, index, Msg("the record stored there says index {}", {record->index}));
 }
 
 Result<LogEnd> ReadEnd(const View& view, Family family, const std::string& key) {
   ASSIGN_OR_RETURN(const auto value, view.Get(family, key));
   if (!value) return LogEnd{.last_index = 0, .root = merkle::EmptyRoot()};
-  return DecodeLogEnd(*value).Prepend("log " + keys::Parser(key).Log());
+  return DecodeLogEnd(*value).Prepend(Msg("log {}", {keys::Parser(key).Log()}));
 }
 
 void BlockWriter::Add(std::string_view hashes, std::string_view frame) {
@@ -92,7 +91,7 @@ void LogScan::Load() {
   if (!scan_.Valid()) return;
   const uint64_t last = scan_.Number();
   if (const Status read = ReadBlock(last, scan_.value()); !read.ok()) {
-    damaged_ = CorruptAt(log_, last, "the block of records is malformed: " + read.message());
+    damaged_ = CorruptAt(log_, last, Msg("the block of records is malformed: {}", {read.what()}));
     records_.clear();
   }
 }
@@ -100,18 +99,19 @@ void LogScan::Load() {
 Status LogScan::ReadBlock(uint64_t last, std::string_view block) {
   ByteReader in(block);
   const uint64_t count = in.Varint();
-  if (count == 0 || count > std::min(last, block.size())) return {Code::kCorrupt, "wrong count"};
+  if (count == 0 || count > std::min(last, block.size()))
+    return {Code::kCorrupt, Msg("wrong count")};
   first_ = last + 1 - count;
   for (uint64_t index = first_; index <= last; ++index) {
     records_.push_back({.hashes = in.Raw(HashesOf(index) * sizeof(Digest)), .frame = {}});
   }
   const uint64_t size = in.Varint();
-  if (!in.ok() || size > kAppendBytesMax) return {Code::kCorrupt, "the hashes cannot be read"};
+  if (!in.ok() || size > kAppendBytesMax) return {Code::kCorrupt, Msg("the hashes cannot be read")};
   if (!with_frames_) return {};
   if (size > 0) RETURN_IF_ERROR(Decompress(in.rest(), size, &plain_));
   ByteReader frames(size > 0 ? plain_ : in.rest());
   for (Stored& record : records_) record.frame = frames.Str();
-  return frames.AtEnd() ? Status::Ok() : Status(Code::kCorrupt, "the frames cannot be read");
+  return frames.AtEnd() ? Status::Ok() : Status(Code::kCorrupt, Msg("the frames cannot be read"));
 }
 
 std::string LogScan::BlockToHere() const {
@@ -123,7 +123,7 @@ std::string LogScan::BlockToHere() const {
 Status LogScan::Expect(uint64_t wanted) const {
   if (Valid() && index() == wanted) return {};
   RETURN_IF_ERROR(status().Prepend(PlaceOfRecord(log_, wanted)));
-  return CorruptAt(log_, wanted, "the record is missing");
+  return CorruptAt(log_, wanted, Msg("the record is missing"));
 }
 
 Result<RecordView> LogScan::Decode(uint64_t wanted) const {
@@ -136,10 +136,9 @@ merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t
   const auto scan = std::make_shared<LogScan>(view, log, /*with_frames=*/false);
   return [scan, &log, last_index, spare = std::move(spare)](uint8_t level,
                                                             uint64_t offset) -> Result<Digest> {
-    const std::string place = "log " + log + " tree node at level " + std::to_string(level) +
-                              " offset " + std::to_string(offset);
+    const Msg place = Msg("log {} tree node at level {} offset {}", {log, uint32_t{level}, offset});
     if (level > 63 || offset >= (last_index >> level)) {
-      return Status(Code::kNotFound, place + ": the log ends before it");
+      return Status(Code::kNotFound, Msg("{}: the log ends before it", {place}));
     }
     const uint64_t last_leaf = (offset + 1) << level;
     scan->Seek(last_leaf);

@@ -27,7 +27,7 @@
 namespace kembar {
 
 // A kCorrupt that names log and index.
-Status CorruptAt(const std::string& log, uint64_t index, std::string_view what);
+Status CorruptAt(const std::string& log, uint64_t index, const Msg& what);
 // The record in `frame`. kCorrupt, naming log and index, unless it is the one with that index.
 Result<RecordView> CheckFrame(const std::string& log, uint64_t index, std::string_view frame);
 // The end that is stored under `key`; that of an empty log if there is none.

@@ -22,7 +22,7 @@ constexpr char kLostEndsFile[] = "/lost-ends";
 constexpr uint64_t kSurelyLost = UINT64_MAX;
 
 Status SyncFile(const Fd& file, const std::string& path) {
-  return ::fsync(file.get()) == 0 ? SyncParentDirectory(path) : SystemError("sync " + path);
+  return ::fsync(file.get()) == 0 ? SyncParentDirectory(path) : SystemError(Msg("sync {}", {path}));
 }
 
 // The number and its complement. A damaged file says nothing.
@@ -40,7 +40,7 @@ Result<std::vector<std::filesystem::path>> WalsIn(const std::string& dir) {
   for (const auto& entry : std::filesystem::directory_iterator(dir, error)) {
     if (entry.path().extension() == ".log") wals.push_back(entry.path());
   }
-  if (error) return FileError("list " + dir, error);
+  if (error) return FileError(Msg("list {}", {dir}), error);
   return wals;
 }
 
@@ -52,11 +52,12 @@ Status KeepWals(const std::string& dir, int64_t now_us) {
   const std::string folder = dir + "/salvaged-" + FormatTime(now_us, "%Y%m%d-%H%M%S");
   std::error_code error;
   std::filesystem::create_directory(folder, error);
-  if (error) return FileError("create " + folder, error);
+  if (error) return FileError(Msg("create {}", {folder}), error);
   for (const std::filesystem::path& wal : wals) {
     const std::filesystem::path kept = folder / wal.filename();
     std::filesystem::create_hard_link(wal, kept, error);
-    if (error && error != std::errc::file_exists) return FileError("keep " + wal.string(), error);
+    if (error && error != std::errc::file_exists)
+      return FileError(Msg("keep {}", {wal.string()}), error);
     RETURN_IF_ERROR(SyncParentDirectory(kept));
   }
   return SyncParentDirectory(folder);
@@ -116,7 +117,7 @@ Status LostEnds::Add(const std::map<std::string, uint64_t>& logs, int64_t now_us
 Status LostEnds::BeginAt(uint64_t sequence) {
   const std::string path = dir_ + kWrittenFile;
   mark_ = Fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-  if (!mark_.ok()) return SystemError("open " + path);
+  if (!mark_.ok()) return SystemError(Msg("open {}", {path}));
   RETURN_IF_ERROR(NoteWritten(sequence));
   return SyncFile(mark_, path);
 }

@@ -29,11 +29,12 @@ Result<bool> HasDeletedRecords(const RocksDatabase& db) {
 Status MayLoseOfLog(RocksDatabase* db, Family family, bool whole_table) {
   if (family == Family::kMeta) return db->RewriteMeta();
   if (family == Family::kQuarantine) {
-    return {Code::kCorrupt, "it holds records in quarantine, which no other site has"};
+    return {Code::kCorrupt, Msg("it holds records in quarantine, which no other site has")};
   }
   if (!whole_table) return {};
   ASSIGN_OR_RETURN(const bool deleted, HasDeletedRecords(*db));
-  return deleted ? Status(Code::kCorrupt, "without it, removed records could come back") : Status();
+  return deleted ? Status(Code::kCorrupt, Msg("without it, removed records could come back"))
+                 : Status();
 }
 
 }  // namespace
@@ -61,7 +62,7 @@ std::map<std::string, std::set<uint64_t>> RocksStore::TakeUnreadable() {
 merkle::NodeReader RocksStore::Tree(const View& view, const std::string& log,
                                     uint64_t last_index) const {
   return TreeReader(view, log, last_index, [this, &view, &log](uint64_t index) {
-    Met(log, index, {Code::kCorrupt, "its tree nodes cannot be read"}).IgnoreError();
+    Met(log, index, {Code::kCorrupt, Msg("its tree nodes cannot be read")}).IgnoreError();
     const std::string key = keys::WithNumber(keys::SparePrefix(log), index);
     auto spare = view.Get(Family::kMeta, key);
     if ((!spare.ok() || !*spare) && index_->Store().ok()) {
@@ -91,7 +92,7 @@ Status RocksStore::Mend(const LogWrite& write) {
   const MutexLock lock(&writing_);
   const Result<Digest> root = RootAt(log, batch.last_index());
   if (!root.ok() || *root != batch.root) {
-    return {Code::kPrecondition, "log " + log + " has changed since these records were proven"};
+    return {Code::kPrecondition, Msg("log {} has changed since these records were proven", {log})};
   }
   rocksdb::WriteBatch changes;
   IndexEntries entries;
@@ -101,7 +102,7 @@ Status RocksStore::Mend(const LogWrite& write) {
   changes.DeleteRange(db_->family(Family::kLog), keys::LogKey(log, batch.first_index),
                       keys::LogKey(log, batch.last_index() + 1));
   PutBlocks(*db_, log, batch, write.nodes, &changes, &entries);
-  RETURN_IF_ERROR(db_->Write(&changes).Prepend("mend log " + log));
+  RETURN_IF_ERROR(db_->Write(&changes).Prepend(Msg("mend log {}", {log})));
   return index_->Add(entries);
 }
 

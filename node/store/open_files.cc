@@ -99,18 +99,18 @@ Status OpenFiles::Check(const Pace& pace) const {
   for (const auto& [path, written] : Now()) {
     DropFromCache(path);
     const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!fd.ok() && errno != ENOENT) return {Code::kIo, "cannot open " + path};
+    if (!fd.ok() && errno != ENOENT) return {Code::kIo, Msg("cannot open {}", {path})};
     Appended found;
     while (fd.ok() && found.bytes < written.bytes) {
       const size_t wanted = std::min<uint64_t>(piece.size(), written.bytes - found.bytes);
       const ssize_t got = ::read(fd.get(), piece.data(), wanted);
       if (got <= 0) break;
       found.Add(std::string_view(piece).substr(0, static_cast<size_t>(got)));
-      if (!pace(static_cast<size_t>(got))) return {Code::kCancelled, "the node is stopping"};
+      if (!pace(static_cast<size_t>(got))) return {Code::kCancelled, Msg("the node is stopping")};
     }
     if (fd.ok() && found.bytes == written.bytes && found.sum == written.sum) continue;
     if (!Now().contains(path)) continue;  // RocksDB does not need it any more
-    return {Code::kCorrupt, path + " does not hold what was written to it"};
+    return {Code::kCorrupt, Msg("{} does not hold what was written to it", {path})};
   }
   return CheckCurrent();
 }
@@ -137,7 +137,7 @@ Status OpenFiles::CheckCurrent() const {
   const bool changing = named.starts_with(kManifestName.substr(1)) && named.ends_with('\n') &&
                         ::access(older.c_str(), F_OK) == 0;
   if (changing || ReadCurrentFile(path) != named) return {};
-  return {Code::kCorrupt, path + " does not name the manifest"};
+  return {Code::kCorrupt, Msg("{} does not name the manifest", {path})};
 }
 
 }  // namespace kembar

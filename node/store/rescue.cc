@@ -51,10 +51,10 @@ Status KeepEvidence(const DatabaseFile& table) {
   std::error_code error;
   if (fs::exists(copy, error)) return {};
   fs::copy_file(table.path, copy + ".new", fs::copy_options::overwrite_existing, error);
-  if (error) return FileError("copy " + table.path, error);
+  if (error) return FileError(Msg("copy {}", {table.path}), error);
   RETURN_IF_ERROR(RestoreShape({.path = copy + ".new", .bytes = table.bytes}));  // syncs it
   fs::rename(copy + ".new", copy, error);
-  return error ? FileError("copy " + table.path, error) : SyncParentDirectory(copy);
+  return error ? FileError(Msg("copy {}", {table.path}), error) : SyncParentDirectory(copy);
 }
 
 }  // namespace
@@ -85,11 +85,13 @@ Rescue::Rescue(RocksDatabase* db, MayLose may_lose)
       may_lose_(std::move(may_lose)),
       has_lost_(LoadSmallFile(db->dir() + kLossMark).status().code() != Code::kNotFound) {
   if (has_lost_) found_ = 1;
-  if (has_lost_) finding_ = "a file in " + db->dir() + " was damaged when the node started";
+  if (has_lost_)
+    finding_ = Msg("a file in {} was damaged when the node started", {db->dir()}).English();
   const Result<std::string> list = LoadSmallFile(db->dir() + kDamagedList);
   saved_ = list.ok() ? *list : "";
   std::istringstream names(saved_);
-  for (std::string name; names >> name;) damaged_[name] = db->dir() + "/" + name + " is damaged";
+  for (std::string name; names >> name;)
+    damaged_[name] = Msg("{}/{} is damaged", {db->dir(), name}).English();
 }
 
 // ---- Finding -----------------------------------------------------------------------------------
@@ -120,8 +122,8 @@ Result<std::string> Rescue::CheckNext(const std::string& after, const Pace& pace
     return std::string();
   }
   const rocksdb::Status checked = CheckOnDisk(next->second, pace);
-  if (!pace(0)) return Status(Code::kCancelled, "the node is stopping");
-  if (checked.IsIOError() && !IsDamage(checked)) return db_->Map(checked, "check");
+  if (!pace(0)) return Status(Code::kCancelled, Msg("the node is stopping"));
+  if (checked.IsIOError() && !IsDamage(checked)) return db_->Map(checked, Msg("check"));
   if (!checked.ok()) Suspect(next->first, checked);
   return next->first;
 }
@@ -184,9 +186,10 @@ bool Rescue::Run() {
       continue;
     }
     const bool lasts = rescued.code() == Code::kCorrupt;
-    const std::string now = db_->dir() + "/" + name +
-                            (lasts ? " cannot be repaired: " : " is not repaired yet: ") +
-                            rescued.message();
+    const std::string now =
+        db_->dir() + "/" + name +
+        (lasts ? Msg(" cannot be repaired: ").English() : Msg(" is not repaired yet: ").English()) +
+        rescued.message();
     if (now != why) spdlog::error("file_not_rescued why=\"{}\"", now);
     damaged_[name] = now;
   }
@@ -238,13 +241,13 @@ Status Rescue::RescueTable(const DatabaseFile& table) {
     if ((!IsDamage(compacted) && !compacted.IsNotSupported()) ||
         (!named.empty() && named != name)) {
       // RocksDB may be compacting it by itself, or another table must be rescued first.
-      return {Code::kUnavailable, db_->Map(compacted, "compact").message()};
+      return {Code::kUnavailable, db_->Map(compacted, Msg("compact")).what()};
     }
     // RocksDB goes on reading the old file if it has it open.
     if (compacted.ToString() == std::exchange(before, compacted.ToString())) break;
     RETURN_IF_ERROR(GiveUp(table, compacted));
   }
-  return {Code::kCorrupt, "its damage does not end"};
+  return {Code::kCorrupt, Msg("its damage does not end")};
 }
 
 // An iterator goes on where it has failed. A compaction would begin again for each bad block.
@@ -272,18 +275,19 @@ Status Rescue::BlankWhatReadersMeet(const DatabaseFile& table) {
 Status Rescue::RescueClosed(const DatabaseFile& table) {
   for (int round = 0; round < kRescueRoundsMax; ++round) {
     const rocksdb::Status checked = CheckOnDisk(table, AtFullSpeed);
-    if (!IsDamage(checked) && !checked.IsNotSupported()) return db_->Map(checked, "check");
+    if (!IsDamage(checked) && !checked.IsNotSupported()) return db_->Map(checked, Msg("check"));
     if (round == 0) spdlog::error("file_damaged error=\"{}\"", checked.ToString());
     RETURN_IF_ERROR(GiveUp(table, checked));
   }
-  return {Code::kCorrupt, "its damage does not end"};
+  return {Code::kCorrupt, Msg("its damage does not end")};
 }
 
 Status Rescue::GiveUp(const DatabaseFile& table, const rocksdb::Status& error) {
   const std::optional<BadBlock> block = BadBlockIn(error);
   const bool whole_table = !block || block->offset >= EndOfEntries(*db_, table);
   if (whole_table && table.family == Family::kChunks) {
-    return {Code::kCorrupt, "it says where the contents of documents are: " + error.ToString()};
+    return {Code::kCorrupt,
+            Msg("it says where the contents of documents are: {}", {error.ToString()})};
   }
   RETURN_IF_ERROR(may_lose_(db_, table.family, whole_table));
   RETURN_IF_ERROR(NoteLoss());
@@ -306,7 +310,7 @@ Status Rescue::NoteLoss() {
 Status Rescue::Surveyed() {
   std::error_code error;
   fs::remove(db_->dir() + kLossMark, error);
-  if (error) return FileError("delete " + db_->dir() + kLossMark, error);
+  if (error) return FileError(Msg("delete {}{}", {db_->dir(), kLossMark}), error);
   has_lost_ = false;
   return {};
 }

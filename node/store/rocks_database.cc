@@ -58,21 +58,23 @@ class WarningLogger : public rocksdb::Logger {
 
 // Creates the directory if it is missing. Refuses data without the file CURRENT, because RocksDB
 // would create a new database beside the data.
-Status PrepareDirectory(const std::string& dir, const std::string& hint) {
+Status PrepareDirectory(const std::string& dir, const Msg& hint, Cause cause) {
   RETURN_IF_ERROR(CheckDirectoryFree(dir));
   std::error_code error;
   if (fs::exists(dir + "/CURRENT", error)) return {};
   fs::create_directories(dir, error);
-  if (error) return FileError("create " + dir, error);
+  if (error) return FileError(Msg("create {}", {dir}), error);
   for (const auto& entry : fs::directory_iterator(dir, error)) {
     const auto extension = entry.path().extension();
     if (extension == ".sst" || extension == ".log" || extension == ".blob") {
-      return {Code::kCorrupt,
-              "data directory " + dir + " holds data but its file CURRENT is missing",
-              "only a part of it was copied or restored; restore all of it, or " + hint};
+      return Status(
+                 Code::kCorrupt,
+                 Msg("data directory {} holds data but its file CURRENT is missing", {dir}),
+                 Msg("only a part of it was copied or restored; restore all of it, or {}", {hint}))
+          .Because(cause);
     }
   }
-  return error ? FileError("list " + dir, error) : SyncParentDirectory(dir);
+  return error ? FileError(Msg("list {}", {dir}), error) : SyncParentDirectory(dir);
 }
 
 // These options stop the database after a failure, make recovery strict, and limit its memory and
@@ -202,8 +204,8 @@ constexpr char kAfterAllKeys[] = "\xff\xff";
 Status CheckDirectoryOwner(const std::string& dir) {
   for (const std::string& path : {dir, dir + "/LOCK"}) {
     if (::access(path.c_str(), R_OK | W_OK) == 0 || errno != EACCES) continue;
-    return {Code::kIo, UserName() + " may not write to " + path,
-            "sudo chown -R " + UserName() + " " + ShellWord(dir)};
+    return {Code::kIo, Msg("{} may not write to {}", {UserName(), path}),
+            Msg("sudo chown -R {} {}", {UserName(), ShellWord(dir)})};
   }
   return {};
 }
@@ -215,11 +217,11 @@ Status CheckDirectoryFree(const std::string& dir) {
   const std::string path = dir + "/LOCK";
   if (!env->FileExists(path).ok()) return {};
   if (!env->LockFile(path, &lock).ok()) {
-    return {
-        Code::kUnavailable, "data directory " + dir + " is in use by another node",
-        "one directory serves one kembard at a time; stop the other or choose another directory"};
+    return {Code::kUnavailable, Msg("data directory {} is in use by another node", {dir}),
+            Msg("one directory serves one kembard at a time; stop the other or choose another "
+                "directory")};
   }
-  return env->UnlockFile(lock).ok() ? Status() : Status(Code::kIo, "cannot unlock " + path);
+  return env->UnlockFile(lock).ok() ? Status() : Status(Code::kIo, Msg("cannot unlock {}", {path}));
 }
 
 Result<std::shared_ptr<void>> LockDirectory(const std::string& dir) {
@@ -227,7 +229,7 @@ Result<std::shared_ptr<void>> LockDirectory(const std::string& dir) {
   rocksdb::Env* env = rocksdb::Env::Default();
   rocksdb::FileLock* lock = nullptr;
   if (const rocksdb::Status locked = env->LockFile(dir + "/LOCK", &lock); !locked.ok()) {
-    return Status(Code::kIo, "lock " + dir + ": " + locked.ToString());
+    return Status(Code::kIo, Msg("lock {}: {}", {dir, locked.ToString()}));
   }
   // UnlockFile closes the file in any case.
   return std::shared_ptr<void>(
@@ -235,15 +237,16 @@ Result<std::shared_ptr<void>> LockDirectory(const std::string& dir) {
 }
 
 Status UnknownFormat(const std::string& dir, const std::string& found, const std::string& known) {
-  return {Code::kInvalid,
-          "data directory " + dir + " has format " + found + ", this program knows format " + known,
-          "another version of kembard wrote it: install that one again. The data is not changed"};
+  return {
+      Code::kInvalid,
+      Msg("data directory {} has format {}, this program knows format {}", {dir, found, known}),
+      Msg("another version of kembard wrote it: install that one again. The data is not changed")};
 }
 
 Result<uint64_t> FreeBytesAt(const std::string& dir) {
   std::error_code error;
   const uint64_t available = fs::space(dir, error).available;
-  if (error) return FileError("measure the free space of " + dir, error);
+  if (error) return FileError(Msg("measure the free space of {}", {dir}), error);
   return available;
 }
 
@@ -294,7 +297,7 @@ struct RocksDatabase::Errors : rocksdb::EventListener {
 
 Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions options) {
   if (options.use == DatabaseUse::kWrite) {
-    RETURN_IF_ERROR(PrepareDirectory(options.dir, options.damage_hint));
+    RETURN_IF_ERROR(PrepareDirectory(options.dir, options.damage_hint, options.damage_cause));
   }
   std::unique_ptr<RocksDatabase> db(new RocksDatabase(std::move(options)));
   db->has_blank_blocks_ = ::access((db->dir() + kBlankBlocksMark).c_str(), F_OK) == 0;
@@ -310,13 +313,15 @@ Result<std::unique_ptr<RocksDatabase>> RocksDatabase::Open(RocksDatabaseOptions 
 }
 
 Status RocksDatabase::OpenRocks() {
-  const std::string doing = "open data directory";
+  const Msg doing = Msg("open data directory");
   const bool peeks = options_.use == DatabaseUse::kPeek;
-  const Result<rocksdb::WALRecoveryMode> mode = peeks || options_.salvage
-                                                    ? rocksdb::WALRecoveryMode::kPointInTimeRecovery
-                                                    : CheckWals(dir()).Prepend(doing + " " + dir());
+  const Result<rocksdb::WALRecoveryMode> mode =
+      peeks || options_.salvage ? rocksdb::WALRecoveryMode::kPointInTimeRecovery
+                                : CheckWals(dir()).Prepend(Msg("{} {}", {doing, dir()}));
   if (mode.status().code() == Code::kCorrupt) {
-    return mode.status().WithHint("check the disk, then " + options_.damage_hint);
+    return mode.status()
+        .WithHint(Msg("check the disk, then {}", {options_.damage_hint}))
+        .Because(options_.damage_cause);
   }
   rocksdb::DBOptions options = OptionsOf(options_);
   ASSIGN_OR_RETURN(options.wal_recovery_mode, mode);
@@ -347,10 +352,11 @@ Status RocksDatabase::OpenRocks() {
           : rocksdb::DB::OpenForReadOnly(options, dir(), all, &handles_, &opened);
   rocks_.reset(opened);
   if (const std::string& hole = continuity_.hole(); !hole.empty() && !options_.salvage) {
-    return {Code::kCorrupt,
-            doing + " " + dir() + ": " + hole +
-                ": a write-ahead log file is missing or was restored from elsewhere",
-            options_.damage_hint};
+    return Status(Code::kCorrupt,
+                  Msg("{} {}: {}: a write-ahead log file is missing or was restored from elsewhere",
+                      {doing, dir(), hole}),
+                  options_.damage_hint)
+        .Because(options_.damage_cause);
   }
   RETURN_IF_ERROR(Map(status, doing));
   for (size_t i = 0; i < options_.families.size(); ++i) {
@@ -373,30 +379,32 @@ Status RocksDatabase::CheckFormat(Family in, const std::string& key, const std::
   if (found) return UnknownFormat(dir(), *found, format);
   // An interrupted creation leaves an empty database, because the format is its first write.
   if (rocks_->GetLatestSequenceNumber() != 0) {
-    return {Code::kCorrupt, "data directory " + dir() + " holds data but no format number",
-            "it belongs to another program, or files are missing"};
+    return Status(Code::kCorrupt, Msg("data directory {} holds data but no format number", {dir()}),
+                  Msg("it belongs to another program, or files are missing"))
+        .Because(Cause::kNoFormatNumber);
   }
   first.Put(family(in), key, format);
   RETURN_IF_ERROR(Write(&first));
   return options_.logged && !options_.salvage ? Status() : Flush();
 }
 
-Status RocksDatabase::Map(const rocksdb::Status& status, std::string_view doing) const {
+Status RocksDatabase::Map(const rocksdb::Status& status, const Msg& doing) const {
   if (status.ok()) return {};
   const Code code = CodeOfRocks(status);
   if (code == Code::kCorrupt) {
     const MutexLock lock(&errors_->mutex);
     errors_->suspects.insert(TableNamedIn(status.ToString()));
   }
-  return {code, std::string(doing) + " " + dir() + ": " + status.ToString(),
-          code == Code::kCorrupt ? options_.damage_hint : ""};
+  return Status(code, Msg("{} {}: {}", {doing, dir(), status.ToString()}),
+                code == Code::kCorrupt ? options_.damage_hint : Msg())
+      .Because(code == Code::kCorrupt ? options_.damage_cause : Cause::kNone);
 }
 
 Status RocksDatabase::BackgroundError() const {
   MutexLock lock(&errors_->mutex);
   const rocksdb::Status first = errors_->first;
   lock.Unlock();
-  return Map(first, "RocksDB in the background of");
+  return Map(first, Msg("RocksDB in the background of"));
 }
 
 std::set<std::string> RocksDatabase::TakeSuspects() {
@@ -422,7 +430,7 @@ Status RocksDatabase::CopyMeta() {
 }
 
 Status RocksDatabase::RewriteMeta() {
-  if (!copies_meta_) return {Code::kPrecondition, "no other copy of this file exists"};
+  if (!copies_meta_) return {Code::kPrecondition, Msg("no other copy of this file exists")};
   const MutexLock lock(&meta_mutex_);
   rocksdb::WriteBatch batch;
   batch.DeleteRange(family(Family::kMeta), "", kAfterAllKeys);
@@ -448,13 +456,13 @@ Result<std::optional<std::string>> RocksDatabase::Get(Family in, const std::stri
     options.iterate_upper_bound = &end;
     const std::unique_ptr<rocksdb::Iterator> at(rocks_->NewIterator(options, family(in)));
     at->Seek(key);
-    RETURN_IF_ERROR(Map(at->status(), "read"));
+    RETURN_IF_ERROR(Map(at->status(), Msg("read")));
     return at->Valid() ? std::optional(at->value().ToString()) : std::nullopt;
   }
   std::string value;
   const rocksdb::Status status = rocks_->Get(options, family(in), key, &value);
   if (status.IsNotFound()) return std::optional<std::string>();
-  RETURN_IF_ERROR(Map(status, "read"));
+  RETURN_IF_ERROR(Map(status, Msg("read")));
   return std::optional(std::move(value));
 }
 
@@ -463,7 +471,7 @@ Status RocksDatabase::Write(rocksdb::WriteBatch* batch) {
   const MutexLock lock(&meta_mutex_);
   RETURN_IF_ERROR(WriteAsItIs(batch));
   FamilyCopier copier(family(Family::kMeta)->GetID(), &meta_);
-  return Map(batch->Iterate(&copier), "write");
+  return Map(batch->Iterate(&copier), Msg("write"));
 }
 
 // Writes of several threads reach the write-ahead log as one write, so at most one can be torn.
@@ -474,17 +482,17 @@ Status RocksDatabase::WriteAsItIs(rocksdb::WriteBatch* batch) {
   rocksdb::WriteOptions options;
   options.sync = options_.logged;
   options.disableWAL = !options_.logged;
-  return Map(rocks_->Write(options, batch), "write");
+  return Map(rocks_->Write(options, batch), Msg("write"));
 }
 
-Status RocksDatabase::Flush() { return Map(rocks_->Flush({}, handles_), "flush"); }
+Status RocksDatabase::Flush() { return Map(rocks_->Flush({}, handles_), Msg("flush")); }
 
 Status RocksDatabase::Compact(Family in, const std::string& prefix) {
   const std::string after = keys::PrefixEnd(prefix);
   const rocksdb::Slice begin = prefix, end = after;
   rocksdb::CompactRangeOptions options;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  return Map(rocks_->CompactRange(options, family(in), &begin, &end), "compact");
+  return Map(rocks_->CompactRange(options, family(in), &begin, &end), Msg("compact"));
 }
 
 // Whole files are deleted first, so that the compaction has little to read. That may uncover older
@@ -494,7 +502,7 @@ Status RocksDatabase::Drop(const Families& families, const std::string& prefix) 
   const rocksdb::Slice begin = prefix, end = after;
   for (const Family in : families) {
     RETURN_IF_ERROR(
-        Map(rocksdb::DeleteFilesInRange(rocks(), family(in), &begin, &end, false), "clear"));
+        Map(rocksdb::DeleteFilesInRange(rocks(), family(in), &begin, &end, false), Msg("clear")));
     rocksdb::WriteBatch batch;
     batch.DeleteRange(family(in), begin, end);
     RETURN_IF_ERROR(Write(&batch));
@@ -512,7 +520,7 @@ Result<uint64_t> RocksDatabase::BytesOf(const Families& families, const std::str
   for (const Family in : families) {
     uint64_t bytes = 0;
     RETURN_IF_ERROR(
-        Map(rocks_->GetApproximateSizes(options, family(in), &range, 1, &bytes), "measure"));
+        Map(rocks_->GetApproximateSizes(options, family(in), &range, 1, &bytes), Msg("measure")));
     sum += bytes;
   }
   return sum;
@@ -522,7 +530,7 @@ Status RocksDatabase::CheckFiles() const {
   rocksdb::ReadOptions options;
   options.fill_cache = false;
   options.readahead_size = size_t{1} << 20;
-  return Map(rocks_->VerifyChecksum(options), "check the files of");
+  return Map(rocks_->VerifyChecksum(options), Msg("check the files of"));
 }
 
 // ---- PrefixScan --------------------------------------------------------------------------------

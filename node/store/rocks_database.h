@@ -83,7 +83,8 @@ enum class DatabaseUse : uint8_t {
 struct RocksDatabaseOptions {
   std::string dir;
   Families families;
-  std::string damage_hint;  // the hint of every kCorrupt: what the operator can do
+  Msg damage_hint;                    // the hint of every kCorrupt: what the operator can do
+  Cause damage_cause = Cause::kNone;  // of the errors that get this hint
   std::shared_ptr<rocksdb::Cache> cache;
   size_t write_buffer_bytes = 0;  // one budget for all families
   int open_files_max = 1024;
@@ -109,7 +110,7 @@ class RocksDatabase {
   rocksdb::ColumnFamilyHandle* family(Family which) const { return families_.at(which); }
   const std::string& dir() const { return options_.dir; }
   // Converts a status of RocksDB. The message begins with `doing` and the directory.
-  Status Map(const rocksdb::Status& status, std::string_view doing) const;
+  Status Map(const rocksdb::Status& status, const Msg& doing) const;
   // The first error of RocksDB's background work, where nobody waits for an answer.
   Status BackgroundError() const;
 
@@ -208,7 +209,7 @@ class PrefixScan {
   // The number with which the key ends, as the keys of records and positions do.
   uint64_t Number() const { return ReadBigEndian64(key().substr(key().size() - 8)); }
   std::string_view value() const { return iterator_->value().ToStringView(); }
-  Status status() const { return db_.Map(iterator_->status(), "scan"); }
+  Status status() const { return db_.Map(iterator_->status(), Msg("scan")); }
 
  private:
   const RocksDatabase& db_;

@@ -26,7 +26,7 @@ const Families kRecordFamilies = {Family::kLog, Family::kQuarantine};
 Result<uint64_t> LastIndexFrom(const View& view, const std::string& log, uint64_t needed) {
   ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
   if (needed <= end.last_index) return end.last_index;
-  return Status(Code::kNotFound, "log " + log + " has no index " + std::to_string(needed));
+  return Status(Code::kNotFound, Msg("log {} has no index {}", {log, needed}));
 }
 
 // Moves the scan to the record with this index, whose hash must be the one that was stored with it.
@@ -34,7 +34,7 @@ Status SeekChecked(const std::string& log, uint64_t index, LogScan* scan) {
   scan->Seek(index);
   RETURN_IF_ERROR(scan->Decode(index).status());
   if (scan->hashes().starts_with(AsBytes(merkle::HashLeaf(scan->frame())))) return {};
-  return CorruptAt(log, index, "frame differs from its leaf hash");
+  return CorruptAt(log, index, Msg("frame differs from its leaf hash"));
 }
 
 Status RecoverControl(const View& view, const std::string& log, Recovered* out) {
@@ -44,17 +44,17 @@ Status RecoverControl(const View& view, const std::string& log, Recovered* out) 
     keys::Parser key(scan.rest());
     const uint64_t index = key.Number();
     if (!key.AtEnd() || index > out->last_index) {
-      return CorruptAt(log, index, "a control record beyond the log's end");
+      return CorruptAt(log, index, Msg("a control record beyond the log's end"));
     }
     ASSIGN_OR_RETURN(const RecordView record, CheckFrame(log, index, scan.value()));
-    const std::string place = "log " + log + " index " + std::to_string(index);
+    const Msg place = Msg("log {} index {}", {log, index});
     ASSIGN_OR_RETURN(out->control, DecodeControl(record.payload).Prepend(place));
     out->control_index = index;
     epochs.push_back(EntryOf(record.epoch, index, out->control));
   }
-  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+  RETURN_IF_ERROR(scan.status().Prepend(Msg("log {}", {log})));
   if (!EpochHistory::WellFormed(epochs)) {
-    return CorruptAt(log, out->control_index, "the epochs in the log do not grow");
+    return CorruptAt(log, out->control_index, Msg("the epochs in the log do not grow"));
   }
   out->history = EpochHistory(std::move(epochs));
   out->log_uuid = out->control.log_uuid;
@@ -71,6 +71,7 @@ RocksStore::~RocksStore() = default;
 Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options) {
   const RocksDatabaseOptions common{.dir = options.dir,
                                     .damage_hint = kDamageHint,
+                                    .damage_cause = Cause::kDamagedLog,
                                     .cache = rocksdb::NewLRUCache(options.block_cache_bytes),
                                     .write_buffer_bytes = options.write_buffer_bytes};
   RocksDatabaseOptions of_log = common;
@@ -91,16 +92,15 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
       code == Code::kCorrupt || code == Code::kIo || code == Code::kInvalid) {
     // An index that is damaged, stale or in another format is rebuilt. If the log is damaged, this
     // fails again.
-    store->replaced_index_ =
-        code == Code::kCorrupt && indexed.message().find("no format number") == std::string::npos;
+    store->replaced_index_ = code == Code::kCorrupt && indexed.cause() != Cause::kNoFormatNumber;
     store->index_files_.reset();
     store->index_.reset();
     std::error_code error;
     fs::remove_all(options.dir + "/index", error);
-    if (error) return FileError("delete " + options.dir + "/index", error);
+    if (error) return FileError(Msg("delete {}/index", {options.dir}), error);
     indexed = store->OpenIndex(common);
   }
-  RETURN_IF_ERROR(indexed.Prepend("create the index of " + options.dir));
+  RETURN_IF_ERROR(indexed.Prepend(Msg("create the index of {}", {options.dir})));
   return store;
 }
 
@@ -132,34 +132,37 @@ Status RocksStore::CheckIdentity(const RocksOptions& options) {
   ASSIGN_OR_RETURN(const auto name, db_->Get(Family::kMeta, keys::NodeKey("node_name")));
   if (!uuid || !created) {
     return {Code::kCorrupt,
-            "data directory " + options.dir + " holds data but not a store's identity",
-            "it belongs to another program, or files are missing"};
+            Msg("data directory {} holds data but not a store's identity", {options.dir}),
+            Msg("it belongs to another program, or files are missing")};
   }
   node_uuid_ = *uuid;
   if (!ReadNumber(*created, &created_us_)) created_us_ = 0;
   if (options.node_name.empty() || name == options.node_name) return {};
-  return {Code::kPrecondition,
-          "data directory " + options.dir + " belongs to node " + name.value_or("") + ", not to " +
-              options.node_name,
-          "set node.data to the directory of " + options.node_name +
-              ", or to an empty one; a node's name does not change"};
+  return {
+      Code::kPrecondition,
+      Msg("data directory {} belongs to node {}, not to {}",
+          {options.dir, name.value_or(""), options.node_name}),
+      Msg("set node.data to the directory of {}, or to an empty one; a node's name does not change",
+          {options.node_name})};
 }
 
 // The lock is held during the renaming, so that nobody opens the directory meanwhile.
 Status RocksStore::MoveAside(const std::string& dir, const std::string& to) {
   std::error_code error;
   if (fs::is_symlink(dir, error)) {
-    return {Code::kInvalid, "data directory " + dir + " is a symbolic link",
-            "name the directory itself in node.data"};
+    return {Code::kInvalid, Msg("data directory {} is a symbolic link", {dir}),
+            Msg("name the directory itself in node.data")};
   }
   if (!fs::is_directory(dir, error)) {
-    return {Code::kNotFound, "data directory " + dir + " does not exist",
-            "there is nothing to rebuild; without --rebuild the node starts as an empty mirror"};
+    return {
+        Code::kNotFound, Msg("data directory {} does not exist", {dir}),
+        Msg("there is nothing to rebuild; without --rebuild the node starts as an empty mirror")};
   }
-  if (fs::exists(to, error)) return {Code::kExists, to + " exists already", "try again"};
+  if (fs::exists(to, error))
+    return {Code::kExists, Msg("{} exists already", {to}), Msg("try again")};
   ASSIGN_OR_RETURN(const auto lock, LockDirectory(dir));
   fs::rename(dir, to, error);
-  if (error) return FileError("rename " + dir + " to " + to, error);
+  if (error) return FileError(Msg("rename {} to {}", {dir, to}), error);
   return SyncParentDirectory(to);
 }
 
@@ -182,7 +185,7 @@ Result<std::map<std::string, PeerIdentity>> RocksStore::Peers() const {
     const size_t blank = value.find(' ');
     PeerIdentity identity;
     if (blank == value.npos || !ReadNumber(value.substr(0, blank), &identity.created_us)) {
-      return Status(Code::kCorrupt, "the identity of a peer is malformed", kDamageHint);
+      return DamagedLog(Msg("the identity of a peer is malformed"));
     }
     const std::string_view names = value.substr(blank + 1);
     const size_t end = std::min(names.find(' '), names.size());
@@ -198,7 +201,7 @@ Status RocksStore::SavePeer(const std::string& name, const PeerIdentity& identit
   rocksdb::WriteBatch batch;
   batch.Put(db_->family(Family::kMeta), keys::NodeKey(kPeerPrefix + name),
             std::to_string(identity.created_us) + " " + identity.uuid + " " + identity.institution);
-  return db_->Write(&batch).Prepend("write the identity of peer " + name);
+  return db_->Write(&batch).Prepend(Msg("write the identity of peer {}", {name}));
 }
 
 Status RocksStore::FillQuarantine(const std::string& log, const QuarantineInfo& info,
@@ -213,7 +216,7 @@ Status RocksStore::FillQuarantine(const std::string& log, const QuarantineInfo& 
               keys::WithNumber(keys::QuarantineInfoPrefix(log), info.id),
               EncodeQuarantineInfo(info));
   }
-  return db_->Write(&batch).Prepend("fill the quarantine of log " + log);
+  return db_->Write(&batch).Prepend(Msg("fill the quarantine of log {}", {log}));
 }
 
 // ---- Logs --------------------------------------------------------------------------------------
@@ -223,17 +226,18 @@ Status RocksStore::RecoverEnd(const View& view, const std::string& log, Recovere
   ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
   LogScan scan(view, log);
   scan.SeekToLast();
-  RETURN_IF_ERROR(scan.status().Prepend("log " + log));
+  RETURN_IF_ERROR(scan.status().Prepend(Msg("log {}", {log})));
   const uint64_t stored = scan.Valid() ? scan.index() : 0;
   auto frontier = merkle::LoadFrontier(end.last_index, Tree(view, log, end.last_index));
   if (stored > end.last_index || (stored < end.last_index && !frontier.ok())) {
     return CorruptAt(log, stored,
-                     "this is the last stored record, but the log should end at index " +
-                         std::to_string(end.last_index));
+                     Msg("this is the last stored record, but the log should end at index {}",
+                         {end.last_index}));
   }
   ASSIGN_OR_RETURN(out->frontier, std::move(frontier));
   if (out->frontier.Root() != end.root) {
-    return CorruptAt(log, stored, "the Merkle root over the log is not the one that was stored");
+    return CorruptAt(log, stored,
+                     Msg("the Merkle root over the log is not the one that was stored"));
   }
   out->last_index = end.last_index;
   // A lost record counts as the end of a batch, so that nothing acknowledged is ever cut off.
@@ -261,7 +265,7 @@ Result<Recovered> RocksStore::Recover(const std::string& log) const {
   const View view(*db_);
   ASSIGN_OR_RETURN(const auto hard, view.Get(Family::kMeta, keys::HardStateKey(log)));
   if (hard) {
-    ASSIGN_OR_RETURN(out.hard, DecodeHardState(*hard).Prepend("log " + log));
+    ASSIGN_OR_RETURN(out.hard, DecodeHardState(*hard).Prepend(Msg("log {}", {log})));
   }
   RETURN_IF_ERROR(RecoverEnd(view, log, &out));
   RETURN_IF_ERROR(RecoverControl(view, log, &out));
@@ -275,7 +279,7 @@ Result<std::vector<std::string>> RocksStore::Logs() const {
   for (scan.Seek("\x01"); scan.Valid(); scan.Seek(keys::PrefixEnd(keys::LogPrefix(logs.back())))) {
     keys::Parser parser(scan.key());
     logs.push_back(parser.Log());
-    if (!parser.ok()) return Status(Code::kCorrupt, "a key of family meta names no log");
+    if (!parser.ok()) return Status(Code::kCorrupt, Msg("a key of family meta names no log"));
   }
   RETURN_IF_ERROR(scan.status());
   std::sort(logs.begin(), logs.end());  // keys are in order of length first
@@ -284,7 +288,7 @@ Result<std::vector<std::string>> RocksStore::Logs() const {
 
 Result<FrameBatch> RocksStore::Read(const std::string& log, uint64_t from, uint64_t to,
                                     size_t bytes_max) const {
-  if (from == 0 || to < from) return Status(Code::kInvalid, "read of an empty range");
+  if (from == 0 || to < from) return Status(Code::kInvalid, Msg("read of an empty range"));
   const View view(*db_);
   ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, from));
   ASSIGN_OR_RETURN(auto frontier, merkle::LoadFrontier(from - 1, Tree(view, log, last)));
@@ -305,7 +309,7 @@ Result<FrameBatch> RocksStore::Read(const std::string& log, uint64_t from, uint6
 Status RocksStore::Pick(const std::string& log, std::span<const uint64_t> indices,
                         const FrameVisitor& each) const {
   if (indices.empty()) return {};
-  if (indices.front() == 0) return {Code::kInvalid, "there is no record 0"};
+  if (indices.front() == 0) return {Code::kInvalid, Msg("there is no record 0")};
   const View view(*db_);
   RETURN_IF_ERROR(LastIndexFrom(view, log, indices.back()).status());
   LogScan scan(view, log);
@@ -348,7 +352,7 @@ Result<std::vector<QuarantineInfo>> RocksStore::Quarantines(const std::string& l
     ASSIGN_OR_RETURN(QuarantineInfo info, DecodeQuarantineInfo(scan.value()));
     info.id = id.Number();
     if (!id.AtEnd()) {
-      return Status(Code::kCorrupt, "log " + log + ": a quarantine key is malformed");
+      return Status(Code::kCorrupt, Msg("log {}: a quarantine key is malformed", {log}));
     }
     infos.push_back(std::move(info));
   }
@@ -359,14 +363,14 @@ Result<std::vector<QuarantineInfo>> RocksStore::Quarantines(const std::string& l
 Result<std::vector<std::string>> RocksStore::QuarantinedFrames(const std::string& log, uint64_t id,
                                                                uint64_t from,
                                                                size_t bytes_max) const {
-  const std::string name = "quarantine " + std::to_string(id) + " of log " + log;
+  const Msg name = Msg("quarantine {} of log {}", {id, log});
   const View view(*db_);
   const std::string key = keys::WithNumber(keys::QuarantineInfoPrefix(log), id);
   ASSIGN_OR_RETURN(const auto value, view.Get(Family::kMeta, key));
-  if (!value) return Status(Code::kNotFound, "no " + name);
+  if (!value) return Status(Code::kNotFound, Msg("no {}", {name}));
   ASSIGN_OR_RETURN(const QuarantineInfo info, DecodeQuarantineInfo(*value));
   if (from > info.last_index) {
-    return Status(Code::kNotFound, name + " has no index " + std::to_string(from));
+    return Status(Code::kNotFound, Msg("{} has no index {}", {name, from}));
   }
   std::vector<std::string> frames;
   size_t bytes = 0;
@@ -375,7 +379,7 @@ Result<std::vector<std::string>> RocksStore::QuarantinedFrames(const std::string
   for (scan.Seek(keys::QuarantineKey(log, id, index)); index <= info.last_index; ++index) {
     if (!scan.Valid() || scan.key() != keys::QuarantineKey(log, id, index)) {
       RETURN_IF_ERROR(scan.status().Prepend(name));
-      return CorruptAt(log, index, "the record is missing from quarantine");
+      return CorruptAt(log, index, Msg("the record is missing from quarantine"));
     }
     RETURN_IF_ERROR(CheckFrame(log, index, scan.value()).status().Prepend(name));
     frames.emplace_back(scan.value());
@@ -395,7 +399,7 @@ Result<std::vector<std::string>> RocksStore::Removed() const {
 }
 
 Status RocksStore::FinishRemoval(const std::string& log) {
-  const std::string doing = "finish the removal of log " + log;
+  const Msg doing = Msg("finish the removal of log {}", {log});
   RETURN_IF_ERROR(db_->Drop(kRecordFamilies, keys::LogPrefix(log)).Prepend(doing));
   RETURN_IF_ERROR(index_->db().Drop(kIndexFamilies, keys::LogPrefix(log)).Prepend(doing));
   RETURN_IF_ERROR(lost_ends_->Forget(log).Prepend(doing));

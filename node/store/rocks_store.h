@@ -31,9 +31,12 @@
 namespace kembar {
 
 // The hint of every kCorrupt from here. A store does not know whether another site has a copy.
-inline constexpr char kDamageHint[] =
+inline constexpr Words kDamageHint(
     "keep this directory, because it may be the last copy; see \"A disk with errors\" in the "
-    "runbook";
+    "runbook");
+inline Status DamagedLog(Msg what) {
+  return Status(Code::kCorrupt, std::move(what), kDamageHint).Because(Cause::kDamagedLog);
+}
 
 struct RocksOptions {
   std::string dir;

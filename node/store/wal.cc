@@ -13,6 +13,7 @@
 
 #include "node/service/fd.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 namespace {
@@ -159,14 +160,14 @@ class Scanner {
 
 Result<Scanner> ScanWal(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
-  if (!file) return Status(Code::kIo, "open " + path + " failed");
+  if (!file) return Status(Code::kIo, Msg("open {} failed", {path}));
   Scanner scanner;
   std::string block(kBlockBytes, '\0');
   while (file) {
     file.read(block.data(), static_cast<std::streamsize>(block.size()));
     scanner.Block(std::string_view(block).substr(0, static_cast<size_t>(file.gcount())));
   }
-  if (file.bad()) return Status(Code::kIo, "read " + path + " failed");
+  if (file.bad()) return Status(Code::kIo, Msg("read {} failed", {path}));
   return scanner;
 }
 
@@ -234,16 +235,17 @@ Result<rocksdb::WALRecoveryMode> CheckWals(const std::string& dir) {
     if (entry.path().extension() != ".log" || entry.file_size(error) == 0) continue;
     files.emplace(entry.path().native().size(), entry.path());
   }
-  if (error) return Status(Code::kIo, "list " + dir + ": " + error.message());
+  if (error) return Status(Code::kIo, Msg("list {}: {}", {dir, ErrnoMsg(error.value())}));
   // A recovery begins a new file, and deletes the torn one afterwards. It may crash in between.
   auto mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   bool data_follows = false;
   for (auto newest = files.rbegin(); newest != files.rend(); ++newest) {
     ASSIGN_OR_RETURN(const Scanner file, ScanWal(newest->second));
     if (!file.whole() && (data_follows || !file.torn())) {
-      return Status(Code::kCorrupt, "write-ahead log " + newest->second + " is damaged at byte " +
-                                        std::to_string(file.damaged_at()) +
-                                        ", and a crash cannot have caused that");
+      return Status(
+          Code::kCorrupt,
+          Msg("write-ahead log {} is damaged at byte {}, and a crash cannot have caused that",
+              {newest->second, file.damaged_at()}));
     }
     if (!file.whole()) mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
     data_follows = data_follows || file.has_data();
@@ -258,8 +260,9 @@ rocksdb::WalFilter::WalProcessingOption WalContinuity::LogRecordFound(
   const uint64_t sequence = ByteReader(batch.Data()).U64();
   if (next_sequence_ != 0 && sequence != next_sequence_) {
     if (hole_.empty()) {
-      hole_ = "write-ahead log " + file + " continues at operation " + std::to_string(sequence) +
-              ", but " + std::to_string(next_sequence_) + " was expected";
+      hole_ = Msg("write-ahead log {} continues at operation {}, but {} was expected",
+                  {file, sequence, next_sequence_})
+                  .English();
     }
     return WalProcessingOption::kCorruptedRecord;
   }

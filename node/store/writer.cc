@@ -18,7 +18,7 @@ class RocksStore::WriteGroup {
 
   Status Write(std::span<const LogWrite> writes) {
     for (const LogWrite& write : writes)
-      RETURN_IF_ERROR(Add(write).Prepend("write log " + write.log));
+      RETURN_IF_ERROR(Add(write).Prepend(Msg("write log {}", {write.log})));
     for (const std::string& log : changed_) {
       batch_.Put(db_->family(Family::kMeta), keys::EndKey(log),
                  EncodeLogEnd(store_->ends_.at(log)));

@@ -56,10 +56,11 @@ Result<SharedTenders> Catalog::Tenders(const std::string& log, const TenderWish&
   const auto is_slow = [&] { return entry->ended > before && entry->took_ms >= kSlowListMs; };
   while (entry->ended < wanted && !is_slow() && !stopping_ && ended_.WaitUntil(&lock, until)) {
   }
-  if (stopping_) return Status(Code::kCancelled, "the node is stopping");
+  if (stopping_) return Status(Code::kCancelled, Msg("the node is stopping"));
   RETURN_IF_ERROR(entry->failure);
   if (entry->list) return entry->list;
-  return Status(Code::kTimeout, "the packages of log " + log + " are being read", "try again");
+  return Status(Code::kTimeout, Msg("the packages of log {} are being read", {log}),
+                Msg("try again"));
 }
 
 void Catalog::Read(const Key& key, const std::shared_ptr<Entry>& entry) {

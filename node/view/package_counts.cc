@@ -217,7 +217,7 @@ Status PackageCounter::ReadAgain(const Changes& changes, const InventoryScope& s
     }
     RETURN_IF_ERROR(ForPackages(*engine_->store(), scope, names, take));
   }
-  if (stopping_) return {Code::kCancelled, "the node is stopping"};
+  if (stopping_) return {Code::kCancelled, Msg("the node is stopping")};
   return {};
 }
 

@@ -55,14 +55,7 @@ std::optional<int64_t> StageTime(std::string text, const std::string& zone, bool
   if (IsDate(text)) text += is_end ? " 23:59:59" : " 00:00:00";
   constexpr size_t kDateBytes = 10;
   if (text.size() <= kDateBytes) return std::nullopt;
-  const size_t offset = text.find_first_of("+-Z", kDateBytes);
-  if (offset == std::string::npos) {
-    text[kDateBytes] = ' ';
-    if (!zone.empty()) text += " " + zone;
-  } else {
-    text[kDateBytes] = 'T';
-    if (text.size() - offset == 3) text += ":00";
-  }
+  if (!zone.empty() && text.find_first_of("+-Z", kDateBytes) == text.npos) text += " " + zone;
   const Result<int64_t> time = ParseTime(text);
   return time.ok() ? std::optional(*time) : std::nullopt;
 }
@@ -216,7 +209,7 @@ Result<std::vector<TenderInfo>> ReadTenders(const LogSight& sight, const PageSet
     tenders.back().needed = NeededDocuments();
     return go_on();
   }));
-  if (!go_on()) return Status(Code::kCancelled, "the node is stopping");
+  if (!go_on()) return Status(Code::kCancelled, Msg("the node is stopping"));
   std::ranges::sort(tenders, {}, &TenderInfo::package);
   RETURN_IF_ERROR(TenderReader(sight, settings, {}, &tenders).Read());
   return tenders;

@@ -12,7 +12,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
-#include "replicator/core/enough.h"
+#include "replicator/base/join.h"
 
 namespace kembar {
 namespace {
@@ -24,10 +24,10 @@ Status JudgeExit(int code, int64_t timeout_s) {
   constexpr int kTimedOut = 124, kNotStarted = 126, kNotFound = 127;
   if (code == 0) return {};
   if (code == kTimedOut) {
-    return {Code::kTimeout, "it did not end within " + std::to_string(timeout_s) + " s"};
+    return {Code::kTimeout, Msg("it did not end within {} s", {timeout_s})};
   }
   const bool started = code != kNotStarted && code != kNotFound;
-  return {Code::kIo, started ? "exit status " + std::to_string(code) : "it cannot be started"};
+  return {Code::kIo, started ? Msg("exit status {}", {code}) : Msg("it cannot be started")};
 }
 
 }  // namespace

@@ -14,17 +14,12 @@
 #include <string>
 #include <vector>
 
+#include "node/config/hook_config.h"
 #include "node/service/workers.h"
 #include "replicator/base/status.h"
 #include "replicator/health/alarms.h"
 
 namespace kembar {
-
-// A program that is run when a role or an alarm changes.
-struct HookConfig {
-  std::string program;  // an absolute path
-  int64_t timeout_s = 30;
-};
 
 // {"role", LOG} or {"alarm", LOG, ID} -> the role or the severity.
 using HookState = std::map<std::vector<std::string>, std::string>;

@@ -14,6 +14,7 @@
 #include "proto/wire/bounded_parse.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/limits.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 namespace {
@@ -84,8 +85,9 @@ class AnswerCounter final : public grpc::experimental::Interceptor {
     const auto sent = trailer->find(kAnswersKey);
     const std::string received = std::to_string(received_);
     if (sent != trailer->end() && sent->second == received) return;
-    *status = grpc::Status(grpc::StatusCode::DATA_LOSS,
-                           "the answer is not whole: only " + received + " of its messages came");
+    *status = grpc::Status(
+        grpc::StatusCode::DATA_LOSS,
+        Msg("the answer is not whole: only {} of its messages came", {received}).English());
   }
 
   uint64_t sent_ = 0;

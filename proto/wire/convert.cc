@@ -29,21 +29,20 @@ Status FromProto(v1::AppendRequest* request, AppendRequest* out) {
   const v1::AppendRequest& in = *request;
   if (in.more_size() > 0) {
     return {Code::kInvalid,
-            "more: only a message of AppendStream may have it, with at most 1,023 requests"};
+            Msg("more: only a message of AppendStream may have it, with at most 1,023 requests")};
   }
   *out = {.source = in.source(), .position = in.position()};
   if (in.has_after_position()) out->after_position = in.after_position();
   if (in.has_after_position() && in.after_position() >= in.position()) {
-    return {Code::kInvalid, "after_position: must be below position"};
+    return {Code::kInvalid, Msg("after_position: must be below position")};
   }
   out->drafts.reserve(static_cast<size_t>(in.drafts_size()));
   for (v1::Draft& draft : *request->mutable_drafts()) {
     const int kind = draft.kind();
     if (kind != v1::RECORD_KIND_PUT && kind != v1::RECORD_KIND_DELETE &&
         kind != v1::RECORD_KIND_NOTE) {
-      return {Code::kInvalid, "drafts[" + std::to_string(out->drafts.size()) +
-                                  "]: kind: must be PUT, DELETE or NOTE, not " +
-                                  std::to_string(kind)};
+      return {Code::kInvalid, Msg("drafts[{}]: kind: must be PUT, DELETE or NOTE, not {}",
+                                  {out->drafts.size(), kind})};
     }
     out->drafts.push_back({.kind = static_cast<RecordKind>(kind),  // both have the same numbers
                            .package = draft.package().empty() ? kNoPackage : draft.package(),
@@ -96,7 +95,7 @@ Status FromProto(const v1::Config& in, Config* out) {
   out->sync_mirrors = in.sync_mirrors();
   out->solo_after_ms = in.solo_after_ms();
   if (!IsKnown(in.mode())) {
-    return {Code::kInvalid, "mode: unknown value " + std::to_string(static_cast<int>(in.mode()))};
+    return {Code::kInvalid, Msg("mode: unknown value {}", {static_cast<int>(in.mode())})};
   }
   out->mode = FromProtoEnum<Mode>(in.mode());
   return ValidateConfig(*out);
@@ -119,7 +118,7 @@ Status FromProto(const v1::ControlState& in, ControlState* out) {
   out->approved_by = in.approved_by();
   out->known = in.known();
   out->assurance = in.assurance();
-  RETURN_IF_ERROR(FromProto(in.config(), &out->config).Prepend("config"));
+  RETURN_IF_ERROR(FromProto(in.config(), &out->config).Prepend(Msg("config")));
   return ValidateControl(*out);
 }
 
@@ -187,7 +186,7 @@ Status FromProto(const HistoryField& in, EpochHistory* out) {
     entries.push_back({entry.epoch(), entry.first_index(), entry.lossy(), entry.unproven()});
   }
   if (!EpochHistory::WellFormed(entries)) {
-    return {Code::kInvalid, "history: epochs or indices do not grow"};
+    return {Code::kInvalid, Msg("history: epochs or indices do not grow")};
   }
   *out = EpochHistory(std::move(entries));
   return {};

@@ -27,6 +27,7 @@
 
 #include "node/service/files.h"
 #include "proto/wire/signed_order.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 namespace {
@@ -66,7 +67,7 @@ class Trust {
     if (found != known_.end() && now_s < found->second.until_s) return found->second.who;
     const Result<int64_t> valid_s = SecondsValid(certificate);
     Result<Identity> who = valid_s.ok() ? Identify(certificate, authorities_) : valid_s.status();
-    if (!who.ok()) who = who.status().Prepend("the certificate is refused");
+    if (!who.ok()) who = who.status().Prepend(Msg("the certificate is refused"));
     if (known_.size() >= kKnownMax) known_.clear();
     known_.insert_or_assign(std::string(certificate),
                             Known{who, now_s + (valid_s.ok() ? *valid_s : 1)});
@@ -98,7 +99,7 @@ class PeerVerifier final : public tls::ExternalCertificateVerifier {
     const Result<Identity> peer = trust_->Recognise(TextOf(request->peer_cert()));
     std::string refusal = peer.ok() ? "" : peer.status().message();
     if (peer.ok() && of_client_ && peer->kind != Identity::Kind::kNode) {
-      refusal = peer->ToString() + " is not a node";
+      refusal = Msg("{} is not a node", {peer->ToString()}).English();
     }
     *result = refusal.empty() ? grpc::Status::OK
                               : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, refusal);
@@ -125,7 +126,7 @@ class MemoryFile {
     const int fresh = ::memfd_create("kembar-tls", MFD_CLOEXEC);
     if (fresh < 0 ||
         ::write(fresh, text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
-      return {Code::kIo, "no memory for certificates"};
+      return {Code::kIo, Msg("no memory for certificates")};
     }
     if (fd_ < 0) {
       fd_ = fresh;
@@ -190,14 +191,15 @@ class Tls {
     ASSIGN_OR_RETURN(const std::string certificate, ReadFile(files_.certificate, kPemBytesMax));
     ASSIGN_OR_RETURN(const std::string key, ReadFile(key_file, kPemBytesMax));
     ASSIGN_OR_RETURN(const std::string authorities, ReadFile(files_.authorities, kPemBytesMax));
-    const std::string which = "certificate " + files_.certificate;
+    const Msg which = Msg("certificate {}", {files_.certificate});
     ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities).Prepend(which));
     ASSIGN_OR_RETURN(const int64_t valid_s, SecondsValid(certificate).Prepend(which));
     if (!IsKeyOf(key, certificate)) {
-      return {Code::kInvalid, key_file + " does not hold the key of " + which};
+      return {Code::kInvalid, Msg("{} does not hold the key of {}", {key_file, which})};
     }
     if (self.name.empty()) self = who;
-    if (who != self) return {Code::kInvalid, files_.certificate + " is now of " + who.ToString()};
+    if (who != self)
+      return {Code::kInvalid, Msg("{} is now of {}", {files_.certificate, who.ToString()})};
     trust->SetAuthorities(authorities);
     RETURN_IF_ERROR(authorities_.Put(authorities));
     RETURN_IF_ERROR(pair_.Put(key + "\n" + certificate));
@@ -254,7 +256,7 @@ Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {
   const std::vector<grpc::string_ref> shown =
       connection.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
   if (shown.size() == 1 && Current()) return Current()->trust->Recognise(TextOf(shown.front()));
-  return Status(Code::kInvalid, "the other end has shown no certificate");
+  return Status(Code::kInvalid, Msg("the other end has shown no certificate"));
 }
 
 Result<std::string> SignOrder(std::string_view text) {
@@ -264,7 +266,7 @@ Result<std::string> SignOrder(std::string_view text) {
 }
 
 Result<Identity> SignerOfOrder(std::string_view order, std::string_view text) {
-  if (!Current()) return Status(Code::kInvalid, "without TLS, no certificate is trusted");
+  if (!Current()) return Status(Code::kInvalid, Msg("without TLS, no certificate is trusted"));
   ASSIGN_OR_RETURN(const std::string certificate, CertificateOfOrder(order, text));
   return Current()->trust->Recognise(certificate);
 }

@@ -47,7 +47,7 @@ std::vector<Certificate> ReadCertificates(std::string_view pem) {
 
 Result<Certificate> ReadCertificate(std::string_view pem) {
   std::vector<Certificate> all = ReadCertificates(pem);
-  if (all.empty()) return Status(Code::kInvalid, "it holds no certificate");
+  if (all.empty()) return Status(Code::kInvalid, Msg("it holds no certificate"));
   return std::move(all.front());
 }
 
@@ -112,17 +112,16 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
   ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
   const std::vector<std::string> uris = UrisOf(leaf.get());
   if (uris.size() != 1) {
-    return Status(Code::kInvalid,
-                  "it has " + std::to_string(uris.size()) + " URIs and must have exactly one");
+    return Status(Code::kInvalid, Msg("it has {} URIs and must have exactly one", {uris.size()}));
   }
   ASSIGN_OR_RETURN(Identity identity, ParseIdentity(uris.front()));
   if (IsRevoked(leaf.get(), uris.front(), authorities)) {
-    return Status(Code::kInvalid, "it is revoked", "make a new one: kembar-certificates");
+    return Status(Code::kInvalid, Msg("it is revoked"), Msg("make a new one: kembar-certificates"));
   }
   if (IsSignedBy(leaf.get(), identity.institution, authorities)) return identity;
   return Status(Code::kInvalid,
-                "no authority of " + identity.institution + " that is known here has signed it",
-                "add that institution's authority to the file of authorities");
+                Msg("no authority of {} that is known here has signed it", {identity.institution}),
+                Msg("add that institution's authority to the file of authorities"));
 }
 
 Result<std::string> InstitutionOf(std::string_view authority) {
@@ -132,7 +131,7 @@ Result<std::string> InstitutionOf(std::string_view authority) {
     std::string institution = uris.front().substr(kIdentityScheme.size());
     if (IsPlainName(institution, kIdentityPartBytesMax)) return institution;
   }
-  return Status(Code::kInvalid, "it is not the authority of an institution");
+  return Status(Code::kInvalid, Msg("it is not the authority of an institution"));
 }
 
 Result<int64_t> SecondsValid(std::string_view certificate) {
@@ -141,10 +140,11 @@ Result<int64_t> SecondsValid(std::string_view certificate) {
   ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(leaf.get()));
   const int64_t left = int64_t{days} * 86'400 + seconds;
   if (left <= 0) {
-    return Status(Code::kInvalid, "it has expired", "renew it: kembar-certificates");
+    return Status(Code::kInvalid, Msg("it has expired"), Msg("renew it: kembar-certificates"));
   }
   if (X509_cmp_current_time(X509_get0_notBefore(leaf.get())) > 0) {
-    return Status(Code::kInvalid, "it is not valid yet", "is the clock of this machine right?");
+    return Status(Code::kInvalid, Msg("it is not valid yet"),
+                  Msg("is the clock of this machine right?"));
   }
   return left;
 }

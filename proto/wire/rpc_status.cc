@@ -15,6 +15,9 @@ namespace kembar {
 namespace {
 
 constexpr char kHintKey[] = "kembar-hint";
+constexpr char kWordsKey[] = "kembar-words-bin";
+// gRPC refuses metadata beyond 8 KiB, and the English texts are a part of it.
+constexpr size_t kWordsBytesMax = 2'048;
 constexpr char kCodeKey[] = "kembar-code";
 constexpr char kPrimaryNameKey[] = "kembar-primary-name";
 constexpr char kPrimaryAddressKey[] = "kembar-primary-address";
@@ -71,30 +74,51 @@ Code FromGrpcCode(grpc::StatusCode wire, std::string_view name) {
   return found.value_or(Code::kInternal);
 }
 
-constexpr std::string_view kMisfit = "the certificates do not fit";
+constexpr Words kMisfit("the certificates do not fit");
 
 // gRPC's own words for a connection that fails, and what they mean to a person.
 struct Reason {
-  std::string_view grpc, message, hint;
+  std::string_view grpc;
+  Words message, hint;
+  Cause cause = Cause::kNone;
 };
 constexpr Reason kReasons[] = {
-    {"Connection refused", "nothing listens there",
-     "is kembard running? Its port is 7401, unless the configuration says otherwise"},
-    {"http1.x server", "that is the status page, for a browser", "Kembar's own port is 7401"},
-    {"DNS resolution failed", "no host has this name", "try its address instead"},
-    {"Network is unreachable", "there is no way to that network", "is the network or VPN up?"},
-    {"No route to host", "there is no way to that host", "is the network or VPN up?"},
-    {"handshake failed", kMisfit, "see --tls-cert and --tls-ca"},
-    {"verification check failed", kMisfit, "see --tls-cert and --tls-ca"},  // our Verifier
-    {"handshaker shutdown", "no answer", "is the network or VPN up? Does the site use TLS?"},
+    {"Connection refused", Words("nothing listens there"),
+     Words("is kembard running? Its port is 7401, unless the configuration says otherwise")},
+    {"http1.x server", Words("that is the status page, for a browser"),
+     Words("Kembar's own port is 7401")},
+    {"DNS resolution failed", Words("no host has this name"), Words("try its address instead")},
+    {"Network is unreachable", Words("there is no way to that network"),
+     Words("is the network or VPN up?")},
+    {"No route to host", Words("there is no way to that host"), Words("is the network or VPN up?")},
+    {"handshake failed", kMisfit, Words("see --tls-cert and --tls-ca"), Cause::kMisfit},
+    {"verification check failed", kMisfit, Words("see --tls-cert and --tls-ca"),
+     Cause::kMisfit},  // our Verifier
+    {"handshaker shutdown", Words("no answer"),
+     Words("is the network or VPN up? Does the site use TLS?")},
     // A node that refuses our certificate causes this. A lost connection has no colon here.
-    {": Socket closed", "the connection is closed at once",
-     "does the site accept your certificate? See --tls-cert and --tls-ca"},
-    {"failed to connect to all addresses", "no answer", "is the network or VPN up?"},
-    {"Deadline Exceeded", "no answer in time", "is the network or VPN up?"},
-    {"Socket closed", "the connection was lost", ""},
-    {"Connection reset by peer", "the connection was lost", ""},
+    {": Socket closed", Words("the connection is closed at once"),
+     Words("does the site accept your certificate? See --tls-cert and --tls-ca")},
+    {"failed to connect to all addresses", Words("no answer"), Words("is the network or VPN up?")},
+    {"Deadline Exceeded", Words("no answer in time"), Words("is the network or VPN up?")},
+    {"Socket closed", Words("the connection was lost"), {}},
+    {"Connection reset by peer", Words("the connection was lost"), {}},
 };
+
+// The message and the hint of a node. One of an earlier release sends only the English sentences.
+std::pair<Msg, Msg> WordsOfNode(const grpc::ClientContext& context, const std::string& message,
+                                const std::string& hint) {
+  const auto& metadata = context.GetServerTrailingMetadata();
+  const auto sent = metadata.find(kWordsKey);
+  const std::optional<Msg> both = sent == metadata.end()
+                                      ? std::nullopt
+                                      : Msg::Decode({sent->second.data(), sent->second.size()});
+  if (both && both->values().size() == 2 && both->values()[0].English() == message &&
+      both->values()[1].English() == hint) {
+    return {both->values()[0], both->values()[1]};
+  }
+  return {Msg::Finished(message), Msg::Finished(hint)};
+}
 
 std::string Trailing(const grpc::ClientContext& context, const char* key) {
   const auto& metadata = context.GetServerTrailingMetadata();
@@ -111,6 +135,11 @@ grpc::Status ToGrpc(const Status& status, grpc::ServerContextBase* context) {
   if (!status.hint().empty()) {
     context->AddTrailingMetadata(kHintKey, EscapeMetadata(status.hint()));
   }
+  const std::string words =
+      Msg(Msg::Kind::kSequence, "", {status.what(), status.advice()}).Encode();
+  if (words.size() <= kWordsBytesMax &&
+      status.message().size() + status.hint().size() <= kWordsBytesMax)
+    context->AddTrailingMetadata(kWordsKey, words);
   const auto* const codes = std::ranges::find(kCodes, status.code(), &CodePair::first);
   return {codes->second, status.message()};
 }
@@ -131,14 +160,15 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) 
   std::string text = status.error_message();
   // The node's gRPC has no memory or thread left for the moment. That is worth another try.
   if (!of_node && code == Code::kFull && text.find("larger than max") == text.npos) {
-    return {Code::kUnavailable, std::move(text), "the node is too busy; try again"};
+    return {Code::kUnavailable, Msg::Plain(text), Msg("the node is too busy; try again")};
   }
   for (const Reason& reason : kReasons) {
     if (of_node || text.find(reason.grpc) == text.npos) continue;
-    return {code, std::string(reason.message), std::string(reason.hint)};
+    return Status(code, reason.message, reason.hint).Because(reason.cause);
   }
   if (text.empty()) text = CodeName(code);
-  return {code, std::move(text), Trailing(context, kHintKey)};
+  auto [what, advice] = WordsOfNode(context, text, Trailing(context, kHintKey));
+  return {code, std::move(what), std::move(advice)};
 }
 
 PrimaryHint PrimaryFrom(const grpc::ClientContext& context) {
@@ -150,8 +180,6 @@ bool IsRetryable(Code code) {
   return code == Code::kNotPrimary || code == Code::kFenced || code == Code::kUnavailable ||
          code == Code::kTimeout || code == Code::kCancelled;
 }
-
-bool IsMisfit(const Status& status) { return status.message() == kMisfit; }
 
 bool IsUnexplained(const grpc::Status& status) {
   return status.error_message().empty() || status.error_message() == "Deadline Exceeded";

@@ -2,8 +2,9 @@
 // rpc_status.h — a Status as a gRPC status and back, for servers and for clients.
 //
 // gRPC has fewer codes than we have. The exact code therefore travels in trailing metadata as
-// "kembar-code", and the hint as "kembar-hint". A refusal of a call that only the primary answers
-// also carries "kembar-primary-name" and "kembar-primary-address", where these are known.
+// "kembar-code", and the hint as "kembar-hint". "kembar-words-bin" has the patterns and values of
+// both texts, so that the client can translate them. A refusal of a call that only the primary
+// answers also carries "kembar-primary-name" and "kembar-primary-address", where these are known.
 //
 // Thread-safety: pure functions; a context belongs to the thread that handles its call.
 #pragma once
@@ -38,9 +39,6 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context);
 PrimaryHint PrimaryFrom(const grpc::ClientContext& context);
 // Whether the same request may succeed later, perhaps at another node.
 bool IsRetryable(Code code);
-// Whether the call failed because this end does not accept the other end's certificate, for example
-// because it has expired.
-bool IsMisfit(const Status& status);
 // Whether a failure says only that the time was up, and has no message from the node.
 bool IsUnexplained(const grpc::Status& status);
 

@@ -35,7 +35,7 @@ const unsigned char* OrderBytes(std::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
 }
 
-Status OrderError(const char* why) {
+Status OrderError(const Msg& why) {
   ERR_clear_error();
   return {Code::kInvalid, why};
 }
@@ -54,14 +54,14 @@ Result<std::string> SignOrderWith(std::string_view pem, std::string_view text) {
       PEM_read_bio_PrivateKey(BufferOf(pem).get(), nullptr, no_passphrase, nullptr), EVP_PKEY_free);
   const OrderCertificate certificate(
       PEM_read_bio_X509(BufferOf(pem).get(), nullptr, nullptr, nullptr), X509_free);
-  if (!key || !certificate) return OrderError("the certificate or its key cannot be read");
+  if (!key || !certificate) return OrderError(Msg("the certificate or its key cannot be read"));
   std::string signature(static_cast<size_t>(EVP_PKEY_get_size(key.get())), '\0');
   size_t size = signature.size();
   const OrderContext context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
   if (EVP_DigestSignInit(context.get(), nullptr, nullptr, nullptr, key.get()) != 1 ||
       EVP_DigestSign(context.get(), reinterpret_cast<unsigned char*>(signature.data()), &size,
                      OrderBytes(text), text.size()) != 1) {
-    return OrderError("the key of the certificate cannot sign the order");
+    return OrderError(Msg("the key of the certificate cannot sign the order"));
   }
   signature.resize(size);
   return ToBase64(WrittenBy(i2d_X509_bio, certificate.get())) + " " + ToBase64(signature);
@@ -70,18 +70,18 @@ Result<std::string> SignOrderWith(std::string_view pem, std::string_view text) {
 Result<std::string> CertificateOfOrder(std::string_view order, std::string_view text) {
   const size_t space = order.find(' ');
   if (space == std::string_view::npos || order.size() > kSignedOrderBytesMax) {
-    return OrderError("the order is malformed");
+    return OrderError(Msg("the order is malformed"));
   }
   const std::optional<std::string> der = FromBase64(order.substr(0, space));
   const std::optional<std::string> signature = FromBase64(order.substr(space + 1));
-  if (!der || !signature) return OrderError("the order is malformed");
+  if (!der || !signature) return OrderError(Msg("the order is malformed"));
   const OrderCertificate certificate(d2i_X509_bio(BufferOf(*der).get(), nullptr), X509_free);
   EVP_PKEY* const key = certificate ? X509_get0_pubkey(certificate.get()) : nullptr;
   const OrderContext context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
   if (key == nullptr || EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key) != 1 ||
       EVP_DigestVerify(context.get(), OrderBytes(*signature), signature->size(), OrderBytes(text),
                        text.size()) != 1) {
-    return OrderError("the signature of the order is wrong");
+    return OrderError(Msg("the signature of the order is wrong"));
   }
   return WrittenBy(PEM_write_bio_X509, certificate.get());
 }

@@ -32,7 +32,7 @@ size_t EditDistance(std::string_view a, std::string_view b) {
 
 }  // namespace
 
-std::string DidYouMean(std::string_view word, const std::vector<std::string_view>& known) {
+Msg DidYouMean(std::string_view word, const std::vector<std::string_view>& known) {
   std::string_view best;
   size_t distance = std::max<size_t>(2, word.size() / 3) + 1;
   for (const std::string_view candidate : known) {
@@ -42,10 +42,10 @@ std::string DidYouMean(std::string_view word, const std::vector<std::string_view
       best = candidate;
     }
   }
-  if (!best.empty()) return "did you mean " + std::string(best) + "?";
-  std::string all = "choose one of:";
+  if (!best.empty()) return Msg("did you mean {}?", {best});
+  std::string all;
   for (const std::string_view candidate : known) all += " " + std::string(candidate);
-  return all;
+  return Msg("choose one of:{}", {all});
 }
 
 std::optional<int> ParseMinuteOfDay(std::string_view text) {
@@ -95,22 +95,23 @@ std::string Quoted(std::string_view text) {
 }
 
 Result<HostPort> ParseHostPort(std::string_view text) {
-  const auto bad = [text](const std::string& why) {
-    return Status(Code::kInvalid, Quoted(text) + " is not HOST:PORT: " + why);
+  const auto bad = [text](const Msg& why) {
+    return Status(Code::kInvalid, Msg("{} is not HOST:PORT: {}", {Quoted(text), why}));
   };
   const size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos) return bad("the port is missing");
+  if (colon == std::string_view::npos) return bad(Msg("the port is missing"));
   std::string_view host = text.substr(0, colon);
   const std::string_view port = text.substr(colon + 1);
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
   } else if (host.find(':') != std::string_view::npos) {
-    return bad("an IPv6 address needs brackets, as in [::1]:7401");
+    return bad(Msg("an IPv6 address needs brackets, as in [::1]:7401"));
   }
-  if (host.empty()) return bad("the host is missing");
-  if (host.find_first_of(" \t/[]\"") != std::string_view::npos) return bad("invalid host name");
+  if (host.empty()) return bad(Msg("the host is missing"));
+  if (host.find_first_of(" \t/[]\"") != std::string_view::npos)
+    return bad(Msg("invalid host name"));
   uint16_t number = 0;
-  if (!ReadNumber(port, &number)) return bad("the port must be a number from 0 to 65535");
+  if (!ReadNumber(port, &number)) return bad(Msg("the port must be a number from 0 to 65535"));
   return HostPort{std::string(host), number};
 }
 

@@ -41,6 +41,6 @@ std::string SizeText(uint64_t bytes);
 std::string Quoted(std::string_view text);
 
 // "did you mean NAME?" if one of `known` resembles `word`; otherwise a list of all of them.
-std::string DidYouMean(std::string_view word, const std::vector<std::string_view>& known);
+Msg DidYouMean(std::string_view word, const std::vector<std::string_view>& known);
 
 }  // namespace kembar

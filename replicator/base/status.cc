@@ -16,31 +16,43 @@ static_assert(kCodeNames.size() == static_cast<size_t>(Code::kInternal) + 1);
 
 std::string_view CodeName(Code code) { return kCodeNames.at(static_cast<size_t>(code)); }
 
-Status::Status(Code code, std::string message, std::string hint) {
-  CHECK(code != Code::kOk);
-  rep_ = std::make_shared<const Rep>(Rep{code, std::move(message), std::move(hint)});
+Status::Status(Code code, Msg what, Msg advice)
+    : Status(Rep{code, Cause::kNone, std::move(what), std::move(advice)}) {}
+
+Status::Status(Rep rep) : rep_(std::make_shared<const Rep>(std::move(rep))) {
+  CHECK(code() != Code::kOk);
 }
 
-static const std::string& Empty() {
-  static const std::string empty;
+template <class T>
+static const T& Empty() {
+  static const T empty;
   return empty;
 }
 
-const std::string& Status::message() const { return rep_ ? rep_->message : Empty(); }
-const std::string& Status::hint() const { return rep_ ? rep_->hint : Empty(); }
+const Msg& Status::what() const { return rep_ ? rep_->what : Empty<Msg>(); }
+const Msg& Status::advice() const { return rep_ ? rep_->advice : Empty<Msg>(); }
+const std::string& Status::message() const { return rep_ ? rep_->message : Empty<std::string>(); }
+const std::string& Status::hint() const { return rep_ ? rep_->hint : Empty<std::string>(); }
 
-Status Status::Prepend(std::string_view doing) const {
-  if (ok()) return *this;
-  return {code(), std::string(doing) + ": " + message(), hint()};
+Status Status::Prepend(const Msg& doing) const {
+  return ok() ? *this : Status(Rep{code(), cause(), doing + ": " + what(), advice()});
 }
 
-Status Status::WithHint(std::string hint) const {
-  return ok() ? *this : Status(code(), message(), std::move(hint));
+Status Status::WithHint(Msg advice) const {
+  return ok() ? *this : Status(Rep{code(), cause(), what(), std::move(advice)});
 }
 
-std::string Status::ToString() const {
-  if (ok()) return "ok";
-  return hint().empty() ? message() : message() + " (hint: " + hint() + ")";
+Status Status::Because(Cause cause) const {
+  return ok() ? *this : Status(Rep{code(), cause, what(), advice()});
+}
+
+Msg Status::Told() const {
+  if (ok()) return Msg::Plain("ok");
+  return advice().empty() ? what() : Msg("{} (hint: {})", {what(), advice()});
+}
+
+Status WrongUsage(Msg what, Msg advice) {
+  return Status(Code::kInvalid, std::move(what), std::move(advice)).Because(Cause::kWrongUsage);
 }
 
 void internal::DieBadResultAccess(const Status& status) {

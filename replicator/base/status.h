@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // status.h — how every operation in Kembar reports failure.
 //
-// A Status is a code, a message and, where the operator can do something, a hint. It is cheap to
-// copy, and OK needs no memory of its own. Result<T> is a T or a Status. Neither throws. Exceptions
-// of other libraries are caught in the file that calls the library.
+// A Status is a code, a message (msg.h) and, where the operator can do something, a hint. It is
+// cheap to copy, and OK needs no memory of its own. Result<T> is a T or a Status. Neither throws.
+// Exceptions of other libraries are caught in the file that calls the library.
 //
 // Messages are lower case without a final stop and name what failed and where; each layer prepends
 // what it was doing. A Status is logged exactly once, where it is handled.
@@ -17,6 +17,8 @@
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "replicator/base/msg.h"
 
 namespace kembar {
 
@@ -44,37 +46,61 @@ enum class Code : uint8_t {
 // A stable lower-case name such as "not-primary", for messages and JSON.
 std::string_view CodeName(Code code);
 
+// Tells failures of one code apart, where a caller must. No decision looks at the words.
+enum class Cause : uint8_t {
+  kNone,
+  kWrongUsage,      // the command line is wrong
+  kMisfit,          // this end does not accept the certificate of the other
+  kDamagedLog,      // the store of the log is damaged
+  kNoFormatNumber,  // a database has data, but no format
+  kNoHeader,        // a table to import has no header
+  kPasswordWanted,  // PostgreSQL asks for a password, or has refused one
+};
+
 class [[nodiscard]] Status {
  public:
   Status() = default;  // OK
-  Status(Code code, std::string message, std::string hint = {});
+  Status(Code code, Msg what, Msg advice = {});
 
   static Status Ok() { return {}; }
 
   bool ok() const { return rep_ == nullptr; }
   Code code() const { return rep_ ? rep_->code : Code::kOk; }
+  Cause cause() const { return rep_ ? rep_->cause : Cause::kNone; }
+  // The message and the hint, for a printer or for another message.
+  const Msg& what() const;
+  const Msg& advice() const;
+  // The same in English.
   const std::string& message() const;
   const std::string& hint() const;
 
   // Puts what was being done first: "fsync segment 12: no space left on device". OK stays OK.
-  Status Prepend(std::string_view doing) const;
+  Status Prepend(const Msg& doing) const;
   // Returns a copy with another hint. OK stays OK.
-  Status WithHint(std::string hint) const;
+  Status WithHint(Msg advice) const;
+  // Returns a copy with this cause. OK stays OK.
+  Status Because(Cause cause) const;
 
   // Marks a failure that the caller ignores on purpose.
   void IgnoreError() const {}
 
   // One line for people: "message (hint: …)", or "ok".
-  std::string ToString() const;
+  Msg Told() const;
+  std::string ToString() const { return Told().English(); }
 
  private:
   struct Rep {
     Code code;
-    std::string message;
-    std::string hint;
+    Cause cause;
+    Msg what, advice;
+    std::string message = what.English(), hint = advice.English();
   };
+  explicit Status(Rep rep);
   std::shared_ptr<const Rep> rep_;
 };
+
+// An error about the command line itself.
+Status WrongUsage(Msg what, Msg advice = {});
 
 namespace internal {
 [[noreturn]] void DieBadResultAccess(const Status& status);
@@ -90,7 +116,7 @@ class [[nodiscard]] Result {
   Status status() const { return status_; }
 
   // As Status::Prepend.
-  Result Prepend(std::string_view doing) && {
+  Result Prepend(const Msg& doing) && {
     return ok() ? std::move(*this) : Result(status_.Prepend(doing));
   }
 

@@ -53,9 +53,14 @@ std::optional<int> ZoneMinutes(std::string_view zone) {
   for (const auto& [name, minutes] : kNames) {
     if (zone == name) return minutes;
   }
+  if (zone.starts_with(' ')) zone.remove_prefix(1);
   const bool west = zone.starts_with('-');
   if (!west && !zone.starts_with('+')) return std::nullopt;
-  const std::optional<int> minutes = ParseMinuteOfDay(zone.substr(1));
+  // PostgreSQL writes "+07", and others write "+0700".
+  std::string offset(zone.substr(1));
+  if (offset.size() == 2) offset += "00";
+  if (offset.size() == 4 && IsDigits(offset)) offset.insert(2, ":");
+  const std::optional<int> minutes = ParseMinuteOfDay(offset);
   return minutes && west ? -*minutes : minutes;
 }
 
@@ -129,8 +134,8 @@ int MinuteOfDay(int64_t time_us) {
 Result<int64_t> ParseTime(std::string_view text) {
   const std::optional<int64_t> time_us = ReadTime(text);
   if (time_us) return *time_us;
-  return Status(Code::kInvalid, "\"" + std::string(text) + "\" is not a time",
-                "write 2026-11-24, \"2026-11-24 20:14:10\" or 2026-11-24T20:14:10+07:00");
+  return Status(Code::kInvalid, Msg("\"{}\" is not a time", {text}),
+                Msg("write 2026-11-24, \"2026-11-24 20:14:10\" or 2026-11-24T20:14:10+07:00"));
 }
 
 bool IsDate(std::string_view text) {

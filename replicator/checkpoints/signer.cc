@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "replicator/base/msg.h"
 #include "replicator/checkpoints/kept_notes.h"
 
 namespace kembar {
@@ -338,9 +339,11 @@ std::vector<Alarm> LogSigner::HistoryAlarms() const {
   }
   if (alarms.empty() && lacks_last_ && state_.last) {
     const std::string size = std::to_string(state_.last->checkpoint.size);
-    alarms.push_back({.condition = Condition::kSigningFails,
-                      .values = {"its log lacks records that it has signed, up to record " + size},
-                      .key = keys + "history/" + size});
+    alarms.push_back(
+        {.condition = Condition::kSigningFails,
+         .values =
+             {Msg("its log lacks records that it has signed, up to record {}", {size}).English()},
+         .key = keys + "history/" + size});
   }
   return alarms;
 }

@@ -93,7 +93,8 @@ Result<SigningState> DecodeSigningState(std::string_view bytes) {
   SigningFieldReader reader{ByteReader(bytes)};
   if (reader.in.U8() != kSigningStateFormat) reader.in.Fail();
   ForSigningFields(state, reader);
-  if (!reader.in.AtEnd()) return Status(Code::kCorrupt, "the state of the signatures is malformed");
+  if (!reader.in.AtEnd())
+    return Status(Code::kCorrupt, Msg("the state of the signatures is malformed"));
   return state;
 }
 

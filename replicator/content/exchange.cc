@@ -476,21 +476,21 @@ struct Exchange::Impl {
     const auto it = pushes_.find(event.id);
     if (it == pushes_.end()) return;
     const Push& push = it->second;
-    std::string lacking;
+    std::vector<Msg> lacking;
     for (const auto& [name, target] : push.mirrors) {
       if (target.done()) continue;
       const Peer* peer = Find(name);
-      if (!lacking.empty()) lacking += ", ";
-      lacking += "node " + name + " lacks " +
-                 std::to_string(target.todo.size() + target.offered.size()) + " of " +
-                 std::to_string(push.digests.size()) + " chunks";
-      if (peer == nullptr) lacking += " and is not linked";
+      Msg& lacks = lacking.emplace_back(
+          Msg("node {} lacks {} of {} chunks",
+              {name, target.todo.size() + target.offered.size(), push.digests.size()}));
+      if (peer == nullptr) lacks = Msg("{} and is not linked", {lacks});
       if (peer != nullptr && peer->disk_full) {
-        lacking += " and refuses contents of documents, because its disk is nearly full";
+        lacks =
+            Msg("{} and refuses contents of documents, because its disk is nearly full", {lacks});
       }
     }
-    if (lacking.empty()) lacking = "the log has too few mirrors";
-    Emit(GaveUp{event.id, std::move(lacking)});
+    if (lacking.empty()) lacking.emplace_back(Msg("the log has too few mirrors"));
+    Emit(GaveUp{event.id, Msg::Join(lacking, ", ")});
     pushes_.erase(it);
   }
 

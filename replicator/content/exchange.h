@@ -32,6 +32,7 @@
 #include <variant>
 #include <vector>
 
+#include "replicator/base/msg.h"
 #include "replicator/base/status.h"
 #include "replicator/content/message.h"
 
@@ -126,7 +127,7 @@ struct Ensured {  // enough mirrors hold all chunks of this Ensure
 };
 struct GaveUp {  // the answer to a GiveUp
   uint64_t id = 0;
-  std::string lacking;  // which mirror lacks how many chunks, and why if that is known
+  Msg lacking;  // which mirror lacks how many chunks, and why if that is known
 };
 
 using Action = std::variant<Send, Look, Load, Save, Ensured, GaveUp>;

@@ -290,8 +290,8 @@ Result<PackageInfo> FindPackage(const Store& store, const InventoryScope& scope,
     return true;
   }));
   if (found) return *std::move(found);
-  return Status(Code::kNotFound, "log " + scope.log + " has no package " + package +
-                                     " as of index " + std::to_string(scope.as_of));
+  return Status(Code::kNotFound,
+                Msg("log {} has no package {} as of index {}", {scope.log, package, scope.as_of}));
 }
 
 Status ForEachItem(const Store& store, const InventoryScope& scope, const std::string& package,

@@ -44,7 +44,7 @@ Result<LedgerPosition> DecodeLedgerPosition(std::string_view bytes) {
     entry.first_index = in.U64();
   }
   if (!in.AtEnd() || root.size() != sizeof(Digest) || !EpochHistory::WellFormed(entries)) {
-    return Status(Code::kCorrupt, "the position of a ledger of documents is malformed");
+    return Status(Code::kCorrupt, Msg("the position of a ledger of documents is malformed"));
   }
   position.root = DigestFromBytes(root);
   position.epochs = EpochHistory(std::move(entries));

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "replicator/base/join.h"
+
 namespace kembar {
 namespace {
 
@@ -13,37 +15,38 @@ bool IsAhead(const Witness& a, const Witness& b) {
 }
 
 std::string Held(const Witness& node) {
-  return "record " + std::to_string(node.durable_index) + " of epoch " +
-         EpochText(node.history.LastEpoch());
+  return Msg("record {} of epoch {}", {node.durable_index, EpochText(node.history.LastEpoch())})
+      .English();
 }
 
 // Adds the doubts that an operator's assurance cannot remove.
 void JudgeHistory(const Witness& node, const Witness& best, const std::vector<Witness>& promises,
-                  std::vector<std::string>* doubts) {
+                  std::vector<Msg>* doubts) {
   // The epoch that this node has seen never began if its candidate is among the witnesses,
   // remembers that it asked for promises, and does not hold the epoch's first record.
   const bool never_begun = std::any_of(promises.begin(), promises.end(), [&](const Witness& other) {
     return BegunBy(node.seen_epoch, other.directory) && other.seen_epoch >= node.seen_epoch;
   });
   if (node.seen_epoch > best.history.LastEpoch() && !never_begun) {
-    doubts->push_back("node " + node.name + " knows of a primary in epoch " +
-                      EpochText(node.seen_epoch) +
-                      ", but no node that answers holds a record of that epoch");
+    doubts->push_back(
+        Msg("node {} knows of a primary in epoch {}, but no node that answers holds a record of "
+            "that epoch",
+            {node.name, EpochText(node.seen_epoch)}));
   }
   // While two logs contradict each other, nobody can prove which one is complete.
   if (!node.alarm.empty()) {
-    doubts->push_back("node " + node.name +
-                      " has stopped this log, because its records contradict those of its "
-                      "primary: " +
-                      node.alarm);
+    doubts->push_back(
+        Msg("node {} has stopped this log, because its records contradict those of its primary: {}",
+            {node.name, Msg::Finished(node.alarm)}));
   }
   const uint64_t common =
       EpochHistory::CommonIndex(node.history, node.durable_index, best.history, best.durable_index);
   if (common < node.durable_index &&
       (node.history.UnprovenAfter(common) || best.history.UnprovenAfter(common))) {
-    doubts->push_back("the logs of " + node.name + " and " + best.name + " parted after record " +
-                      std::to_string(common) +
-                      ", and one of the two went on alone: both may have acknowledged records");
+    doubts->push_back(
+        Msg("the logs of {} and {} parted after record {}, and one of the two went on alone: both "
+            "may have acknowledged records",
+            {node.name, best.name, common}));
   }
 }
 
@@ -86,16 +89,17 @@ void JudgeVotes(const Votes& votes, const Witness& best, bool own, Judgement* ve
   const std::string& primary = best.control.primary;
   const bool waits = config.mode == Mode::kMaxProtection && config.RequiredMirrors() > 0;
   const std::string silent = Join(votes.silent, " or ");
-  std::string doubt;
+  Msg doubt;
   if (waits) {
     if (votes.overlap && votes.majority) return;
-    doubt = "only " + Join(votes.names, " and ") + " of " + std::to_string(config.members.size()) +
-            " nodes that count has promised, and " + silent + " may have gone on";
+    doubt = Msg("only {} of {} nodes that count has promised, and {} may have gone on",
+                {AndMsg(votes.names), config.members.size(), silent});
   } else {
     if (votes.silent.empty() || own) return;
-    doubt = "in mode " + std::string(ModeName(config.mode)) +
-            " a primary may acknowledge records alone; records that " + silent +
-            " acknowledged alone would be missing (the last known primary is " + primary + ")";
+    doubt =
+        Msg("in mode {} a primary may acknowledge records alone; records that {} acknowledged "
+            "alone would be missing (the last known primary is {})",
+            {ModeName(config.mode), silent, primary});
   }
   const bool whole = votes.Has(primary) || (waits && votes.overlap);
   if (whole && verdict->doubts.empty()) verdict->silent = votes.silent;
@@ -103,12 +107,6 @@ void JudgeVotes(const Votes& votes, const Witness& best, bool own, Judgement* ve
 }
 
 }  // namespace
-
-std::string Join(const std::vector<std::string>& names, const char* between) {
-  std::string text;
-  for (const std::string& name : names) text += (text.empty() ? "" : between) + name;
-  return text;
-}
 
 const Witness* MostAdvanced(const std::vector<Witness>& witnesses) {
   const Witness* best = nullptr;
@@ -123,7 +121,7 @@ Judgement Enough(const std::vector<Witness>& promises, const std::string& candid
   const Witness* self = FindNode(promises, candidate);
   const Witness* best = MostAdvanced(promises);
   if (self == nullptr || best == nullptr) {
-    verdict.doubts.push_back("node " + candidate + " has given no promise, or holds nothing");
+    verdict.doubts.push_back(Msg("node {} has given no promise, or holds nothing", {candidate}));
     return verdict;
   }
   // A guest may hold more records of the last epoch than any member. These were never acknowledged.
@@ -135,23 +133,22 @@ Judgement Enough(const std::vector<Witness>& promises, const std::string& candid
   }
   if (ahead != self) {
     verdict.better = ahead->name;
-    verdict.doubts.push_back("node " + ahead->name + " holds more (" + Held(*ahead) + ") than " +
-                             candidate + " (" + Held(*self) + ")");
+    verdict.doubts.push_back(Msg("node {} holds more ({}) than {} ({})",
+                                 {ahead->name, Held(*ahead), candidate, Held(*self)}));
   }
   // A guest could acknowledge records without a member that has promised. That member would know
   // only the old configuration, and could then become a second primary.
   verdict.guest = !votes.Has(candidate);
   if (verdict.guest) {
-    verdict.doubts.push_back("node " + candidate + " copies the log, but does not count yet");
+    verdict.doubts.push_back(Msg("node {} copies the log, but does not count yet", {candidate}));
     if (verdict.better.empty() && !votes.names.empty()) verdict.better = votes.names.front();
   }
   // But the records before that epoch may have been acknowledged.
   const uint64_t common = EpochHistory::CommonIndex(self->history, self->durable_index,
                                                     best->history, best->durable_index);
   if (common + 1 < best->history.entries().back().first_index) {
-    verdict.doubts.push_back("node " + candidate + " lacks records from before epoch " +
-                             EpochText(best->history.LastEpoch()) + "; node " + best->name +
-                             " holds them");
+    verdict.doubts.push_back(Msg("node {} lacks records from before epoch {}; node {} holds them",
+                                 {candidate, EpochText(best->history.LastEpoch()), best->name}));
   }
   for (const Witness& node : promises) JudgeHistory(node, *best, promises, &verdict.doubts);
   JudgeVotes(votes, *best, own, &verdict);

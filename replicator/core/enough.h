@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/base/msg.h"
 #include "replicator/log/control.h"
 #include "replicator/log/epoch_history.h"
 
@@ -31,9 +32,9 @@ struct Witness {
 };
 
 struct Judgement {
-  std::vector<std::string> doubts;  // each is a reason why something may be missing; empty: enough
-  std::string better;               // a node that holds more than the candidate; empty: none does
-  bool guest = false;               // the candidate is not one of the members that count
+  std::vector<Msg> doubts;  // each is a reason why something may be missing; empty: enough
+  std::string better;       // a node that holds more than the candidate; empty: none does
+  bool guest = false;       // the candidate is not one of the members that count
   // If this is not empty, the only doubt is whether one of these silent nodes continued alone. An
   // operator may give an assurance that they did not, and will not until they are linked again.
   std::vector<std::string> silent;
@@ -42,8 +43,6 @@ struct Judgement {
 // `promises` are the witnesses of the nodes that have promised, including the candidate. `own`: the
 // candidate is already primary, and begins its own next epoch.
 Judgement Enough(const std::vector<Witness>& promises, const std::string& candidate, bool own);
-
-std::string Join(const std::vector<std::string>& names, const char* between);
 
 // The witness that holds the most: the later epoch counts first, then the longer log. Null if
 // nobody holds anything.

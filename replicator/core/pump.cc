@@ -39,11 +39,11 @@ Pump::Pump(ReplicaOptions replica, const Store* store, PumpOwner* owner, bool ch
 Result<std::unique_ptr<Pump::Slot>> Pump::MakeSlot(const std::string& log, Now now) const {
   ASSIGN_OR_RETURN(const std::vector<std::string> removed, store_->Removed());
   if (removing_.contains(log) || std::find(removed.begin(), removed.end(), log) != removed.end()) {
-    return Status(Code::kUnavailable, "log " + log + " is being removed from this node",
-                  "try again in a moment");
+    return Status(Code::kUnavailable, Msg("log {} is being removed from this node", {log}),
+                  Msg("try again in a moment"));
   }
   Result<Recovered> recovered = store_->Recover(log);
-  if (!recovered.ok()) return recovered.status().Prepend("recover log " + log);
+  if (!recovered.ok()) return recovered.status().Prepend(Msg("recover log {}", {log}));
   ReplicaOptions options = options_;
   options.log = log;
   std::unique_ptr<Slot> slot(new Slot{
@@ -82,7 +82,7 @@ Status Pump::Create(const std::string& log, CreateLog order, Now now) {
 
 Status Pump::Remove(const std::string& log, const RemoveLog& order, Now now) {
   const auto found = slots_.find(log);
-  if (found == slots_.end()) return {Code::kNotFound, "this node does not hold log " + log};
+  if (found == slots_.end()) return {Code::kNotFound, Msg("this node does not hold log {}", {log})};
   Slot* const slot = found->second.get();
   CHECK(!slot->touched);
   RETURN_IF_ERROR(slot->replica.CheckRemove(order, now));

@@ -200,7 +200,7 @@ void Replica::OnPersisted(const Persisted& event) {
 // A failed write says nothing about what is on the disk: this replica ends here, and the process
 // restarts from what is durable.
 void Replica::Stop(const Status& why) {
-  stopped_ = why.Prepend("log " + options_.log + " is closed for writing");
+  stopped_ = why.Prepend(Msg("log {} is closed for writing", {options_.log}));
   for (PendingWrite& write : pending_) {
     if (write.reply) AnswerIfFailed(write.reply->ticket, stopped_);
     const auto* order = write.again ? std::get_if<PromoteRequest>(&*write.again) : nullptr;
@@ -306,7 +306,8 @@ ReplicaStatus Replica::status(Now now) const {
   s.paused = is_primary() && now.mono_ms < primary_->paused_until_ms;
   s.trouble = !stopped_.ok() ? stopped_.ToString() : trouble_;
   if (s.trouble.empty()) s.trouble = hard_.alarm;
-  if (s.trouble.empty() && !no_room_.empty()) s.trouble = no_room_ + ": new records are refused";
+  if (s.trouble.empty() && !no_room_.empty())
+    s.trouble = Msg("{}: new records are refused", {no_room_}).English();
   if (!primary_) return s;
   for (const auto& [name, peer] : primary_->peers) {
     const Member* member = control_.config.Find(name);

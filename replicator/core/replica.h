@@ -252,7 +252,7 @@ class Replica {
 
   // replica_epoch.cc
   void BeginEpoch(PromoteRequest order);
-  void Yield(const std::string& why);
+  void Yield(const Msg& why);
   void SyncPeers();
   PromoteRequest NextOwnEpoch(std::string reason, std::string actor = "automatic") const;
   Status Change(PromoteRequest order);

@@ -11,11 +11,12 @@ Status Replica::OnCreate(CreateLog* order) {
   RETURN_IF_ERROR(stopped_);
   const std::string log = "log " + options_.log;
   if (last_index_ != 0 || hard_.promised_epoch != 0) {
-    return {Code::kExists, log + ": exists on this node already", "see: kembarctl status"};
+    return {Code::kExists, Msg("{}: exists on this node already", {log}),
+            Msg("see: kembarctl status")};
   }
   if (order->state.log_uuid.empty() || !order->state.config.HasMember(options_.self)) {
-    return {Code::kInvalid, log + ": the members must include " + options_.self,
-            "create the log on the node that is to be its primary"};
+    return {Code::kInvalid, Msg("{}: the members must include {}", {log, options_.self}),
+            Msg("create the log on the node that is to be its primary")};
   }
   BeginEpoch({order->ticket, MakeEpoch(1, directory_), std::move(order->state)});
   return {};
@@ -34,21 +35,23 @@ Status Replica::OnFence(const FenceRequest& order) {
   const std::string epoch = "epoch " + EpochText(order.epoch);
   const bool foreign = order.candidate == options_.self && !BegunBy(order.epoch, directory_);
   if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign) {
-    return {Code::kInvalid, epoch + " of " + order.candidate + " cannot begin now"};
+    return {Code::kInvalid, Msg("{} of {} cannot begin now", {epoch, order.candidate})};
   }
   if (!FenceMayRaise(order.epoch, now_.wall_us)) {
-    return {Code::kInvalid, epoch + " is too high for now",
-            "somebody has used up the numbers: take his rights away, check the clock of " +
-                options_.self + ", and try again in five minutes"};
+    return {Code::kInvalid, Msg("{} is too high for now", {epoch}),
+            Msg("somebody has used up the numbers: take his rights away, check the clock of {}, "
+                "and try again in five minutes",
+                {options_.self})};
   }
   const bool same = order.epoch == hard_.promised_epoch && order.candidate == hard_.promised_to;
   if (order.epoch < hard_.promised_epoch || (order.epoch == hard_.promised_epoch && !same)) {
-    reply.status = {Code::kFenced, "node " + options_.self + " has " + PromiseText()};
+    reply.status = {Code::kFenced,
+                    Msg("node {} has {}", {options_.self, Msg::Finished(PromiseText())})};
     actions_.push_back(std::move(reply));
     return {};
   }
   if (!same) {
-    Yield("fenced for " + epoch + " of " + order.candidate);
+    Yield(Msg("fenced for {} of {}", {epoch, order.candidate}));
     hard_.promised_epoch = order.epoch;
     hard_.promised_to = order.candidate;
   }
@@ -61,36 +64,37 @@ Status Replica::OnFence(const FenceRequest& order) {
 }
 
 std::string Replica::PromiseText() const {
-  return "promised epoch " + EpochText(hard_.promised_epoch) + " to " + hard_.promised_to;
+  return Msg("promised epoch {} to {}", {EpochText(hard_.promised_epoch), hard_.promised_to})
+      .English();
 }
 
 Status Replica::CheckPromote(const PromoteRequest& order) const {
   RETURN_IF_ERROR(stopped_);
   const std::string who = "node " + options_.self;
   if (hard_.promised_epoch != order.epoch || hard_.promised_to != options_.self) {
-    return {Code::kFenced, who + " has " + PromiseText()};
+    return {Code::kFenced, Msg("{} has {}", {who, Msg::Finished(PromiseText())})};
   }
   if (order.epoch <= history_.LastEpoch()) {
-    return {
-        Code::kFenced,
-        who + " was primary in epoch " + EpochText(order.epoch) + " already, before it restarted",
-        "fail over again: an epoch begins only once"};
+    return {Code::kFenced,
+            Msg("{} was primary in epoch {} already, before it restarted",
+                {who, EpochText(order.epoch)}),
+            Msg("fail over again: an epoch begins only once")};
   }
   if (log_uuid_.empty()) {
-    return {Code::kPrecondition, who + " holds nothing of log " + options_.log,
-            "fail over to a node that holds the log"};
+    return {Code::kPrecondition, Msg("{} holds nothing of log {}", {who, options_.log}),
+            Msg("fail over to a node that holds the log")};
   }
   // Two logs contradict each other. Only an operator can say which one is the truth.
   if (!hard_.alarm.empty() && !order.state.lossy) {
-    return {Code::kPrecondition, who + " is stopped: " + hard_.alarm,
-            "fail over to another node, or keep this node's log with --accept-loss"};
+    return {Code::kPrecondition, Msg("{} is stopped: {}", {who, Msg::Finished(hard_.alarm)}),
+            Msg("fail over to another node, or keep this node's log with --accept-loss")};
   }
   if (!order.state.config.HasMember(options_.self)) {
-    return {Code::kInvalid, "the members must include " + options_.self};
+    return {Code::kInvalid, Msg("the members must include {}", {options_.self})};
   }
-  if (asking_) return {Code::kFenced, who + " is asking its mirrors for this epoch itself"};
+  if (asking_) return {Code::kFenced, Msg("{} is asking its mirrors for this epoch itself", {who})};
   if (recovering_) {
-    return {Code::kUnavailable, who + " is cutting a divergent tail off", "try again"};
+    return {Code::kUnavailable, Msg("{} is cutting a divergent tail off", {who}), Msg("try again")};
   }
   return {};
 }
@@ -137,8 +141,8 @@ Status Replica::OnChangeConfig(ChangeConfig* order) {
     (counts != nullptr ? config.members : config.left_out).push_back(std::move(member));
   }
   if (config.HasMember(options_.self)) return Change(std::move(next));
-  return {Code::kInvalid, "node " + options_.self + " is the primary and cannot be removed",
-          "switch over first: kembarctl switchover --to NAME"};
+  return {Code::kInvalid, Msg("node {} is the primary and cannot be removed", {options_.self}),
+          Msg("switch over first: kembarctl switchover --to NAME")};
 }
 
 Status Replica::OnNote(AppendNote* order) {
@@ -154,30 +158,32 @@ Status Replica::CheckRemove(const RemoveLog& order, Now now) const {
   RETURN_IF_ERROR(stopped_);
   const std::string& self = options_.self;
   if (is_primary() && control_.config.Nodes().size() > 1) {
-    return {Code::kPrecondition,
-            self + " is the primary of log " + options_.log + " for other nodes",
-            "kembarctl switchover --to NAME, or remove the others: kembarctl member remove NAME"};
+    return {
+        Code::kPrecondition,
+        Msg("{} is the primary of log {} for other nodes", {self, options_.log}),
+        Msg("kembarctl switchover --to NAME, or remove the others: kembarctl member remove NAME")};
   }
   if (!is_primary() && HearsPrimary(now)) {  // it may have just stopped, so a retry helps
     return {Code::kUnavailable,
-            following_.primary + " still sends log " + options_.log + " to " + self,
-            "at " + following_.primary + ": kembarctl member remove " + self};
+            Msg("{} still sends log {} to {}", {following_.primary, options_.log, self}),
+            Msg("at {}: kembarctl member remove {}", {following_.primary, self})};
   }
   if (asking_ || recovering_ || !pending_.empty() || durable_index_ < last_index_) {
-    return {Code::kUnavailable, self + " is still writing", "try again"};
+    return {Code::kUnavailable, Msg("{} is still writing", {self}), Msg("try again")};
   }
   if (commit_index_ < durable_index_) {
-    return {Code::kPrecondition,
-            "nobody has confirmed the records from " + std::to_string(commit_index_ + 1) + " to " +
-                std::to_string(durable_index_) + " of log " + options_.log,
-            "if its primary is lost, first make this node the primary: kembarctl failover --to " +
-                self};
+    return {
+        Code::kPrecondition,
+        Msg("nobody has confirmed the records from {} to {} of log {}",
+            {commit_index_ + 1, durable_index_, options_.log}),
+        Msg("if its primary is lost, first make this node the primary: kembarctl failover --to {}",
+            {self})};
   }
   if (order.records == durable_index_ && order.root == durable_root_) return {};
   return {Code::kPrecondition,
-          "the copy has " + std::to_string(order.records) + " records and is not equal to log " +
-              options_.log + " here, which has " + std::to_string(durable_index_),
-          "export it again, into an empty directory"};
+          Msg("the copy has {} records and is not equal to log {} here, which has {}",
+              {order.records, options_.log, durable_index_}),
+          Msg("export it again, into an empty directory")};
 }
 
 // If the first differing record is known, the records before it stay. The normal rejoin then proves
@@ -188,20 +194,20 @@ Status Replica::OnRepair(const RepairRequest& order) {
   const std::string who = "node " + options_.self;
   if (is_primary()) {
     return {Code::kPrecondition,
-            who + " is the primary of log " + options_.log + ": only a mirror can be repaired",
-            "to keep another node's log instead: kembarctl failover --to NAME --accept-loss"};
+            Msg("{} is the primary of log {}: only a mirror can be repaired", {who, options_.log}),
+            Msg("to keep another node's log instead: kembarctl failover --to NAME --accept-loss")};
   }
   if (hard_.alarm.empty()) {
     return {Code::kPrecondition,
-            who + " has no alarm in log " + options_.log + ": there is nothing to repair",
-            "for a damaged disk, see \"A disk with errors\" in the runbook"};
+            Msg("{} has no alarm in log {}: there is nothing to repair", {who, options_.log}),
+            Msg("for a damaged disk, see \"A disk with errors\" in the runbook")};
   }
   if (!HearsPrimary(now_) || following_.epoch != hard_.promised_epoch) {
-    return {Code::kUnavailable, who + " hears no primary of log " + options_.log,
-            "bring the primary back, or fail over, and repair then"};
+    return {Code::kUnavailable, Msg("{} hears no primary of log {}", {who, options_.log}),
+            Msg("bring the primary back, or fail over, and repair then")};
   }
   if (recovering_ || durable_index_ < last_index_) {
-    return {Code::kUnavailable, who + " is still writing", "try again"};
+    return {Code::kUnavailable, Msg("{} is still writing", {who}), Msg("try again")};
   }
   const uint64_t after = hard_.alarm_index == 0 ? 0 : std::min(hard_.alarm_index - 1, last_index_);
   const std::string origin = "repair to the log of " + following_.primary + " epoch " +

@@ -50,9 +50,10 @@ void Replica::BeginEpoch(PromoteRequest order) {
 
 // This node stops being primary, or stops asking to be. The caller names the successor by setting
 // the promise or following_. Uncommitted records stay: the next primary's log decides about them.
-void Replica::Yield(const std::string& why) {
-  const Status status(Code::kUnavailable, why,
-                      "retry with the same position; clients find the new primary by themselves");
+void Replica::Yield(const Msg& why) {
+  const Status status(
+      Code::kUnavailable, why,
+      Msg("retry with the same position; clients find the new primary by themselves"));
   if (asking_) AnswerIfFailed(asking_->order.ticket, status);
   asking_.reset();
   if (!primary_) return;
@@ -108,8 +109,8 @@ Judgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
 // promised it. When this fails, nothing has changed.
 Status Replica::Change(PromoteRequest order) {
   if (!BegunBy(order.epoch, directory_)) {  // the epoch's count has overflowed
-    return {Code::kPrecondition, "nothing has changed: this primary has begun too many epochs",
-            "take a new epoch number: kembarctl failover --to " + options_.self};
+    return {Code::kPrecondition, Msg("nothing has changed: this primary has begun too many epochs"),
+            Msg("take a new epoch number: kembarctl failover --to {}", {options_.self})};
   }
   const bool as_before =
       order.state.config == control_.config && SamePrimary(order.epoch, primary_->epoch);
@@ -123,9 +124,10 @@ Status Replica::Change(PromoteRequest order) {
     if (answers && peer.progress.match() >= primary_->start) ready.insert(name);
   }
   if (const Judgement verdict = JudgeOwn(ready); !verdict.doubts.empty()) {
-    return {Code::kPrecondition, "nothing has changed: " + verdict.doubts.front(),
-            "bring the missing node back; if it is lost: kembarctl failover --to " + options_.self +
-                " --without NAME"};
+    return {
+        Code::kPrecondition, Msg("nothing has changed: {}", {verdict.doubts.front()}),
+        Msg("bring the missing node back; if it is lost: kembarctl failover --to {} --without NAME",
+            {options_.self})};
   }
   AskFor(std::move(order), options_.silence_ms);
   return {};
@@ -172,7 +174,8 @@ void Replica::ReviewMembership() {
     config.members.push_back(std::move(member));
     const Status status = Change(std::move(order));
     if (status.ok()) return;
-    peer.trouble = name + " holds everything and cannot count yet: " + status.message();
+    peer.trouble =
+        Msg("{} holds everything and cannot count yet: {}", {name, status.what()}).English();
   }
   const uint32_t wanted = control_.config.MirrorsOfQuorum();
   if (control_.config.mode != Mode::kMaxAvailability || wanted == 0) return;

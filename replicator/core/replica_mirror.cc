@@ -29,7 +29,7 @@ SharedBatch Behind(const merkle::Frontier& held, const SharedBatch& batch) {
 // The tree's edge after a gap that begins at the end of `held`. The nodes of that edge which cover
 // only records before the gap must be those of `held`.
 Result<merkle::Frontier> FrontierAfterGap(const merkle::Frontier& held, const FrameBatch& gap) {
-  const Status other(Code::kDiverged, "the gap does not continue this log");
+  const Status other(Code::kDiverged, Msg("the gap does not continue this log"));
   size_t at = 0;
   const auto read = [&](uint8_t level, uint64_t offset) -> Result<Digest> {
     if (at == gap.lost_edge.size()) return other;
@@ -76,10 +76,11 @@ bool Replica::Believes(const std::string& from, const Sender& sender) {
   if (from != sender.primary) return false;
   std::string why;
   if (IsStranger(from)) {
-    why = "node " + options_.self + " does not know " + from + " as a node of this log";
+    why = Msg("node {} does not know {} as a node of this log", {options_.self, from}).English();
   } else if (!PeerMayRaise(sender.epoch, hard_.promised_epoch, now_.wall_us)) {
-    why = "epoch " + EpochText(sender.epoch) + " is too high for now, by the clock of " +
-          options_.self;
+    why = Msg("epoch {} is too high for now, by the clock of {}",
+              {EpochText(sender.epoch), options_.self})
+              .English();
   } else {
     return true;
   }
@@ -92,10 +93,11 @@ bool Replica::Believes(const std::string& from, const Sender& sender) {
 bool Replica::Follow(const std::string& from, const Sender& sender, const Message& message) {
   if (!Believes(from, sender)) return false;
   if (!log_uuid_.empty() && sender.log_uuid != log_uuid_) {
-    trouble_ = "node " + from + " has another log by this name (recreated?): identity " +
-               sender.log_uuid + ", ours is " + log_uuid_;
+    trouble_ = Msg("node {} has another log by this name (recreated?): identity {}, ours is {}",
+                   {from, sender.log_uuid, log_uuid_})
+                   .English();
     Refuse(from, Refusal::Why::kOtherLog,
-           "this node holds another log by this name: identity " + log_uuid_);
+           Msg("this node holds another log by this name: identity {}", {log_uuid_}).English());
     return false;
   }
   const bool known = sender.epoch == hard_.promised_epoch && sender.primary == hard_.promised_to;
@@ -103,7 +105,7 @@ bool Replica::Follow(const std::string& from, const Sender& sender, const Messag
     Refuse(from, Refusal::Why::kFenced, PromiseText());
     return false;
   }
-  if (!known) Yield("node " + from + " became primary with epoch " + EpochText(sender.epoch));
+  if (!known) Yield(Msg("node {} became primary with epoch {}", {from, EpochText(sender.epoch)}));
   if (!known || hard_.seen_epoch < sender.epoch) {
     hard_.promised_epoch = sender.epoch;
     hard_.promised_to = sender.primary;
@@ -198,12 +200,13 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
     if (prev != common || common > durable_index_ || OwnRoot(common) != batch.prev_root) {
       return Tell(from, MakePosition(0));
     }
-    const std::string primary = entries.primary + " epoch " + EpochText(entries.epoch);
+    const std::string primary =
+        Msg("{} epoch {}", {entries.primary, EpochText(entries.epoch)}).English();
     const uint64_t kept = MayBeAcknowledged(entries.history.UnprovenAfter(common));
     if (common < kept) {
-      return RaiseAlarm("primary " + primary + " lacks committed records " +
-                            std::to_string(common + 1) + " to " + std::to_string(kept) +
-                            "; refused to cut them off",
+      return RaiseAlarm(Msg("primary {} lacks committed records {} to {}; refused to cut them off",
+                            {primary, common + 1, kept})
+                            .English(),
                         common + 1);
     }
     return Truncate(common, "replaced by " + primary, {.again = Received{from, entries}});
@@ -234,8 +237,8 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries) {
     Result<RecordView> record = ViewRecord(frame);
     if (!record.ok() || record->index != after.size() || record->epoch > entries.epoch ||
         !MayFollow(*record, epoch, time_us)) {
-      trouble_ = "node " + from + " sent a malformed record " + std::to_string(after.size()) +
-                 "; not taken";
+      trouble_ =
+          Msg("node {} sent a malformed record {}; not taken", {from, after.size()}).English();
       return;
     }
     epoch = record->epoch;
@@ -275,8 +278,9 @@ void Replica::AppendLost(const std::string& from, const Entries& entries) {
   const Result<std::vector<RecordView>> records = ViewRecords(batch);
   if (!records.ok() || !ControlsMayFollow(batch.first_index, *records, history_.LastEpoch(),
                                           last_time_us_, entries.epoch)) {
-    trouble_ = "node " + from + " sent a malformed gap at record " +
-               std::to_string(batch.first_index) + "; not taken";
+    trouble_ =
+        Msg("node {} sent a malformed gap at record {}; not taken", {from, batch.first_index})
+            .English();
     return;
   }
   trouble_.clear();
@@ -298,7 +302,9 @@ void Replica::Truncate(uint64_t after, const std::string& origin, PendingWrite t
   CHECK(after < last_index_ && after <= durable_index_);
   Truncation cut;
   cut.after = after;
-  cut.origin = options_.self + " epoch " + EpochText(history_.EpochOf(last_index_)) + ", " + origin;
+  cut.origin =
+      Msg("{} epoch {}, {}", {options_.self, EpochText(history_.EpochOf(last_index_)), origin})
+          .English();
   cut.time_us = now_.wall_us;
   if (const uint64_t kept = MayBeAcknowledged(false); kept > after) cut.acknowledged_to = kept;
   commit_index_ = std::min(commit_index_, after);

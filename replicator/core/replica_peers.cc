@@ -65,7 +65,8 @@ void Replica::OnPosition(const std::string& from, const Position& position) {
   peer->contact_ms = now_.mono_ms;
   peer->commit = position.commit_index;
   if (!position.log_uuid.empty() && position.log_uuid != log_uuid_) {
-    peer->trouble = "holds another log by this name (identity " + position.log_uuid + ")";
+    peer->trouble =
+        Msg("holds another log by this name (identity {})", {position.log_uuid}).English();
     return;
   }
   if (position.busy) return;
@@ -109,7 +110,7 @@ void Replica::OnProbeAnswer(Peer* peer, const Position& position) {
   const bool is_lost_here = !own;
   for (uint64_t back = 0; !own && back < kGapRecordsMax; ++back) own = OwnRoot(--common);
   if (!own) {
-    peer->trouble = "cannot read the tree node for record " + std::to_string(common) + " here";
+    peer->trouble = Msg("cannot read the tree node for record {} here", {common}).English();
     return;
   }
   if (common == position.durable_index && *own == position.durable_root) {
@@ -146,9 +147,10 @@ void Replica::SearchOn(Peer* peer) {
   Progress& progress = peer->progress;
   if (!progress.found()) return Probe(peer, progress.middle());
   const uint64_t index = progress.differs_at();
-  peer->trouble = "log " + options_.log + " of " + peer->name + " and of " + options_.self +
-                  " differ from record " + std::to_string(index) +
-                  " on, though they should be equal there";
+  peer->trouble =
+      Msg("log {} of {} and of {} differ from record {} on, though they should be equal there",
+          {options_.log, peer->name, options_.self, index})
+          .English();
   progress.BecomeDiverged(At());
   Tell(peer->name,
        Refusal{Refusal::Why::kDiverged, primary_->epoch, options_.self, index, peer->trouble});

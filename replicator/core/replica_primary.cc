@@ -17,45 +17,50 @@ Status Replica::CheckPrimary() const {
       if (member.name != options_.self) mirrors += (mirrors.empty() ? "" : ", ") + member.name;
     }
     return {Code::kUnavailable,
-            "primary " + options_.self + " waits for the promise of " + mirrors + " to epoch " +
-                EpochText(asking_->order.epoch),
-            "retry in a moment; bring the mirror back if it is away"};
+            Msg("primary {} waits for the promise of {} to epoch {}",
+                {options_.self, mirrors, EpochText(asking_->order.epoch)}),
+            Msg("retry in a moment; bring the mirror back if it is away")};
   }
   if (is_primary()) return {};
-  return {Code::kNotPrimary,
-          "node " + options_.self + " is not the primary of log " + options_.log +
-              (following_.primary.empty() ? "" : "; the primary is " + following_.primary)};
+  return {
+      Code::kNotPrimary,
+      Msg("node {} is not the primary of log {}{}",
+          {options_.self, options_.log,
+           following_.primary.empty() ? Msg() : Msg("; the primary is {}", {following_.primary})})};
 }
 
 Status Replica::CheckAppend(const AppendRequest& request) const {
   RETURN_IF_ERROR(CheckPrimary());
   if (now_.mono_ms < primary_->paused_until_ms) {
-    return {Code::kUnavailable, "appends are paused for a switchover", "retry in a moment"};
+    return {Code::kUnavailable, Msg("appends are paused for a switchover"),
+            Msg("retry in a moment")};
   }
   if (Contradicted()) {
-    return {Code::kPrecondition,
-            "two histories of log " + options_.log + " have met, and each holds records that the " +
-                "other lacks: appends are refused until an operator chooses one",
-            "see kembarctl status; then kembarctl repair, or kembarctl failover --accept-loss"};
+    return {
+        Code::kPrecondition,
+        Msg("two histories of log {} have met, and each holds records that the other lacks: "
+            "appends are refused until an operator chooses one",
+            {options_.log}),
+        Msg("see kembarctl status; then kembarctl repair, or kembarctl failover --accept-loss")};
   }
   if (!no_room_.empty()) {
-    return {Code::kFull, "node " + options_.self + " takes nothing more: " + no_room_,
-            "free some space there; appends are then accepted again"};
+    return {Code::kFull, Msg("node {} takes nothing more: {}", {options_.self, no_room_}),
+            Msg("free some space there; appends are then accepted again")};
   }
   if (primary_->waiting_bytes >= options_.pending_bytes_max) {
     return {Code::kUnavailable,
-            std::to_string(primary_->waiting_bytes >> 20) + " MiB are waiting for a mirror already",
-            "retry with the same position when the mirror is back"};
+            Msg("{} MiB are waiting for a mirror already", {primary_->waiting_bytes >> 20}),
+            Msg("retry with the same position when the mirror is back")};
   }
   if (request.drafts.empty() || request.source.empty() || request.position == 0) {
-    return {Code::kInvalid, "an append needs a source, a position above 0 and a draft"};
+    return {Code::kInvalid, Msg("an append needs a source, a position above 0 and a draft")};
   }
   if (positions_.size() >= options_.sources_max && !positions_.contains(request.source)) {
     return {Code::kFull,
-            "log " + options_.log + " has " + std::to_string(positions_.size()) +
-                " sources already, and takes no new one",
-            "append as a source that the log knows, or raise limits.sources_per_log at " +
-                options_.self};
+            Msg("log {} has {} sources already, and takes no new one",
+                {options_.log, positions_.size()}),
+            Msg("append as a source that the log knows, or raise limits.sources_per_log at {}",
+                {options_.self})};
   }
   return {};
 }
@@ -74,9 +79,9 @@ Status Replica::OnAppend(AppendRequest* request) {
   }
   if (request->after_position && *request->after_position != last_position) {
     return {Code::kGap,
-            "source " + request->source + " is at position " + std::to_string(last_position) +
-                " here, not at " + std::to_string(*request->after_position),
-            "send everything after that position again"};
+            Msg("source {} is at position {} here, not at {}",
+                {request->source, last_position, *request->after_position}),
+            Msg("send everything after that position again")};
   }
   size_t bytes = 0;
   for (size_t i = 0; i < request->drafts.size(); ++i) {

@@ -40,7 +40,7 @@ std::vector<WriteResult> FinishGroup(const Store& store, std::span<const LogWrit
       if (recovered.ok()) {
         result.recovered = *std::move(recovered);
       } else {
-        result.status = recovered.status().Prepend("recover log " + write.log);
+        result.status = recovered.status().Prepend(Msg("recover log {}", {write.log}));
       }
     }
     results.push_back(std::move(result));

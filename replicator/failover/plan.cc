@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "replicator/base/join.h"
 #include "replicator/log/epoch_history.h"
 
 namespace kembar::failover {
@@ -17,19 +18,19 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
     return node.documents.checked_to >= node.commit_index;
   };
   if (held.missing == 0 && all_checked(candidate)) return;
-  std::string doubt;
+  Msg doubt;
   if (held.missing > 0) {
-    doubt = std::to_string(held.missing) + " document(s) are missing at " + candidate.name;
-    if (!held.packages.empty()) doubt += ", of " + Join(held.packages, ", ");
+    doubt = Msg("{} {document is|documents are} missing at {}", {held.missing, candidate.name});
+    if (!held.packages.empty()) doubt += Msg(", of {}", {Join(held.packages, ", ")});
   } else {
     result->checking = true;
-    doubt = "node " + candidate.name + " has checked its documents only up to record " +
-            std::to_string(held.checked_to) + " of " + std::to_string(candidate.commit_index);
+    doubt = Msg("node {} has checked its documents only up to record {} of {}",
+                {candidate.name, held.checked_to, candidate.commit_index});
   }
   for (const NodeFact& node : promises) {
     if (node.commit_index >= candidate.commit_index && node.documents.missing == 0 &&
         node.name != candidate.name && all_checked(node)) {
-      doubt += "; node " + node.name + " holds all documents";
+      doubt += Msg("; node {} holds all documents", {node.name});
       break;
     }
   }
@@ -40,14 +41,15 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
 void JudgeDamage(const NodeFact& candidate, Completeness* result) {
   const DocumentsHeld& held = candidate.documents;
   if (held.damaged_records > 0) {
-    std::string doubt = "the disk of " + candidate.name + " has damaged " +
-                        std::to_string(held.damaged_records) + " record(s)";
-    if (!held.damaged_packages.empty()) doubt += ", of " + Join(held.damaged_packages, ", ");
+    Msg doubt =
+        Msg("the disk of {} has damaged {} record(s)", {candidate.name, held.damaged_records});
+    if (!held.damaged_packages.empty())
+      doubt += Msg(", of {}", {Join(held.damaged_packages, ", ")});
     result->doubts.push_back(std::move(doubt));
   }
   if (!held.damaged_files.empty()) {
-    result->doubts.push_back("the disk of " + candidate.name +
-                             " has damaged files: " + held.damaged_files);
+    result->doubts.push_back(
+        Msg("the disk of {} has damaged files: {}", {candidate.name, held.damaged_files}));
   }
 }
 
@@ -70,16 +72,15 @@ void JudgeEnds(const std::vector<NodeFact>& promises, Completeness* result) {
   const bool waits = control.config.mode == Mode::kMaxProtection;
   if (waits && sound + control.config.RequiredMirrors() >= control.config.members.size()) return;
   for (const std::string& name : lost) {
-    result->doubts.push_back("the write-ahead log of " + name +
-                             " was missing or damaged, so it may have lost its newest records");
+    result->doubts.push_back(Msg(
+        "the write-ahead log of {} was missing or damaged, so it may have lost its newest records",
+        {name}));
   }
 }
 
 bool Answers(const NodeFact* node) { return node != nullptr && node->reachable; }
 
-Status Refuse(std::string why, std::string hint) {
-  return Status(Code::kInvalid, std::move(why), std::move(hint));
-}
+Status Refuse(const Msg& why, const Msg& hint) { return Status(Code::kInvalid, why, hint); }
 
 // A node that refuses the operator is alive. Nobody may depose it, or leave it out, as if it were
 // lost.
@@ -88,9 +89,11 @@ Status CheckAllowed(const std::vector<NodeFact>& nodes, const Request& request) 
     const bool concerned =
         node.is_primary || node.name == request.to || request.without.contains(node.name);
     if (node.refusal.empty() || !concerned) continue;
-    return Status(Code::kDenied, "node " + node.name + " answers, but refuses you: " + node.refusal,
-                  "let the people of " + node.name +
-                      " type the command, or ask them for the right in their access.toml");
+    return Status(
+        Code::kDenied,
+        Msg("node {} answers, but refuses you: {}", {node.name, Msg::Finished(node.refusal)}),
+        Msg("let the people of {} type the command, or ask them for the right in their access.toml",
+            {node.name}));
   }
   return Status::Ok();
 }
@@ -99,16 +102,16 @@ Status CheckCandidate(const std::vector<NodeFact>& nodes, const Request& request
                       const Config& latest) {
   const NodeFact* candidate = FindNode(nodes, request.to);
   if (latest.Find(request.to) == nullptr) {
-    return Refuse("node " + request.to + " does not belong to this log",
-                  "see the names in kembarctl status");
+    return Refuse(Msg("node {} does not belong to this log", {request.to}),
+                  Msg("see the names in kembarctl status"));
   }
   if (!Answers(candidate)) {
-    return Refuse("node " + request.to + " does not answer, so it cannot become primary",
-                  "give its address with --node, or fail over to a node that answers");
+    return Refuse(Msg("node {} does not answer, so it cannot become primary", {request.to}),
+                  Msg("give its address with --node, or fail over to a node that answers"));
   }
   if (candidate->held.durable_index == 0) {
-    return Refuse("node " + request.to + " holds nothing of this log",
-                  "fail over to a node that holds the log");
+    return Refuse(Msg("node {} holds nothing of this log", {request.to}),
+                  Msg("fail over to a node that holds the log"));
   }
   return Status::Ok();
 }
@@ -117,15 +120,18 @@ Status CheckWithout(const std::vector<NodeFact>& nodes, const Request& request,
                     const Config& latest) {
   for (const std::string& name : request.without) {
     if (latest.Find(name) == nullptr) {
-      return Refuse("node " + name + " (--without) does not belong to this log",
-                    "see the names in kembarctl status");
+      return Refuse(Msg("node {} (--without) does not belong to this log", {name}),
+                    Msg("see the names in kembarctl status"));
     }
     if (name == request.to) {
-      return Refuse("node " + name + " cannot be both --to and --without", "name another --to");
+      return Refuse(Msg("node {} cannot be both --to and --without", {name}),
+                    Msg("name another --to"));
     }
     if (Answers(FindNode(nodes, name))) {
-      return Refuse("node " + name + " answers, so it must not be left out",
-                    "use kembarctl switchover --to " + request.to + ", or drop --without " + name);
+      return Refuse(
+          Msg("node {} answers, so it must not be left out", {name}),
+          Msg("use kembarctl {} --to {}, or drop --without {}",
+              {request.command == "failover" ? "switchover" : request.command, request.to, name}));
     }
   }
   return Status::Ok();
@@ -146,10 +152,10 @@ Status CheckQuorum(const std::vector<NodeFact>& nodes, const Request& request, c
   }
   const uint32_t required = next.RequiredMirrors();
   if (answering >= required) return Status::Ok();
-  return Refuse("node " + request.to + " could not acknowledge anything: it needs " +
-                    std::to_string(required) + " mirror(s) and " + std::to_string(answering) +
-                    " answer (silent:" + silent + ")",
-                "if those sites are lost, add" + flags);
+  return Refuse(
+      Msg("node {} could not acknowledge anything: it needs {} mirror(s) and {} answer (silent:{})",
+          {request.to, required, answering, silent}),
+      Msg("if those sites are lost, add{}", {flags}));
 }
 
 // Nodes may have promised a higher epoch: in a failover that was cut off, or to this primary before
@@ -166,13 +172,13 @@ Status CheckSwitchover(const Request& request, const Plan& plan) {
   if (!request.switchover || plan.drains) return Status::Ok();
   if (plan.candidate_stopped) {
     return Refuse(plan.outlook.doubts.front(),
-                  "kembarctl repair --node " + request.to +
-                      ", or, if the log of this node is the right one, kembarctl failover --to " +
-                      request.to + " --accept-loss");
+                  Msg("kembarctl repair --node {}, or, if the log of this node is the right one, "
+                      "kembarctl {} --to {} --accept-loss",
+                      {request.to, request.command, request.to}));
   }
-  return Status(Code::kUnavailable, "primary " + plan.old_primary + " does not answer",
-                "if its site is lost: kembarctl failover --to " + request.to + " --without " +
-                    plan.old_primary);
+  return Status(Code::kUnavailable, Msg("primary {} does not answer", {plan.old_primary}),
+                Msg("if its site is lost: kembarctl {} --to {} --without {}",
+                    {request.command, request.to, plan.old_primary}));
 }
 
 std::vector<std::string> WithoutContact(const std::vector<NodeFact>& nodes) {
@@ -295,7 +301,7 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   RETURN_IF_ERROR(CheckAllowed(nodes, request));
   const NodeFact* latest = MostAdvanced(nodes);
   if (latest == nullptr) {
-    return Refuse("no node that answers holds this log", "check --node and --log");
+    return Refuse(Msg("no node that answers holds this log"), Msg("check --node and --log"));
   }
   const Config& config = latest->held.control.config;
   RETURN_IF_ERROR(CheckCandidate(nodes, request, config));
@@ -320,16 +326,17 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   const bool stays = plan.old_primary == request.to;
   if (plan.old_primary_answers && stays && request.without.empty() && !request.accept_loss &&
       !IsRefused(*old_primary, nodes)) {
-    return Refuse("node " + request.to + " is the primary already", "nothing has to be done");
+    return Refuse(Msg("node {} is the primary already", {request.to}),
+                  Msg("nothing has to be done"));
   }
   plan.drains = plan.old_primary_answers && !stays && !plan.candidate_stopped;
   plan.outlook = JudgeCompleteness(request.to, expected);
   if (plan.drains && plan.outlook.guest && (request.switchover || !request.accept_loss)) {
-    return Refuse(
-        "node " + request.to + " copies the log, but does not count yet",
-        IsRefused(*old_primary, nodes)
-            ? "first end the unfinished failover: kembarctl failover --to " + plan.old_primary
-            : "wait until kembarctl status shows that it is in sync");
+    return Refuse(Msg("node {} copies the log, but does not count yet", {request.to}),
+                  IsRefused(*old_primary, nodes)
+                      ? Msg("first end the unfinished failover: kembarctl failover --to {}",
+                            {plan.old_primary})
+                      : Msg("wait until kembarctl status shows that it is in sync"));
   }
   RETURN_IF_ERROR(CheckSwitchover(request, plan));
   return plan;
@@ -361,7 +368,7 @@ std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const 
     lines.push_back("  and that the disk of " + request.to + " is not an old copy or a snapshot");
   } else {
     lines.push_back("NOT provably complete: " + held + ", and");
-    for (const std::string& doubt : plan.outlook.doubts) lines.push_back("  - " + doubt);
+    for (const Msg& doubt : plan.outlook.doubts) lines.push_back("  - " + doubt.English());
     if (!plan.outlook.records_proven) lines.push_back(LossLine(candidate));
   }
   AddConsequences(request, plan, &lines);

@@ -75,7 +75,9 @@ struct Request {
   bool accept_loss = false;  // go on although acknowledged records may be missing
   bool emergency = false;    // accept a loss although no second person agrees
   bool switchover = false;   // only if the present primary answers, so that nothing is lost
-  std::string reason = {};   // `reason` and `actor` are recorded in the log
+  // The one that the operator has typed, for the hints that tell him to type it again.
+  std::string command = "failover";
+  std::string reason = {};  // `reason` and `actor` are recorded in the log
   std::string actor = {};
 };
 

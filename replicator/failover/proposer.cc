@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "replicator/base/check.h"
+#include "replicator/base/join.h"
+#include "replicator/base/msg.h"
 #include "replicator/log/epoch_history.h"
 
 namespace kembar::failover {
@@ -38,19 +40,21 @@ Status CheckCaughtUp(const std::vector<NodeFact>& nodes, const std::string& prim
   const NodeFact* to = FindNode(nodes, candidate);
   for (const auto& [node, name] : {std::pair(from, primary), std::pair(to, candidate)}) {
     if (node == nullptr || !node->reachable) {
-      return Status(Code::kUnavailable, name + " does not answer any more");
+      return Status(Code::kUnavailable, Msg("{} does not answer any more", {name}));
     }
   }
-  if (!from->is_primary) return {Code::kNotPrimary, primary + " is not the primary any more"};
+  if (!from->is_primary)
+    return {Code::kNotPrimary, Msg("{} is not the primary any more", {primary})};
   const uint64_t held_there = to->held.durable_index;
   if (held_there == from->last_index && from->held.durable_index == from->last_index) return {};
-  const std::string held = candidate + " holds " + std::to_string(held_there) + " records, " +
-                           primary + " " + std::to_string(from->last_index);
-  return Status(Code::kTimeout, held,
-                held_there < from->last_index
-                    ? "wait until kembarctl status shows that it is in sync"
-                    : "if the log of " + candidate + " is the right one: kembarctl failover --to " +
-                          candidate + " --accept-loss");
+  const Msg held =
+      Msg("{} holds {} records, {} {}", {candidate, held_there, primary, from->last_index});
+  return Status(
+      Code::kTimeout, held,
+      held_there < from->last_index
+          ? Msg("wait until kembarctl status shows that it is in sync")
+          : Msg("if the log of {} is the right one: kembarctl failover --to {} --accept-loss",
+                {candidate, candidate}));
 }
 
 }  // namespace
@@ -86,8 +90,8 @@ Proposer::Next Proposer::Fail(Status status) {
 
 Proposer::Next Proposer::OnResumed(const Answer& answer) {
   if (!As<Paused>(answer).status.ok() && !fenced_) {
-    result_.notes.push_back(plan_.old_primary + " takes records again by itself within " +
-                            std::to_string(kPauseMs / 1000) + " s");
+    result_.notes.push_back(
+        Msg("{} takes records again by itself within {} s", {plan_.old_primary, kPauseMs / 1000}));
   }
   return std::nullopt;
 }
@@ -129,32 +133,37 @@ bool Proposer::AwaitsDocuments(const Completeness& proof) const {
 Status Proposer::CheckLoss(const Completeness& proof) {
   if (proof.proven() || request_.accept_loss || !AssuranceOf(request_, proof).empty()) return {};
   result_.better = proof.better;
-  std::string why = "not provably complete: " + proof.doubts.front();
+  Msg why = Msg("not provably complete: {}", {proof.doubts.front()});
   if (fenced_) {
-    why += "; the nodes are fenced, so the log has no primary until a failover completes";
+    why =
+        Msg("{}; the nodes are fenced, so the log has no primary until a failover completes", {why})
+            .English();
   }
   const std::string regardless = Command() + " --accept-loss";
-  std::string hint = "bring a node back that holds more, or go on regardless: " + regardless;
+  Msg hint = Msg("bring a node back that holds more, or go on regardless: {}", {regardless});
   if (plan_.candidate_stopped) {
-    hint = "if the log of the primary is the right one: kembarctl repair --node " + request_.to +
-           "; if the log of " + request_.to + " is: " + regardless;
+    hint =
+        Msg("if the log of the primary is the right one: kembarctl repair --node {}; if the log of "
+            "{} is: {}",
+            {request_.to, request_.to, regardless});
   } else if (!proof.better.empty()) {
-    hint = "fail over to " + proof.better + ", or go on regardless: " + regardless;
+    hint = Msg("fail over to {}, or go on regardless: {}", {proof.better, regardless});
   } else if (proof.records_proven) {
-    hint = "wait until " + request_.to + " has its documents, or go on regardless: " + regardless;
+    hint =
+        Msg("wait until {} has its documents, or go on regardless: {}", {request_.to, regardless});
   }
   return Status(Code::kInvalid, std::move(why), std::move(hint));
 }
 
 std::string Proposer::Command() const {
-  std::string command = "kembarctl failover --to " + request_.to;
+  std::string command = "kembarctl " + request_.command + " --to " + request_.to;
   for (const std::string& name : request_.without) command += " --without " + name;
   return command;
 }
 
 Proposer::Next Proposer::OnConfirmed(const Answer& answer) {
   const Confirmed& confirmed = As<Confirmed>(answer);
-  if (!confirmed.yes) return Fail({Code::kCancelled, "not confirmed; nothing was changed"});
+  if (!confirmed.yes) return Fail({Code::kCancelled, Msg("not confirmed; nothing was changed")});
   account_ = confirmed.account;
   deadline_ms_ = now_ms_ + timeout_ms_;
   if (!plan_.drains) return BeginFence(request_.to, plan_.epoch, plan_.old_epoch);
@@ -191,9 +200,10 @@ Proposer::Next Proposer::OnDraining(const Answer& answer) {
 
 Proposer::Next Proposer::GiveUpDrain(const Status& why) {
   if (request_.switchover || !request_.accept_loss) {
-    return Fail(why.Prepend("switchover given up, " + plan_.old_primary + " goes on as primary"));
+    return Fail(
+        why.Prepend(Msg("switchover given up, {} goes on as primary", {plan_.old_primary})));
   }
-  result_.notes.push_back(why.ToString() + "; went on regardless, because of --accept-loss");
+  result_.notes.push_back(Msg("{}; went on regardless, because of --accept-loss", {why.Told()}));
   return Do(AskStatus{}, &Proposer::OnLookAfterDrain);
 }
 
@@ -231,8 +241,8 @@ Proposer::Next Proposer::OnCandidateFenced(const Answer& answer) {
   CHECK(answers.size() == 1);
   if (const Status status = answers.front().status(); !status.ok()) {
     if (status.code() == Code::kFenced) return RetryFence(status);
-    if (handing_back_) return FailHandBack(status.message());
-    return Fail({status.code(), status.message(), "see kembarctl status, then: " + Command()});
+    if (handing_back_) return FailHandBack(status.what());
+    return Fail({status.code(), status.what(), Msg("see kembarctl status, then: {}", {Command()})});
   }
   promises_ = {*answers.front()};
   fenced_ = true;
@@ -262,8 +272,8 @@ Proposer::Next Proposer::OnOthersFenced(const Answer& answer) {
 
 Proposer::Next Proposer::RetryFence(const Status& refusal) {
   if (++attempts_ >= kAttemptsMax || now_ms_ >= deadline_ms_) {
-    return Fail({Code::kFenced, "another failover is under way: " + refusal.message(),
-                 "agree on one operator and try again"});
+    return Fail({Code::kFenced, Msg("another failover is under way: {}", {refusal.what()}),
+                 Msg("agree on one operator and try again")});
   }
   return Do(AskStatus{}, &Proposer::OnLookAfterRefusal, std::max<int64_t>(Backoff(1'000), 50));
 }
@@ -283,18 +293,19 @@ Proposer::Next Proposer::OnLookAfterRefusal(const Answer& answer) {
 
 Proposer::Next Proposer::FailOvertaken(const std::string& primary, uint64_t epoch) {
   return Fail({Code::kFenced,
-               "another failover has made " + primary + " primary in epoch " + EpochText(epoch),
-               "see kembarctl status"});
+               Msg("another failover has made {} primary in epoch {}", {primary, EpochText(epoch)}),
+               Msg("see kembarctl status")});
 }
 
 Proposer::Next Proposer::OnPromises() {
   const NodeFact* latest = MostAdvanced(promises_);
-  if (latest == nullptr) return Fail({Code::kInternal, "no promise holds a record"});
+  if (latest == nullptr) return Fail({Code::kInternal, Msg("no promise holds a record")});
   const Completeness proof = JudgeCompleteness(candidate_, promises_);
   if (handing_back_) {
     if (!proof.records_proven) return FailHandBack(proof.doubts.front());
     state_ = latest->held.control;
-    state_.reason = "goes on; a failover to " + request_.to + " happened at the same time";
+    state_.reason =
+        Msg("goes on; a failover to {} happened at the same time", {request_.to}).English();
     state_.actor = request_.actor;
     state_.known.clear();
     state_.lossy = false;
@@ -322,11 +333,12 @@ Proposer::Next Proposer::HandBack(const NodeFact& latest) {
                     MakeEpoch(EpochNumber(epoch_) + 1, EpochDirectory(last)), last);
 }
 
-Proposer::Next Proposer::FailHandBack(const std::string& why) {
-  return Fail({Code::kFenced,
-               "another failover to " + candidate_ +
-                   " happened at the same time, and the log has no primary now: " + why,
-               "agree on one operator, then: kembarctl failover --to " + candidate_});
+Proposer::Next Proposer::FailHandBack(const Msg& why) {
+  return Fail(
+      {Code::kFenced,
+       Msg("another failover to {} happened at the same time, and the log has no primary now: {}",
+           {candidate_, why}),
+       Msg("agree on one operator, then: kembarctl failover --to {}", {candidate_})});
 }
 
 ControlState Proposer::NextState(const NodeFact& latest, const Completeness& proof) const {
@@ -345,7 +357,7 @@ ControlState Proposer::NextState(const NodeFact& latest, const Completeness& pro
   state.reason = request_.reason;
   state.actor = request_.actor;
   state.known = Join(account_, "\n");
-  for (const std::string& doubt : proof.doubts) state.known += "\naccepted: " + doubt;
+  for (const Msg& doubt : proof.doubts) state.known += "\naccepted: " + doubt.English();
   return state;
 }
 
@@ -360,14 +372,15 @@ Proposer::Next Proposer::OnPromoted(const Answer& answer) {
     return Do(Promote{candidate_, epoch_, state_}, &Proposer::OnPromoted, Backoff(500));
   }
   if (!status.ok()) {
-    return Fail({status.code(), status.message(), "the log has no primary now; run: " + Command()});
+    return Fail(
+        {status.code(), status.what(), Msg("the log has no primary now; run: {}", {Command()})});
   }
   if (handing_back_) {
     return Fail({Code::kFenced,
-                 "another failover has made " + candidate_ +
-                     " primary at the same time; it goes on as primary in epoch " +
-                     EpochText(epoch_),
-                 "see kembarctl status"});
+                 Msg("another failover has made {} primary at the same time; it goes on as primary "
+                     "in epoch {}",
+                     {candidate_, EpochText(epoch_)}),
+                 Msg("see kembarctl status")});
   }
   result_.epoch = epoch_;
   result_.from_index = promoted.from_index;
@@ -392,14 +405,13 @@ Proposer::Next Proposer::OnFirstCommit(const Answer& answer) {
   }
   if (answers && !node->promised_to.empty() && (!stands || node->promised_to != candidate_)) {
     return Fail({Code::kFenced,
-                 candidate_ + " became primary, but another failover followed at once: it has " +
-                     "promised epoch " + EpochText(node->promised_epoch) + " to " +
-                     node->promised_to,
-                 "see kembarctl status"});
+                 Msg("{} became primary, but another failover followed at once: it has promised "
+                     "epoch {} to {}",
+                     {candidate_, EpochText(node->promised_epoch), node->promised_to}),
+                 Msg("see kembarctl status")});
   }
-  result_.notes.push_back(candidate_ +
-                          " is primary but has not acknowledged anything yet; see kembarctl "
-                          "status");
+  result_.notes.push_back(Msg(
+      "{} is primary but has not acknowledged anything yet; see kembarctl status", {candidate_}));
   return std::nullopt;
 }
 

@@ -97,8 +97,8 @@ struct ProposerResult {
   bool lossless = false;       // it is proven that nothing was lost
   std::string assurance;       // what the operator vouched for, because it is not proven
   bool acknowledging = false;  // false: the new primary has not yet acknowledged anything
-  std::string better;  // the node that holds more than the candidate, if that was the refusal
-  std::vector<std::string> notes;  // what else the operator should know
+  std::string better;      // the node that holds more than the candidate, if that was the refusal
+  std::vector<Msg> notes;  // what else the operator should know
 };
 
 class Proposer {
@@ -140,7 +140,7 @@ class Proposer {
   Next FailOvertaken(const std::string& primary, uint64_t epoch);
   Next OnPromises();
   Next HandBack(const NodeFact& latest);
-  Next FailHandBack(const std::string& why);
+  Next FailHandBack(const Msg& why);
   Next OnPromoted(const Answer& answer);
   Next OnFirstCommit(const Answer& answer);
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -56,7 +57,7 @@ ArchiveReport DecodeArchiveReport(std::string_view payload) try {
       .damaged_step = json.at("damaged_step").get<uint64_t>(),
       .given_up = json.at("given_up").get<bool>()};
 } catch (const nlohmann::ordered_json::exception&) {
-  return {.damage = "its report cannot be read"};
+  return {.damage = Msg("its report cannot be read").English()};
 }
 
 std::vector<Alarm> ArchiveAlarms(const ArchiveReport& report, int64_t now_us) {

@@ -24,14 +24,11 @@ constexpr ConditionInfo Row(Condition condition, std::string_view id, Severity s
 }
 
 // Advice that several rows give.
-inline constexpr Words kMakeRoom = {
-    "make room on the disk or enlarge it; never delete anything in Kembar's own folder",
-    "kosongkan atau perbesar disk; jangan menghapus apa pun di folder milik Kembar"};
-inline constexpr Words kCallThatSite = {"call that site, and check the line between the sites",
-                                        "telepon situs itu, dan periksa saluran antarsitus"};
-inline constexpr Words kUseSameVersion = {
-    "use the same version of kembarctl as the sites",
-    "pakai kembarctl dengan versi yang sama seperti situs-situs itu"};
+inline constexpr Words kMakeRoom =
+    Words("make room on the disk or enlarge it; never delete anything in Kembar's own folder");
+inline constexpr Words kCallThatSite =
+    Words("call that site, and check the line between the sites");
+inline constexpr Words kUseSameVersion = Words("use the same version of kembarctl as the sites");
 
 // The number in each row is ConditionInfo::runbook.
 std::span<const ConditionInfo> NodeRows();   // what a node sees of itself

@@ -52,8 +52,8 @@ std::string_view SeverityName(Severity severity) {
 }
 
 std::string SeverityWord(Severity severity, Language language) {
-  constexpr std::string_view kWords[] = {"Safe", "Warning", "Critical", "Unknown"};
-  return Translate(kWords[static_cast<size_t>(severity)], language);
+  constexpr Words kWords[] = {Words("Safe"), Words("Warning"), Words("Critical"), Words("Unknown")};
+  return std::string(PatternIn(language, kWords[static_cast<size_t>(severity)]));
 }
 
 std::span<const ConditionInfo> Conditions() {
@@ -76,18 +76,22 @@ const ConditionInfo* FindCondition(std::string_view id, size_t places) {
 
 Severity SeverityOf(const Alarm& alarm) { return InfoOf(alarm.condition).severity; }
 
-std::string AlarmText(const Alarm& alarm, Language language) {
-  std::vector<std::string> values = alarm.values;
-  for (std::string& value : values) {  // an amount is stored as English writes it
-    if (!value.starts_with("Rp ")) continue;
-    std::erase(value, ',');
-    value = RupiahText(value.substr(3), language);
+// Values are sent and stored as English writes them.
+Msg AlarmMsg(const Alarm& alarm) {
+  std::vector<Msg> values;
+  for (std::string value : alarm.values) {
+    if (value.starts_with("Rp ")) {
+      std::erase(value, ',');
+      values.push_back(RupiahMsg(value.substr(3)));
+    } else {
+      values.push_back(value.find(' ') == value.npos ? Msg::Plain(value) : Msg::Finished(value));
+    }
   }
-  std::string text = Fill(InfoOf(alarm.condition).sentence.In(language), values);
-  if (!alarm.source.empty()) text = alarm.source + ": " + text;
-  if (alarm.since_us == 0) return text;
-  return text + " (" +
-         Fill(Translate("since {}", language), {MomentText(alarm.since_us, 0, language)}) + ")";
+  Msg text(Msg::Kind::kPattern, std::string(InfoOf(alarm.condition).sentence.english),
+           std::move(values));
+  if (!alarm.source.empty()) text = Msg::Plain(alarm.source) + ": " + text;
+  return alarm.since_us == 0 ? text
+                             : text + " (" + Msg("since {}", {MomentMsg(alarm.since_us, 0)}) + ")";
 }
 
 std::string AlarmLines(const Alarm& alarm) {

@@ -186,7 +186,10 @@ struct Alarm {
 
 Severity SeverityOf(const Alarm& alarm);
 // The sentence with the alarm's values. For a capture it also gives the source and the start time.
-std::string AlarmText(const Alarm& alarm, Language language = Language::kEnglish);
+Msg AlarmMsg(const Alarm& alarm);
+inline std::string AlarmText(const Alarm& alarm, Language language = Language::kEnglish) {
+  return TextIn(language, AlarmMsg(alarm));
+}
 // For /healthz: one line with the severity and the sentence, and one with the advice.
 std::string AlarmLines(const Alarm& alarm);
 

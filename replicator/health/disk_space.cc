@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "replicator/base/config_text.h"
+#include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -48,9 +49,9 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
     if (now->full) {
       space.refused = kDiskNearlyFull;
     } else if (share.quota_bytes != 0 && space.bytes > share.quota_bytes) {
-      space.refused = "over its quota of " + SizeText(share.quota_bytes);
+      space.refused = Msg("over its quota of {}", {SizeText(share.quota_bytes)}).English();
     } else if (others != 0 && now->free_bytes < reserve + others + (was_refused ? slack : 0)) {
-      space.refused = "what is free on the disk is reserved for other logs";
+      space.refused = Msg("what is free on the disk is reserved for other logs").English();
     }
   }
 }

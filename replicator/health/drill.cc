@@ -5,6 +5,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -66,7 +67,7 @@ Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
     const auto* const known = std::find(kWords.begin(), kWords.end(), result);
     if (known != kWords.end()) drill.result = static_cast<DrillResult>(known - kWords.begin());
   } catch (const Json::exception&) {
-    drill.troubles = {"its result cannot be read"};
+    drill.troubles = {Msg("its result cannot be read").English()};
   }
   return drill;
 }
@@ -78,7 +79,7 @@ std::string EncodeReadiness(const std::vector<std::string>& lacks) {
 std::vector<std::string> DecodeReadiness(std::string_view payload) try {
   return Json::parse(payload.begin(), payload.end()).at("lacks").get<std::vector<std::string>>();
 } catch (const Json::exception&) {
-  return {"its report cannot be read"};
+  return {Msg("its report cannot be read").English()};
 }
 
 bool IsDrillDue(const DrillsSeen& seen, int64_t every_days, int64_t now_us) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -68,7 +69,7 @@ StandbyHeartbeat DecodeStandbyHeartbeat(std::string_view payload, const std::str
           .alarms = DecodeTrouble(alarms.dump(), standby)};
 } catch (const nlohmann::json::exception&) {
   const Alarm unreadable{.condition = Condition::kSinkFails,
-                         .values = {"its report cannot be read"},
+                         .values = {Msg("its report cannot be read").English()},
                          .source = standby};
   return {.every_s = kHeartbeatMaxS, .alarms = {unreadable}};
 }

@@ -9,39 +9,26 @@ namespace kembar {
 namespace {
 
 // The words of the evidence.
-constexpr Words kFedBy = {"the log is fed by {}", "log diisi oleh {}"};
-constexpr Words kCapturesNothing = {"the log captures nothing: only imports and appends feed it",
-                                    "log ini tidak merekam apa pun: isinya hanya dari impor dan "
-                                    "penambahan manual"};
-constexpr Words kCapturedUntil = {"{} is captured up to {}", "{} terekam sampai {}"};
-constexpr Words kCapturedLongAgo = {"{} is captured only up to {}", "{} hanya terekam sampai {}"};
-constexpr Words kHeldUntil = {"the records and documents up to {} are in {}",
-                              "catatan dan dokumen sampai {} ada di {}"};
-constexpr Words kNothingHeld = {"no other site is known to hold a complete copy",
-                                "belum ada situs lain yang diketahui menyimpan salinan lengkap"};
-constexpr Words kStandbyWorks = {"the warm standby {} works", "salinan siaga {} bekerja"};
-constexpr Words kStandbyBroken = {"the warm standby {} does not work as it should",
-                                  "salinan siaga {} tidak bekerja sebagaimana mestinya"};
-constexpr Words kNotifyWorks = {"messages from {} reach their receivers",
-                                "pesan dari {} sampai ke penerimanya"};
-constexpr Words kNotifyBroken = {"messages from {} do not reach everybody",
-                                 "pesan dari {} tidak sampai ke semua orang"};
-constexpr Words kDrillPassed = {"the last restore drill has passed",
-                                "uji pemulihan terakhir berhasil"};
-constexpr Words kDrillNotDue = {"no restore drill is overdue",
-                                "tidak ada uji pemulihan yang terlambat"};
-constexpr Words kArchiveWritten = {"the archive {} holds the log as it was at {}",
-                                   "arsip {} menyimpan log ini sebagaimana pada {}"};
-constexpr Words kArchiveBegun = {"the first run of the archive {} is not overdue",
-                                 "penulisan pertama arsip {} belum terlambat"};
-constexpr Words kNoAlarmOpen = {"no alarm is open", "tidak ada alarm yang aktif"};
-constexpr Words kAlarmsOpen = {"an alarm is open", "ada alarm yang aktif"};
-constexpr Words kSafeAsOfLastRecord = {
-    "all tender data up to {} is stored in {}. That is the last record: this log captures nothing",
-    "semua data tender sampai {} tersimpan di {}. Itu catatan terakhir: log ini tidak merekam apa "
-    "pun"};
-constexpr Words kUnknownAlarm = {"a site raises an alarm that this version does not know",
-                                 "sebuah situs memberi alarm yang tidak dikenal versi ini"};
+constexpr Words kFedBy = Words("the log is fed by {}");
+constexpr Words kCapturesNothing =
+    Words("the log captures nothing: only imports and appends feed it");
+constexpr Words kCapturedUntil = Words("{} is captured up to {}");
+constexpr Words kCapturedLongAgo = Words("{} is captured only up to {}");
+constexpr Words kHeldUntil = Words("the records and documents up to {} are in {}");
+constexpr Words kNothingHeld = Words("no other site is known to hold a complete copy");
+constexpr Words kStandbyWorks = Words("the warm standby {} works");
+constexpr Words kStandbyBroken = Words("the warm standby {} does not work as it should");
+constexpr Words kNotifyWorks = Words("messages from {} reach their receivers");
+constexpr Words kNotifyBroken = Words("messages from {} do not reach everybody");
+constexpr Words kDrillPassed = Words("the last restore drill has passed");
+constexpr Words kDrillNotDue = Words("no restore drill is overdue");
+constexpr Words kArchiveWritten = Words("the archive {} holds the log as it was at {}");
+constexpr Words kArchiveBegun = Words("the first run of the archive {} is not overdue");
+constexpr Words kNoAlarmOpen = Words("no alarm is open");
+constexpr Words kAlarmsOpen = Words("an alarm is open");
+constexpr Words kSafeAsOfLastRecord = Words(
+    "all tender data up to {} is stored in {}. That is the last record: this log captures nothing");
+constexpr Words kUnknownAlarm = Words("a site raises an alarm that this version does not know");
 
 const Alarm* FindAlarmOf(const std::vector<Alarm>& alarms, std::initializer_list<Condition> any) {
   const auto found = std::ranges::find_if(
@@ -83,9 +70,9 @@ class SafetyJudge {
   // `values` gives the values of the words in a language.
   template <class Values>
   void Add(std::string name, bool ok, int64_t time_us, const Words& words, const Values& values) {
-    verdict_.evidence.push_back({std::move(name), ok, time_us,
-                                 Fill(words.english, values(Language::kEnglish)),
-                                 Fill(words.indonesian, values(Language::kIndonesian))});
+    verdict_.evidence.push_back(
+        {std::move(name), ok, time_us, Fill(words.english, values(Language::kEnglish)),
+         Fill(PatternIn(Language::kIndonesian, words), values(Language::kIndonesian))});
   }
   void Add(std::string name, bool ok, int64_t time_us, const Words& words) {
     Add(std::move(name), ok, time_us, words, [](Language) { return std::vector<std::string>(); });
@@ -167,7 +154,7 @@ class SafetyJudge {
     if (!ok) return AddFailed("sites", verdict_.safe_until_us, symptoms_.back());
     Add("sites", true, verdict_.safe_until_us, kHeldUntil, [this](Language language) {
       return std::vector{MomentText(verdict_.safe_until_us, 0, language),
-                         InSites(verdict_.mirrors, language)};
+                         TextIn(language, InSites(verdict_.mirrors))};
     });
   }
 
@@ -254,7 +241,7 @@ LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
 
 std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language language) {
   if (!verdict.safe) {
-    if (verdict.reasons.empty()) return std::string(kUnknownAlarm.In(language));
+    if (verdict.reasons.empty()) return std::string(PatternIn(language, kUnknownAlarm));
     return AlarmText(verdict.reasons.front(), language);
   }
   std::vector<std::string> names;
@@ -264,16 +251,16 @@ std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language 
     }
   }
   const std::vector<std::string> values = {MomentText(verdict.safe_until_us, now_us, language),
-                                           InSites(names, language)};
-  if (verdict.captures_nothing) return Fill(kSafeAsOfLastRecord.In(language), values);
-  return Fill(Translate("all tender data up to {} is stored in {}", language), values);
+                                           TextIn(language, InSites(names))};
+  if (verdict.captures_nothing) return Fill(PatternIn(language, kSafeAsOfLastRecord), values);
+  return Fill(PatternIn(language, Words("all tender data up to {} is stored in {}")), values);
 }
 
 std::string MomentSentence(const LogVerdict& verdict, int64_t now_us, Language language) {
   if (verdict.safe_until_us == 0) return {};
-  return Fill(
-      Translate("Data up to {} is safe in {}.", language),
-      {MomentText(verdict.safe_until_us, now_us, language), InSites(verdict.mirrors, language)});
+  return Fill(PatternIn(language, Words("Data up to {} is safe in {}.")),
+              {MomentText(verdict.safe_until_us, now_us, language),
+               TextIn(language, InSites(verdict.mirrors))});
 }
 
 }  // namespace kembar

@@ -29,7 +29,7 @@ Status Endpoint::Receive(std::string_view packet, int64_t now_us) {
   if (head.kept.has_value() == link_.heard_kept ||
       (link_.heard_resumed ? head.resumed.has_value()
                            : !head.resumed && head.body == Body::kPieces)) {
-    return {Code::kInvalid, "packet: the beginning of the link is out of order"};
+    return {Code::kInvalid, Msg("packet: the beginning of the link is out of order")};
   }
   RETURN_IF_ERROR(sender_.Acknowledged(head.acknowledged, now_us));
   if (head.kept) {

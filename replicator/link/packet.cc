@@ -14,7 +14,7 @@ constexpr unsigned kKeptBit = 16;
 constexpr unsigned kResumedBit = 32;
 constexpr unsigned kUnknownBits = 64 | 128;
 
-Status BadPacket(const char* what) { return {Code::kInvalid, std::string("packet: ") + what}; }
+Status BadPacket(const Msg& what) { return {Code::kInvalid, Msg("packet: {}", {what})}; }
 
 void WriteParts(const Parts& parts, ByteWriter* out) {
   out->Varint(parts.size());
@@ -68,8 +68,9 @@ Result<Head> ReadHead(std::string_view* packet) {
   if ((bits & kAcknowledgedBit) != 0) head.acknowledged = in.Varint();
   if ((bits & kKeptBit) != 0) head.kept = ReadParts(&in);
   if ((bits & kResumedBit) != 0) head.resumed = ReadParts(&in);
-  if (!in.ok() || (bits & kUnknownBits) != 0) return BadPacket("its head is malformed");
-  if (in.AtEnd() != (head.body == Body::kNone)) return BadPacket("its body does not fit its head");
+  if (!in.ok() || (bits & kUnknownBits) != 0) return BadPacket(Msg("its head is malformed"));
+  if (in.AtEnd() != (head.body == Body::kNone))
+    return BadPacket(Msg("its body does not fit its head"));
   *packet = in.rest();
   return head;
 }
@@ -77,9 +78,9 @@ Result<Head> ReadHead(std::string_view* packet) {
 Result<std::vector<std::string_view>> ReadMessages(std::string_view body) {
   std::vector<std::string_view> messages;
   for (ByteReader in(body); !in.AtEnd();) {
-    if (messages.size() == kItemsInPacketMax) return BadPacket("it has too many messages");
+    if (messages.size() == kItemsInPacketMax) return BadPacket(Msg("it has too many messages"));
     messages.push_back(in.Str());
-    if (!in.ok()) return BadPacket("a message is cut short");
+    if (!in.ok()) return BadPacket(Msg("a message is cut short"));
   }
   return messages;
 }
@@ -87,15 +88,15 @@ Result<std::vector<std::string_view>> ReadMessages(std::string_view body) {
 Result<std::vector<Piece>> ReadPieces(std::string_view body) {
   std::vector<Piece> pieces;
   for (ByteReader in(body); !in.AtEnd();) {
-    if (pieces.size() == kItemsInPacketMax) return BadPacket("it has too many pieces");
+    if (pieces.size() == kItemsInPacketMax) return BadPacket(Msg("it has too many pieces"));
     Piece& piece = pieces.emplace_back();
     piece.parcel = in.Varint();
     piece.size = in.Varint();
     if (piece.size != 0) piece.plain_size = in.Varint();
     piece.data = in.Str();
-    if (!in.ok() || piece.data.empty()) return BadPacket("a piece is empty or cut short");
+    if (!in.ok() || piece.data.empty()) return BadPacket(Msg("a piece is empty or cut short"));
     if (piece.size > kParcelBytesMax || piece.plain_size > kParcelBytesMax) {
-      return BadPacket("a parcel is too large");
+      return BadPacket(Msg("a parcel is too large"));
     }
   }
   return pieces;

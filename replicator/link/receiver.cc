@@ -27,16 +27,17 @@ Status Receiver::TakeMessages(std::string_view bytes) {
 Status Receiver::TakePiece(const Piece& piece) {
   const bool is_first = piece.size != 0;
   if (is_first == open_.contains(piece.parcel)) {
-    return {Code::kInvalid, "packet: a parcel begins twice, or has no beginning"};
+    return {Code::kInvalid, Msg("packet: a parcel begins twice, or has no beginning")};
   }
   if ((is_first && open_.size() == kOpenParcelsMax) ||
       parts_bytes_ + piece.data.size() > kPartsBytesMax) {
-    return {Code::kInvalid, "packet: too much is under way at the same time"};
+    return {Code::kInvalid, Msg("packet: too much is under way at the same time")};
   }
   Parcel& parcel = open_[piece.parcel];
   if (is_first) parcel = {.bytes = {}, .size = piece.size, .plain_size = piece.plain_size};
   const size_t arrived = parcel.bytes.size() + piece.data.size();
-  if (arrived > parcel.size) return {Code::kInvalid, "packet: a parcel is longer than it said"};
+  if (arrived > parcel.size)
+    return {Code::kInvalid, Msg("packet: a parcel is longer than it said")};
   // Memory follows the bytes that have arrived, and not the size that the peer has announced.
   if (arrived > parcel.bytes.capacity()) parcel.bytes.reserve(std::min(parcel.size, 4 * arrived));
   parcel.bytes += piece.data;
@@ -66,7 +67,7 @@ Status Receiver::Resume(const Parts& resumed) {
   parts_bytes_ = 0;
   for (const auto& [id, parcel] : open_) parts_bytes_ += parcel.bytes.size();
   if (parts() == resumed) return {};
-  return {Code::kInvalid, "packet: a parcel goes on that was not kept"};
+  return {Code::kInvalid, Msg("packet: a parcel goes on that was not kept")};
 }
 
 }  // namespace kembar::link

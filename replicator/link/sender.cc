@@ -222,7 +222,7 @@ void Sender::Begin(SendRank rank, const Queue::Item& item, int64_t now_us) {
 
 Status Sender::Acknowledged(uint64_t packets, int64_t now_us) {
   if (packets > flights_.size()) {
-    return {Code::kInvalid, "packet: it acknowledges more than was sent"};
+    return {Code::kInvalid, Msg("packet: it acknowledges more than was sent")};
   }
   if (packets == 0) return {};
   for (; packets > 0; --packets) {

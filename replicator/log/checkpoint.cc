@@ -52,7 +52,7 @@ std::string FormatCheckpoint(const Checkpoint& checkpoint) {
 }
 
 Result<Checkpoint> ParseCheckpoint(std::string_view text) {
-  const Status malformed(Code::kInvalid, "not a checkpoint: it has not origin, size and root");
+  const Status malformed(Code::kInvalid, Msg("not a checkpoint: it has not origin, size and root"));
   std::string_view rest = text;
   Checkpoint checkpoint;
   checkpoint.origin = CutBefore('\n', &rest);

@@ -114,10 +114,9 @@ bool ReadValue(std::string_view text, std::vector<Member>* out) {
          ReadValue(text, &member.address);
 }
 
-Status Corrupt(size_t line, std::string_view why, std::string_view key = {}) {
-  std::string text = "control text line " + std::to_string(line) + ": " + std::string(why);
-  if (!key.empty()) text += " " + std::string(key);
-  return {Code::kCorrupt, std::move(text)};
+Status Corrupt(size_t line, const Msg& why, std::string_view key = {}) {
+  const Msg text = Msg("control text line {}: {}", {line, why});
+  return {Code::kCorrupt, key.empty() ? text : text + " " + Msg::Plain(key)};
 }
 
 }  // namespace
@@ -164,37 +163,37 @@ Status ValidateNodeName(std::string_view name) {
     return byte > 0x20 && byte != 0x7f;
   });
   if (!name.empty() && name.size() <= kNameBytesMax && printable) return {};
-  return {Code::kInvalid, "node name \"" + Escape(name.substr(0, 80)) +
-                              "\" is empty, too long, or has a space or control character"};
+  return {Code::kInvalid,
+          Msg("node name \"{}\" is empty, too long, or has a space or control character",
+              {Escape(name.substr(0, 80))})};
 }
 
 Status ValidateConfig(const Config& config) {
-  if (config.members.empty()) return {Code::kInvalid, "no members"};
+  if (config.members.empty()) return {Code::kInvalid, Msg("no members")};
   if (config.members.size() + config.left_out.size() > kMembersMax) {
-    return {Code::kInvalid, "more than " + std::to_string(kMembersMax) + " nodes"};
+    return {Code::kInvalid, Msg("more than {} nodes", {kMembersMax})};
   }
   std::set<std::string> names;
   for (const Member& member : config.Nodes()) {
     RETURN_IF_ERROR(ValidateNodeName(member.name));
     if (member.address.size() > kNameBytesMax) {
-      return {Code::kInvalid, "the address of node " + member.name + " is too long"};
+      return {Code::kInvalid, Msg("the address of node {} is too long", {member.name})};
     }
     if (!names.insert(member.name).second) {
-      return {Code::kInvalid, "node " + member.name + " is named twice"};
+      return {Code::kInvalid, Msg("node {} is named twice", {member.name})};
     }
   }
   return Status::Ok();
 }
 
 Status ValidateControl(const ControlState& state) {
-  RETURN_IF_ERROR(ValidateConfig(state.config).Prepend("config"));
+  RETURN_IF_ERROR(ValidateConfig(state.config).Prepend(Msg("config")));
   const std::string order = state.order.value_or("");
   for (const std::string* text :
        {&state.log_uuid, &state.primary, &state.assurance, &state.reason, &state.actor,
         &state.approved_by, &state.known, &state.unknown, &order}) {
     if (text->size() <= kControlTextBytesMax) continue;
-    return {Code::kInvalid,
-            "a text is longer than " + std::to_string(kControlTextBytesMax) + " bytes"};
+    return {Code::kInvalid, Msg("a text is longer than {} bytes", {kControlTextBytesMax})};
   }
   return {};
 }
@@ -218,23 +217,23 @@ Result<ControlState> DecodeControl(std::string_view text) {
   while (!text.empty()) {
     ++line;
     size_t end = text.find('\n');
-    if (end == std::string_view::npos) return Corrupt(line, "cut short");
+    if (end == std::string_view::npos) return Corrupt(line, Msg("cut short"));
     std::string_view whole = text.substr(0, end);
     text.remove_prefix(end + 1);
     size_t equals = whole.find('=');
-    if (equals == std::string_view::npos || equals == 0) return Corrupt(line, "not key=value");
+    if (equals == std::string_view::npos || equals == 0) return Corrupt(line, Msg("not key=value"));
     std::string_view key = whole.substr(0, equals);
     std::optional<bool> read;  // unset: this version does not know the key
     ForFields(state, [&](std::string_view name, auto& field) {
       if (name == key) read = ReadValue(whole.substr(equals + 1), &field);
     });
     if (!read.has_value()) state.unknown.append(whole).append("\n");
-    if (read == false) return Corrupt(line, "malformed", key);
+    if (read == false) return Corrupt(line, Msg("malformed"), key);
     const bool may_repeat = key == "member" || key == "left_out";
-    if (!seen.insert(key).second && !may_repeat) return Corrupt(line, "repeated", key);
+    if (!seen.insert(key).second && !may_repeat) return Corrupt(line, Msg("repeated"), key);
   }
   for (std::string_view key : kRequiredKeys) {
-    if (!seen.contains(key)) return Corrupt(line + 1, "missing", key);
+    if (!seen.contains(key)) return Corrupt(line + 1, Msg("missing"), key);
   }
   return state;
 }

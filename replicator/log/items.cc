@@ -58,7 +58,7 @@ Status ForEachVersion(const ItemIndex& index, const std::string& log, const Item
 Result<ItemVersion> FindItem(const ItemIndex& index, const std::string& log, uint64_t as_of,
                              const std::string& package, const std::string& item) {
   if (package.empty() || item.empty()) {
-    return Status(Code::kInvalid, "a package and an item must be named");
+    return Status(Code::kInvalid, Msg("a package and an item must be named"));
   }
   std::optional<ItemVersion> found;
   const ItemRange range{.package = package, .item_prefix = item, .as_of = as_of};
@@ -67,8 +67,8 @@ Result<ItemVersion> FindItem(const ItemIndex& index, const std::string& log, uin
     return Visit::kStop;
   }));
   if (found) return *std::move(found);
-  return Status(Code::kNotFound, "log " + log + " has no item " + item + " in package " + package +
-                                     " as of index " + std::to_string(as_of));
+  return Status(Code::kNotFound, Msg("log {} has no item {} in package {} as of index {}",
+                                     {log, item, package, as_of}));
 }
 
 void IndexSet::Add(uint64_t index) {
@@ -120,7 +120,7 @@ Status ForEachRecord(const Store& store, const std::string& log, const ItemQuery
 }
 
 Result<Record> ReadRecord(const LogStore& store, const std::string& log, uint64_t index) {
-  Result<Record> record = Status(Code::kInternal, "the store gave no record");
+  Result<Record> record = Status(Code::kInternal, Msg("the store gave no record"));
   const uint64_t indices[] = {index};
   const Status read =
       store.Pick(log, indices, [&record](uint64_t /*index*/, std::string_view frame) {
@@ -135,11 +135,12 @@ Result<Record> ReadRecord(const LogStore& store, const std::string& log, uint64_
 
 Result<uint64_t> FindBatch(const Store& store, const std::string& log, const std::string& source,
                            uint64_t position, const std::vector<Draft>& drafts) {
-  const std::string place = "position " + std::to_string(position) + " of source " + source;
-  const std::string hint = "positions of a source must grow; ask SourcePosition where it is";
+  const Msg place = Msg("position {} of source {}", {position, source});
+  const Msg hint = Msg("positions of a source must grow; ask SourcePosition where it is");
   ASSIGN_OR_RETURN(const uint64_t last, store.FindPosition(log, source, position));
   if (last == 0) {
-    return Status(Code::kGap, place + " was never appended here, and later ones were", hint);
+    return Status(Code::kGap, Msg("{} was never appended here, and later ones were", {place}),
+                  hint);
   }
   std::vector<Draft> held;
   for (uint64_t index = last; index > 0 && held.size() <= drafts.size(); --index) {
@@ -150,10 +151,11 @@ Result<uint64_t> FindBatch(const Store& store, const std::string& log, const std
                     std::move(record.payload), std::move(record.documents)});
   }
   if (std::equal(held.rbegin(), held.rend(), drafts.begin(), drafts.end())) return last;
-  return Status(Code::kGap,
-                place + " holds something else already, up to record " + std::to_string(last) +
-                    "; what was sent now is not in the log",
-                hint);
+  return Status(
+      Code::kGap,
+      Msg("{} holds something else already, up to record {}; what was sent now is not in the log",
+          {place, last}),
+      hint);
 }
 
 Result<uint64_t> IndexAtTime(const LogStore& store, const std::string& log, uint64_t last,

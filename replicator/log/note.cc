@@ -58,7 +58,7 @@ std::string CosignedMessage(std::string_view text, uint64_t time_s) {
 }
 
 Result<NoteSignature> ParseSignatureLine(std::string_view line) {
-  const Status malformed(Code::kInvalid, "a line of its signatures is malformed");
+  const Status malformed(Code::kInvalid, Msg("a line of its signatures is malformed"));
   if (!line.starts_with(kSignatureMark)) return malformed;
   line.remove_prefix(kSignatureMark.size());
   const size_t space = line.find(' ');
@@ -112,19 +112,20 @@ Result<NoteKey> ParseNoteKey(std::string_view line) {
   const size_t name_end = line.find('+');
   const size_t id_end = line.find('+', name_end + 1);
   if (id_end == std::string_view::npos || !IsNoteKeyName(line.substr(0, name_end))) {
-    return Status(Code::kInvalid, "a public key has the form NAME+ID+KEY");
+    return Status(Code::kInvalid, Msg("a public key has the form NAME+ID+KEY"));
   }
   const std::optional<std::string> bytes = FromBase64(line.substr(id_end + 1));
   if (!bytes || bytes->size() != 1 + kEd25519KeyBytes) {
-    return Status(Code::kInvalid, "the public key is not an Ed25519 key in Base 64");
+    return Status(Code::kInvalid, Msg("the public key is not an Ed25519 key in Base 64"));
   }
   NoteKey key{std::string(line.substr(0, name_end)),
               static_cast<NoteKeyType>(static_cast<uint8_t>(bytes->front())), bytes->substr(1)};
   if (key.type != NoteKeyType::kSigning && key.type != NoteKeyType::kCosigning) {
-    return Status(Code::kInvalid, "the public key has an unknown type");
+    return Status(Code::kInvalid, Msg("the public key has an unknown type"));
   }
   if (FormatNoteKey(key) != line) {
-    return Status(Code::kInvalid, "the id of the public key does not fit its name and its bytes");
+    return Status(Code::kInvalid,
+                  Msg("the id of the public key does not fit its name and its bytes"));
   }
   return key;
 }
@@ -136,7 +137,7 @@ Result<std::vector<NoteKey>> ParseNoteKeys(std::string_view text) {
     text.remove_prefix(std::min(text.size(), line.size() + 1));
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (line.empty() || line.starts_with('#')) continue;
-    ASSIGN_OR_RETURN(NoteKey key, ParseNoteKey(line).Prepend("line " + std::to_string(number)));
+    ASSIGN_OR_RETURN(NoteKey key, ParseNoteKey(line).Prepend(Msg("line {}", {number})));
     if (std::ranges::find(keys, key) == keys.end()) keys.push_back(std::move(key));
   }
   return keys;
@@ -152,24 +153,25 @@ std::string FormatNote(const SignedNote& note) {
 }
 
 Result<SignedNote> ParseNote(std::string_view text) {
-  const auto refuse = [](const std::string& why) {
-    return Status(Code::kInvalid, "not a signed note: " + why);
+  const auto refuse = [](const Msg& why) {
+    return Status(Code::kInvalid, Msg("not a signed note: {}", {why}));
   };
   const auto is_control = [](char c) { return c != '\n' && static_cast<uint8_t>(c) < 0x20; };
   if (!IsUtf8(text) || std::ranges::any_of(text, is_control)) {
-    return refuse("it has a control character, or is not UTF-8");
+    return refuse(Msg("it has a control character, or is not UTF-8"));
   }
   const size_t blank = text.rfind("\n\n");
   if (blank == std::string_view::npos || blank + 2 == text.size() || !text.ends_with('\n')) {
-    return refuse("it does not end with an empty line and lines of signatures");
+    return refuse(Msg("it does not end with an empty line and lines of signatures"));
   }
   SignedNote note{std::string(text.substr(0, blank + 1)), {}};
   for (text.remove_prefix(blank + 2); !text.empty();) {
-    if (note.signatures.size() == kNoteSignaturesMax) return refuse("it has too many signatures");
+    if (note.signatures.size() == kNoteSignaturesMax)
+      return refuse(Msg("it has too many signatures"));
     const std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(line.size() + 1);
     Result<NoteSignature> signature = ParseSignatureLine(line);
-    if (!signature.ok()) return refuse(signature.status().message());
+    if (!signature.ok()) return refuse(signature.status().what());
     note.signatures.push_back(*std::move(signature));
   }
   return note;
@@ -204,10 +206,10 @@ Result<std::vector<GoodSignature>> VerifyNote(const SignedNote& note,
     }
     if (checked) good.push_back(*checked);
     if (known && !checked) {
-      return Status(Code::kCorrupt, "the signature of " + signature.name + " is wrong");
+      return Status(Code::kCorrupt, Msg("the signature of {} is wrong", {signature.name}));
     }
   }
-  if (good.empty()) return Status(Code::kDenied, "none of the known keys has signed the note");
+  if (good.empty()) return Status(Code::kDenied, Msg("none of the known keys has signed the note"));
   return good;
 }
 

@@ -18,8 +18,8 @@ constexpr uint8_t kFlagClock = 2;
 constexpr uint8_t kFlagDocuments = 4;
 constexpr uint8_t kFlagsKnown = kFlagBatchEnd | kFlagClock | kFlagDocuments;
 
-[[gnu::noinline]] Status BadFrame(std::string what) {
-  return {Code::kCorrupt, "frame: " + std::move(what)};
+[[gnu::noinline]] Status BadFrame(const Msg& what) {
+  return {Code::kCorrupt, Msg("frame: {}", {what})};
 }
 
 // The texts of a frame that come before its documents, in their order.
@@ -29,7 +29,7 @@ constexpr std::pair<const char*, decltype(&T::source)> kTextFields[7] = {
     {"value", &T::value},   {"unit", &T::unit},       {"key", &T::key}};
 
 Status BadText(const ByteReader& in, const char* field) {
-  return BadFrame(std::string(field) + (in.ok() ? " too long" : " cut short"));
+  return BadFrame(in.ok() ? Msg("{} too long", {field}) : Msg("{} cut short", {field}));
 }
 
 bool ReadText(ByteReader* in, std::string_view* text, size_t bytes_max = kNameBytesMax) {
@@ -40,8 +40,8 @@ bool ReadText(ByteReader* in, std::string_view* text, size_t bytes_max = kNameBy
 // Reads the fields that come before the texts.
 Status ReadNumbers(ByteReader* in, RecordView* record, bool* has_documents) {
   const uint8_t version = in->U8();
-  if (!in->ok()) return BadFrame("empty");
-  if (version != kFrameVersion) return BadFrame("unknown version " + std::to_string(version));
+  if (!in->ok()) return BadFrame(Msg("empty"));
+  if (version != kFrameVersion) return BadFrame(Msg("unknown version {}", {uint32_t{version}}));
   record->index = in->U64();
   record->epoch = in->U64();
   record->time_us = in->I64();
@@ -50,12 +50,12 @@ Status ReadNumbers(ByteReader* in, RecordView* record, bool* has_documents) {
   const bool has_clock = (flags & kFlagClock) != 0;
   if (has_clock) record->clock_us = in->I64();
   record->position = in->Varint();
-  if (!in->ok()) return BadFrame("header cut short");
-  if (record->index == 0) return BadFrame("index 0");
-  if (kind == 0) return BadFrame("kind 0");
-  if ((flags & ~kFlagsKnown) != 0) return BadFrame("unknown flags " + std::to_string(flags));
+  if (!in->ok()) return BadFrame(Msg("header cut short"));
+  if (record->index == 0) return BadFrame(Msg("index 0"));
+  if (kind == 0) return BadFrame(Msg("kind 0"));
+  if ((flags & ~kFlagsKnown) != 0) return BadFrame(Msg("unknown flags {}", {uint32_t{flags}}));
   if (has_clock && (record->clock_us == 0 || record->clock_us >= record->time_us)) {
-    return BadFrame("the clock is not behind the time");
+    return BadFrame(Msg("the clock is not behind the time"));
   }
   record->kind = static_cast<RecordKind>(kind);
   record->batch_end = (flags & kFlagBatchEnd) != 0;
@@ -73,34 +73,34 @@ Status ReadNumbers(ByteReader* in, RecordView* record, bool* has_documents) {
   }
   if (has_documents) {
     const uint64_t count = in.Varint();
-    if (count == 0 || count > kRecordDocumentsMax) return BadFrame("documents are malformed");
+    if (count == 0 || count > kRecordDocumentsMax) return BadFrame(Msg("documents are malformed"));
     record->documents.resize(count);
   }
   for (std::string_view& document : record->documents) {
     if (!ReadText(&in, &document)) return BadText(in, "document");
   }
   if (!ReadText(&in, &record->payload, kPayloadBytesMax)) return BadText(in, "payload");
-  return in.AtEnd() ? Status() : BadFrame("bytes after the end");
+  return in.AtEnd() ? Status() : BadFrame(Msg("bytes after the end"));
 }
 
-Status Invalid(std::string_view field, std::string_view why) {
-  return {Code::kInvalid, std::string(field) + " " + std::string(why)};
+Status Invalid(std::string_view field, const Msg& why) {
+  return {Code::kInvalid, Msg("{} {}", {field, why})};
 }
 
 Status ValidateText(std::string_view field, std::string_view text) {
   if (text.size() > kNameBytesMax) {
-    return Invalid(field, "is longer than " + std::to_string(kNameBytesMax) + " bytes");
+    return Invalid(field, Msg("is longer than {} bytes", {kNameBytesMax}));
   }
-  if (!IsUtf8(text)) return Invalid(field, "is not valid UTF-8");
+  if (!IsUtf8(text)) return Invalid(field, Msg("is not valid UTF-8"));
   return Status::Ok();
 }
 
 Status ValidateName(std::string_view field, std::string_view name) {
-  if (name.empty()) return Invalid(field, "is empty");
+  if (name.empty()) return Invalid(field, Msg("is empty"));
   const auto plain = [](char c) { return c >= ' ' && c <= '~'; };
   if (name.size() <= kNameBytesMax && std::all_of(name.begin(), name.end(), plain)) return {};
   RETURN_IF_ERROR(ValidateText(field, name));
-  if (HasControlCharacter(name)) return Invalid(field, "contains a control character");
+  if (HasControlCharacter(name)) return Invalid(field, Msg("contains a control character"));
   return Status::Ok();
 }
 
@@ -113,16 +113,16 @@ Status ValidateFields(const T& fields) {
   RETURN_IF_ERROR(ValidateText("value", fields.value));
   RETURN_IF_ERROR(ValidateText("unit", fields.unit));
   if (!fields.value.empty() && !IsDecimal(fields.value)) {
-    return Invalid("value", "is not an exact decimal");
+    return Invalid("value", Msg("is not an exact decimal"));
   }
   if (fields.documents.size() > kRecordDocumentsMax) {
-    return Invalid("documents", "are more than " + std::to_string(kRecordDocumentsMax));
+    return Invalid("documents", Msg("are more than {}", {kRecordDocumentsMax}));
   }
   for (const std::string_view document : fields.documents) {
     RETURN_IF_ERROR(ValidateName("documents", document));
   }
   if (fields.payload.size() > kPayloadBytesMax) {
-    return Invalid("payload", "is longer than " + std::to_string(kPayloadBytesMax) + " bytes");
+    return Invalid("payload", Msg("is longer than {} bytes", {kPayloadBytesMax}));
   }
   return Status::Ok();
 }
@@ -207,7 +207,7 @@ Status ValidateSource(std::string_view source) { return ValidateName("source", s
 Status ValidateDraft(const Draft& draft) {
   if (draft.kind != RecordKind::kPut && draft.kind != RecordKind::kDelete &&
       draft.kind != RecordKind::kNote) {
-    return Invalid("kind", std::to_string(static_cast<int>(draft.kind)) + " can't be appended");
+    return Invalid("kind", Msg("{} can't be appended", {static_cast<int>(draft.kind)}));
   }
   return ValidateFields(draft);
 }

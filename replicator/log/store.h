@@ -125,7 +125,7 @@ class LogStore {
   virtual Result<std::map<uint64_t, std::string>> ControlFrames(const std::string& /*log*/,
                                                                 uint64_t /*from*/,
                                                                 uint64_t /*to*/) const {
-    return Status(Code::kUnimplemented, "this store has no copies of control records");
+    return Status(Code::kUnimplemented, Msg("this store has no copies of control records"));
   }
 
   virtual Result<std::vector<QuarantineInfo>> Quarantines(const std::string& log) const = 0;

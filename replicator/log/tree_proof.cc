@@ -52,16 +52,15 @@ Result<Path> HashSubtrees(const std::vector<Subtree>& subtrees, const NodeReader
 
 Result<Path> ProveInclusion(uint64_t leaf, uint64_t size, const NodeReader& read) {
   if (leaf >= size) {
-    return Status(Code::kInvalid, "a tree of " + std::to_string(size) + " records has no record " +
-                                      std::to_string(leaf + 1));
+    return Status(Code::kInvalid, Msg("a tree of {} records has no record {}", {size, leaf + 1}));
   }
   return HashSubtrees(Descend(leaf, size, /*to_end=*/false).beside, read);
 }
 
 Result<Path> ProveConsistency(uint64_t old_size, uint64_t size, const NodeReader& read) {
   if (old_size == 0 || old_size > size) {
-    return Status(Code::kInvalid, "the older tree must have from 1 to " + std::to_string(size) +
-                                      " records, not " + std::to_string(old_size));
+    return Status(Code::kInvalid,
+                  Msg("the older tree must have from 1 to {} records, not {}", {size, old_size}));
   }
   Descent way = Descend(old_size - 1, size, /*to_end=*/true);
   // If the last subtree is the whole old tree, the verifier has its hash already.

@@ -31,7 +31,7 @@ class Gatherer {
   Result<Gathered> Run() {
     RETURN_IF_ERROR(Read(package_, "", nullptr));
     if (frames_.empty() || package_ == kNoPackage) {
-      return Status(Code::kNotFound, "log " + log_ + " has no package " + package_);
+      return Status(Code::kNotFound, Msg("log {} has no package {}", {log_, package_}));
     }
     RETURN_IF_ERROR(ReadAttachments());
     ItemNames documents;
@@ -79,7 +79,7 @@ class Gatherer {
       return bytes_ <= kGatheredBytesMax;
     }));
     if (bytes_ <= kGatheredBytesMax) return failed;
-    return {Code::kFull, "the records of " + package_ + " are too large for one proof"};
+    return {Code::kFull, Msg("the records of {} are too large for one proof", {package_})};
   }
 
   Status Read(const std::string& package, const std::string& prefix, const EachRecord& each) {
@@ -262,7 +262,7 @@ class Gatherer {
 
 Result<Gathered> Gather(const Store& store, const std::string& log, uint64_t as_of,
                         const std::string& package, bool with_shared) {
-  if (package.empty()) return Status(Code::kInvalid, "a package must be named");
+  if (package.empty()) return Status(Code::kInvalid, Msg("a package must be named"));
   return Gatherer(store, log, as_of, package, with_shared).Run();
 }
 

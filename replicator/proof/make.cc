@@ -84,8 +84,8 @@ Status Tie(const Gathered& gathered, const UsableNotes& notes, const CheckpointN
 }
 
 Status NotSigned(const std::string& package) {
-  return {Code::kPrecondition, "two institutions have not signed the records of " + package,
-          "a site of another institution must mirror this log; see kembarctl status"};
+  return {Code::kPrecondition, Msg("two institutions have not signed the records of {}", {package}),
+          Msg("a site of another institution must mirror this log; see kembarctl status")};
 }
 
 }  // namespace
@@ -121,10 +121,11 @@ Result<ProofFile> MakeProof(const Store& store, const KeptCheckpoints& kept,
     Result<Gathered> part = gather(newest->checkpoint.size);
     if (part.status().code() == Code::kNotFound) return NotSigned(order.package);
     if (!order.signed_part) {
-      return Status(Code::kPrecondition,
-                    "two institutions have not signed the newest records of " + order.package,
-                    "try again when the other site is back, or prove the older records with "
-                    "--signed-part");
+      return Status(
+          Code::kPrecondition,
+          Msg("two institutions have not signed the newest records of {}", {order.package}),
+          Msg("try again when the other site is back, or prove the older records with "
+              "--signed-part"));
     }
     ASSIGN_OR_RETURN(gathered, std::move(part));
   }
@@ -136,7 +137,7 @@ Result<ProofFile> MakeProof(const Store& store, const KeptCheckpoints& kept,
     if (first != nullptr) tied = Tie(gathered, notes, *first, read, &file);
   }
   RETURN_IF_ERROR(tied);
-  RETURN_IF_ERROR(VerifyContent(file, kept.keys).status().Prepend("the proof does not hold"));
+  RETURN_IF_ERROR(VerifyContent(file, kept.keys).status().Prepend(Msg("the proof does not hold")));
   return file;
 }
 

@@ -72,19 +72,20 @@ std::string FormatProof(const ProofFile& file) {
 }
 
 Result<ProofFile> ParseProof(std::string_view text) {
-  if (!text.starts_with(kProofStart)) return Status(Code::kInvalid, "it is not a proof of Kembar");
+  if (!text.starts_with(kProofStart))
+    return Status(Code::kInvalid, Msg("it is not a proof of Kembar"));
   std::string_view rest = text.substr(kProofStart.size());
   if (CutBefore('\n', &rest) != kProofVersion) {
-    return Status(Code::kInvalid, "its format is not known", "use a newer kembarctl");
+    return Status(Code::kInvalid, Msg("its format is not known"), Msg("use a newer kembarctl"));
   }
   ProofFile file;
   for (size_t number = 2; !rest.empty(); ++number) {
     if (!ReadProofLine(CutBefore('\n', &rest), &file)) {
-      return Status(Code::kInvalid, "its line " + std::to_string(number) + " is malformed");
+      return Status(Code::kInvalid, Msg("its line {} is malformed", {number}));
     }
   }
   if (FormatProof(file) != text) {
-    return Status(Code::kInvalid, "its lines are not as Kembar writes them");
+    return Status(Code::kInvalid, Msg("its lines are not as Kembar writes them"));
   }
   return file;
 }

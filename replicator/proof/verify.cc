@@ -11,7 +11,7 @@ namespace kembar::proof {
 namespace {
 
 constexpr int64_t kProofTimeMaxS = 253'402'300'799;  // the end of the year 9999
-constexpr char kKeysHint[] = "ask each institution for its present keys";
+constexpr Words kKeysHint("ask each institution for its present keys");
 
 bool IsSameName(std::string_view a, std::string_view b) {
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c + 0; };
@@ -31,7 +31,7 @@ Result<HeldCheckpoint> VerifyHeld(const Tied& tied, std::span<const NoteKey> key
   if (good.status().code() != Code::kDenied) RETURN_IF_ERROR(good.status());
   const std::optional<int64_t> held_us = good.ok() ? TimeOfTwo(*good) : std::nullopt;
   if (!held_us) {
-    return Status(Code::kDenied, "these keys do not show that two institutions have signed it",
+    return Status(Code::kDenied, Msg("these keys do not show that two institutions have signed it"),
                   kKeysHint);
   }
   return HeldCheckpoint{{std::move(parsed.checkpoint), *std::move(good)}, *held_us};
@@ -39,7 +39,7 @@ Result<HeldCheckpoint> VerifyHeld(const Tied& tied, std::span<const NoteKey> key
 
 Status VerifyCheckpoints(std::span<const NoteKey> keys, Verified* out) {
   const std::vector<Tied>& all = out->file->checkpoints;
-  if (all.empty()) return {Code::kInvalid, "it has no checkpoint"};
+  if (all.empty()) return {Code::kInvalid, Msg("it has no checkpoint")};
   for (const Tied& tied : all) {
     ASSIGN_OR_RETURN(out->checkpoints.emplace_back(), VerifyHeld(tied, keys));
   }
@@ -52,7 +52,7 @@ Status VerifyCheckpoints(std::span<const NoteKey> keys, Verified* out) {
     if (!origin || origin->log != out->origin.log || origin->log_uuid != out->origin.log_uuid ||
         one.size <= before ||
         !merkle::IsConsistent(one.size, one.root, last.size, last.root, all[i].path)) {
-      return {Code::kCorrupt, "its checkpoints are not those of one history"};
+      return {Code::kCorrupt, Msg("its checkpoints are not those of one history")};
     }
     before = one.size;
   }
@@ -68,24 +68,23 @@ Status VerifyRecords(Verified* out) {
     ASSIGN_OR_RETURN(RecordView record, ViewRecord(tied.bytes));
     if (record.index == 0 || !merkle::IsIncluded(merkle::HashLeaf(tied.bytes), record.index - 1,
                                                  last.size, last.root, tied.path)) {
-      return {Code::kCorrupt,
-              "its record " + std::to_string(record.index) + " is not in the signed log"};
+      return {Code::kCorrupt, Msg("its record {} is not in the signed log", {record.index})};
     }
     if (!IsItem(record.kind) || record.package == kWithheldPackage ||
         (!entries.empty() && record.index <= entries.back().index)) {
-      return {Code::kInvalid, "its lines are not as Kembar writes them"};
+      return {Code::kInvalid, Msg("its lines are not as Kembar writes them")};
     }
     own = own || record.package == file.package;
     entries.push_back(std::move(record));
   }
   if (!own || file.package == kNoPackage) {
-    return {Code::kInvalid, "it has no record of its package"};
+    return {Code::kInvalid, Msg("it has no record of its package")};
   }
   for (const auto& [index, item] : file.withheld) entries.push_back(WithheldEntry(index, item));
   std::ranges::sort(entries, {}, &RecordView::index);
   if (entries.front().index == 0 || entries.back().index > last.size ||
       std::ranges::adjacent_find(entries, {}, &RecordView::index) != entries.end()) {
-    return {Code::kInvalid, "its lines are not as Kembar writes them"};
+    return {Code::kInvalid, Msg("its lines are not as Kembar writes them")};
   }
   return {};
 }
@@ -118,7 +117,7 @@ int64_t Verified::AppendedUs(uint64_t index) const {
 
 Result<Verified> VerifyContent(ProofFile file, std::span<const NoteKey> keys) {
   if (file.made_s > uint64_t{kProofTimeMaxS}) {
-    return Status(Code::kInvalid, "its lines are not as Kembar writes them");
+    return Status(Code::kInvalid, Msg("its lines are not as Kembar writes them"));
   }
   Verified verified;
   verified.file = std::make_shared<const ProofFile>(std::move(file));
@@ -128,17 +127,19 @@ Result<Verified> VerifyContent(ProofFile file, std::span<const NoteKey> keys) {
 }
 
 Result<Verified> Verify(std::string_view bytes, std::span<const NoteKey> keys) {
-  if (!bytes.starts_with(kProofStart)) return Status(Code::kInvalid, "it is not a proof of Kembar");
-  const Status altered(Code::kCorrupt, "it was changed or cut after it was made",
-                       "ask for the file again, and copy it without converting it");
+  if (!bytes.starts_with(kProofStart))
+    return Status(Code::kInvalid, Msg("it is not a proof of Kembar"));
+  const Status altered(Code::kCorrupt, Msg("it was changed or cut after it was made"),
+                       Msg("ask for the file again, and copy it without converting it"));
   const Result<SignedNote> note = ParseNote(bytes);
   // A reader of notes ignores the signatures of unknown keys, so anybody could add one.
   if (!note.ok() || note->signatures.size() != 1) return altered;
   const Result<std::vector<GoodSignature>> seal = VerifyNote(*note, keys);
   if (seal.status().code() == Code::kDenied) {
-    return Status(Code::kDenied,
-                  "the key with which " + note->signatures.front().name + " made it is not known",
-                  kKeysHint);
+    return Status(
+        Code::kDenied,
+        Msg("the key with which {} made it is not known", {note->signatures.front().name}),
+        kKeysHint);
   }
   if (!seal.ok() || seal->front().key.type != NoteKeyType::kSigning) return altered;
   ASSIGN_OR_RETURN(ProofFile file, ParseProof(note->text));

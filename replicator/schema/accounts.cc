@@ -34,7 +34,8 @@ Result<std::string> Scrypt(std::string_view password, const PasswordHash& costs)
                      reinterpret_cast<unsigned char*>(hash.data()), hash.size()) == 1) {
     return hash;
   }
-  return Status(Code::kIo, "the hash of a password cannot be computed", "is memory short?");
+  return Status(Code::kIo, Msg("the hash of a password cannot be computed"),
+                Msg("is memory short?"));
 }
 
 bool IsBearable(const PasswordHash& costs) {
@@ -56,12 +57,13 @@ std::string LooseName(std::string_view text) {
 
 // Calls `read`, which throws if a key is missing or has another type.
 template <class Read>
-Status ReadPagePayload(std::string_view payload, const std::string& what, const Read& read) {
-  if (payload.size() > kPagePayloadBytesMax) return {Code::kCorrupt, what + " is too large"};
+Status ReadPagePayload(std::string_view payload, const Msg& what, const Read& read) {
+  if (payload.size() > kPagePayloadBytesMax)
+    return {Code::kCorrupt, Msg("{} is too large", {what})};
   try {
     read(nlohmann::json::parse(payload));
   } catch (const nlohmann::json::exception&) {
-    return {Code::kCorrupt, what + " cannot be read"};
+    return {Code::kCorrupt, Msg("{} cannot be read", {what})};
   }
   return {};
 }
@@ -94,8 +96,8 @@ bool Account::Sees(std::string_view unit) const {
 Result<std::string> AccountName(std::string_view typed) {
   std::string name = LooseName(typed);
   if (IsPlainName(name, kAccountNameBytesMax)) return name;
-  return Status(Code::kInvalid, Quoted(typed) + " cannot be the name of an account",
-                "use up to 64 letters, digits, '-', '_' and '.'");
+  return Status(Code::kInvalid, Msg("{} cannot be the name of an account", {Quoted(typed)}),
+                Msg("use up to 64 letters, digits, '-', '_' and '.'"));
 }
 
 std::string EncodeAccount(const Account& account) {
@@ -112,7 +114,7 @@ std::string EncodeAccount(const Account& account) {
 
 Result<Account> DecodeAccount(const std::string& name, std::string_view payload) {
   Account account{.name = name};
-  const std::string what = "the account " + name;
+  const Msg what = Msg("the account {}", {name});
   RETURN_IF_ERROR(ReadPagePayload(payload, what, [&account](const nlohmann::json& json) {
     json.at("all").get_to(account.all);
     json.at("units").get_to(account.units);
@@ -124,7 +126,7 @@ Result<Account> DecodeAccount(const std::string& name, std::string_view payload)
                         .hash = FromHex(scrypt.at("hash").get<std::string>()).value_or("")};
   }));
   if (IsBearable(account.password)) return account;
-  return Status(Code::kCorrupt, what + " has a password that cannot be checked");
+  return Status(Code::kCorrupt, Msg("{} has a password that cannot be checked", {what}));
 }
 
 bool IsFromPerson(std::string_view source, bool certified) {
@@ -143,8 +145,8 @@ Result<ScheduleRule> ParseScheduleRule(std::string_view text) {
     }
   }
   if (parts.size() < 3 || parts.size() > 4 || std::ranges::count(parts, std::string()) > 0) {
-    return Status(Code::kInvalid, Quoted(text) + " is not SCHEMA.TABLE:BEGINS:ENDS[:STAGE]",
-                  "write e.g. public.jadwal:dtj_tglawal:dtj_tglakhir:thp_id");
+    return Status(Code::kInvalid, Msg("{} is not SCHEMA.TABLE:BEGINS:ENDS[:STAGE]", {Quoted(text)}),
+                  Msg("write e.g. public.jadwal:dtj_tglawal:dtj_tglakhir:thp_id"));
   }
   parts.resize(4);
   ASSIGN_OR_RETURN(TableName table, ParseTableName(parts[0]));
@@ -154,12 +156,14 @@ Result<ScheduleRule> ParseScheduleRule(std::string_view text) {
 Status ValidatePageSettings(const PageSettings& settings) {
   std::vector<std::string> texts = {settings.office, settings.stages};
   for (const auto* list : {&settings.calls, &settings.tenders, &settings.schedules}) {
-    if (list->size() > kSettingsListMax) return {Code::kInvalid, "a list has more than 16 values"};
+    if (list->size() > kSettingsListMax)
+      return {Code::kInvalid, Msg("a list has more than 16 values")};
     texts.insert(texts.end(), list->begin(), list->end());
   }
   for (const std::string& text : texts) {
     if (text.size() <= kSettingBytesMax && IsUtf8(text) && !HasControlCharacter(text)) continue;
-    return {Code::kInvalid, Quoted(text.substr(0, 40)) + " is not one line of up to 300 bytes"};
+    return {Code::kInvalid,
+            Msg("{} is not one line of up to 300 bytes", {Quoted(text.substr(0, 40))})};
   }
   for (const std::string& table : settings.tenders) RETURN_IF_ERROR(ParseTableName(table).status());
   for (const std::string& rule : settings.schedules) {
@@ -168,13 +172,14 @@ Status ValidatePageSettings(const PageSettings& settings) {
   const size_t colon = settings.stages.find(':');
   if (!settings.stages.empty() &&
       (colon == std::string::npos || !ParseTableName(settings.stages.substr(0, colon)).ok())) {
-    return {Code::kInvalid, Quoted(settings.stages) + " is not SCHEMA.TABLE:COLUMN",
-            "write e.g. public.tahapan:thp_name"};
+    return {Code::kInvalid, Msg("{} is not SCHEMA.TABLE:COLUMN", {Quoted(settings.stages)}),
+            Msg("write e.g. public.tahapan:thp_name")};
   }
   for (const std::string_view zone : {"", "WIB", "WITA", "WIT", "UTC"}) {
     if (settings.zone == zone) return {};
   }
-  return {Code::kInvalid, Quoted(settings.zone) + " is not a zone", "write WIB, WITA, WIT or UTC"};
+  return {Code::kInvalid, Msg("{} is not a zone", {Quoted(settings.zone)}),
+          Msg("write WIB, WITA, WIT or UTC")};
 }
 
 std::string EncodePageSettings(const PageSettings& settings) {
@@ -196,8 +201,8 @@ Result<PageSettings> DecodePageSettings(std::string_view payload) {
     settings.stages = json.value("stages", settings.stages);
     settings.zone = json.value("zone", settings.zone);
   };
-  RETURN_IF_ERROR(ReadPagePayload(payload, kPageSettingsItem, read));
-  RETURN_IF_ERROR(ValidatePageSettings(settings).Prepend(kPageSettingsItem));
+  RETURN_IF_ERROR(ReadPagePayload(payload, Msg::Plain(kPageSettingsItem), read));
+  RETURN_IF_ERROR(ValidatePageSettings(settings).Prepend(Msg::Plain(kPageSettingsItem)));
   return settings;
 }
 

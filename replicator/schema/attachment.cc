@@ -94,8 +94,7 @@ Result<Attachment> DecodeAttachment(std::string_view payload) try {
   };
   return AttachmentFrom(nlohmann::json::parse(payload, shallow));
 } catch (const nlohmann::json::exception& error) {
-  return Status(Code::kCorrupt,
-                "attachment: not the expected JSON (" + std::to_string(error.id) + ")");
+  return Status(Code::kCorrupt, Msg("attachment: not the expected JSON ({})", {error.id}));
 }
 
 NameId IdOfName(std::string_view name) { return ReadBigEndian64(AsBytes(Sha256({name}))); }

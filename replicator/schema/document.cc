@@ -29,7 +29,7 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
  public:
   Document document;
   std::set<std::string> seen;  // the known fields that were read
-  std::string error;           // the first error; empty: none
+  Msg error;                   // the first error; empty: none
 
   bool null() override { return Other(); }
   bool boolean(bool value) override {
@@ -42,13 +42,13 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   bool number_unsigned(uint64_t value) override {
     if (depth_ != 1 || field_ != "size") return Other();
     document.size = value;
-    return value <= kDocumentBytesMax || Fail("size: larger than a document may be");
+    return value <= kDocumentBytesMax || Fail(Msg("size: larger than a document may be"));
   }
   bool string(std::string& value) override {
     if (InChunks()) {
       const std::optional<Digest> chunk = DigestFromHex(value);
       if (chunk) document.chunks.push_back(*chunk);
-      return chunk || Fail("chunks: not a SHA-256 in hexadecimal");
+      return chunk || Fail(Msg("chunks: not a SHA-256 in hexadecimal"));
     }
     if (depth_ == 1 && field_.empty()) Further(value);
     return depth_ == 1 && !field_.empty() ? Text(value) : Other();
@@ -58,7 +58,7 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
     if (depth_ != 1) return true;
     key_ = name;
     field_ = name == "source" || std::ranges::count(kRequired, name) != 0 ? name : "";
-    return field_.empty() || seen.insert(name).second || Fail(name + ": given twice");
+    return field_.empty() || seen.insert(name).second || Fail(Msg("{}: given twice", {name}));
   }
   bool end_object() override { return Leave(); }
   bool start_array(size_t /*size*/) override {
@@ -67,7 +67,7 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   bool end_array() override { return Leave(); }
   bool parse_error(size_t position, const std::string& /*token*/,
                    const nlohmann::detail::exception& /*why*/) override {
-    return Fail("not JSON at byte " + std::to_string(position));
+    return Fail(Msg("not JSON at byte {}", {position}));
   }
 
  private:
@@ -83,29 +83,29 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
     if (field_ == "path") {
       std::optional<std::string> path = DecodePath(value);
       if (path) document.path = *std::move(path);
-      return !document.path.empty() || Fail("path: not a correctly encoded relative path");
+      return !document.path.empty() || Fail(Msg("path: not a correctly encoded relative path"));
     }
     if (field_ == "mode") {
       return (ReadNumber(value, &document.mode, 8) && document.mode <= kModeMax) ||
-             Fail("mode: not an octal number up to 7777");
+             Fail(Msg("mode: not an octal number up to 7777"));
     }
     if (field_ == "mtime_ns") {
-      return ReadNumber(value, &document.mtime_ns) || Fail("mtime_ns: not digits");
+      return ReadNumber(value, &document.mtime_ns) || Fail(Msg("mtime_ns: not digits"));
     }
     if (field_ == "sha256") {
       const std::optional<Digest> digest = DigestFromHex(value);
       document.sha256 = digest.value_or(Digest());
-      return digest || Fail("sha256: not a SHA-256 in hexadecimal");
+      return digest || Fail(Msg("sha256: not a SHA-256 in hexadecimal"));
     }
     if (field_ != "source") return Other();
     document.source = value;
-    return value.size() <= kNameBytesMax || Fail("source: too long");
+    return value.size() <= kNameBytesMax || Fail(Msg("source: too long"));
   }
   // A value whose type no known field has.
   bool Other() {
-    if (depth_ == 0) return Fail("not a JSON object");
-    if (InChunks()) return Fail("chunks: contains a value that is not a text");
-    return depth_ != 1 || field_.empty() || Fail("a field has a value of the wrong type");
+    if (depth_ == 0) return Fail(Msg("not a JSON object"));
+    if (InChunks()) return Fail(Msg("chunks: contains a value that is not a text"));
+    return depth_ != 1 || field_.empty() || Fail(Msg("a field has a value of the wrong type"));
   }
   bool InChunks() const { return depth_ == 2 && field_ == "chunks"; }
   bool Enter() {
@@ -116,7 +116,7 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
     --depth_;
     return true;
   }
-  bool Fail(std::string why) {
+  bool Fail(Msg why) {
     if (error.empty()) error = std::move(why);
     return false;
   }
@@ -161,21 +161,20 @@ std::string EncodeDocument(const Document& document) {
 }
 
 Result<Document> DecodeDocument(std::string_view payload) {
-  const auto corrupt = [](const std::string& what) {
-    return Status(Code::kCorrupt, "document: " + what);
+  const auto corrupt = [](const Msg& what) {
+    return Status(Code::kCorrupt, Msg("document: {}", {what}));
   };
   if (payload.size() > kDocumentPayloadMax) {
-    return corrupt("payload longer than " + std::to_string(kDocumentPayloadMax) + " bytes");
+    return corrupt(Msg("payload longer than {} bytes", {kDocumentPayloadMax}));
   }
   Reader reader;
   if (!nlohmann::json::sax_parse(payload, &reader)) return corrupt(reader.error);
   if (reader.seen.size() - reader.seen.count("source") < std::size(kRequired)) {
-    return corrupt("path, size, mode, mtime_ns, sha256 and chunks are required");
+    return corrupt(Msg("path, size, mode, mtime_ns, sha256 and chunks are required"));
   }
   const Document& document = reader.document;
   if (document.chunks.size() != ChunkCount(document.size)) {
-    return corrupt(std::to_string(document.chunks.size()) + " chunks for " +
-                   std::to_string(document.size) + " bytes");
+    return corrupt(Msg("{} chunks for {} bytes", {document.chunks.size(), document.size}));
   }
   return std::move(reader.document);
 }

@@ -18,8 +18,8 @@ std::string Identity::ToString() const {
 }
 
 Result<Identity> ParseIdentity(std::string_view uri) {
-  const Status wrong(Code::kInvalid, "it is not of the form spiffe://INSTITUTION/KIND/NAME",
-                     "kinds are node, agent and person");
+  const Status wrong(Code::kInvalid, Msg("it is not of the form spiffe://INSTITUTION/KIND/NAME"),
+                     Msg("kinds are node, agent and person"));
   if (!uri.starts_with(kIdentityScheme)) return wrong;
   uri.remove_prefix(kIdentityScheme.size());
   const std::string institution(uri.substr(0, uri.find('/')));

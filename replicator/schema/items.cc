@@ -58,8 +58,8 @@ std::string TableName::Encoded() const {
 Result<TableName> ParseTableName(std::string_view text) {
   const size_t dot = text.find('.');
   if (dot == std::string_view::npos || dot == 0 || dot + 1 == text.size()) {
-    return Status(Code::kInvalid, "\"" + std::string(text) + "\" is not SCHEMA.TABLE",
-                  "write e.g. \"public.paket\"");
+    return Status(Code::kInvalid, Msg("\"{}\" is not SCHEMA.TABLE", {text}),
+                  Msg("write e.g. \"public.paket\""));
   }
   return TableName{std::string(text.substr(0, dot)), std::string(text.substr(dot + 1))};
 }

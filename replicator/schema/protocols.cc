@@ -23,16 +23,16 @@ constexpr Feature kFeatures[] = {
     {"checkpoints", 3},
 };
 
-std::string NameWithVersion(const std::string& name, const Release& release) {
+Msg NameWithVersion(const Msg& name, const Release& release) {
   std::string version = release.version.substr(0, kVersionBytesMax);
   std::ranges::replace_if(
       version, [](char c) { return c < ' ' || c > '~'; }, '?');
   const std::string oldest = std::to_string(release.oldest_protocol);
   const std::string newest = std::to_string(release.newest_protocol);
-  std::string detail =
-      oldest == newest ? "protocol " + oldest : "protocols " + oldest + " to " + newest;
-  if (release.newest_protocol == 0) detail = "log format 1";
-  return name + " has version " + version + " (" + detail + ")";
+  Msg detail =
+      oldest == newest ? Msg("protocol {}", {oldest}) : Msg("protocols {} to {}", {oldest, newest});
+  if (release.newest_protocol == 0) detail = Msg("log format 1");
+  return Msg("{} has version {} ({})", {name, version, detail});
 }
 
 }  // namespace
@@ -41,7 +41,7 @@ Release ThisRelease() { return {KEMBAR_VERSION, kOldestProtocol, kNewestProtocol
 
 Release ReleaseOfFormat1(const std::string& version) { return {version, 0, 0}; }
 
-Status CheckTogether(const std::string& name, const Release& release, const std::string& other_name,
+Status CheckTogether(const Msg& name, const Release& release, const Msg& other_name,
                      const Release& other) {
   if (std::max(release.oldest_protocol, other.oldest_protocol) <=
       std::min(release.newest_protocol, other.newest_protocol)) {
@@ -50,10 +50,11 @@ Status CheckTogether(const std::string& name, const Release& release, const std:
   const bool other_is_older = other.newest_protocol < release.newest_protocol;
   const bool converts = std::min(release.newest_protocol, other.newest_protocol) == 0;
   return {Code::kPrecondition,
-          std::string(kNotTogether) + NameWithVersion(name, release) + ", and " +
-              NameWithVersion(other_name, other),
-          "upgrade " + (other_is_older ? other_name : name) +
-              (converts ? ", and convert its data: kembard --config FILE --migrate" : "")};
+          Msg("the versions cannot work together: {}, and {}",
+              {NameWithVersion(name, release), NameWithVersion(other_name, other)}),
+          Msg("upgrade {}{}",
+              {other_is_older ? other_name : name,
+               converts ? Msg(", and convert its data: kembard --config FILE --migrate") : Msg()})};
 }
 
 std::optional<std::string> VersionsIn(std::string_view message) {

@@ -36,7 +36,7 @@ Release ThisRelease();
 Release ReleaseOfFormat1(const std::string& version);
 
 // kPrecondition if the two share no protocol. The message names both programs and their versions.
-Status CheckTogether(const std::string& name, const Release& release, const std::string& other_name,
+Status CheckTogether(const Msg& name, const Release& release, const Msg& other_name,
                      const Release& other);
 // If CheckTogether has made this message, here or in another program: the part that names both.
 std::optional<std::string> VersionsIn(std::string_view message);

@@ -20,53 +20,46 @@ std::string_view AssignmentName(Assignment assignment) {
   return kNames[static_cast<size_t>(assignment)];
 }
 
-std::string FlawText(const NeededDocument& document, Language language) {
-  const auto say = [language](std::string_view english, const std::vector<std::string>& values) {
-    return Fill(Translate(english, language), values);
-  };
-  const auto bytes = [language](uint64_t n) { return GroupDigits(std::to_string(n), language); };
+Msg FlawMsg(const NeededDocument& document) {
   const std::string encoded = ParseItem(document.item).key;
   std::string path = DecodePath(encoded).value_or(encoded);
   if (!IsUtf8(path) || HasControlCharacter(path)) path = encoded;
   switch (document.flaw) {
     case Flaw::kNone: break;
     case Flaw::kUnchecked:
-      return say("The file {} has not been compared with the hash in SPSE yet.", {path});
+      return Msg("The file {} has not been compared with the hash in SPSE yet.", {path});
     case Flaw::kNoRow:
-      return say("The attachment {} has no row in the table {}.",
+      return Msg("The attachment {} has no row in the table {}.",
                  {document.number, document.table});
     case Flaw::kNoFile:
-      if (!path.empty()) return say("The file {} is missing, although a row names it.", {path});
-      return say("The row of the attachment {} in the table {} names no file.",
+      if (!path.empty()) return Msg("The file {} is missing, although a row names it.", {path});
+      return Msg("The row of the attachment {} in the table {} names no file.",
                  {document.number, document.table});
     case Flaw::kNotWhole:
-      if (!path.empty()) return say("The file {} is not stored whole at this site.", {path});
-      return say("A record that leads to the files is damaged at this site.", {});
+      if (!path.empty()) return Msg("The file {} is not stored whole at this site.", {path});
+      return Msg("A record that leads to the files is damaged at this site.");
     case Flaw::kSizeDiffers:
-      return say("The size of the file {} differs: it has {} bytes, but SPSE states {}.",
-                 {path, bytes(document.size), bytes(document.stated_size)});
+      return Msg("The size of the file {} differs: it has {} bytes, but SPSE states {}.",
+                 {path, CountMsg(document.size), CountMsg(document.stated_size)});
     case Flaw::kHashDiffers:
-      return say("The hash of the file {} differs from the one that SPSE states ({}).",
+      return Msg("The hash of the file {} differs from the one that SPSE states ({}).",
                  {path, document.algorithm});
   }
   return {};
 }
 
-std::string CaveatText(Assignment assignment, uint64_t unchecked_documents, Language language) {
+Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents) {
   if (assignment == Assignment::kNone) {
-    return Translate("rows complete, files not assigned", language) + ". " +
-           Translate(
-               "The mapping has no rule for documents, so nobody can tell whether the files "
-               "of this package are all there.",
-               language);
+    return Msg("rows complete, files not assigned") + ". " +
+           Msg("The mapping has no rule for documents, so nobody can tell whether the files "
+               "of this package are all there.");
   }
   if (assignment == Assignment::kByPath) {
-    return Translate("Only their paths assign the files, so a missing file cannot be noticed.",
-                     language);
+    return Msg("Only their paths assign the files, so a missing file cannot be noticed.");
   }
   if (unchecked_documents == 0) return {};
-  return Fill(Translate("{} files have not been compared with their hashes in SPSE yet.", language),
-              {GroupDigits(std::to_string(unchecked_documents), language)});
+  return Msg("{} files have not been compared with their hashes in SPSE yet.",
+             {CountMsg(unchecked_documents)});
 }
 
 }  // namespace kembar

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// package_texts.h — says why a package is incomplete or unproven, in both languages.
+// package_texts.h — says why a package is incomplete or unproven.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -18,10 +18,10 @@ std::string_view FlawName(Flaw flaw);
 std::string_view AssignmentName(Assignment assignment);
 
 // One sentence that names the document and says what is wrong. Empty for Flaw::kNone.
-std::string FlawText(const NeededDocument& document, Language language);
+Msg FlawMsg(const NeededDocument& document);
 
 // What the state of a package cannot promise; empty: nothing. For an unproven package this is the
 // reason, which follows "Unproven: ", such as "rows complete, files not assigned. …"
-std::string CaveatText(Assignment assignment, uint64_t unchecked_documents, Language language);
+Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents);
 
 }  // namespace kembar

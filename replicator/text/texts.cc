@@ -1,116 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-// texts.cc — see texts.h.
 #include "replicator/text/texts.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
-#include <optional>
 
-#include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
-#include "replicator/health/text_table.h"
 
 namespace kembar {
 namespace {
 
-std::vector<Words> JoinedParts(std::span<text_table::Part* const> parts) {
-  std::vector<Words> rows;
-  for (text_table::Part* part : parts) rows.insert(rows.end(), part().begin(), part().end());
-  return rows;
-}
-
-const std::vector<Words>& TextRows() {
-  static const std::vector<Words> rows = JoinedParts(text_table::kTextParts);
-  return rows;
-}
-
-const std::vector<Words>& MessageRows() {
-  static const std::vector<Words> rows = JoinedParts(text_table::kMessageParts);
-  return rows;
-}
-
-std::string DecimalPoint(Language language) { return language == Language::kEnglish ? "." : ","; }
-
-}  // namespace
-
-std::optional<std::vector<std::string>> MatchText(std::string_view pattern, std::string_view text) {
-  std::vector<std::string> values;
-  size_t place = pattern.find("{}");
-  if (!text.starts_with(pattern.substr(0, place))) return std::nullopt;
-  if (place == pattern.npos && text.size() != pattern.size()) return std::nullopt;
-  text.remove_prefix(std::min(place, text.size()));
-  while (place != pattern.npos) {
-    pattern.remove_prefix(place + 2);
-    place = pattern.find("{}");
-    const std::string_view literal = pattern.substr(0, place);
-    size_t end = text.find(literal);
-    if (place == pattern.npos)
-      end = text.ends_with(literal) ? text.size() - literal.size() : text.npos;
-    if (end == text.npos) return std::nullopt;
-    values.emplace_back(text.substr(0, end));
-    text.remove_prefix(end + literal.size());
-  }
-  return values;
-}
-
-std::string Translate(std::string_view english, Language language) {
-  if (language == Language::kEnglish) return std::string(english);
-  for (const Words& words : TextRows()) {
-    const auto values = MatchText(words.english, english);
-    const auto is_place = [](const std::string& value) {
-      return value.starts_with('{') && value.find('}') == value.size() - 1;
-    };
-    if (values && std::ranges::all_of(*values, is_place)) return Fill(words.indonesian, *values);
-  }
-  for (const Words& words : MessageRows()) {
-    if (const auto values = MatchText(words.english, english))
-      return Fill(words.indonesian, *values);
-  }
-  for (const std::string_view between : {"\n", ": ", "; "}) {
-    const size_t at = english.find(between);
-    if (at == english.npos) continue;
-    return Translate(english.substr(0, at), language) + std::string(between) +
-           Translate(english.substr(at + between.size()), language);
-  }
-  return std::string(english);
-}
-
-std::string Fill(std::string_view text, const std::vector<std::string>& values) {
-  std::string filled;
-  for (const std::string& value : values) {
-    const size_t place = text.find("{}");
-    CHECK(place != text.npos);
-    filled.append(text.substr(0, place)).append(value);
-    text.remove_prefix(place + 2);
-  }
-  CHECK(text.find("{}") == text.npos);
-  return filled.append(text);
-}
-
-size_t PlacesIn(std::string_view text) {
-  size_t count = 0;
-  for (size_t at = text.find("{}"); at != text.npos; at = text.find("{}", at + 2)) ++count;
-  return count;
-}
-
-std::vector<Words> AllTexts() {
-  std::vector<Words> all = TextRows();
-  all.insert(all.end(), MessageRows().begin(), MessageRows().end());
-  return all;
-}
-
-std::string GroupDigits(std::string_view digits, Language language) {
+std::string GroupedDigits(std::string_view digits) {
   std::string out;
   for (size_t i = 0; i < digits.size(); ++i) {
-    if (i > 0 && (digits.size() - i) % 3 == 0) out += language == Language::kEnglish ? ',' : '.';
+    if (i > 0 && (digits.size() - i) % 3 == 0) out += ',';
     out += digits[i];
   }
   return out;
 }
 
-std::string RupiahText(std::string_view decimal, Language language) {
-  if (!IsDecimal(decimal)) return std::string(decimal);
+}  // namespace
+
+Msg CountMsg(uint64_t count) { return {Msg::Kind::kNumber, GroupedDigits(std::to_string(count))}; }
+
+Msg RupiahMsg(std::string_view decimal) {
+  if (!IsDecimal(decimal)) return Msg::Plain(decimal);
   const bool negative = decimal.starts_with('-');
   const std::string_view digits = decimal.substr(negative ? 1 : 0);
   const size_t point = std::min(digits.find('.'), digits.size());
@@ -119,11 +34,31 @@ std::string RupiahText(std::string_view decimal, Language language) {
   whole.remove_prefix(std::min(whole.find_first_not_of('0'), whole.size() - 1));
   sen.erase(sen.find_last_not_of('0') + 1);
   if (sen.size() == 1) sen += '0';
-  return (negative ? "-Rp " : "Rp ") + GroupDigits(whole, language) +
-         (sen.empty() ? "" : DecimalPoint(language) + sen);
+  return {Msg::Kind::kNumber,
+          (negative ? "-Rp " : "Rp ") + GroupedDigits(whole) + (sen.empty() ? "" : "." + sen)};
 }
 
-std::string BytesText(uint64_t bytes, Language language) {
+std::string PlainNumber(std::string_view text) {
+  if (text.starts_with("Rp")) text.remove_prefix(text.starts_with("Rp ") ? 3 : 2);
+  const size_t first = std::min(text.find_first_of(".,"), text.size());
+  const size_t last = text.find_last_of(".,");
+  std::string sen;
+  const bool only_groups = last != text.npos && first <= 3 && text[first] == text[last] &&
+                           text.size() - last == 4;  // a separator and three digits
+  if (last != text.npos && !only_groups) {
+    sen = "." + std::string(text.substr(last + 1));
+    text = text.substr(0, last);
+  }
+  std::string digits(text);
+  if (first < text.size()) {
+    const Language language = text[first] == ',' ? Language::kEnglish : Language::kIndonesian;
+    std::erase(digits, text[first]);
+    if (TextIn(language, {Msg::Kind::kNumber, GroupedDigits(digits)}) != text) return {};
+  }
+  return IsDecimal(digits + sen) ? digits + sen : std::string();
+}
+
+Msg BytesMsg(uint64_t bytes) {
   constexpr std::string_view kUnits[] = {" B", " kB", " MB", " GB", " TB", " PB", " EB"};
   size_t unit = 0;
   uint64_t scale = 1;
@@ -133,43 +68,40 @@ std::string BytesText(uint64_t bytes, Language language) {
   }
   std::string out = std::to_string(bytes / scale);
   const uint64_t tenth = unit == 0 ? 0 : bytes % scale / (scale / 10);
-  if (bytes / scale < 100 && tenth > 0) out += DecimalPoint(language) + std::to_string(tenth);
-  return out.append(kUnits[unit]);
+  if (bytes / scale < 100 && tenth > 0) out += "." + std::to_string(tenth);
+  return {Msg::Kind::kNumber, out.append(kUnits[unit])};
 }
 
-std::string SiteName(std::string_view node) {
-  std::string name(node);
-  if (!name.empty() && name[0] >= 'a' && name[0] <= 'z') name[0] = static_cast<char>(name[0] - 32);
-  return name;
+Msg DurationMsg(int64_t ms) {
+  const int64_t seconds = std::max<int64_t>(ms, 0) / 1'000;
+  if (seconds >= 2 * 86'400) return Msg("{} days", {seconds / 86'400});
+  if (seconds >= 3'600) return Msg("{} h", {seconds / 3'600});
+  return seconds >= 60 ? Msg("{} min", {seconds / 60}) : Msg("{} s", {seconds});
 }
 
-std::string InSites(const std::vector<std::string>& nodes, Language language) {
-  std::string text;
+Msg MonthMsg(int month) {
+  static constexpr std::array kMonths = {Words("Jan"), Words("Feb"), Words("Mar"), Words("Apr"),
+                                         Words("May"), Words("Jun"), Words("Jul"), Words("Aug"),
+                                         Words("Sep"), Words("Oct"), Words("Nov"), Words("Dec")};
+  return kMonths.at(static_cast<size_t>(month - 1));
+}
+
+Msg MomentMsg(int64_t time_us, int64_t now_us) {
+  Msg clock(Msg::Kind::kClock, FormatTime(time_us, "%H:%M:%S %Z"));
+  if (FormatTime(time_us, "%F") == FormatTime(now_us, "%F")) return clock;
+  return std::to_string(std::stoi(FormatTime(time_us, "%d"))) + " " +
+         MonthMsg(std::stoi(FormatTime(time_us, "%m"))) + FormatTime(time_us, " %Y ") + clock;
+}
+
+std::string SiteName(std::string_view node) { return Capitalised(Msg::Plain(node)).English(); }
+
+Msg InSites(const std::vector<std::string>& nodes) {
+  Msg text;
   for (size_t i = 0; i < nodes.size(); ++i) {
-    if (i > 0) text += Translate(i + 1 < nodes.size() ? ", in " : " and in ", language);
-    text += SiteName(nodes[i]);
+    if (i > 0) text += i + 1 < nodes.size() ? Msg(", in ") : Msg(" and in ");
+    text += Msg::Plain(SiteName(nodes[i]));
   }
   return text;
-}
-
-std::string DurationText(int64_t ms, Language language) {
-  const int64_t seconds = std::max<int64_t>(ms, 0) / 1'000;
-  const auto say = [&](std::string_view unit, int64_t unit_s) {
-    return Fill(Translate(unit, language), {std::to_string(seconds / unit_s)});
-  };
-  if (seconds >= 2 * 86'400) return say("{} days", 86'400);
-  if (seconds >= 3'600) return say("{} h", 3'600);
-  return seconds >= 60 ? say("{} min", 60) : say("{} s", 1);
-}
-
-std::string MomentText(int64_t time_us, int64_t now_us, Language language) {
-  std::string text = FormatTime(time_us, "%H:%M:%S %Z");
-  if (language == Language::kIndonesian) std::replace(text.begin(), text.end(), ':', '.');
-  if (FormatTime(time_us, "%F") == FormatTime(now_us, "%F")) return text;
-  const std::string months = Translate(kMonths, language);
-  const auto month = static_cast<size_t>(std::stoi(FormatTime(time_us, "%m")) - 1);
-  return std::to_string(std::stoi(FormatTime(time_us, "%d"))) + " " + months.substr(month * 4, 3) +
-         FormatTime(time_us, " %Y ") + text;
 }
 
 }  // namespace kembar

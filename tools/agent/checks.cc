@@ -50,10 +50,10 @@ Status CheckTableRights(const PostgresConfig& config, postgres::Connection* conn
   if (!rows.empty() && Text(rows[0][7]) != "t") {
     return Status(
         Code::kPrecondition,
-        "role " + Text(rows[0][5]) + " cannot create its publication in " + Text(rows[0][6]),
-        "sudo -u postgres psql -c " +
-            ShellWord("GRANT CREATE ON DATABASE " + QuoteIdent(Text(rows[0][6])) + " TO " +
-                      QuoteIdent(Text(rows[0][5]))));
+        Msg("role {} cannot create its publication in {}", {Text(rows[0][5]), Text(rows[0][6])}),
+        Msg("sudo -u postgres psql -c {}",
+            {ShellWord("GRANT CREATE ON DATABASE " + QuoteIdent(Text(rows[0][6])) + " TO " +
+                       QuoteIdent(Text(rows[0][5])))}));
   }
   for (const auto& row : rows) {
     const TableName table{Text(row[0]), Text(row[1])};
@@ -65,9 +65,9 @@ Status CheckTableRights(const PostgresConfig& config, postgres::Connection* conn
                                       : "GRANT " + owner + " TO " + QuoteIdent(Text(row[5]));
     return Status(
         Code::kPrecondition,
-        "table " + table.Display() + " belongs to " + owner + ", so role " + Text(row[5]) +
-            " cannot record it",
-        "sudo -u postgres psql -d " + ShellWord(Text(row[6])) + " -c " + ShellWord(statement));
+        Msg("table {} belongs to {}, so role {} cannot record it",
+            {table.Display(), owner, Text(row[5])}),
+        Msg("sudo -u postgres psql -d {} -c {}", {ShellWord(Text(row[6])), ShellWord(statement)}));
   }
   return {};
 }
@@ -93,12 +93,12 @@ void CheckPostgres(const AgentConfig& agent, bool log_answers, std::vector<Check
 
 // Opens each file, because access() does not count capabilities.
 Status CheckReadable(const std::string& dir) {
-  constexpr char kByCapability[] =
+  constexpr Words kByCapability(
       "the agent needs the capability CAP_DAC_READ_SEARCH: name it in AmbientCapabilities= and in "
-      "CapabilityBoundingSet= of its service (sudo systemctl edit kembar-agent)";
-  constexpr char kByOwner[] =
+      "CapabilityBoundingSet= of its service (sudo systemctl edit kembar-agent)");
+  constexpr Words kByOwner(
       "a file server ignores the capability CAP_DAC_READ_SEARCH: run the agent as the user who "
-      "owns the files (User= in sudo systemctl edit kembar-agent), or on the file server itself";
+      "owns the files (User= in sudo systemctl edit kembar-agent), or on the file server itself");
   const Result<documents::Tree> tree = documents::Tree::Open(dir);
   if (tree.status().code() == Code::kIo) return tree.status().WithHint(kByCapability);
   RETURN_IF_ERROR(tree.status());
@@ -109,9 +109,9 @@ Status CheckReadable(const std::string& dir) {
   }
   if (unreadable.empty()) return {};
   return {Code::kPrecondition,
-          UserName() + " cannot read " + std::to_string(unreadable.size()) +
-              " files or folders in " + dir + ", such as " + unreadable.front(),
-          scan.remote ? kByOwner : kByCapability};
+          Msg("{} cannot read {} files or folders in {}, such as {}",
+              {UserName(), unreadable.size(), dir, unreadable.front()}),
+          scan.remote ? Msg(kByOwner) : Msg(kByCapability)};
 }
 
 Status CheckSink(const SinkConfig& config) {
@@ -122,8 +122,8 @@ Status CheckSink(const SinkConfig& config) {
 Status CheckStandbyDirectory(const std::string& dir) {
   RETURN_IF_ERROR(documents::Tree::Open(dir).status());
   if (::access(dir.c_str(), R_OK | W_OK | X_OK) == 0) return {};
-  return {Code::kPrecondition, UserName() + " cannot write to " + dir,
-          "sudo chown " + UserName() + " " + ShellWord(dir)};
+  return {Code::kPrecondition, Msg("{} cannot write to {}", {UserName(), dir}),
+          Msg("sudo chown {} {}", {UserName(), ShellWord(dir)})};
 }
 
 }  // namespace
@@ -145,10 +145,10 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
   if (config.documents) {
     checks.push_back({"documents", CheckReadable(config.documents->options.dir)});
   }
-  if (config.sink) checks.push_back({"standby database", CheckSink(*config.sink)});
+  if (config.sink) checks.push_back({Msg("standby database").English(), CheckSink(*config.sink)});
   if (config.documents_sink) {
-    checks.push_back(
-        {"standby directory", CheckStandbyDirectory(config.documents_sink->options.dir)});
+    checks.push_back({Msg("standby directory").English(),
+                      CheckStandbyDirectory(config.documents_sink->options.dir)});
   }
   return checks;
 }

@@ -45,7 +45,7 @@ class LogFinder {
     const client::NodeView* node = at_.empty() ? nullptr : cluster_.Find(at_);
     if (node == nullptr || node->Log(found_log_) == nullptr) node = cluster_.BestReader(found_log_);
     if (node == nullptr) {
-      return Status(Code::kUnavailable, "no reachable node holds log " + found_log_);
+      return Status(Code::kUnavailable, Msg("no reachable node holds log {}", {found_log_}));
     }
     if (node->name != node_) {
       spdlog::info("{}: log {} is read at node {}", who_, found_log_, node->name);
@@ -60,7 +60,7 @@ class LogFinder {
     RETURN_IF_ERROR(node.error);
     const v1::LogStatus* const log = node.Log(found_log_);
     if (log == nullptr) {
-      return Status(Code::kUnavailable, "node " + node_ + " does not hold log " + found_log_);
+      return Status(Code::kUnavailable, Msg("node {} does not hold log {}", {node_, found_log_}));
     }
     return log->commit_index();
   }
@@ -131,7 +131,7 @@ Component MakeStandby(const std::string& name, const Config& config,
   sink->on_note = LogNotesOf(name);
   const auto run = [sink, name](const std::stop_token& stop) {
     if (std::is_same_v<Sink, documents::DirectorySink>) LowerPriority();
-    return sink->Run(stop).Prepend(name);
+    return sink->Run(stop).Prepend(Msg::Plain(name));
   };
   return {run, [=](MetricsPage* page) { return ReportOf(sink->status(), config, WallUs(), page); }};
 }

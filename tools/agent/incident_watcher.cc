@@ -46,7 +46,7 @@ class IncidentWatcher {
       // The capture raises the alarm when the nodes cannot be reached.
       const bool lasts = !IsRetryable(ended.code()) && ended.code() != Code::kGap &&
                          ended.code() != Code::kCancelled && !look().source.empty();
-      NoteTrouble(lasts ? "incidents are not noticed: " + ended.ToString() : "");
+      NoteTrouble(lasts ? Msg("incidents are not noticed: {}", {ended.ToString()}).English() : "");
       spdlog::debug("source={} the watcher of incidents starts again: {}", source_,
                     ended.ToString());
     } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherRetry));
@@ -71,7 +71,8 @@ class IncidentWatcher {
     const std::jthread reader([this](const std::stop_token& ends) {
       const Status status = Read(ends);
       const std::lock_guard lock(mutex_);
-      ended_ = status.ok() ? Status(Code::kUnavailable, "the node has ended the watch") : status;
+      ended_ =
+          status.ok() ? Status(Code::kUnavailable, Msg("the node has ended the watch")) : status;
     });
     int64_t ticked_ns = MonoNs();
     while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherTick)) {
@@ -100,7 +101,8 @@ class IncidentWatcher {
     cluster_.LookOnlyFor(log);
     const client::NodeView* const node = cluster_.BestReader(log);
     newest_ = node == nullptr ? 0 : node->Log(log)->commit_index();
-    if (newest_ == 0) return {Code::kUnavailable, "no node has committed a record of log " + log};
+    if (newest_ == 0)
+      return {Code::kUnavailable, Msg("no node has committed a record of log {}", {log})};
     inquiry_ = {cluster_.Stubs(node->address), log};
     if (judge_) {
       ASSIGN_OR_RETURN(const v1::Record last,

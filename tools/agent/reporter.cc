@@ -272,11 +272,11 @@ Status RaiseAtNodes(const AgentConfig& config, const std::string& source,
     request.set_for_ms(kRaisedForMs);
   }
   client::Cluster cluster(config.nodes);
-  Status last(Code::kUnavailable, "no node is known");
+  Status last(Code::kUnavailable, Msg("no node is known"));
   bool taken = false;
   for (const std::string& address : config.nodes) {
     last = client::Call(cluster.Stubs(address)->admin.get(), &v1::Admin::Stub::RaiseAlarms, request,
-                        client::Millis(2'000), address)
+                        client::Millis(2'000), Msg::Plain(address))
                .status();
     taken = taken || last.ok();
   }

@@ -140,7 +140,7 @@ Result<Ruling> WriterWatch::Decide(const std::stop_token& stop) {
   if (has_rival_ || items_.claim.value_or(Claim()).seat.run == claim.seat.run) {
     return JudgeApplicant(items_, self_, WallUs());
   }
-  return Status(Code::kUnavailable, "another agent has just begun to record " + source_);
+  return Status(Code::kUnavailable, Msg("another agent has just begun to record {}", {source_}));
 }
 
 Result<Liveness> WriterWatch::AskClaimant(const std::stop_token& stop) {
@@ -152,7 +152,7 @@ Result<Liveness> WriterWatch::AskClaimant(const std::stop_token& stop) {
   const client::Deadline deadline = client::Deadline::After(kClaimantWait);
   while (!deadline.expired()) {
     if (!client::WaitUnlessStopped(stop, deadline.Within(kWriterLookEvery / 2).when())) {
-      return Status(Code::kCancelled, "stopping");
+      return Status(Code::kCancelled, Msg("stopping"));
     }
     RETURN_IF_ERROR(ReadItems());
     if (items_.reply.question >= *asked) return Liveness::kAlive;
@@ -163,28 +163,28 @@ Result<Liveness> WriterWatch::AskClaimant(const std::stop_token& stop) {
 Status WriterWatch::Refuse(Ruling ruling) {
   const Seat& seat = self_.seat;
   const Seat writer = items_.claim.value_or(Claim()).seat;
-  const std::string other = "the agent on " + writer.host + " (" + writer.place + ")";
+  const Msg other = Msg("the agent on {} ({})", {writer.host, writer.place});
   const std::string move = "kembarctl source move " + ShellWord(source_);
   Condition condition = Condition::kWriterRefused;
-  std::string why = source_ + " belongs to " + other;
-  std::string hint = "if this is a copy, stop this agent; if the application works here: " + move;
+  Msg why = Msg("{} belongs to {}", {source_, other});
+  Msg hint = Msg("if this is a copy, stop this agent; if the application works here: {}", {move});
   if (ruling == Ruling::kStopped) {
     self_.held = items_.id();
     condition = Condition::kWriterStopped;
-    why = "this agent was told to stop for a takeover";
-    hint = "to give the takeover up: kembarctl source resume " + ShellWord(source_);
+    why = Msg("this agent was told to stop for a takeover");
+    hint = Msg("to give the takeover up: kembarctl source resume {}", {ShellWord(source_)});
   } else if (ruling == Ruling::kReplaced) {
     condition = Condition::kWriterReplaced;
-    why = source_ + " has moved to " + other;
-    hint = "stop this agent; to take the source back: " + move + ", and restart this agent";
+    why = Msg("{} has moved to {}", {source_, other});
+    hint = Msg("stop this agent; to take the source back: {}, and restart this agent", {move});
   } else if (self_.trace == Trace::kOlder) {
-    why += ", and the log has a newer canary or newer files than " + seat.place;
+    why = Msg("{}, and the log has a newer canary or newer files than {}", {why, seat.place});
   }
   const MutexLock lock(&mutex_);
   shared_.holds = shared_.speaks = false;
   shared_.refusal = Alarm{condition, {seat.host, seat.place}};
   shared_.refused_item = kRefusedPrefix + source_ + "/" + Fingerprint(seat.machine, seat.place);
-  return {Code::kPrecondition, "nothing is recorded: " + why, hint};
+  return {Code::kPrecondition, Msg("nothing is recorded: {}", {why}), hint};
 }
 
 void WriterWatch::Claimed() {

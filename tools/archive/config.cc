@@ -35,8 +35,9 @@ Result<Config> ParseConfig(std::string_view text, const std::string& file) {
   RETURN_IF_ERROR(FinishBucketConfig(section, file, &config.bucket));
   const bool on_disk = !config.directory.empty();
   if (on_disk != config.bucket.endpoint.empty()) {
-    return section.Error("directory", "an archive needs either a bucket or a directory",
-                         "set endpoint, bucket, access_key and secret_key_file, or only directory");
+    return section.Error(
+        "directory", Msg("an archive needs either a bucket or a directory"),
+        Msg("set endpoint, bucket, access_key and secret_key_file, or only directory"));
   }
   config.directory = BesideFile(config.directory, file);
   config.key_file = BesideFile(config.key_file, file);
@@ -56,9 +57,10 @@ Result<Setup> ReadSetup(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
   ASSIGN_OR_RETURN(Config config, ParseConfig(text, file));
   const Result<std::string> paper = ReadConfigFile(config.key_file);
-  RETURN_IF_ERROR(paper.status().WithHint(
-      "type the key from its paper into this file; only for a new archive: kembarctl archive key"));
-  ASSIGN_OR_RETURN(Key key, Key::FromPaper(*paper).Prepend(config.key_file));
+  RETURN_IF_ERROR(
+      paper.status().WithHint(Msg("type the key from its paper into this file; only for a new "
+                                  "archive: kembarctl archive key")));
+  ASSIGN_OR_RETURN(Key key, Key::FromPaper(*paper).Prepend(Msg::Plain(config.key_file)));
   return Setup{std::move(config), std::move(key)};
 }
 
@@ -67,8 +69,8 @@ Result<Key> MakeKeyFile(const std::string& file) {
   const Status stored = WriteFile(file, key.Paper(), {.mode = 0600, .must_be_new = true});
   if (stored.ok()) return key;
   if (stored.code() != Code::kExists) return stored;
-  return Status(Code::kExists, file + " exists already, and a key is never overwritten",
-                "an archive cannot be read without its key; name another file");
+  return Status(Code::kExists, Msg("{} exists already, and a key is never overwritten", {file}),
+                Msg("an archive cannot be read without its key; name another file"));
 }
 
 }  // namespace kembar::archive

@@ -142,7 +142,7 @@ Result<Head> DecodeHead(std::string_view bytes) {
   }
   if (!in.AtEnd() || !named || head.before.size() > head.after.size() ||
       head.signed_records > head.after.size() || !AreValidBlocks(head.blocks)) {
-    return Status(Code::kCorrupt, "its head is not well formed");
+    return Status(Code::kCorrupt, Msg("its head is not well formed"));
   }
   return head;
 }
@@ -155,7 +155,7 @@ std::string SealHead(const Key& key, const StepName& step, std::string_view salt
 }
 
 Result<Head> OpenHead(const Key& key, const StepName& step, std::string_view object) {
-  Status damaged(Code::kCorrupt, "its head is damaged");
+  Status damaged(Code::kCorrupt, Msg("its head is damaged"));
   if (object.size() < kObjectHeaderBytes || !object.starts_with(kObjectMagic)) return damaged;
   const auto format = static_cast<uint8_t>(object[kObjectMagic.size()]);
   const ObjectCipher cipher(key, object.substr(0, kObjectHeaderBytes), HeadObject(step));
@@ -166,9 +166,9 @@ Result<Head> OpenHead(const Key& key, const StepName& step, std::string_view obj
   // Every format seals its heads in this way. So nobody without the key can state a format.
   if (format != kArchiveFormat) {
     return Status(Code::kUnimplemented,
-                  "the archive has format " + std::to_string(format) +
-                      ", and this program knows formats up to " + std::to_string(kArchiveFormat),
-                  "use a newer kembarctl");
+                  Msg("the archive has format {}, and this program knows formats up to {}",
+                      {uint64_t{format}, uint64_t{kArchiveFormat}}),
+                  Msg("use a newer kembarctl"));
   }
   ASSIGN_OR_RETURN(Head head, DecodeHead(bytes));
   if (LogFolder(key, head.log) != step.folder) return damaged;
@@ -227,7 +227,7 @@ bool OpenPack(const Key& key, const StepName& step, const std::vector<Block>& bl
 
 Result<std::vector<std::string_view>> FramesOf(const Head& head,
                                                const std::vector<std::string>& contents) {
-  Status damaged(Code::kCorrupt, "its records are not those that its head states");
+  Status damaged(Code::kCorrupt, Msg("its records are not those that its head states"));
   std::vector<std::string_view> frames;
   if (head.IsGap()) return frames;
   merkle::Frontier tree = head.before;
@@ -249,17 +249,17 @@ Result<std::vector<std::string_view>> FramesOf(const Head& head,
 
 Result<bool> IsSignedStep(const Head& head) {
   const Result<KeptCheckpoints> kept = ParseKeptCheckpoints(head.checkpoints);
-  if (!kept.ok()) return Status(Code::kCorrupt, "its checkpoint cannot be read");
+  if (!kept.ok()) return Status(Code::kCorrupt, Msg("its checkpoint cannot be read"));
   bool is_signed = false;
   for (const CheckpointNote& one : kept->notes) {
     const Checkpoint& said = one.checkpoint;
     const std::optional<CheckpointOrigin> origin = ParseOrigin(said.origin);
     const bool covers = said.size >= head.after.size();
     if (!VerifyNote(one.note, kept->keys).ok()) {
-      return Status(Code::kCorrupt, "the signature of its checkpoint is wrong");
+      return Status(Code::kCorrupt, Msg("the signature of its checkpoint is wrong"));
     }
     if (!origin || origin->log != head.log || (covers && said.root != head.after.Root())) {
-      return Status(Code::kCorrupt, "its checkpoint does not fit its records");
+      return Status(Code::kCorrupt, Msg("its checkpoint does not fit its records"));
     }
     is_signed = is_signed || covers;
   }
@@ -280,8 +280,7 @@ std::string EdgeOf(const merkle::Frontier& tree) {
 
 Result<merkle::Frontier> TreeOfEdge(uint64_t records, std::string_view edge) {
   if (edge.size() != static_cast<size_t>(std::popcount(records)) * sizeof(Digest)) {
-    return Status(Code::kCorrupt,
-                  "the Merkle tree after record " + std::to_string(records) + " is not known");
+    return Status(Code::kCorrupt, Msg("the Merkle tree after record {} is not known", {records}));
   }
   ByteReader in(edge);
   return merkle::LoadFrontier(

@@ -58,9 +58,10 @@ Result<Histories> FindHistories(const Shelf& shelf) {
     for (size_t i = 0; i < found.best.size() && !known; ++i) {
       ASSIGN_OR_RETURN(known, IsSameHistory(shelf, found.best[i], end));
       if (!known || end.records() <= found.best[i].records()) continue;
-      found.doubt = {Code::kCorrupt, "the archive has steps up to record " +
-                                         std::to_string(end.records()) +
-                                         ", but something before them is missing"};
+      found.doubt = {
+          Code::kCorrupt,
+          Msg("the archive has steps up to record {}, but something before them is missing",
+              {end.records()})};
     }
     if (!known) found.best.push_back(end);
   }
@@ -77,8 +78,8 @@ Result<End> FindEnd(const Shelf& shelf, const std::string& id) {
     ++count;
   }
   if (count == 1) return ReadEnd(shelf, *found);
-  return Status(Code::kNotFound, "no single step of the archive has the id " + id,
-                "kembarctl archive verify lists the histories");
+  return Status(Code::kNotFound, Msg("no single step of the archive has the id {}", {id}),
+                Msg("kembarctl archive verify lists the histories"));
 }
 
 }  // namespace kembar::archive

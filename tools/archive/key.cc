@@ -112,8 +112,8 @@ Key::Key(std::string secret) : secret_(std::move(secret)) { CHECK(secret_.size()
 Result<Key> Key::FromPaper(std::string_view text) {
   const std::vector<std::string> lines = TypedLines(text);
   if (lines.size() != kPaperLines) {
-    return Status(Code::kInvalid, "this is not the key of an archive",
-                  "a key has four lines of sixteen letters and digits");
+    return Status(Code::kInvalid, Msg("this is not the key of an archive"),
+                  Msg("a key has four lines of sixteen letters and digits"));
   }
   std::string secret;
   for (size_t line = 1; line <= kPaperLines; ++line) {
@@ -123,9 +123,8 @@ Result<Key> Key::FromPaper(std::string_view text) {
     const std::string own = bytes.substr(0, kLineSecretBytes);
     if (values.size() != kLineSigns || values.find('\xff') != values.npos ||
         bytes != own + LineCheck(line, own)) {
-      return Status(Code::kInvalid,
-                    "line " + std::to_string(line) + " of the key's four lines has a mistake",
-                    "compare it with the paper");
+      return Status(Code::kInvalid, Msg("line {} of the key's four lines has a mistake", {line}),
+                    Msg("compare it with the paper"));
     }
     secret += own;
   }

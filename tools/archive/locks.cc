@@ -24,7 +24,7 @@ void DeleteOldProofs(ObjectStore* store, int64_t now_us) {
   std::vector<ObjectName> old;
   const auto take = [&](const ObjectInfo& one) {
     if (one.modified_us < now_us - 2 * kProofLockUs) old.push_back(one.name);
-    return old.size() < kProofsMax ? Status() : Status(Code::kCancelled, "enough");
+    return old.size() < kProofsMax ? Status() : Status(Code::kCancelled, Msg("enough"));
   };
   store->ListVersions(ProofFolder(), take).IgnoreError();
   for (const ObjectName& name : old) store->Delete(name).IgnoreError();
@@ -62,26 +62,28 @@ Status RenewVersion(ObjectStore* store, const ObjectName& version, int64_t until
 }  // namespace
 
 Status ProveLock(ObjectStore* store, int64_t now_us) {
-  const auto failed = [](const std::string& what) {
-    return Status(Code::kCorrupt, what,
-                  "use a bucket that was created with object lock, on a server that enforces it");
+  const auto failed = [](const Msg& what) {
+    return Status(
+        Code::kCorrupt, what,
+        Msg("use a bucket that was created with object lock, on a server that enforces it"));
   };
   const std::string content = RandomBytes(32);
   const int64_t until_us = now_us + kProofLockUs;
   ObjectName proof{ProofFolder() + ToHex(RandomBytes(16))};
   ASSIGN_OR_RETURN(proof.version, store->Put(proof.key, content, until_us));
-  if (proof.version.empty()) return failed("the bucket keeps no versions");
+  if (proof.version.empty()) return failed(Msg("the bucket keeps no versions"));
   Status shortened = store->ExtendLock(proof, until_us - kProofLockUs / 2);
   if (shortened.code() == Code::kUnavailable) return shortened;
   Status deleted = store->Delete(proof);
-  if (deleted.ok()) return failed("the server does not refuse to delete a locked object");
+  if (deleted.ok()) return failed(Msg("the server does not refuse to delete a locked object"));
   if (deleted.code() != Code::kDenied) return deleted;
   const Result<std::string> read = store->Get(proof, {});
   if (read.status().code() != Code::kNotFound) RETURN_IF_ERROR(read.status());
-  if (!read.ok() || *read != content) return failed("the server has lost a locked object");
+  if (!read.ok() || *read != content) return failed(Msg("the server has lost a locked object"));
   // The refusal may have come from the rights of the access key, and not from the lock.
   ASSIGN_OR_RETURN(const ObjectLock lock, store->LockOf(proof));
-  if (!HoldsUntil(lock, until_us)) return failed("the server does not keep a lock as it was set");
+  if (!HoldsUntil(lock, until_us))
+    return failed(Msg("the server does not keep a lock as it was set"));
   DeleteOldProofs(store, now_us);
   return {};
 }
@@ -97,8 +99,8 @@ Status CheckLocks(const Shelf& shelf, std::span<const StepName> steps, int64_t u
         locked = HoldsUntil(lock, until_us);
       }
       if (locked) continue;
-      return {Code::kCorrupt, "it is not locked until " + FormatTime(until_us, "%Y-%m-%d"),
-              "kembarctl archive run renews the locks"};
+      return {Code::kCorrupt, Msg("it is not locked until {}", {FormatTime(until_us, "%Y-%m-%d")}),
+              Msg("kembarctl archive run renews the locks")};
     }
     return {};
   });
@@ -118,7 +120,7 @@ Status RenewLocks(const Shelf& shelf, int64_t until_us) {
     return {};
   };
   uint64_t failed = 0;
-  return ForEachStepAtOnce(steps, &failed, renew).Prepend("renew the locks");
+  return ForEachStepAtOnce(steps, &failed, renew).Prepend(Msg("renew the locks"));
 }
 
 }  // namespace kembar::archive

@@ -40,8 +40,8 @@ Result<Start> PlanStart(const std::vector<FittedEnd>& ends) {
   }
   if (ahead != 0 && start.others.empty()) {
     return Status(Code::kUnavailable,
-                  "the archive has " + std::to_string(ahead) + " records, and this site has fewer",
-                  "wait until the site is in sync, or name another one with --at");
+                  Msg("the archive has {} records, and this site has fewer", {ahead}),
+                  Msg("wait until the site is in sync, or name another one with --at"));
   }
   SortBestFirst(&usable);
   if (!usable.empty()) start.end = usable.front();

@@ -26,7 +26,7 @@ void NoteDamage(uint64_t number, const Status& damage, Reading* reading) {
 
 void NoteMissingObject(uint64_t number, Reading* reading) {
   if (number == 0) return;
-  NoteDamage(number, AtStep(number, Status(Code::kCorrupt, "an object is missing")), reading);
+  NoteDamage(number, AtStep(number, Status(Code::kCorrupt, Msg("an object is missing"))), reading);
 }
 
 uint64_t BytesOfStep(const Step& step) {
@@ -60,7 +60,7 @@ class HistoryReader {
     for (const auto& entry : lacking_) {
       // The chunk may belong into the step that is damaged.
       if (!reading_.damage.ok()) break;
-      Damaged(entry.second, Status(Code::kCorrupt, "no pack holds a part of its documents"));
+      Damaged(entry.second, Status(Code::kCorrupt, Msg("no pack holds a part of its documents")));
     }
     for (const StepName& step : chain_.steps) {
       if (step.number < reading_.damaged_step) reading_.intact_to = step.id;
@@ -93,7 +93,8 @@ class HistoryReader {
     const bool follows = head.before.size() == tree_.size() && head.before.edge() == tree_.edge();
     const bool may_skip = lost_before_ || !reading_.damage.ok();
     if (!follows && !(may_skip && head.before.size() > tree_.size())) {
-      Damaged(step.name.number, Status(Code::kCorrupt, "it does not continue the step before it"));
+      Damaged(step.name.number,
+              Status(Code::kCorrupt, Msg("it does not continue the step before it")));
       return {};
     }
     // A gap is written only if records follow it.
@@ -180,7 +181,8 @@ Status CheckContinues(const Shelf& shelf, const Chain& chain, const End& end, co
     if (root.status().code() != Code::kCorrupt) RETURN_IF_ERROR(root.status());
     if (root.ok() && *root == copy.root()) return {};
   }
-  return {Code::kExists, dir + " holds another copy of this log", "use an empty directory"};
+  return {Code::kExists, Msg("{} holds another copy of this log", {dir}),
+          Msg("use an empty directory")};
 }
 
 }  // namespace

@@ -57,9 +57,8 @@ class RoundRunner {
     const std::optional<End>& last = found.start.end;
     if (found.most_records < report_->records && HasLocks()) {
       NoteDamaged({Code::kCorrupt,
-                   "the bucket had " + std::to_string(report_->records) +
-                       " records, and has lost some of them",
-                   "they are sent again; find out why the server did not keep them"});
+                   Msg("the bucket had {} records, and has lost some of them", {report_->records}),
+                   Msg("they are sent again; find out why the server did not keep them")});
     }
     WriteOptions write = options_.write;
     write.locked_until_us = shelf.tree().by_id().empty() ? INT64_MAX : 0;
@@ -138,9 +137,8 @@ Round RunRound(ObjectStore* store, const Key& key, const std::string& log, Sourc
 }
 
 Status WithRewriteHint(const Status& damage, uint64_t step) {
-  return damage.WithHint(
-      "while a site has the log, write it again: kembarctl archive run --from-step " +
-      std::to_string(step));
+  return damage.WithHint(Msg(
+      "while a site has the log, write it again: kembarctl archive run --from-step {}", {step}));
 }
 
 }  // namespace kembar::archive

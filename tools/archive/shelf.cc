@@ -118,7 +118,7 @@ Result<bool> Shelf::TryVersions(const std::string& object, uint64_t bytes_max,
 }
 
 Result<Head> Shelf::ReadHead(const StepName& step) const {
-  Result<Head> head = Status(Code::kCorrupt, "its head is missing");
+  Result<Head> head = Status(Code::kCorrupt, Msg("its head is missing"));
   const auto open = [&](std::string_view object) {
     if (Result<Head> opened = OpenHead(*key_, step, object);
         opened.ok() || head.status().code() != Code::kUnimplemented) {
@@ -130,7 +130,7 @@ Result<Head> Shelf::ReadHead(const StepName& step) const {
   if (head.ok()) return head;
   // A newer format counts as damage. Otherwise one forged head would stop every restore.
   const Status why = head.status();
-  return AtStep(step.number, Status(Code::kCorrupt, why.message(), why.hint()));
+  return AtStep(step.number, Status(Code::kCorrupt, why.what(), why.advice()));
 }
 
 Result<Step> Shelf::ReadStep(const StepName& name, const Wanted& wanted) const {
@@ -155,7 +155,7 @@ Result<Step> Shelf::ReadStep(const StepName& name, const Wanted& wanted) const {
   if (frames.ok()) step.frames = *std::move(frames);
   if (!whole) {
     damage = {Code::kCorrupt,
-              VersionsOf(pack).empty() ? "its pack is missing" : "its pack is damaged"};
+              VersionsOf(pack).empty() ? Msg("its pack is missing") : Msg("its pack is damaged")};
   }
   step.damage = AtStep(name.number, damage);
   return step;
@@ -197,7 +197,7 @@ Result<Digest> Shelf::RootAt(const Chain& chain, uint64_t records) const {
     if (tree.size() < records) AddToTree(frame, &tree);
   }
   if (tree.size() == records) return tree.Root();
-  return Status(Code::kCorrupt, "record " + std::to_string(records) + " cannot be read");
+  return Status(Code::kCorrupt, Msg("record {} cannot be read", {records}));
 }
 
 Result<std::vector<std::string>> FindLogs(ObjectStore* store, const Key& key) {
@@ -224,7 +224,7 @@ Result<std::vector<std::string>> FindLogs(ObjectStore* store, const Key& key) {
 }
 
 Status AtStep(uint64_t number, const Status& status) {
-  return status.Prepend("step " + std::to_string(number));
+  return status.Prepend(Msg("step {}", {number}));
 }
 
 }  // namespace kembar::archive

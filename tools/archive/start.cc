@@ -41,10 +41,9 @@ Result<std::optional<End>> LastContinued(const Shelf& shelf, Source* source,
 
 Status OtherHistory(const End& other) {
   return {Code::kDiverged,
-          "the log does not continue the " + std::to_string(other.records()) +
-              " records that the archive holds",
-          "if a failover with loss explains this: kembarctl archive run --new-history --reason "
-          "TEXT; if not, somebody has changed the log or the archive"};
+          Msg("the log does not continue the {} records that the archive holds", {other.records()}),
+          Msg("if a failover with loss explains this: kembarctl archive run --new-history --reason "
+              "TEXT; if not, somebody has changed the log or the archive")};
 }
 
 }  // namespace

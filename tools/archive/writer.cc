@@ -41,8 +41,8 @@ Result<SentPack> SendPack(const Shelf& shelf, SentPack step, std::vector<std::st
   for (size_t i = 0; i < blocks.size(); ++i) {
     const Block& block = step.end.head.blocks[i];
     if (block.kind != BlockKind::kChunk || Sha256({blocks[i]}) == block.digest) continue;
-    return Status(Code::kUnavailable, "the node has sent a wrong part of a document",
-                  "kembarctl verify");
+    return Status(Code::kUnavailable, Msg("the node has sent a wrong part of a document"),
+                  Msg("kembarctl verify"));
   }
   const StepName& name = step.end.name;
   const std::string pack = SealPack(shelf.key(), name, RandomBytes(kSaltBytes), std::move(blocks));
@@ -53,7 +53,8 @@ Result<SentPack> SendPack(const Shelf& shelf, SentPack step, std::vector<std::st
 }
 
 Status BatchWithoutEnd() {
-  return {Code::kUnavailable, "the node has sent a batch without an end", "kembarctl verify"};
+  return {Code::kUnavailable, Msg("the node has sent a batch without an end"),
+          Msg("kembarctl verify")};
 }
 
 class StepWriter {
@@ -112,8 +113,8 @@ class StepWriter {
     head_.checkpoints = FormatKeptCheckpoints(kept);
     Result<bool> is_signed = IsSignedStep(head_);
     if (is_signed.ok()) return is_signed;
-    return Status(Code::kPrecondition, "the node: " + is_signed.status().message(),
-                  "kembarctl verify");
+    return Status(Code::kPrecondition, Msg("the node: {}", {is_signed.status().what()}),
+                  Msg("kembarctl verify"));
   }
 
   // ---- Records ----
@@ -128,7 +129,8 @@ class StepWriter {
         entries.push_back(std::move(entry));
         return bytes < kFramesAheadBytes;
       }));
-      if (entries.empty()) return {Code::kUnavailable, "the node has not sent its newest records"};
+      if (entries.empty())
+        return {Code::kUnavailable, Msg("the node has not sent its newest records")};
       for (const Source::Entry& entry : entries) {
         RETURN_IF_ERROR(entry.frame.empty() ? AddGap(entry) : AddFrame(entry.frame));
         if (options_.progress) options_.progress(head_.after.size() - first_, to - first_);
@@ -141,7 +143,7 @@ class StepWriter {
   Status AddFrame(std::string_view frame) {
     const Result<RecordView> record = ViewRecord(frame);
     if (!record.ok() || record->index != head_.after.size() + 1) {
-      return {Code::kUnavailable, "the node has sent a wrong record", "kembarctl verify"};
+      return {Code::kUnavailable, Msg("the node has sent a wrong record"), Msg("kembarctl verify")};
     }
     ByteWriter(&frames_).Str(frame);
     if (frames_.size() >= kRecordBlockBytes) EndRecordBlock();
@@ -165,7 +167,7 @@ class StepWriter {
     Result<merkle::Frontier> after = TreeOfEdge(lost.last_lost, lost.edge);
     if (!after.ok() || lost.last_lost <= head_.after.size()) {
       return {Code::kPrecondition,
-              "the node does not know the log's hashes after its lost records"};
+              Msg("the node does not know the log's hashes after its lost records")};
     }
     if (bytes_ + frames_.size() > 0) RETURN_IF_ERROR(EndStep());
     head_.gaps.emplace_back(head_.after.size() + 1, lost.last_lost);
@@ -276,8 +278,8 @@ class StepWriter {
     head_.owed.assign(owed_.begin(), owed_.end());
     SentPack step{.end = {.name = {}, .head = head_}, .head = EncodeHead(head_)};
     if (step.head.size() > kHeadBytesMax - kRecordBlockBytes || !DecodeHead(step.head).ok()) {
-      return {Code::kUnavailable, "the node lacks too many documents, or has sent wrong ones",
-              "wait until the site is in sync, or name another one with --at"};
+      return {Code::kUnavailable, Msg("the node lacks too many documents, or has sent wrong ones"),
+              Msg("wait until the site is in sync, or name another one with --at")};
     }
     const std::string folder = LogFolder(shelf_.key(), head_.log);
     parent_ = step.end.name =

@@ -19,12 +19,13 @@ constexpr size_t kOddHashBytesMax = 200;
 constexpr std::string_view kLowerHex = "0123456789abcdef";
 
 Status CheckRowTemplate(const std::string& text) {
-  if (HasControlCharacter(text)) return {Code::kInvalid, "contains a control character"};
+  if (HasControlCharacter(text)) return {Code::kInvalid, Msg("contains a control character")};
   return RowTemplate::Parse(text).status();
 }
 Status CheckAlgorithm(const std::string& text) {
   if (HashKindOf(text) != HashKind::kNone) return {};
-  return {Code::kInvalid, Quoted(text) + " is no known kind of hash", "write md5, sha1 or sha256"};
+  return {Code::kInvalid, Msg("{} is no known kind of hash", {Quoted(text)}),
+          Msg("write md5, sha1 or sha256")};
 }
 // Reads "+07:00" as seconds.
 std::optional<int64_t> ZoneSeconds(std::string_view text) {
@@ -36,7 +37,7 @@ std::optional<int64_t> ZoneSeconds(std::string_view text) {
 }
 Status CheckZoneText(const std::string& text) {
   if (ZoneSeconds(text)) return {};
-  return {Code::kInvalid, Quoted(text) + " is no time zone", "write e.g. \"+07:00\""};
+  return {Code::kInvalid, Msg("{} is no time zone", {Quoted(text)}), Msg("write e.g. \"+07:00\"")};
 }
 constinit const ConfigRange kRowValue{.check = CheckRowTemplate};
 constinit const ConfigRange kAlgorithmName{.check = CheckAlgorithm};
@@ -152,10 +153,10 @@ Status AttachmentRules::ReadTable(const ConfigSection& section, bool has_files) 
   }
   RETURN_IF_ERROR(section.Read(keys));
   read.table = *ParseTableName(table);
-  if (Find(read.table) != nullptr) return section.Error("table", table + " appears twice");
+  if (Find(read.table) != nullptr) return section.Error("table", Msg("{} appears twice", {table}));
   if (hash.empty() != algorithm.empty()) {
-    return section.Error(hash.empty() ? "algorithm" : "hash", "hash and algorithm go together",
-                         R"(write e.g. hash = "blb_hash" and algorithm = "md5")");
+    return section.Error(hash.empty() ? "algorithm" : "hash", Msg("hash and algorithm go together"),
+                         Msg("write e.g. hash = \"blb_hash\" and algorithm = \"md5\""));
   }
   read.number = *RowTemplate::Parse(number);
   read.path = *RowTemplate::Parse(path);
@@ -179,16 +180,16 @@ Status AttachmentRules::ReadColumn(const ConfigSection& section,
   read.table = *ParseTableName(table);
   read.column = *RowTemplate::Parse(column);
   if (std::ranges::count(in_packages, read.table) == 0 && Find(read.table) == nullptr) {
-    return section.Error("table", table + " belongs to no package",
-                         "add a [[member]] for it, or remove this rule");
+    return section.Error("table", Msg("{} belongs to no package", {table}),
+                         Msg("add a [[member]] for it, or remove this rule"));
   }
   if (to.empty() && std::ranges::count(tables_, true, &NumberedTable::has_files) != 1) {
-    return section.Error("to", "must be given, unless the mapping has exactly one [[files]]",
-                         "write e.g. to = \"public.content\"");
+    return section.Error("to", Msg("must be given, unless the mapping has exactly one [[files]]"),
+                         Msg("write e.g. to = \"public.content\""));
   }
   read.to = to.empty() ? tables_.front().table : *ParseTableName(to);
   if (Find(read.to) == nullptr) {
-    return section.Error("to", to + " is the table of no [[files]] and no [[linked]]");
+    return section.Error("to", Msg("{} is the table of no [[files]] and no [[linked]]", {to}));
   }
   columns_.push_back(std::move(read));
   return {};

@@ -22,17 +22,16 @@ std::string Dump(const Json& json) {
 
 // Gives the payload to `read`, which returns a value or says what is wrong.
 template <class Read>
-auto Decode(std::string_view what, std::string_view payload, const Read& read)
-    -> decltype(read(Json())) {
+auto Decode(const Msg& what, std::string_view payload, const Read& read) -> decltype(read(Json())) {
   try {
     auto fact = read(Json::parse(payload));
     return fact.ok() ? fact : fact.status().Prepend(what);
   } catch (const Json::exception& e) {
-    return Status(Code::kCorrupt, std::string(what) + ": " + ReadableText(e.what()));
+    return Status(Code::kCorrupt, Msg("{}: {}", {what, ReadableText(e.what())}));
   }
 }
 
-Status Odd(const char* member) { return {Code::kCorrupt, std::string(member) + " is not valid"}; }
+Status Odd(const char* member) { return {Code::kCorrupt, Msg("{} is not valid", {member})}; }
 
 // Refuses numbers that are negative or have a fraction.
 uint64_t NumberOf(const Json& object, const char* key) {
@@ -64,8 +63,8 @@ Result<Lsn> ParseLsn(std::string_view text) {
       ReadNumber(text.substr(slash + 1), &low, 16)) {
     return Lsn{high} << 32 | low;
   }
-  return Status(Code::kInvalid, "\"" + std::string(text.substr(0, 40)) + "\" is not an LSN",
-                "write e.g. 0/16B3748");
+  return Status(Code::kInvalid, Msg("\"{}\" is not an LSN", {text.substr(0, 40)}),
+                Msg("write e.g. 0/16B3748"));
 }
 
 std::string EncodeTable(const TableShape& table) {
@@ -83,7 +82,7 @@ std::string EncodeTable(const TableShape& table) {
 }
 
 Result<TableShape> DecodeTable(std::string_view payload) {
-  return Decode("table", payload, [](const Json& json) -> Result<TableShape> {
+  return Decode(Msg("table"), payload, [](const Json& json) -> Result<TableShape> {
     TableShape table{.name = NameOf(json), .root = NameOf(json), .columns = {}, .key = {}};
     if (json.contains("root")) table.root = NameOf(json["root"]);
     for (const Json& column : json.at("columns").get_ref<const Json::array_t&>()) {
@@ -111,7 +110,7 @@ std::string EncodeMarker(const Marker& marker) {
 }
 
 Result<Marker> DecodeMarker(std::string_view payload) {
-  return Decode("transaction marker", payload, [](const Json& json) -> Result<Marker> {
+  return Decode(Msg("transaction marker"), payload, [](const Json& json) -> Result<Marker> {
     Marker marker;
     const Result<Lsn> lsn = ParseLsn(json.at("lsn").get<std::string>());
     if (!lsn.ok()) return Odd("lsn");
@@ -137,7 +136,7 @@ std::string EncodeSequence(const SequenceState& state) {
 }
 
 Result<SequenceState> DecodeSequence(std::string_view payload) {
-  return Decode("sequence", payload, [](const Json& json) -> Result<SequenceState> {
+  return Decode(Msg("sequence"), payload, [](const Json& json) -> Result<SequenceState> {
     const SequenceState state{json.at("last_value"), json.at("is_called").get<bool>()};
     if (!IsWholeNumber(state.last_value)) return Odd("last_value");
     return state;

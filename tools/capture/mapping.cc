@@ -25,12 +25,12 @@ constexpr std::string_view kStoredHeading =
 
 Status CheckNameText(const std::string& text) {
   if (IsUtf8(text) && !HasControlCharacter(text)) return {};
-  return {Code::kInvalid, "contains a control character"};
+  return {Code::kInvalid, Msg("contains a control character")};
 }
 Status CheckPrefix(const std::string& text) {
   RETURN_IF_ERROR(CheckNameText(text));
   if (text.size() <= kPrefixBytesMax) return {};
-  return {Code::kInvalid, "is longer than " + std::to_string(kPrefixBytesMax) + " bytes"};
+  return {Code::kInvalid, Msg("is longer than {} bytes", {kPrefixBytesMax})};
 }
 constinit const ConfigRange kNameText{.check = CheckNameText};
 constinit const ConfigRange kPackageText{.check = CheckPrefix};
@@ -78,7 +78,7 @@ std::string ItemOf(const TableName& table, std::string_view key) {
 
 Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
   if (text.size() > kTextTomlBytesMax) {
-    return Status(Code::kInvalid, name + ": larger than 1MiB");
+    return Status(Code::kInvalid, Msg("{}: larger than 1MiB", {name}));
   }
   std::vector<std::string> sections;
   for (const char* kind : kRuleKinds) sections.push_back("[[" + std::string(kind) + "]]");
@@ -129,7 +129,7 @@ void Mapping::NameColumns(const ConfigFile& file) {
         if (kind >= kFirstRuleKinds) columns = RowTemplate::Parse(texts.at(key))->Columns();
         for (std::string& column : columns) {
           named_.push_back({*ParseTableName(texts.at("table")), std::move(column),
-                            section.Error(key, "").message()});
+                            section.Error(key, Msg()).message()});
         }
       }
     }
@@ -179,14 +179,15 @@ Status Mapping::CheckAgainst(const std::vector<const TableShape*>& tables) const
     if (found == exact.end()) {
       const auto meant = similar.find(loose(table));
       if (meant == similar.end()) continue;
-      mistakes.Add({Code::kInvalid, named.place + "there is no table " + table,
-                    "did you mean " + meant->second->root.Display() + "?"});
+      mistakes.Add({Code::kInvalid, Msg("{}there is no table {}", {named.place, table}),
+                    Msg("did you mean {}?", {meant->second->root.Display()})});
       continue;
     }
     std::vector<std::string_view> columns;
     for (const Column& column : found->second->columns) columns.push_back(column.name);
     if (std::ranges::count(columns, named.column) > 0) continue;
-    mistakes.Add({Code::kInvalid, named.place + table + " has no column " + Quoted(named.column),
+    mistakes.Add({Code::kInvalid,
+                  Msg("{}{} has no column {}", {named.place, table, Quoted(named.column)}),
                   DidYouMean(loose(named.column), columns)});
   }
   return mistakes.status();
@@ -194,7 +195,7 @@ Status Mapping::CheckAgainst(const std::vector<const TableShape*>& tables) const
 
 Status Mapping::CheckFirst(const TableName& table, const ConfigSection& section) const {
   if (FindPackage(table) == nullptr && FindMember(table) == nullptr) return {};
-  return section.Error("table", table.Display() + " appears twice");
+  return section.Error("table", Msg("{} appears twice", {table.Display()}));
 }
 
 Status Mapping::ReadPackage(const ConfigSection& section) {
@@ -209,8 +210,8 @@ Status Mapping::ReadPackage(const ConfigSection& section) {
   // Two tables with one prefix would put rows with the same key into one package.
   const auto other = std::ranges::find(packages_, package.prefix, &PackageTable::prefix);
   if (other != packages_.end()) {
-    return section.Error(
-        "prefix", Quoted(package.prefix) + " is already the prefix of " + other->table.Display());
+    return section.Error("prefix", Msg("{} is already the prefix of {}",
+                                       {Quoted(package.prefix), other->table.Display()}));
   }
   packages_.push_back(std::move(package));
   return {};
@@ -237,7 +238,7 @@ Status Mapping::CheckParent(const MemberTable& member, const ConfigSection& sect
     for (const PackageTable& other : packages_) names.push_back(other.table.Display());
     for (const MemberTable& other : members_) names.push_back(other.table.Display());
     std::erase(names, member.table.Display());
-    return section.Error("parent", parent + " is neither a package nor a member",
+    return section.Error("parent", Msg("{} is neither a package nor a member", {parent}),
                          DidYouMean(parent, {names.begin(), names.end()}));
   }
   const MemberTable* at = &member;
@@ -245,11 +246,13 @@ Status Mapping::CheckParent(const MemberTable& member, const ConfigSection& sect
     at = FindMember(at->parent);
   }
   if (at == nullptr) return {};
-  return section.Error("parent", parent + " is part of a cycle and never reaches a package");
+  return section.Error("parent",
+                       Msg("{} is part of a cycle and never reaches a package", {parent}));
 }
 
 Status Mapping::ReadUnit(const ConfigSection& section) {
-  if (unit_) return section.Error("table", "is a second table of work units; only one is allowed");
+  if (unit_)
+    return section.Error("table", Msg("is a second table of work units; only one is allowed"));
   UnitTable& unit = unit_.emplace();
   return ReadTable(section, "public.satuan_kerja", &unit.table,
                    {{"name", &unit.name, kNameText, {}, "stk_nama"}});
@@ -262,7 +265,7 @@ Status Mapping::ReadDocument(const ConfigSection& section) {
                                 {"package", &rule.package, kPackageText, {}, "paket/{key}"}}));
   rule.path = *PathPattern::Parse(path);
   if (rule.path.has_key() || rule.package.find(kKey) == std::string::npos) return {};
-  return section.Error("package", "names {key}, which the path does not have");
+  return section.Error("package", Msg("names {key}, which the path does not have"));
 }
 
 Status Mapping::ReadColumn(const ConfigSection& section) {
@@ -272,7 +275,7 @@ Status Mapping::ReadColumn(const ConfigSection& section) {
       {{"column", &column.column, kNameText, {}, "dok_path"}, {"base", &column.base, kNameText}}));
   const auto count = std::ranges::count(document_columns_, column.table, &DocumentColumn::table);
   if (static_cast<size_t>(count) <= kRecordDocumentsMax) return {};
-  return section.Error("table", "has more than " + std::to_string(count - 1) + " such columns");
+  return section.Error("table", Msg("has more than {} such columns", {count - 1}));
 }
 
 const PackageTable* Mapping::FindPackage(const TableName& table) const {

@@ -69,18 +69,18 @@ std::optional<std::string> CleanPath(std::string_view text, std::string_view bas
 }
 
 Result<PathPattern> PathPattern::Parse(std::string_view text) {
-  const auto refuse = [text](const std::string& why) {
-    return Status(Code::kInvalid, "\"" + std::string(text.substr(0, 200)) + "\" " + why,
-                  "write e.g. \"file_prod/paket/{key}/**\"");
+  const auto refuse = [text](const Msg& why) {
+    return Status(Code::kInvalid, Msg("\"{}\" {}", {text.substr(0, 200), why}),
+                  Msg("write e.g. \"file_prod/paket/{key}/**\""));
   };
-  if (text.size() > kPatternBytesMax) return refuse("is longer than 1,024 bytes");
-  if (!IsPlainPath(text)) return refuse("has an empty part, \".\" or \"..\"");
+  if (text.size() > kPatternBytesMax) return refuse(Msg("is longer than 1,024 bytes"));
+  if (!IsPlainPath(text)) return refuse(Msg("has an empty part, \".\" or \"..\""));
   PathPattern pattern;
   for (const std::string_view part : Split(text)) {
-    if (part == kKey && pattern.has_key()) return refuse("has {key} twice");
+    if (part == kKey && pattern.has_key()) return refuse(Msg("has {key} twice"));
     const bool special = part.find(kMany) != part.npos || part.find_first_of("{}") != part.npos;
     if (special && part != kKey && part != kMany) {
-      return refuse("has ** or {key} as a piece of a part");
+      return refuse(Msg("has ** or {key} as a piece of a part"));
     }
     pattern.parts_.emplace_back(part);
   }

@@ -27,17 +27,17 @@ class Parser {
   explicit Parser(std::string_view in) : in_(in) {}
 
   Status Read(Row* row) {
-    if (!Take("{")) return Odd("not an object");
+    if (!Take("{")) return Odd(Msg("not an object"));
     while (!Take("}")) {
-      if (!row->columns.empty() && !Take(",")) return Odd("',' or '}' was expected");
-      if (row->columns.size() == kColumnsMax) return Odd("too many columns");
-      if (!Text(&row->columns.emplace_back())) return Odd("a column's name was expected");
-      if (!Take(":")) return Odd("':' was expected");
+      if (!row->columns.empty() && !Take(",")) return Odd(Msg("',' or '}' was expected"));
+      if (row->columns.size() == kColumnsMax) return Odd(Msg("too many columns"));
+      if (!Text(&row->columns.emplace_back())) return Odd(Msg("a column's name was expected"));
+      if (!Take(":")) return Odd(Msg("':' was expected"));
       Value& value = row->values.emplace_back();
-      if (!Take("null") && !Text(&value.emplace())) return Odd("a text or null was expected");
+      if (!Take("null") && !Text(&value.emplace())) return Odd(Msg("a text or null was expected"));
     }
     SkipSpace();
-    return at_ == in_.size() ? Status::Ok() : Odd("bytes after the end");
+    return at_ == in_.size() ? Status::Ok() : Odd(Msg("bytes after the end"));
   }
 
   // See AppendCopyLine. A restore runs this for every row of the database, so it must be fast.
@@ -57,8 +57,8 @@ class Parser {
   }
 
  private:
-  Status Odd(std::string_view what) const {
-    return {Code::kCorrupt, "row: " + std::string(what) + " at byte " + std::to_string(at_)};
+  Status Odd(const Msg& what) const {
+    return {Code::kCorrupt, Msg("row: {} at byte {}", {what, at_})};
   }
   void SkipSpace() {
     const auto is_space = [](char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; };
@@ -157,7 +157,7 @@ std::string EncodeRow(std::span<const std::string> columns, std::span<const Valu
 Result<Row> DecodeRow(std::string_view payload) {
   Row row;
   RETURN_IF_ERROR(Parser(payload).Read(&row));
-  if (HasTwice(row.columns)) return Status(Code::kCorrupt, "row: a column appears twice");
+  if (HasTwice(row.columns)) return Status(Code::kCorrupt, Msg("row: a column appears twice"));
   return row;
 }
 
@@ -171,7 +171,7 @@ bool AppendCopyLine(std::string_view payload, std::span<const std::string> keys,
 Result<std::vector<ValueView>> ParseCopyLine(std::string_view line,
                                              std::vector<std::string>* storage) {
   if (line.find('\n') != line.npos || line.find('\r') != line.npos) {
-    return Status(Code::kCorrupt, "COPY row: a line end inside the row");
+    return Status(Code::kCorrupt, Msg("COPY row: a line end inside the row"));
   }
   storage->clear();
   const auto columns = static_cast<size_t>(std::count(line.begin(), line.end(), '\t')) + 1;
@@ -189,7 +189,7 @@ Result<std::vector<ValueView>> ParseCopyLine(std::string_view line,
     for (; at < line.size() && line[at] != '\t'; ++at) {
       const bool escaped = line[at] == '\\';
       if (escaped && ++at == line.size()) {
-        return Status(Code::kCorrupt, "COPY row: its last column ends in a backslash");
+        return Status(Code::kCorrupt, Msg("COPY row: its last column ends in a backslash"));
       }
       const size_t letter = escaped ? kCopyLetters.find(line[at]) : kCopyLetters.npos;
       text.push_back(letter == kCopyLetters.npos ? line[at] : kCopyEscaped[letter]);
@@ -232,8 +232,7 @@ Result<std::string> ReadParts(std::string_view reference, const GetPart& get) {
     payload += bytes;
   }
   if (PartsPrefix(payload) == prefix) return payload;
-  return Status(Code::kCorrupt,
-                "the parts of " + std::string(reference) + " are not the right ones");
+  return Status(Code::kCorrupt, Msg("the parts of {} are not the right ones", {reference}));
 }
 
 }  // namespace kembar::capture

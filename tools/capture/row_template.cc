@@ -110,9 +110,9 @@ std::vector<std::string> SplitAtArrows(std::string_view text) {
 
 Result<RowTemplate> RowTemplate::Parse(std::string_view text) {
   const std::string whole(text);
-  const auto refuse = [&whole](const std::string& why) {
-    return Status(Code::kInvalid, Quoted(whole) + " " + why,
-                  R"(write "column", "column->field" or "{day:%Y/%m}/{id:08}/{name}")");
+  const auto refuse = [&whole](const Msg& why) {
+    return Status(Code::kInvalid, Msg("{} {}", {Quoted(whole), why}),
+                  Msg::Plain(R"(write "column", "column->field" or "{day:%Y/%m}/{id:08}/{name}")"));
   };
   const bool bare = text.find_first_of("{}") == std::string_view::npos;
   RowTemplate parsed;
@@ -124,7 +124,7 @@ Result<RowTemplate> RowTemplate::Parse(std::string_view text) {
       part.before = inside.substr(0, open);
       if (open == close) break;  // there is neither
       if (close < open || close == std::string_view::npos || inside.find('{', open + 1) < close) {
-        return refuse("has a brace without its partner");
+        return refuse(Msg("has a brace without its partner"));
       }
       text = inside.substr(close + 1);
       inside = inside.substr(open + 1, close - open - 1);
@@ -134,11 +134,11 @@ Result<RowTemplate> RowTemplate::Parse(std::string_view text) {
       }
     }
     part.fields = SplitAtArrows(inside);
-    if (std::ranges::count(part.fields, "") > 0) return refuse("has an empty name");
+    if (std::ranges::count(part.fields, "") > 0) return refuse(Msg("has an empty name"));
     part.column = part.fields.front();
     part.fields.erase(part.fields.begin());
     if (!Formatted("2000-01-01", part.format, 0) && !Formatted("1", part.format, 0)) {
-      return refuse("has the unknown format " + Quoted(part.format));
+      return refuse(Msg("has the unknown format {}", {Quoted(part.format)}));
     }
   }
   return parsed;

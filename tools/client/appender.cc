@@ -46,7 +46,7 @@ Appender::Appender(Cluster* cluster, AppenderOptions options, AckFn on_ack)
 Appender::~Appender() { Cancel(); }
 
 void Appender::Cancel() {
-  failed_ = Status(Code::kCancelled, "the stream was cancelled");
+  failed_ = Status(Code::kCancelled, Msg("the stream was cancelled"));
   if (!stream_) return;
   stream_->context.TryCancel();
   while (!stream_->ended()) completions_.Poll(Deadline::Never().when());
@@ -56,7 +56,7 @@ Status Appender::Start() {
   const Deadline deadline = Deadline::After(options_.timeout);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse answer,
                    ReadSourcePosition(&follower_, options_.source, deadline)
-                       .Prepend("ask for the position of " + options_.source));
+                       .Prepend(Msg("ask for the position of {}", {options_.source})));
   last_position_ = answer.position();
   return Status::Ok();
 }
@@ -130,7 +130,7 @@ Status Appender::Open(const Deadline& give_up) {
 Status Appender::OnEnd(const Deadline& give_up) {
   const bool silent = IsUnexplained(stream_->status);
   Status status = FromGrpc(stream_->status, stream_->context);
-  if (status.ok()) status = Status(Code::kUnavailable, "the node closed the stream");
+  if (status.ok()) status = Status(Code::kUnavailable, Msg("the node closed the stream"));
   follower_.Failed(PrimaryFrom(stream_->context));
   stream_.reset();
   sent_ = sent_bytes_ = 0;
@@ -175,8 +175,8 @@ void Appender::Read() {
 
 Status Appender::OnResponse(const v1::AppendResponse& response) {
   if (sent_ == 0 || pending_.front().request.position() != response.position()) {
-    return {Code::kInternal, "answer for position " + std::to_string(response.position()) + " of " +
-                                 options_.source + ", which was not sent"};
+    return {Code::kInternal, Msg("answer for position {} of {}, which was not sent",
+                                 {response.position(), options_.source})};
   }
   if (on_ack_) on_ack_(response);
   pending_bytes_ -= pending_.front().bytes;

@@ -67,8 +67,8 @@ Status CheckName(const grpc::ClientContext& answered, NodeView* view, bool* expi
   RETURN_IF_ERROR(node.status());
   view->institution = node->institution;
   if (node->kind == Identity::Kind::kNode && node->name == view->status.node()) return {};
-  return {Code::kDenied, "it says that it is node " + view->status.node() +
-                             ", but its certificate is of " + node->ToString()};
+  return {Code::kDenied, Msg("it says that it is node {}, but its certificate is of {}",
+                             {view->status.node(), node->ToString()})};
 }
 
 // Asks the node at the address of `view` about a log, or about all logs if `log` is empty.
@@ -91,8 +91,8 @@ NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log) {
   if (refused && !log.empty()) return AskNode(channels, std::move(view), "");
   if (view.error.ok()) {
     view.name = view.status.node();
-    view.error =
-        CheckTogether("node " + view.name, ReleaseOf(view.status), "this program", ThisRelease());
+    view.error = CheckTogether(Msg("node {}", {view.name}), ReleaseOf(view.status),
+                               Msg("this program"), ThisRelease());
   }
   view.reachable = view.error.ok();
   if (!view.reachable) view.status.Clear();
@@ -192,8 +192,9 @@ Status Cluster::Refresh() {
     tried += (tried.empty() ? "" : "; ") + view.address + ": " + view.error.message();
   }
   RETURN_IF_ERROR(CheckVersions());
-  if (nodes_.size() == 1) return nodes_.front().error.Prepend(nodes_.front().address);
-  return Status(Code::kUnavailable, "no site answers: " + tried, nodes_.front().error.hint());
+  if (nodes_.size() == 1) return nodes_.front().error.Prepend(Msg::Plain(nodes_.front().address));
+  return Status(Code::kUnavailable, Msg("no site answers: {}", {tried}),
+                nodes_.front().error.advice());
 }
 
 Status Cluster::CheckVersions() const {
@@ -205,7 +206,7 @@ Status Cluster::CheckVersions() const {
 
 NodeView Cluster::Ask(const std::string& name) const {
   const NodeView* known = Find(name);
-  if (known == nullptr) return {.name = name, .error = Status(Code::kNotFound, "not known")};
+  if (known == nullptr) return {.name = name, .error = Status(Code::kNotFound, Msg("not known"))};
   return AskNode(channels_.get(), {.name = name, .address = known->address}, only_.value_or(""));
 }
 
@@ -218,15 +219,16 @@ Result<std::string> Cluster::ResolveLog(const std::string& wanted) const {
   }
   if (logs.empty() || !wanted.empty()) RETURN_IF_ERROR(CheckVersions());  // that node may hold it
   if (logs.empty()) {
-    return Status(Code::kNotFound, "there is no log yet", "create one with kembarctl log create");
+    return Status(Code::kNotFound, Msg("there is no log yet"),
+                  Msg("create one with kembarctl log create"));
   }
   if (!wanted.empty()) {
-    return Status(Code::kNotFound, "there is no log " + wanted,
+    return Status(Code::kNotFound, Msg("there is no log {}", {wanted}),
                   DidYouMean(wanted, {logs.begin(), logs.end()}));
   }
   if (logs.size() == 1) return *logs.begin();
-  return Status(Code::kInvalid, "there are " + std::to_string(logs.size()) + " logs; which one?",
-                "--log " + *logs.begin() + ", or once: export KEMBAR_LOG=" + *logs.begin());
+  return Status(Code::kInvalid, Msg("there are {} logs; which one?", {logs.size()}),
+                Msg("--log {}, or once: export KEMBAR_LOG={}", {*logs.begin(), *logs.begin()}));
 }
 
 const NodeView* Cluster::Find(const std::string& name) const {
@@ -275,8 +277,8 @@ Result<const NodeView*> Cluster::WaitForPrimary(const std::string& log, const De
     Status status = Refresh();
     if (status.ok()) {
       if (const NodeView* primary = Primary(log)) return primary;
-      status = Status(Code::kUnavailable, "log " + log + " has no reachable primary",
-                      "see kembarctl status; if its site is lost: kembarctl failover");
+      status = Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}),
+                      Msg("see kembarctl status; if its site is lost: kembarctl failover"));
     }
     // A node of another version may be the primary. A failover would be the wrong advice.
     if (const Status versions = CheckVersions(); !versions.ok()) status = versions;

@@ -13,7 +13,7 @@ Result<Fetcher::Asked> Fetcher::Ask(NodeStubs* node, std::span<const Digest> dig
   constexpr size_t kChunksAtOnce = 256;
   Asked asked;
   while (!digests.empty() && asked.silent.ok()) {
-    if (stop_.stop_requested()) return Status(Code::kCancelled, "stopping");
+    if (stop_.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     size_t awaited = std::min(kChunksAtOnce, digests.size());
     auto request = RequestFor<v1::ChunksRequest>(log_);
     for (const Digest& digest : digests.first(awaited))
@@ -33,7 +33,7 @@ Result<Fetcher::Asked> Fetcher::Ask(NodeStubs* node, std::span<const Digest> dig
     const Code code = read.code();
     if (!read.ok() && code != Code::kNotFound && code != Code::kCorrupt &&
         code != Code::kUnimplemented) {
-      asked.silent = read.Prepend("node " + node->address);
+      asked.silent = read.Prepend(Msg("node {}", {node->address}));
     }
     asked.lacking.push_back(digests.front());
     digests = digests.subspan(1);
@@ -60,8 +60,8 @@ Result<std::string> Fetcher::Get(const Digest& digest) {
     if (at == first_) first_ = (at + 1) % nodes_.size();
   }
   // Say "missing" only if all nodes have answered.
-  if (silent.ok()) return Status(Code::kNotFound, "missing at every reachable node");
-  return Status(Code::kTimeout, "not fetched: " + silent.message());
+  if (silent.ok()) return Status(Code::kNotFound, Msg("missing at every reachable node"));
+  return Status(Code::kTimeout, Msg("not fetched: {}", {silent.what()}));
 }
 
 Status Fetcher::Fetch(const Document& document,
@@ -71,8 +71,7 @@ Status Fetcher::Fetch(const Document& document,
   for (size_t i = 0; i < chunks.size(); ++i) {
     const Result<std::string> chunk = next.valid() ? next.get() : Get(chunks[i]);
     if (!chunk.ok()) {
-      return chunk.status().Prepend("chunk " + std::to_string(i + 1) + " of " +
-                                    std::to_string(chunks.size()));
+      return chunk.status().Prepend(Msg("chunk {} of {}", {i + 1, chunks.size()}));
     }
     // The next chunk comes while this one is written.
     if (i + 1 < chunks.size()) {

@@ -11,9 +11,7 @@
 namespace kembar::client {
 namespace {
 
-std::string Ago(int64_t ms) {
-  return ms < 0 ? "never seen" : "last seen " + std::to_string(ms / 1000) + " s ago";
-}
+Msg Ago(int64_t ms) { return ms < 0 ? Msg("never seen") : Msg("last seen {} s ago", {ms / 1000}); }
 
 // Calls the primary. After a timeout, the error says what the primary waits for.
 template <class Request, class Response>
@@ -61,7 +59,7 @@ Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Milli
   Backoff backoff;
   Status last;
   do {
-    if (stop.stop_requested()) return {Code::kCancelled, "stopping"};
+    if (stop.stop_requested()) return {Code::kCancelled, Msg("stopping")};
     const Result<std::shared_ptr<NodeStubs>> node = Get(deadline.Within(attempt));
     if (!node.ok()) {
       if (last.ok()) last = node.status();
@@ -81,31 +79,29 @@ Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Milli
 }
 
 Status PrimaryFollower::WhyNotAcknowledged(Millis waited) {
-  const std::string what = "not acknowledged within " + std::to_string(waited.count()) + " ms";
-  const std::string hint = "retry: the same source and position are never appended twice";
+  const Msg what = Msg("not acknowledged within {} ms", {waited.count()});
+  const Msg hint = Msg("retry: the same source and position are never appended twice");
   if (Status status = cluster_->Refresh(); !status.ok()) return status.Prepend(what);
   const NodeView* primary = cluster_->Primary(log_);
   if (primary == nullptr) {
-    return Status(Code::kTimeout, what + ": log " + log_ + " has no reachable primary",
-                  "see kembarctl status");
+    return Status(Code::kTimeout, Msg("{}: log {} has no reachable primary", {what, log_}),
+                  Msg("see kembarctl status"));
   }
   const v1::LogStatus& log = *primary->Log(log_);
-  std::string mirrors;
+  Msg mirrors;
   for (const v1::PeerStatus& peer : log.peers()) {
     if (!peer.member()) continue;
-    mirrors += "; mirror " + peer.name() + ": ";
-    if (!peer.trouble().empty()) {
-      mirrors += peer.trouble();
-    } else if (!peer.connected()) {
-      mirrors += "not connected, " + Ago(peer.contact_ms_ago());
-    } else {
-      mirrors += "holds " + std::to_string(peer.durable_index()) + " of " +
-                 std::to_string(log.last_index());
+    Msg state = Msg::Finished(peer.trouble());
+    if (peer.trouble().empty()) {
+      state = peer.connected() ? Msg("holds {} of {}", {peer.durable_index(), log.last_index()})
+                               : Msg("not connected, {}", {Ago(peer.contact_ms_ago())});
     }
+    mirrors += "; " + Msg("mirror {}: {}", {peer.name(), state});
   }
-  return Status(Code::kTimeout,
-                what + ": primary " + primary->name + " is " + LogStateText(log.state()) + mirrors,
-                hint);
+  return Status(
+      Code::kTimeout,
+      Msg("{}: primary {} is {}{}", {what, primary->name, LogStateText(log.state()), mirrors}),
+      hint);
 }
 
 v1::Draft MakeDraft(v1::RecordKind kind, const std::string& package, const std::string& item,

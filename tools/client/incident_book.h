@@ -22,7 +22,7 @@ inline Result<IncidentBook> ReadIncidentBook(NodeStubs* node, const std::string&
     return Status::Ok();
   };
   RETURN_IF_ERROR(ForEachLiving(node, log, as_of, kNoPackage, kIncidentItems, take)
-                      .Prepend("read the incidents of log " + log));
+                      .Prepend(Msg("read the incidents of log {}", {log})));
   return book;
 }
 

@@ -54,9 +54,9 @@ class NeedsFinder {
         node_, log_, as_of_, kNoPackage, prefix, [&](const v1::ItemVersion& version) -> Status {
           const std::optional<AttachmentName> name = ParseAttachmentItem(version.item());
           if (!name || !wanted(*name)) return {};
-          ASSIGN_OR_RETURN(const Attachment attachment,
-                           DecodeAttachment(version.payload())
-                               .Prepend("record " + std::to_string(version.index())));
+          ASSIGN_OR_RETURN(
+              const Attachment attachment,
+              DecodeAttachment(version.payload()).Prepend(Msg("record {}", {version.index()})));
           take(*name, attachment);
           return {};
         });
@@ -157,7 +157,7 @@ const std::vector<std::string>& Needs::PackagesOf(std::string_view item) const {
 
 Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                         const std::vector<std::string>& packages) {
-  return NeedsFinder(node, log, as_of, packages).Run().Prepend("read what rows refer to");
+  return NeedsFinder(node, log, as_of, packages).Run().Prepend(Msg("read what rows refer to"));
 }
 
 NeededDocument NeededFrom(const v1::NeededDocument& in) {

@@ -50,13 +50,13 @@ Status ListAnswers(NodeStubs* node, v1::ListItemsRequest request,
 
 Result<v1::ItemVersion> GetItem(NodeStubs* node, v1::GetItemRequest request) {
   request.set_past_damage(node->losses != nullptr);
-  const std::string what = "read item " + request.item() + " of log " + request.log();
+  const Msg what = Msg("read item {} of log {}", {request.item(), request.log()});
   ASSIGN_OR_RETURN(auto answer, Call(node->tender.get(), &v1::Tender::Stub::GetItem, request,
                                      Millis::max(), what));
   if (node->losses) {
     for (const v1::LostItem& item : answer.lost_items()) node->losses->Add(item);
   }
-  if (!answer.has_item()) return Status(Code::kNotFound, what + ": no version can be read");
+  if (!answer.has_item()) return Status(Code::kNotFound, Msg("{}: no version can be read", {what}));
   return std::move(*answer.mutable_item());
 }
 

@@ -27,7 +27,7 @@ namespace kembar::client {
 template <class Stub, class Request, class Response>
 Result<Response> Call(Stub* stub,
                       grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
-                      const Request& request, Millis timeout, const std::string& what) {
+                      const Request& request, Millis timeout, const Msg& what) {
   grpc::ClientContext context;
   Deadline::After(timeout).ApplyTo(&context);
   Response response;
@@ -59,7 +59,7 @@ Status ReadStream(const std::unique_ptr<Stub>& stub, StreamMethod<Stub, Request,
     }
   }
   const grpc::Status status = reader->Finish();
-  if (torn) return {Code::kCorrupt, "the answer is not whole: a message could not be decoded"};
+  if (torn) return {Code::kCorrupt, Msg("the answer is not whole: a message could not be decoded")};
   return stopped ? Status::Ok() : FromGrpc(status, context);
 }
 

@@ -33,7 +33,7 @@ Result<WriterItems> WriterItemsReader::Read(const Deadline& deadline) {
   if (read.ok()) read = ReadCommitted(follower_, deadline, list);
   if (!read.ok()) {
     follower_->Failed();
-    return read.Prepend("read who writes the source");
+    return read.Prepend(Msg("read who writes the source"));
   }
   versions_ = std::move(versions);
   items_ = std::move(items);

@@ -7,14 +7,15 @@
 #include <memory>
 
 #include "tools/archive/source.h"
-#include "tools/kembarctl/context.h"
+#include "tools/client/log_handle.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
-// Reads from the node that --at names, or else from the node of this server, so that nothing
+// Reads from the site of handle.at(), or else from `own_site`, so that nothing
 // crosses the line twice. Only documents that this node lacks come from other sites. With
-// `past_damage`, records that the node cannot read become gaps. The context must outlive the
-// result.
-Result<std::unique_ptr<archive::Source>> OpenArchiveSource(Context* context, bool past_damage);
+// `past_damage`, records that the node cannot read become gaps.
+Result<std::unique_ptr<archive::Source>> OpenArchiveSource(const client::LogHandle& handle,
+                                                           const std::string& own_site,
+                                                           bool past_damage);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

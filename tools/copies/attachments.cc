@@ -11,11 +11,12 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/capture/path_pattern.h"
+#include "tools/client/log_handle.h"
 #include "tools/documents/tree.h"
 #include "tools/import/text.h"
-#include "tools/kembarctl/commands.h"
+#include "tools/json/json.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // Reads the attachment `name` of a row. The imported file comes from somebody else, and an
@@ -24,25 +25,25 @@ namespace {
 Result<Document> ReadAttachment(const std::string& folder, const import::RowDraft& row,
                                 const std::string& name, const documents::ChunkFn& each) {
   const std::optional<std::string> file = capture::CleanPath(name, "");
-  const auto wrong = [&name](const char* why) {
-    return Status(Code::kInvalid, import::Shown(name, 200) + why);
+  const auto wrong = [&name](const Msg& why) {
+    return Status(Code::kInvalid, Msg("{}{}", {import::Shown(name, 200), why}));
   };
-  constexpr char kNotThere[] = " is not a file in the folder of the imported file";
+  constexpr Words kNotThere(" is not a file in the folder of the imported file");
   if (!file || name.starts_with('/')) return wrong(kNotThere);
   const std::string path = "manual/" + row.package + "/" +
                            row.item.substr(std::string_view(kManualPrefix).size()) + "/" +
                            documents::FileName(*file);
   if (!IsPlainPath(path))
-    return wrong(" gives no valid path together with this package and contract");
+    return wrong(Msg(" gives no valid path together with this package and contract"));
   ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(folder));
   const Result<documents::FileFacts> facts = tree.Stat(*file);
   if (facts.status().code() == Code::kInvalid) {
-    return wrong(" is not an ordinary file (symbolic links are not followed)");
+    return wrong(Msg(" is not an ordinary file (symbolic links are not followed)"));
   }
   if (facts.status().code() == Code::kNotFound) return wrong(kNotThere);
   RETURN_IF_ERROR(facts.status());
   Document document;
-  RETURN_IF_ERROR(documents::ReadContent(tree, *file, each, &document).Prepend(*file));
+  RETURN_IF_ERROR(documents::ReadContent(tree, *file, each, &document).Prepend(Msg::Plain(*file)));
   document.path = path;
   document.source = std::string(kImportSources) + "manual";
   return document;
@@ -90,7 +91,7 @@ Result<std::string> DescribeRow(const import::ImportFile& file, const import::Ro
     ASSIGN_OR_RETURN(const Document document, ReadAttachment(folder, row, name, each));
     if (!paths.insert(document.path).second) {
       return Status(Code::kInvalid,
-                    import::Shown(name, 200) + " has the same name as another attachment");
+                    Msg("{} has the same name as another attachment", {import::Shown(name, 200)}));
     }
     payload["attachments"].push_back({{"name", name},
                                       {"path", EncodePath(document.path)},
@@ -110,7 +111,8 @@ void DescribeAttachments(import::ImportFile* file) {
   for (import::RowDraft& row : file->drafts) {
     Result<std::string> payload = DescribeRow(*file, row, nullptr, nullptr);
     if (!payload.ok()) {
-      file->rejected.push_back({row.row, "column \"attachments\": " + payload.status().message()});
+      file->rejected.push_back(
+          {row.row, Msg("column \"attachments\": {}", {payload.status().what()})});
       continue;
     }
     row.payload = *std::move(payload);
@@ -121,4 +123,4 @@ void DescribeAttachments(import::ImportFile* file) {
   file->sha256_hex = ToHex(Sha256({described}));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // attachments.h — the files that a row of `import manual` names. They become documents of the row's
-// package (docs/manual-procurement.md). DescribeAttachments (commands.h) reads those of a whole
-// file.
+// package (docs/manual-procurement.md).
 #pragma once
 
 #include <string>
@@ -11,11 +10,15 @@
 #include "tools/documents/tree.h"
 #include "tools/import/import.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // Returns the row's payload with a description of its attachments. Passes their contents to `each`,
 // and adds their records to `drafts` (may be null).
 Result<std::string> DescribeRow(const import::ImportFile& file, const import::RowDraft& row,
                                 const documents::ChunkFn& each, std::vector<v1::Draft>* drafts);
 
-}  // namespace kembar::ctl
+// Reads the attachments of all rows and adds their descriptions to the payloads. A row whose
+// attachments cannot be read is rejected. The file's hash then covers the attachments.
+void DescribeAttachments(import::ImportFile* file);
+
+}  // namespace kembar::admin

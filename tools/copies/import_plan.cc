@@ -3,7 +3,7 @@
 
 #include "replicator/schema/items.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // A hash of the record that stays the same when the record is imported into another log.
@@ -48,4 +48,4 @@ std::string ImportSource(const std::string& format, const import::ImportFile& fi
   return std::string(kImportSources) + format + "/" + file.sha256_hex.substr(0, 32);
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -15,7 +15,7 @@
 #include "replicator/log/record.h"
 #include "tools/import/import.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // The source under which an import appends the records that `source` wrote. People may append only
 // in their own name, so the import renames the sources of people.
@@ -46,4 +46,4 @@ class CopyPlan {
 // Returns "import/FORMAT/HASH", so that the same file is always imported as the same source.
 std::string ImportSource(const std::string& format, const import::ImportFile& file);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -19,11 +19,11 @@ constexpr size_t kTroublesNoted = 10;
 
 std::string EncodeAudit(const AuditReport& report, size_t troubles_max) {
   using Json = nlohmann::ordered_json;
-  const auto missing = std::ranges::count(report.troubles, kMissingInLog, &Trouble::why);
-  const auto extra = std::ranges::count(report.troubles, kExtraInLog, &Trouble::why);
+  const auto missing = std::ranges::count(report.troubles, kMissingInLog, &Difference::why);
+  const auto extra = std::ranges::count(report.troubles, kExtraInLog, &Difference::why);
   Json troubles = Json::array();
   for (size_t i = 0; i < std::min(report.troubles.size(), troubles_max); ++i) {
-    const Trouble& trouble = report.troubles[i];
+    const Difference& trouble = report.troubles[i];
     troubles.push_back(
         {{"package", trouble.package}, {"path", EncodePath(trouble.path)}, {"what", trouble.why}});
   }
@@ -66,7 +66,7 @@ Status Auditor::Begin(const Tree& tree) {
     }
   }
   // What an earlier audit found may still wait for an operator.
-  for (const Trouble& trouble : last_.troubles) {
+  for (const Difference& trouble : last_.troubles) {
     if (trouble.why != kCannotBeRead) running_->troubles.push_back(trouble);
   }
   next_.clear();
@@ -77,7 +77,7 @@ Status Auditor::Begin(const Tree& tree) {
 Status Auditor::Continue(const Tree& tree, const IsHeldFn& is_held) {
   if (running_ && MonoNs() >= due_ns_) ReadSlice(tree, is_held);
   // When everything that differed is recorded again, the log is equal to the directory.
-  const auto repaired = std::erase_if(last_.troubles, [this](const Trouble& trouble) {
+  const auto repaired = std::erase_if(last_.troubles, [this](const Difference& trouble) {
     return trouble.why != kCannotBeRead && !differing.contains(trouble.path);
   });
   if (repaired > 0 && differing.empty()) unwritten_ = true;
@@ -93,7 +93,7 @@ Status Auditor::Continue(const Tree& tree, const IsHeldFn& is_held) {
   return {};
 }
 
-void Auditor::AddTrouble(Trouble trouble) {
+void Auditor::AddTrouble(Difference trouble) {
   if (trouble.why != kCannotBeRead) {
     differing.insert(trouble.path);
     if (trouble.why != kExtraInLog) candidates_->Add(trouble.path);
@@ -142,7 +142,7 @@ void Auditor::Finish() {
   unwritten_ = true;
   PlanNext();
   for (size_t i = 0; i < std::min(last_.troubles.size(), kTroublesNoted); ++i) {
-    const Trouble& trouble = last_.troubles[i];
+    const Difference& trouble = last_.troubles[i];
     note_(false, "audit: package " + trouble.package + ", " + EncodePath(trouble.path) + ": " +
                      trouble.why);
   }

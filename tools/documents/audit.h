@@ -18,16 +18,22 @@
 
 namespace kembar::documents {
 
-// Words for Trouble::why. Other differences are described as in FileFinding::what (fetch.h).
+// Words for Difference::why. Other differences are described as in FileFinding::what (fetch.h).
 inline constexpr char kMissingInLog[] = "missing";  // in the directory, not in the log
 inline constexpr char kExtraInLog[] = "extra";      // in the log, not in the directory
 inline constexpr char kCannotBeRead[] = "cannot be read";
+
+struct Difference {
+  std::string package;
+  std::string path;  // not percent-encoded
+  std::string why;
+};
 
 struct AuditReport {
   int64_t time_us = 0;     // when the audit began, since 1970 UTC
   uint64_t files = 0;      // files that were compared
   uint64_t unsettled = 0;  // files that were changing, so that they could not be compared
-  std::vector<Trouble> troubles;
+  std::vector<Difference> troubles;
 
   bool equal() const { return troubles.empty(); }
 };
@@ -59,7 +65,7 @@ class Auditor {
   std::set<std::string> differing;
 
  private:
-  void AddTrouble(Trouble trouble);
+  void AddTrouble(Difference trouble);
   void ReadSlice(const Tree& tree, const IsHeldFn& is_held);
   void Compare(const Tree& tree, const Status& read, const Known& known, bool is_held);
   void Finish();

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/base/msg.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/percent.h"
 
@@ -42,8 +43,10 @@ std::string DeletionGate::WhyCovered(const std::vector<std::string>& paths) cons
   };
   const auto found = std::ranges::find_if(paths, is_covered);
   if (found == paths.end()) return {};
-  return "a mount hides files such as " + EncodePath(*found) +
-         "; to bring them back: kembarctl restore documents --as-of newest --to " + options_.dir;
+  return Msg("a mount hides files such as {}; to bring them back: kembarctl restore documents "
+             "--as-of newest --to {}",
+             {EncodePath(*found), options_.dir})
+      .English();
 }
 
 std::string DeletionGate::WhyTooMany(const std::vector<std::string>& paths, bool settled) {
@@ -55,10 +58,10 @@ std::string DeletionGate::WhyTooMany(const std::vector<std::string>& paths, bool
   if (lost_ >= options_.mass_delete.min) lost_ -= CountMoved(known, paths);
   std::string why;
   if (known.size() > 1 && paths.size() >= known.size()) {
-    why = "everything in " + options_.dir + " is gone: is it mounted?";
+    why = Msg("everything in {} is gone: is it mounted?", {options_.dir}).English();
   } else if (options_.mass_delete.IsExceeded(lost_, known.size())) {
-    why = "more than " + std::to_string(options_.mass_delete.percent) +
-          " % of all files vanished at once";
+    why = Msg("more than {} % of all files vanished at once", {options_.mass_delete.percent})
+              .English();
   }
   if (settled) too_many_ = why;
   return why;

@@ -29,7 +29,7 @@ constexpr size_t kClaimBytesMax = 512;
 constexpr client::Millis kSession{600'000};
 constexpr int64_t kTryAgainNs = 10 * kSecondNs;
 
-Status ClaimFailed(const std::string& doing) { return SystemError(doing + " " + kClaimFile); }
+Status ClaimFailed(const Msg& doing) { return SystemError(Msg("{} {}", {doing, kClaimFile})); }
 
 // Deletes a file, and the directories above it that are empty then: their names may be needed for
 // files, and the log does not know directories.
@@ -39,7 +39,8 @@ Status DeleteFile(const Tree& tree, std::string path) {
     if (parent.status().code() == Code::kNotFound) return {};
     RETURN_IF_ERROR(parent.status());
     if (unlinkat(parent->get(), FileName(path).c_str(), flags) == 0) continue;
-    return flags != 0 || errno == ENOENT ? Status() : SystemError("delete " + EncodePath(path));
+    return flags != 0 || errno == ENOENT ? Status()
+                                         : SystemError(Msg("delete {}", {EncodePath(path)}));
   }
   return {};
 }
@@ -47,20 +48,20 @@ Status DeleteFile(const Tree& tree, std::string path) {
 }  // namespace
 
 Result<Claim> Claim::Lock(const Tree& tree) {
-  const Status none(Code::kNotFound, std::string("there is no file ") + kClaimFile);
+  const Status none(Code::kNotFound, Msg("there is no file {}", {kClaimFile}));
   Claim claim;
   claim.fd_ = Fd(openat(tree.root(), kClaimFile, O_RDWR | O_NOFOLLOW | O_CLOEXEC));
-  if (!claim.fd_.ok()) return errno == ENOENT ? none : ClaimFailed("open");
+  if (!claim.fd_.ok()) return errno == ENOENT ? none : ClaimFailed(Msg("open"));
   if (flock(claim.fd_.get(), LOCK_EX | LOCK_NB) != 0) {
-    if (errno != EWOULDBLOCK) return ClaimFailed("lock");
-    return Status(Code::kUnavailable, "another process is working in the directory");
+    if (errno != EWOULDBLOCK) return ClaimFailed(Msg("lock"));
+    return Status(Code::kUnavailable, Msg("another process is working in the directory"));
   }
   struct stat facts {};
-  if (fstat(claim.fd_.get(), &facts) != 0) return ClaimFailed("look at");
+  if (fstat(claim.fd_.get(), &facts) != 0) return ClaimFailed(Msg("look at"));
   if (facts.st_nlink == 0) return none;  // it was deleted before we locked it
   std::string text(kClaimBytesMax, '\0');
   const ssize_t size = pread(claim.fd_.get(), text.data(), text.size(), 0);
-  if (size < 0) return ClaimFailed("read");
+  if (size < 0) return ClaimFailed(Msg("read"));
   std::istringstream line(text.substr(0, std::min(text.find('\n'), static_cast<size_t>(size))));
   ClaimStanding standing;
   line >> standing.index >> standing.waiting >> std::ws;
@@ -72,13 +73,13 @@ Result<Claim> Claim::Lock(const Tree& tree) {
 Result<Claim> Claim::Make(const Tree& tree, const std::string& owner) {
   const TreeScan scan = tree.Scan("", {.skip = IsOwnFile});
   if (!scan.files.empty() || !scan.unreadable.empty()) {
-    const std::string held = scan.files.empty() ? "what cannot be read"
-                                                : "file " + EncodePath(scan.files.begin()->first);
+    const Msg held = scan.files.empty() ? Msg("what cannot be read")
+                                        : Msg("file {}", {EncodePath(scan.files.begin()->first)});
     return Status(Code::kExists,
-                  "the directory is not empty, and belongs to no sink: it holds " + held);
+                  Msg("the directory is not empty, and belongs to no sink: it holds {}", {held}));
   }
   const Fd made(openat(tree.root(), kClaimFile, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644));
-  if (!made.ok()) return ClaimFailed("create");
+  if (!made.ok()) return ClaimFailed(Msg("create"));
   ASSIGN_OR_RETURN(Claim claim, Lock(tree));
   RETURN_IF_ERROR(claim.Write({.owner = owner}));
   return claim;
@@ -89,7 +90,7 @@ Status Claim::Write(const ClaimStanding& standing) {
   const std::string line = std::to_string(standing.index) + " " + std::to_string(standing.waiting) +
                            " " + standing.owner + "\n";
   if (pwrite(fd_.get(), line.data(), line.size(), 0) != static_cast<ssize_t>(line.size())) {
-    return ClaimFailed("write");
+    return ClaimFailed(Msg("write"));
   }
   standing_ = standing;
   return {};
@@ -107,23 +108,22 @@ Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::
     if (claim.status().code() == Code::kUnavailable) continue;  // the sink works there
     if (claim.status().code() == Code::kNotFound) {
       return claim.status()
-          .Prepend(dir + " is not a standby directory")
-          .WithHint("a sink of kembar-agent must have filled it; was it promoted already?");
+          .Prepend(Msg("{} is not a standby directory", {dir}))
+          .WithHint(Msg("a sink of kembar-agent must have filled it; was it promoted already?"));
     }
-    RETURN_IF_ERROR(claim.status().Prepend(dir));
+    RETURN_IF_ERROR(claim.status().Prepend(Msg::Plain(dir)));
     standing = claim->standing();
     const bool in_sync = standing.index >= newest && standing.waiting == 0;
     if (!in_sync && !(accept_behind && late)) continue;
-    if (unlinkat(tree.root(), kClaimFile, 0) != 0) return ClaimFailed("delete");
+    if (unlinkat(tree.root(), kClaimFile, 0) != 0) return ClaimFailed(Msg("delete"));
     // From now on, an application depends on these files, so they must be on disk.
-    if (syncfs(tree.root()) != 0) return ClaimFailed("sync the file system of");
+    if (syncfs(tree.root()) != 0) return ClaimFailed(Msg("sync the file system of"));
     return standing;
   }
   return Status(Code::kPrecondition,
-                dir + " is at record " + std::to_string(standing.index) + " of " +
-                    std::to_string(newest) + ", and " + std::to_string(standing.waiting) +
-                    " files are not as in the log",
-                "is the sink running? --accept-behind promotes it without the missing data");
+                Msg("{} is at record {} of {}, and {} files are not as in the log",
+                    {dir, standing.index, newest, standing.waiting}),
+                Msg("is the sink running? --accept-behind promotes it without the missing data"));
 }
 
 Result<std::string> FindCapture(const v1::LogStatus& log, const std::string& wanted) {
@@ -135,16 +135,18 @@ Result<std::string> FindCapture(const v1::LogStatus& log, const std::string& wan
   }
   const std::string names = absl::StrJoin(found, ", ");
   if (!wanted.empty()) {
-    return Status(Code::kNotFound, "log " + log.log() + " has no source " + wanted,
-                  names.empty() ? "no directory was captured into it yet" : "it has " + names);
+    return Status(
+        Code::kNotFound, Msg("log {} has no source {}", {log.log(), wanted}),
+        names.empty() ? Msg("no directory was captured into it yet") : Msg("it has {}", {names}));
   }
   if (found.size() == 1) return found.front();
   if (found.empty()) {
-    return Status(Code::kNotFound, "no directory was captured into log " + log.log() + " yet",
-                  "is kembar-agent running with [documents] where the files are?");
+    return Status(Code::kNotFound, Msg("no directory was captured into log {} yet", {log.log()}),
+                  Msg("is kembar-agent running with [documents] where the files are?"));
   }
-  return Status(Code::kInvalid, "log " + log.log() + " has several captured directories: " + names,
-                "choose one with documents_sink.source");
+  return Status(Code::kInvalid,
+                Msg("log {} has several captured directories: {}", {log.log(), names}),
+                Msg("choose one with documents_sink.source"));
 }
 
 Task TaskFor(const PlacedDocument* wanted, const FileFacts* there, uint64_t checked) {
@@ -180,9 +182,9 @@ class DirectorySink::Session {
   }
 
  private:
-  Status Incurable(const Status& status, const std::string& hint) {
+  Status Incurable(const Status& status, const Msg& hint) {
     sink_->incurable_ = true;
-    return {status.code(), sink_->options_.dir + ": " + status.message(), hint};
+    return {status.code(), Msg("{}: {}", {sink_->options_.dir, status.what()}), hint};
   }
 
   std::string Owner() const { return found_.log + " " + found_.source; }
@@ -191,19 +193,20 @@ class DirectorySink::Session {
     Result<Claim> claim = Claim::Lock(tree);
     if (claim.status().code() == Code::kNotFound) {
       if (sink_->owned_) {
-        return Incurable({Code::kPrecondition, "it was taken away from the sink"},
-                         "stop this sink; a new standby begins with an empty directory");
+        return Incurable({Code::kPrecondition, Msg("it was taken away from the sink")},
+                         Msg("stop this sink; a new standby begins with an empty directory"));
       }
       claim = Claim::Make(tree, Owner());
       if (claim.status().code() == Code::kExists) {
-        return Incurable(claim.status(), "the sink needs a directory of its own that is empty");
+        return Incurable(claim.status(),
+                         Msg("the sink needs a directory of its own that is empty"));
       }
     }
-    RETURN_IF_ERROR(claim.status().Prepend(sink_->options_.dir));
+    RETURN_IF_ERROR(claim.status().Prepend(Msg::Plain(sink_->options_.dir)));
     const std::string& owner = claim->standing().owner;
     if (!owner.empty() && owner != Owner()) {
-      return Incurable({Code::kExists, "it follows " + owner + ", not " + Owner()},
-                       "the sink needs a directory of its own that is empty");
+      return Incurable({Code::kExists, Msg("it follows {}, not {}", {owner, Owner()})},
+                       Msg("the sink needs a directory of its own that is empty"));
     }
     sink_->owned_ = true;
     return claim;
@@ -224,9 +227,9 @@ class DirectorySink::Session {
       applied = claim.standing().index;
     }
     if (seen_ < applied) {  // otherwise newer files would seem to be deleted
-      return {Code::kUnavailable, "the directory is at record " + std::to_string(applied) +
-                                      ", but this node holds the log only up to " +
-                                      std::to_string(seen_)};
+      return {Code::kUnavailable,
+              Msg("the directory is at record {}, but this node holds the log only up to {}",
+                  {applied, seen_})};
     }
     v1::AsOf as_of;
     as_of.set_index(seen_);
@@ -349,7 +352,8 @@ class DirectorySink::Session {
     sink_->Publish();
     const auto count = [&](const PlacedDocument& placed, const Result<bool>& written) {
       if (written.status().code() == Code::kNotFound) {
-        refused_[placed.document.path] = "this site does not hold all of its content";
+        refused_[placed.document.path] =
+            Msg("this site does not hold all of its content").English();
       } else if (!written.ok()) {
         refused_[placed.document.path] = written.status().message();
       } else if (*written) {

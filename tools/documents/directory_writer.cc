@@ -111,11 +111,12 @@ int64_t DirectoryWriter::Flushed(int64_t captured_us, uint64_t left) {
 // versions in the log.
 Status DirectoryWriter::RefuseOldCopy(const Tree& tree) const {
   if (LookAtCanary(tree, recorder_->known()) != Canary::kOlder) return {};
-  return {
-      Code::kPrecondition,
-      "nothing is recorded: the log has a newer canary file than " + dir_ +
-          ", so another agent captures as " + source_ + ", or this is an old copy of the directory",
-      "stop the other agent; if this is the right directory: touch " + dir_ + "/" + kConfirmFile};
+  return {Code::kPrecondition,
+          Msg("nothing is recorded: the log has a newer canary file than {}, so another agent "
+              "captures as {}, or this is an old copy of the directory",
+              {dir_, source_}),
+          Msg("stop the other agent; if this is the right directory: touch {}/{}",
+              {dir_, kConfirmFile})};
 }
 
 }  // namespace kembar::documents

@@ -27,14 +27,14 @@ Status CheckKnown(client::NodeStubs* node, const std::string& log, const v1::AsO
       return false;
     };
     RETURN_IF_ERROR(client::ListItems(node, client::ItemsRequest(log, as_of, package), take_first)
-                        .Prepend("look for package " + package));
+                        .Prepend(Msg("look for package {}", {package})));
   }
   if (known) return Status::Ok();
   const bool then = as_of.at_case() != v1::AsOf::AT_NOT_SET;
   return Status(
       Code::kNotFound,
-      "log " + log + " has no package \"" + package + "\"" + (then ? " at that time" : ""),
-      "see kembarctl package list; for documents without a package, use -");
+      Msg("log {} has no package \"{}\"{}", {log, package, then ? Msg(" at that time") : Msg()}),
+      Msg("see kembarctl package list; for documents without a package, use -"));
 }
 
 bool IsBefore(const v1::AsOf& as_of, const v1::ItemVersion& version) {
@@ -78,7 +78,7 @@ Status FindNearest(client::NodeStubs* node, v1::ListItemsRequest request, const 
     }
     return true;
   };
-  return client::ListItems(node, request, take).Prepend("list all versions of documents");
+  return client::ListItems(node, request, take).Prepend(Msg("list all versions of documents"));
 }
 
 // A few documents are asked for by their names, because the log may have half a million.
@@ -100,7 +100,7 @@ void NoteIfDiffers(const client::DocumentNeed& need, const Document& document, R
     if (!IsLack(flaw)) continue;
     const std::string what = flaw == Flaw::kSizeDiffers ? "size" : "hash";
     found->differing.push_back(
-        {need.package, document.path, "its " + what + " is not the one that its row states"});
+        {need.package, document.path, Msg("its {} is not the one that its row states", {what})});
     return;
   }
 }
@@ -112,12 +112,12 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
                                                   std::vector<Trouble>* unreadable) {
   std::map<std::string, PlacedDocument> by_path;
   const auto take = [&](const v1::ItemVersion& version) {
-    if (listing.stop.stop_requested()) return Status(Code::kCancelled, "stopping");
+    if (listing.stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     Result<Document> document = DecodeDocument(version.payload());
     if (!document.ok()) {
       if (unreadable != nullptr) {
         unreadable->push_back(
-            {version.package(), PathOf(version.item()), "its record cannot be read"});
+            {version.package(), PathOf(version.item()), Msg("its record cannot be read")});
       }
       return Status::Ok();
     }
@@ -131,7 +131,7 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
   };
   const auto list = [&](const std::string& package) {
     return client::ForEachLiving(node, log, as_of, package, kDocumentPrefix, take)
-        .Prepend("list documents");
+        .Prepend(Msg("list documents"));
   };
   if (listing.packages.empty()) RETURN_IF_ERROR(list(""));
   for (const std::string& package : listing.packages) {
@@ -158,7 +158,7 @@ Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& lo
   RETURN_IF_ERROR(FindVersions(node, log, as_of, &by_item));
   for (auto& [item, wanted] : by_item) {
     if (wanted.rank == Wanted::kNone) {
-      found.dangling.push_back({wanted.package, PathOf(item), "the log never had it"});
+      found.dangling.push_back({wanted.package, PathOf(item), Msg("the log never had it")});
     } else {
       NoteIfDiffers(needs.documents.at(item), wanted.best.document, &found);
       auto& list = wanted.rank == Wanted::kLiving ? *living : found.documents;
@@ -167,9 +167,9 @@ Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& lo
   }
   for (const client::LostNumber& lost : needs.lost) {
     const bool no_row = lost.what.flaw == Flaw::kNoRow;
-    found.dangling.push_back({lost.package,
-                              kAttachmentPrefix + lost.what.table + "/" + lost.what.number,
-                              no_row ? "no row has this number" : "its row names no file"});
+    found.dangling.push_back(
+        {lost.package, kAttachmentPrefix + lost.what.table + "/" + lost.what.number,
+         no_row ? Msg("no row has this number") : Msg("its row names no file")});
   }
   return found;
 }

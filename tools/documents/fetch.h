@@ -37,7 +37,7 @@ struct PlacedDocument {
 struct Trouble {
   std::string package;
   std::string path;  // not percent-encoded
-  std::string why;
+  Msg why;
 };
 
 // Selects the documents that ListDocuments returns.

@@ -34,10 +34,10 @@ Status GiveName(int directory, const char* from, const char* to, bool overwrite)
   const int failed =
       overwrite ? renameat(directory, from, directory, to) : RenameUnlessThere(directory, from, to);
   if (failed == 0) return {};
-  if (errno == EISDIR) return {Code::kExists, "there is a directory of this name"};
-  if (errno == EEXIST) return {Code::kExists, "another file appeared there meanwhile"};
-  if (errno == ENAMETOOLONG) return {Code::kExists, "its name is too long"};
-  return SystemError("give the file its name");
+  if (errno == EISDIR) return {Code::kExists, Msg("there is a directory of this name")};
+  if (errno == EEXIST) return {Code::kExists, Msg("another file appeared there meanwhile")};
+  if (errno == ENAMETOOLONG) return {Code::kExists, Msg("its name is too long")};
+  return SystemError(Msg("give the file its name"));
 }
 
 }  // namespace kembar::documents

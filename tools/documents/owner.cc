@@ -41,7 +41,7 @@ bool ReadAccountNumber(const std::string& text, uint32_t* number) {
 }  // namespace
 
 Status Owner::Take(int fd) const {
-  return fchown(fd, user, group) == 0 ? Status() : SystemError("change the owner");
+  return fchown(fd, user, group) == 0 ? Status() : SystemError(Msg("change the owner"));
 }
 
 std::string Owner::Text() const {
@@ -59,16 +59,16 @@ Result<Owner> ParseOwner(const std::string& text) {
   if (const Account<passwd> named(getpwnam_r, user.c_str()); named.get() != nullptr) {
     owner.user = named.get()->pw_uid;
   } else if (!ReadAccountNumber(user, &owner.user)) {
-    return Status(Code::kInvalid, "this machine has no user \"" + user + "\"");
+    return Status(Code::kInvalid, Msg("this machine has no user \"{}\"", {user}));
   }
   if (group.empty()) {
     const Account<passwd> who(getpwuid_r, owner.user);
-    if (who.get() == nullptr) return Status(Code::kInvalid, "user " + user + " needs a :GROUP");
+    if (who.get() == nullptr) return Status(Code::kInvalid, Msg("user {} needs a :GROUP", {user}));
     owner.group = who.get()->pw_gid;
   } else if (const Account<struct group> named(getgrnam_r, group.c_str()); named.get() != nullptr) {
     owner.group = named.get()->gr_gid;
   } else if (!ReadAccountNumber(group, &owner.group)) {
-    return Status(Code::kInvalid, "this machine has no group \"" + group + "\"");
+    return Status(Code::kInvalid, Msg("this machine has no group \"{}\"", {group}));
   }
   return owner;
 }

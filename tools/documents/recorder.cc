@@ -39,7 +39,7 @@ Result<int64_t> ReadDocument(const Tree& tree, const std::string& path, const Ch
   RETURN_IF_ERROR(ReadContent(tree, path, each, document));
   ASSIGN_OR_RETURN(const FileFacts now, tree.Stat(path));
   if (IsAsKnown(KnownFrom(kNoPackage, *document), now)) return before.ctime_ns;
-  return Status(Code::kUnavailable, "it changed while it was read");
+  return Status(Code::kUnavailable, Msg("it changed while it was read"));
 }
 
 // A file that cannot be read is skipped here, and is reported when its batch comes.
@@ -96,7 +96,7 @@ Status Recorder::Load() {
   };
   const Status status = client::ReadCommitted(&follower_, deadline, list);
   if (!status.ok()) follower_.Failed();
-  RETURN_IF_ERROR(status.Prepend("read what the log holds"));
+  RETURN_IF_ERROR(status.Prepend(Msg("read what the log holds")));
 
   known_.clear();
   for (const PlacedDocument& placed : listed) {
@@ -144,7 +144,7 @@ Result<int64_t> Recorder::ReceivedBefore(const Document& document) {
   };
   const Status asked = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), ask);
   if (!asked.ok()) follower_.Failed();
-  RETURN_IF_ERROR(asked.Prepend("read what the log holds"));
+  RETURN_IF_ERROR(asked.Prepend(Msg("read what the log holds")));
   return received_us;
 }
 
@@ -185,7 +185,7 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<
     hashes.emplace(rules.Uses(HashKind::kMd5), rules.Uses(HashKind::kSha1));
     const Result<int64_t> ctime_ns = ReadDocument(tree, path, upload, &document);
     outcomes.emplace_back(path, ctime_ns.status());
-    RETURN_IF_ERROR(uploaded.Prepend("upload"));
+    RETURN_IF_ERROR(uploaded.Prepend(Msg("upload")));
     if (!outcomes.back().second.ok()) continue;
     RETURN_IF_ERROR(hashes->Finish(&document));
     ASSIGN_OR_RETURN(document.received_us, ReceivedBefore(document));
@@ -240,7 +240,7 @@ Result<std::map<std::string, std::string>> Recorder::ReadFacts(const std::string
                                      take);
       });
   if (!status.ok()) follower_.Failed();
-  RETURN_IF_ERROR(status.Prepend("read what the log holds"));
+  RETURN_IF_ERROR(status.Prepend(Msg("read what the log holds")));
   return facts;
 }
 
@@ -257,19 +257,19 @@ Status Recorder::Append(Batch batch) {
   batch.request.set_source(source_);
   batch.request.set_position(position_ + 1);
   batch.request.set_after_position(position_);
-  Result<v1::AppendResponse> answer = Status(Code::kCancelled, "stopping");
+  Result<v1::AppendResponse> answer = Status(Code::kCancelled, Msg("stopping"));
   while (!stop_.stop_requested()) {
     answer = client::AppendOnce(&follower_, batch.request, kPatience);
     if (!IsRetryable(answer.status().code())) break;
     on_waiting(answer.status());
   }
   loaded_ = answer.ok() && !answer->duplicate();
-  RETURN_IF_ERROR(answer.status().Prepend("append"));
+  RETURN_IF_ERROR(answer.status().Prepend(Msg("append")));
   // The position exists already: either our own earlier attempt succeeded, or another program used
   // it. Read the log again to find out.
   if (answer->duplicate()) {
     return Status(Code::kUnavailable,
-                  "the log already has this position; the list of documents is read again");
+                  Msg("the log already has this position; the list of documents is read again"));
   }
   on_waiting(Status::Ok());
   ++position_;

@@ -31,7 +31,7 @@ constexpr size_t kFilesAtOnce = 8;
 Status WriteAll(int fd, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t n = TEMP_FAILURE_RETRY(write(fd, bytes.data(), bytes.size()));
-    if (n < 0) return SystemError("write");
+    if (n < 0) return SystemError(Msg("write"));
     bytes.remove_prefix(static_cast<size_t>(n));
   }
   return Status::Ok();
@@ -42,8 +42,8 @@ Status SetFacts(int fd, const Document& document) {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
   const timespec times[2] = {{.tv_sec = 0, .tv_nsec = UTIME_OMIT},
                              {.tv_sec = seconds.count(), .tv_nsec = (time - seconds).count()}};
-  if (fchmod(fd, document.mode & kFileModes) != 0) return SystemError("set the mode");
-  if (futimens(fd, times) != 0) return SystemError("set the time");
+  if (fchmod(fd, document.mode & kFileModes) != 0) return SystemError(Msg("set the mode"));
+  if (futimens(fd, times) != 0) return SystemError(Msg("set the time"));
   return Status::Ok();
 }
 
@@ -85,7 +85,7 @@ class Restorer {
   // whole file system, and others that are mounted below the root. Linux reports failed writes
   // here.
   Status Sync() {
-    if (syncfs(tree_.root()) != 0) return SystemError("sync the file system");
+    if (syncfs(tree_.root()) != 0) return SystemError(Msg("sync the file system"));
     std::set<dev_t> synced = {tree_.id().first};
     for (const auto& [path, cleaned] : directories_) {
       const Result<Fd> fd = tree_.OpenDirectory(path);
@@ -93,9 +93,9 @@ class Restorer {
       if (fd.status().code() == Code::kNotFound) continue;
       RETURN_IF_ERROR(fd.status());
       struct stat facts;
-      if (fstat(fd->get(), &facts) != 0) return SystemError("look at a directory");
+      if (fstat(fd->get(), &facts) != 0) return SystemError(Msg("look at a directory"));
       const bool is_new = synced.insert(facts.st_dev).second;
-      if (is_new && syncfs(fd->get()) != 0) return SystemError("sync the file system");
+      if (is_new && syncfs(fd->get()) != 0) return SystemError(Msg("sync the file system"));
     }
     return {};
   }
@@ -107,7 +107,7 @@ class Restorer {
 
   // Whether the document is there already. kExists: something else is there and must stay.
   Result<bool> IsThere(const Document& document) const {
-    const Status other(Code::kExists, "a different file already exists there");
+    const Status other(Code::kExists, Msg("a different file already exists there"));
     const Result<FileFacts> facts = tree_.Stat(document.path);
     if (facts.status().code() == Code::kNotFound) return false;
     if (!facts.ok()) return other;
@@ -115,7 +115,7 @@ class Restorer {
     const bool same = HasContent(tree_, *facts, document, &there);
     if (!same) return overwrite_ ? Result<bool>(false) : other;
     if (LooksRestored(*facts, document)) return true;
-    if (!overwrite_) return Status(Code::kExists, "its mode or time differs");
+    if (!overwrite_) return Status(Code::kExists, Msg("its mode or time differs"));
     // The content is right: correct only mode and time, if it is still the same file.
     FileFacts opened;
     const Result<Fd> fd = tree_.OpenFile(document.path, &opened);
@@ -137,7 +137,7 @@ class Restorer {
   Status Write(const Document& document, std::once_flag* cleaned) {
     const Result<Fd> parent = tree_.OpenParent(document.path, /*create=*/true, owner_);
     if (parent.status().code() == Code::kNotFound) {
-      return {Code::kExists, "a part of its path is a file, a symbolic link, or too long"};
+      return {Code::kExists, Msg("a part of its path is a file, a symbolic link, or too long")};
     }
     RETURN_IF_ERROR(parent.status());
     std::call_once(*cleaned, RemoveUnfinished, parent->get());
@@ -161,7 +161,7 @@ class Restorer {
         return fd;
       }
       // A restore in another container may have the same process id.
-      if (errno != EEXIST) return SystemError("create a file");
+      if (errno != EEXIST) return SystemError(Msg("create a file"));
     }
   }
 
@@ -174,11 +174,11 @@ class Restorer {
       return WriteAll(fd, bytes);
     }));
     if (size != document.size || whole.Finish() != document.sha256) {
-      return Status(Code::kNotFound, "its chunks do not match the document that was recorded");
+      return Status(Code::kNotFound, Msg("its chunks do not match the document that was recorded"));
     }
     if (const auto owner = OwnerOfFile(document.path)) RETURN_IF_ERROR(owner->Take(fd));
     RETURN_IF_ERROR(SetFacts(fd, document));
-    if (fsync(fd) != 0) return SystemError("sync");
+    if (fsync(fd) != 0) return SystemError(Msg("sync"));
     return Status::Ok();
   }
 
@@ -238,11 +238,12 @@ Status ArrangeDirectory(int fd, const std::string& path, const Arrangement& arra
   if (const auto owner = arrangement.OwnerFor(path, true)) RETURN_IF_ERROR(owner->Take(fd));
   const std::optional<uint32_t> mode = arrangement.ModeFor(path);
   struct stat facts {};
-  if (fstat(fd, &facts) != 0) return SystemError("look at a directory");
+  if (fstat(fd, &facts) != 0) return SystemError(Msg("look at a directory"));
   // Any other user than root must be able to fill it, and cannot change those of others.
   const bool root = geteuid() == 0;
   if (!mode || (!root && facts.st_uid != geteuid())) return {};
-  return fchmod(fd, *mode | (root ? 0U : S_IRWXU)) == 0 ? Status() : SystemError("set the mode");
+  return fchmod(fd, *mode | (root ? 0U : S_IRWXU)) == 0 ? Status()
+                                                        : SystemError(Msg("set the mode"));
 }
 
 // Makes the directories before their files, so that nobody else can read a file meanwhile. Those
@@ -263,7 +264,8 @@ Status ArrangeDirectories(const Tree& tree, const std::vector<PlacedDocument>& d
     // Something else has this name. The files below it are reported.
     if (fd.status().code() == Code::kNotFound || (existed && !rules.owner_takes_all)) continue;
     RETURN_IF_ERROR(fd.status());
-    RETURN_IF_ERROR(ArrangeDirectory(fd->get(), path, *rules.arrangement).Prepend(path));
+    RETURN_IF_ERROR(
+        ArrangeDirectory(fd->get(), path, *rules.arrangement).Prepend(Msg::Plain(path)));
   }
   return {};
 }
@@ -313,7 +315,7 @@ Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& document
     under_way.pop();
     if (const Code code = written.status().code();
         code != Code::kNotFound && code != Code::kExists) {
-      RETURN_IF_ERROR(written.status().Prepend(placed.document.path));
+      RETURN_IF_ERROR(written.status().Prepend(Msg::Plain(placed.document.path)));
     }
     RETURN_IF_ERROR(each(placed, written));
   }
@@ -332,11 +334,12 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
   if (rules.arrangement != nullptr) {
     if (rules.whole && is_ours) rules.owner_takes_all = true;
     if (is_ours && rules.owner_takes_all) {
-      RETURN_IF_ERROR(ArrangeDirectory(tree.root(), "", *rules.arrangement).Prepend(dir));
+      RETURN_IF_ERROR(
+          ArrangeDirectory(tree.root(), "", *rules.arrangement).Prepend(Msg::Plain(dir)));
     }
     RETURN_IF_ERROR(ArrangeDirectories(tree, documents, rules));
   } else if (rules.owner && rules.owner_takes_all && is_ours) {
-    RETURN_IF_ERROR(rules.owner->Take(tree.root()).Prepend(dir));
+    RETURN_IF_ERROR(rules.owner->Take(tree.root()).Prepend(Msg::Plain(dir)));
   }
   RestoreReport report;
   const PlacedDocument* other_canary = nullptr;
@@ -348,7 +351,7 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
       if (written.status().code() == Code::kExists) ++report.skipped;
     } else if (!written.ok()) {
       auto& troubles = written.status().code() == Code::kNotFound ? report.missing : report.refused;
-      troubles.push_back({placed.package, placed.document.path, written.status().message()});
+      troubles.push_back({placed.package, placed.document.path, written.status().what()});
     } else if (*written) {
       ++report.files;
       report.bytes += placed.document.size;
@@ -372,8 +375,7 @@ Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocume
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
   TreeScan scan = tree.Scan("", {.skip = IsOwnFile});
   if (!scan.unreadable.empty()) {
-    return Status(Code::kIo,
-                  "directory " + dir + "/" + scan.unreadable.front() + " cannot be read");
+    return Status(Code::kIo, Msg("directory {}/{} cannot be read", {dir, scan.unreadable.front()}));
   }
   std::vector<FileFinding> findings;
   uint64_t done = 0;

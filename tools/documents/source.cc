@@ -83,7 +83,7 @@ class DocumentsSource::Capture {
     if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
     if (options_.canary_every_s > 0 && MonoNs() >= canary_at_ns_) {
       // Report the error but continue: the files can be recorded without a canary.
-      canary_trouble_ = WriteCanary(tree).Prepend("canary").message();
+      canary_trouble_ = WriteCanary(tree).Prepend(Msg("canary")).message();
       canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
     }
     if (!other_root_ && vanished_.empty()) RETURN_IF_ERROR(places_.Record(tree));
@@ -177,10 +177,10 @@ class DocumentsSource::Capture {
   Status WriteCanary(const Tree& tree) {
     // A wrong directory, such as an empty mount point, must not get a canary.
     if (other_root_) {
-      return {Code::kPrecondition, "not written, because this is not the known directory"};
+      return {Code::kPrecondition, Msg("not written, because this is not the known directory")};
     }
     if (!writer_.SpendNewCanary() && LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
-      return {Code::kPrecondition, "not written, because the last one was deleted"};
+      return {Code::kPrecondition, Msg("not written, because the last one was deleted")};
     }
     unlinkat(tree.root(), kCanaryTemporary, 0);
     const Fd fd(openat(tree.root(), kCanaryTemporary,
@@ -191,7 +191,7 @@ class DocumentsSource::Capture {
     const std::string text = options_.Source() + " " + std::to_string(WallNs() / kSecondNs) + "\n";
     const bool written = fd.ok() && write(fd.get(), text.data(), text.size()) == std::ssize(text) &&
                          renameat(tree.root(), kCanaryTemporary, tree.root(), kCanaryFile) == 0;
-    if (!written) return SystemError("write");
+    if (!written) return SystemError(Msg("write"));
     candidates_.Touch(kCanaryFile);
     return {};
   }
@@ -464,16 +464,18 @@ class DocumentsSource::Capture {
   // Says why this may be the wrong directory. Empty: it is the right one.
   std::string WhyOtherTree(const Tree& tree) const {
     if (other_root_) {
-      return options_.dir +
-             " is not the directory that was there when the agent started: is it mounted?";
+      return Msg("{} is not the directory that was there when the agent started: is it mounted?",
+                 {options_.dir})
+          .English();
     }
     if (LookAtCanary(tree, known_) == Canary::kGone) {
-      return "the canary file is gone: is another directory mounted at " + options_.dir + "?";
+      return Msg("the canary file is gone: is another directory mounted at {}?", {options_.dir})
+          .English();
     }
     for (const std::string& mount : unmounted_) {
       const auto is_below = [&mount](const auto& entry) { return IsBelow(entry.first, mount); };
       if (std::ranges::any_of(vanished_, is_below)) {
-        return "the file system at " + EncodePath(mount) + " is not mounted";
+        return Msg("the file system at {} is not mounted", {EncodePath(mount)}).English();
       }
     }
     return {};
@@ -488,14 +490,15 @@ class DocumentsSource::Capture {
 
   // The files behind a link may be used as before, but they are not captured.
   void NoteLink(const std::string& path) {
-    NoteUnreadable(path,
-                   "it is a symbolic link, which is not followed; mount its target there instead");
+    NoteUnreadable(
+        path, Msg("it is a symbolic link, which is not followed; mount its target there instead")
+                  .English());
   }
 
   void NoteHeld(std::string why, uint64_t held) {
     if (!why.empty()) {
-      why +=
-          "; " + std::to_string(held) + " deletions are held; to confirm them: " + HowToConfirm();
+      why = Msg("{}; {} deletions are held; to confirm them: {}", {why, held, HowToConfirm()})
+                .English();
     }
     NoteChange(&facts_.held, why, "deletions are recorded again");
     facts_.held_deletions = held;

@@ -38,7 +38,7 @@ Result<Occupant> OccupantOf(const Tree& tree, const Document& document) {
   struct stat facts;
   if (fstatat(nearest.second.get(), FileName(next).c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) {
     if (errno == ENOENT) return Occupant::kNothing;
-    return SystemError(document.path);
+    return SystemError(Msg::Plain(document.path));
   }
   if (next != document.path || !S_ISREG(facts.st_mode)) return Occupant::kNoFile;
   if (static_cast<uint64_t>(facts.st_size) != document.size) return Occupant::kOtherFile;
@@ -54,11 +54,11 @@ Result<Owner> Ownership::Of(const Tree& tree, const std::string& path, bool fold
   ASSIGN_OR_RETURN(const auto nearest, NearestFolder(tree, path));
   const int above = nearest.second.get();
   struct stat facts;
-  if (fstat(above, &facts) != 0) return SystemError("look at a folder");
+  if (fstat(above, &facts) != 0) return SystemError(Msg("look at a folder"));
   const Owner owner{facts.st_uid, facts.st_gid};
   if (owner.user != 0) return owner;
   std::vector<std::string> names;
-  if (!ListNames(above, &names)) return SystemError("read a folder");
+  if (!ListNames(above, &names)) return SystemError(Msg("read a folder"));
   std::ranges::sort(names);
   for (const std::string& name : names) {
     if (IsOwnFile(name) || fstatat(above, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) continue;
@@ -98,16 +98,17 @@ Status StagedFiles::MakeFolders(const std::string& path) {
     if (next == path) return {};
     const int parent = nearest.second.get();
     struct stat facts;
-    if (fstat(parent, &facts) != 0) return SystemError("look at a folder");
+    if (fstat(parent, &facts) != 0) return SystemError(Msg("look at a folder"));
     ASSIGN_OR_RETURN(const Owner owner, ownership_.Of(tree_, next, true));
     const auto logged = PlaceOf(ownership_.places, next, true);
     const uint32_t mode = logged.owner.empty() ? facts.st_mode : logged.mode;
-    if (mkdirat(parent, FileName(next).c_str(), 0700) != 0) return SystemError("create " + next);
+    if (mkdirat(parent, FileName(next).c_str(), 0700) != 0)
+      return SystemError(Msg("create {}", {next}));
     made_.push_back(next);
     ASSIGN_OR_RETURN(const Fd made, tree_.OpenDirectory(next));
     RETURN_IF_ERROR(owner.Take(made.get()));
-    if (fchmod(made.get(), mode & 03777) != 0) return SystemError("set the mode");
-    if (fsync(made.get()) != 0 || fsync(parent) != 0) return SystemError("sync a folder");
+    if (fchmod(made.get(), mode & 03777) != 0) return SystemError(Msg("set the mode"));
+    if (fsync(made.get()) != 0 || fsync(parent) != 0) return SystemError(Msg("sync a folder"));
   }
 }
 
@@ -130,11 +131,11 @@ Status StagedFiles::Fetch(Fetcher* fetcher, const std::vector<PlacedDocument>& d
   size_t next = 0;
   const auto each = [&](const PlacedDocument& placed, const Result<bool>& written) -> Status {
     const size_t at = next++;
-    RETURN_IF_ERROR(written.status().Prepend(documents[at].document.path));
+    RETURN_IF_ERROR(written.status().Prepend(Msg::Plain(documents[at].document.path)));
     ASSIGN_OR_RETURN(const Fd file, tree_.OpenFile(placed.document.path));
     RETURN_IF_ERROR(owners[at].Take(file.get()));
     progress(done += placed.document.size, total);
-    return fsync(file.get()) == 0 ? Status() : SystemError("sync");
+    return fsync(file.get()) == 0 ? Status() : SystemError(Msg("sync"));
   };
   // A sync of the whole file system would hold up the application. Each file is synced alone.
   return RestoreEach(fetcher, renamed, tree_, {.sync = false}, each);
@@ -147,13 +148,14 @@ Status StagedFiles::Place(bool overwrite) {
     const int at = parent.get();
     const std::string name = FileName(entry.path);
     entry.has_replaced = overwrite && renameat(at, name.c_str(), at, entry.replaced.c_str()) == 0;
-    RETURN_IF_ERROR(GiveName(at, entry.staged.c_str(), name.c_str(), false).Prepend(entry.path));
+    RETURN_IF_ERROR(
+        GiveName(at, entry.staged.c_str(), name.c_str(), false).Prepend(Msg::Plain(entry.path)));
     entry.placed = true;
     folders[ParentOf(entry.path)] = entry.path;
   }
   for (const auto& [folder, path] : folders) {
     ASSIGN_OR_RETURN(const Fd parent, tree_.OpenParent(path));
-    if (fsync(parent.get()) != 0) return SystemError("sync " + folder);
+    if (fsync(parent.get()) != 0) return SystemError(Msg("sync {}", {folder}));
   }
   return {};
 }

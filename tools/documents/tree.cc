@@ -25,10 +25,10 @@ constexpr int kDepthMax = 200;  // each level needs an open descriptor
 constexpr size_t kShortBytes = 1'000;
 
 // Turns errno into a Status with the code kNotFound or kIo.
-Status Failed(const std::string& what) {
+Status Failed(const Msg& what) {
   const int error = errno;
   const bool gone = error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
-  return {gone ? Code::kNotFound : Code::kIo, what + ": " + std::strerror(error)};
+  return {gone ? Code::kNotFound : Code::kIo, Msg("{}: {}", {what, ErrnoMsg(error)})};
 }
 
 // Replaces control characters, so that a message stays on one line.
@@ -59,9 +59,10 @@ FileFacts FactsOf(const struct stat& stat) {
 Result<FileFacts> StatFile(int at, const std::string& name, const std::string& path) {
   struct stat facts;
   if (fstatat(at, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) != 0) {
-    return Failed(Shown(path));
+    return Failed(Msg::Plain(Shown(path)));
   }
-  if (!S_ISREG(facts.st_mode)) return Status(Code::kInvalid, Shown(path) + ": not a regular file");
+  if (!S_ISREG(facts.st_mode))
+    return Status(Code::kInvalid, Msg("{}: not a regular file", {Shown(path)}));
   return FactsOf(facts);
 }
 
@@ -90,7 +91,8 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
       if (has_target && S_ISDIR(facts.st_mode)) scan->linked.insert(path);
     } else if (S_ISDIR(facts.st_mode)) {
       const Fd fd(openat(at, name.c_str(), kDirectoryFlags));
-      if (!fd.ok() && Failed(name).code() != Code::kNotFound) unreadable.push_back(path);
+      if (!fd.ok() && Failed(Msg::Plain(name)).code() != Code::kNotFound)
+        unreadable.push_back(path);
       if (!fd.ok()) continue;
       if (mounts->IsMounted(path, fd.get())) {
         scan->mounts.insert(path);
@@ -141,21 +143,21 @@ Result<Tree> Tree::Open(const std::string& root) {
   // The root itself may be a symbolic link, because the operator chose it.
   Fd fd(open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   struct stat facts;
-  if (!fd.ok() || fstat(fd.get(), &facts) != 0) return Failed("directory " + root);
+  if (!fd.ok() || fstat(fd.get(), &facts) != 0) return Failed(Msg("directory {}", {root}));
   return Tree(std::move(fd), {facts.st_dev, facts.st_ino});
 }
 
 Result<Fd> Tree::OpenParent(const std::string& path, bool create,
                             const std::optional<Owner>& owner) const {
   Fd at(openat(root(), ".", kDirectoryFlags));
-  if (!at.ok()) return Failed("open the root");
+  if (!at.ok()) return Failed(Msg("open the root"));
   std::string_view rest = path;
   for (size_t slash = rest.find('/'); slash != std::string_view::npos; slash = rest.find('/')) {
     const std::string part(rest.substr(0, slash));
     const bool made = create && mkdirat(at.get(), part.c_str(), 0755) == 0;
-    if (create && !made && errno != EEXIST) return Failed("create a directory");
+    if (create && !made && errno != EEXIST) return Failed(Msg("create a directory"));
     Fd next(openat(at.get(), part.c_str(), kDirectoryFlags));
-    if (!next.ok()) return Failed(Shown(path));
+    if (!next.ok()) return Failed(Msg::Plain(Shown(path)));
     if (made && owner) RETURN_IF_ERROR(owner->Take(next.get()));
     at = std::move(next);
     rest.remove_prefix(slash + 1);
@@ -186,7 +188,7 @@ Result<FileFacts> Tree::Stat(const std::string& path) const {
 Result<FileFacts> Tree::StatDirectory(const std::string& path) const {
   ASSIGN_OR_RETURN(const Fd directory, OpenDirectory(path));
   struct stat facts;
-  if (fstat(directory.get(), &facts) != 0) return Failed(Shown(path));
+  if (fstat(directory.get(), &facts) != 0) return Failed(Msg::Plain(Shown(path)));
   return FactsOf(facts);
 }
 
@@ -206,7 +208,7 @@ Result<Fd> Tree::OpenFile(const std::string& path, FileFacts* facts) const {
   // O_NONBLOCK: do not hang if a pipe has replaced the file.
   const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
   Fd fd(openat(parent.get(), FileName(path).c_str(), flags));
-  if (!fd.ok()) return Failed(Shown(path));
+  if (!fd.ok()) return Failed(Msg::Plain(Shown(path)));
   ASSIGN_OR_RETURN(const FileFacts found, StatFile(fd.get(), "", path));
   if (facts != nullptr) *facts = found;
   return fd;
@@ -229,15 +231,16 @@ Writer Tree::WriterOf(const std::string& path) const {
 Result<std::string> ContentReader::Next() {
   RETURN_IF_ERROR(fd_.status());
   if (facts_.size > kDocumentBytesMax) {
-    return Status(Code::kInvalid, "it is larger than " + SizeText(kDocumentBytesMax) +
-                                      ", the most that a document's record can describe");
+    return Status(Code::kInvalid,
+                  Msg("it is larger than {}, the most that a document's record can describe",
+                      {SizeText(kDocumentBytesMax)}));
   }
   // One byte more than expected shows that the file has grown.
   std::string bytes(std::min(kChunkBytesMax, facts_.size - size_ + 1), '\0');
   size_t got = 0;
   while (got < bytes.size()) {
     const ssize_t n = TEMP_FAILURE_RETRY(read(fd_->get(), &bytes[got], bytes.size() - got));
-    if (n < 0) return SystemError("read");
+    if (n < 0) return SystemError(Msg("read"));
     if (n == 0) break;
     got += static_cast<size_t>(n);
   }
@@ -248,7 +251,7 @@ Result<std::string> ContentReader::Next() {
   if (got > 0 && size_ <= facts_.size) return bytes;
   ASSIGN_OR_RETURN(const FileFacts now, StatFile(fd_->get(), "", "look at the file"));
   if (now == facts_ && size_ == facts_.size) return bytes;
-  return Status(Code::kUnavailable, "it changed while it was read");
+  return Status(Code::kUnavailable, Msg("it changed while it was read"));
 }
 
 Status ReadContent(const Tree& tree, const std::string& path, const ChunkFn& each,

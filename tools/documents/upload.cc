@@ -21,7 +21,7 @@ constexpr client::Millis kQuickWindow(1'000);
 constexpr size_t kWindowsOnFastLine = 3;
 constexpr client::Millis kQuickEnsure(500);
 
-Status Stopped() { return {Code::kCancelled, "stopping"}; }
+Status Stopped() { return {Code::kCancelled, Msg("stopping")}; }
 
 template <class Chunks>
 v1::ChunksRequest QuestionAbout(const std::string& log, const Chunks& window) {
@@ -139,7 +139,7 @@ Status Uploader::Await(size_t most) {
     totals_.bytes_sent += attempt->sent_bytes;
     under_way_max_ = attempt->quick ? kWindowsOnFastLine : 1;
     if (!attempt->timed_out.ok()) follower_->Failed();
-    RETURN_IF_ERROR(attempt->timed_out.Prepend("send chunks"));
+    RETURN_IF_ERROR(attempt->timed_out.Prepend(Msg("send chunks")));
     RETURN_IF_ERROR(Send(std::move(attempt->window)));
   }
   return {};
@@ -152,7 +152,7 @@ Status Uploader::Send(Window window) {
   const auto ask = [&](client::NodeStubs& node, grpc::ClientContext* context) {
     return node.blob->Missing(context, asked, &answer);
   };
-  RETURN_IF_ERROR(Call(ask).Prepend("ask what is missing"));
+  RETURN_IF_ERROR(Call(ask).Prepend(Msg("ask what is missing")));
   KeepOnlyMissing(answer, &window);
   return window.empty() ? Status() : Put(&window);
 }
@@ -176,7 +176,7 @@ Status Uploader::Put(Window* window) {
     deadline.ApplyTo(context);
     return node.blob->Put(context, request, &response);
   };
-  RETURN_IF_ERROR(Call(put).Prepend("send chunks"));
+  RETURN_IF_ERROR(Call(put).Prepend(Msg("send chunks")));
   totals_.sent += static_cast<uint64_t>(request.chunks_size());
   totals_.bytes_sent += size;
   return {};
@@ -220,9 +220,9 @@ Status Uploader::Ensure(const std::function<Status()>& add_next) {
     });
     // The primary lacks some chunks: it is a new primary, and we sent them to the old one.
     if (status.code() == Code::kPrecondition) {
-      return Status(Code::kGap, "the primary changed: " + status.message());
+      return Status(Code::kGap, Msg("the primary changed: {}", {status.what()}));
     }
-    RETURN_IF_ERROR(status.Prepend("keep chunks at both sites"));
+    RETURN_IF_ERROR(status.Prepend(Msg("keep chunks at both sites")));
   }
   Clear();
   return {};

@@ -21,11 +21,11 @@ constexpr uint32_t kMask =
 }  // namespace
 
 Status Watcher::Reset() {
-  if (!wake_.ok()) return {Code::kIo, "the process could not create an eventfd"};
+  if (!wake_.ok()) return {Code::kIo, Msg("the process could not create an eventfd")};
   Fd fd(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
   if (!fd.ok()) {
-    const char* const hint = errno == EMFILE ? "raise fs.inotify.max_user_instances" : "";
-    return SystemError("inotify").WithHint(hint);
+    const Msg hint = errno == EMFILE ? Msg("raise fs.inotify.max_user_instances") : Msg();
+    return SystemError(Msg("inotify")).WithHint(hint);
   }
   inotify_ = std::move(fd);
   paths_.clear();

@@ -32,8 +32,8 @@ Status WeakHashes::Finish(Document* document) {
     *hex = ToHex(bytes).substr(0, size_t{2} * size);
   }
   if (works_) return {};
-  return {Code::kUnimplemented, "OpenSSL does not compute the hash that the mapping names",
-          "remove hash and algorithm from [[files]] in the mapping"};
+  return {Code::kUnimplemented, Msg("OpenSSL does not compute the hash that the mapping names"),
+          Msg("remove hash and algorithm from [[files]] in the mapping")};
 }
 
 }  // namespace kembar::documents

@@ -134,9 +134,9 @@ Result<std::string> ReadAmount(std::string_view text, AmountStyle style) {
     const bool proved =
         style.indonesian != style.english && style.indonesian == (parts->groups == '.');
     if (parts->power != 0 || !(parts->rupiah || proved)) {
-      return Status(Code::kInvalid, Shown(text) +
-                                        " can mean two amounts; write all its digits without dots "
-                                        "and commas");
+      return Status(Code::kInvalid,
+                    Msg("{} can mean two amounts; write all its digits without dots and commas",
+                        {Shown(text)}));
     }
   }
   std::string amount;
@@ -146,8 +146,9 @@ Result<std::string> ReadAmount(std::string_view text, AmountStyle style) {
                           std::to_string(parts->power));
   }
   if (!amount.empty()) return amount;
-  return Status(Code::kInvalid,
-                Shown(text) + " is not an amount in rupiah such as 150000000 or Rp 150.000.000,50");
+  return Status(
+      Code::kInvalid,
+      Msg("{} is not an amount in rupiah such as 150000000 or Rp 150.000.000,50", {Shown(text)}));
 }
 
 bool IsShortened(std::string_view text) {
@@ -159,10 +160,10 @@ bool IsShortened(std::string_view text) {
 }
 
 Status DigitsLost(std::string_view text) {
-  return {Code::kInvalid,
-          Shown(text) +
-              " has lost digits in a spreadsheet; format the cell as text, and type the "
-              "number again"};
+  return {
+      Code::kInvalid,
+      Msg("{} has lost digits in a spreadsheet; format the cell as text, and type the number again",
+          {Shown(text)})};
 }
 
 std::string ExactDecimal(std::string_view text) {

@@ -165,38 +165,42 @@ void DateStyle::Learn(std::string_view text) {
   if (proof != nullptr && proof->empty()) *proof = text;
 }
 
-std::string DateStyle::Note() const {
+Msg DateStyle::Note() const {
   const Result<std::string> date = ReadDate(doubtful, *this);
   if (!date.ok() || !day_first.empty()) return {};
-  const std::string read = Shown(doubtful) + " is read as " + *date;
-  if (month_first.empty()) return read + ", with the day first";
+  const Msg read = Msg("{} is read as {}", {Shown(doubtful), *date});
+  if (month_first.empty()) return Msg("{}, with the day first", {read});
   return read + ", because " + Shown(month_first) + " shows that the month comes first";
 }
 
 Result<std::string> ReadDate(std::string_view text, const DateStyle& style) {
-  const auto wrong = [text](const char* why) { return Status(Code::kInvalid, Shown(text) + why); };
+  const auto wrong = [text](const Msg& why) {
+    return Status(Code::kInvalid, Msg("{}{}", {Shown(text), why}));
+  };
   std::optional<DateParts> parts = SplitDate(text);
-  if (!parts) return wrong(" is not a date such as 2026-11-24, 24/11/2026 or 24 November 2026");
-  if (parts->year_in_doubt) return wrong(" may have the year first; write it with four digits");
+  if (!parts)
+    return wrong(Msg(" is not a date such as 2026-11-24, 24/11/2026 or 24 November 2026"));
+  if (parts->year_in_doubt)
+    return wrong(Msg(" may have the year first; write it with four digits"));
   const bool day_first = !style.day_first.empty();
   const bool month_first = !style.month_first.empty();
   if (IsDoubtful(*parts) && day_first == month_first && (day_first || parts->english_clock)) {
-    return wrong(" may have the day or the month first; write the name of the month");
+    return wrong(Msg(" may have the day or the month first; write the name of the month"));
   }
   if (parts->either_way && parts->day <= 12 && month_first && !day_first) {
     std::swap(parts->day, parts->month);
   } else if (parts->either_way && parts->day <= 12 && parts->month > 12 && parts->month <= 31) {
     // "12/31/2026" beside "24/11/2026" is more likely a slip than a date.
-    return wrong(" has the month first, but the day must come first in this file");
+    return wrong(Msg(" has the month first, but the day must come first in this file"));
   }
   if (parts->midnight_in_utc) {
-    return wrong(" is the next day in Indonesia; write the date without a time");
+    return wrong(Msg(" is the next day in Indonesia; write the date without a time"));
   }
   std::string date = IsoDate(parts->year, parts->month, parts->day);
   const Result<int64_t> time_us = ParseTime(date + "T00:00:00Z");
-  if (!time_us.ok()) return wrong(" is not a day of the calendar");
+  if (!time_us.ok()) return wrong(Msg(" is not a day of the calendar"));
   if (parts->weekday != 0 && *time_us / kDayUs % 7 + 1 != parts->weekday) {
-    return wrong(" names the wrong day of the week");
+    return wrong(Msg(" names the wrong day of the week"));
   }
   return date;
 }

@@ -20,7 +20,7 @@ struct DateStyle {
 
   void Learn(std::string_view text);
   // Says how the doubtful dates are read, unless the file proves that the day comes first.
-  std::string Note() const;
+  Msg Note() const;
 };
 
 // Reads "2026-08-05", "5/8/2026", "05-Agu-26", "Rabu, 5 Agustus 2026", "August 5, 2026" and the

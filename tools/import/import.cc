@@ -25,16 +25,17 @@ namespace {
 
 void AddMapped(uint64_t number, Result<MappedRow> mapped, ImportFile* file) {
   ++file->rows;
-  if (!mapped.ok()) return file->rejected.push_back({number, mapped.status().message()});
+  if (!mapped.ok()) return file->rejected.push_back({number, mapped.status().what()});
   if (!mapped->note.empty()) file->notes.push_back({number, std::move(mapped->note)});
   mapped->draft.row = number;
   file->drafts.push_back(std::move(mapped->draft));
 }
 
 Status OtherFormat(Format own) {
-  constexpr const char* kHolds[] = {"holds procurement plans of SiRUP", "holds releases of OCDS",
-                                    "holds an ISB export of SPSE", "holds contracts made by hand"};
-  return {Code::kInvalid, kHolds[static_cast<size_t>(own)], "use " + ImportCommand(own)};
+  constexpr Words kHolds[] = {Words("holds procurement plans of SiRUP"),
+                              Words("holds releases of OCDS"), Words("holds an ISB export of SPSE"),
+                              Words("holds contracts made by hand")};
+  return {Code::kInvalid, kHolds[static_cast<size_t>(own)], Msg("use {}", {ImportCommand(own)})};
 }
 
 Status ReadJson(Format format, std::string_view text, ImportFile* file) {
@@ -48,13 +49,13 @@ Status ReadJson(Format format, std::string_view text, ImportFile* file) {
   const std::optional<Format> own = rows.empty() ? std::nullopt : FormatOfRow(rows[0].bytes);
   if (own && own != format && own != Format::kManual) return OtherFormat(*own);
   if (format == Format::kManual || own == Format::kManual) {
-    return {Code::kInvalid, "is JSON, but contracts made by hand are read from a table",
-            "save them as .xlsx or CSV, and use " + ImportCommand(Format::kManual)};
+    return {Code::kInvalid, Msg("is JSON, but contracts made by hand are read from a table"),
+            Msg("save them as .xlsx or CSV, and use {}", {ImportCommand(Format::kManual)})};
   }
   if (own || format == Format::kOcds || rows.size() != 1 || text[text.find_first_of("[{")] == '[') {
     return {};
   }
-  return {Code::kInvalid, "is a JSON object without rows; it begins with " + Shown(text)};
+  return {Code::kInvalid, Msg("is a JSON object without rows; it begins with {}", {Shown(text)})};
 }
 
 // The row as a JSON object. It has every named column, because the columns show the dataset.
@@ -81,8 +82,8 @@ Status ReadExportTable(Format format, const Table& table, ImportFile* file) {
   for (size_t column = 0; column < table.keys.size(); ++column) {
     const std::string& key = table.keys[column];
     if (!key.empty() && !keys.insert(key).second) {
-      return table.Wrong(column, "appears twice")
-          .Prepend("row " + std::to_string(table.header.number));
+      return table.Wrong(column, Msg("appears twice"))
+          .Prepend(Msg("row {}", {table.header.number}));
     }
     header_bytes += key.size() + 8;
     if (!IsAmountColumn(key) && key != "tgl_bap") continue;
@@ -94,7 +95,7 @@ Status ReadExportTable(Format format, const Table& table, ImportFile* file) {
   }
   // Each row repeats the header.
   if (header_bytes * table.rows.size() > kUnpackedBytesMax) return TooLarge(kUnpackedBytesMax);
-  if (const std::string note = source.dates.Note(); !note.empty()) file->notes.push_back({0, note});
+  if (const Msg note = source.dates.Note(); !note.empty()) file->notes.push_back({0, note});
   for (const SheetRow& row : table.rows) {
     const Result<std::string> json = RowAsJson(table, row);
     AddMapped(row.number, json.ok() ? MapRow(format, *json, source) : json.status(), file);
@@ -107,13 +108,13 @@ Status ReadAsTable(Format format, std::string_view bytes, ImportFile* file) {
     return IsManualColumn(key) || IsExportColumn(key);
   };
   Result<Table> table = ReadTable(bytes, is_known);
-  if (format != Format::kManual && table.status().message().starts_with("has no header")) {
-    return {Code::kInvalid, "is not JSON, and " + table.status().message(),
-            "see kembarctl import --help"};
+  if (format != Format::kManual && table.status().cause() == Cause::kNoHeader) {
+    return {Code::kInvalid, Msg("is not JSON, and {}", {table.status().what()}),
+            Msg("see kembarctl import --help")};
   }
   if (!table.ok() && table.status().hint().empty()) {
     return table.status().WithHint(format == Format::kManual ? ManualHeaderHint()
-                                                             : "see kembarctl import --help");
+                                                             : Msg("see kembarctl import --help"));
   }
   RETURN_IF_ERROR(table.status());
   file->notes = std::move(table->notes);
@@ -122,14 +123,14 @@ Status ReadAsTable(Format format, std::string_view bytes, ImportFile* file) {
   Status header = CheckManualHeader(*table);
   if (format == Format::kManual && header.ok()) return ReadManual(*table, file);
   if (own == Format::kOcds || (!own && format == Format::kOcds)) {
-    return {Code::kInvalid, "is a table (CSV or a workbook), but OCDS is read only from JSON",
-            "download the JSON form, and use " + ImportCommand(Format::kOcds)};
+    return {Code::kInvalid, Msg("is a table (CSV or a workbook), but OCDS is read only from JSON"),
+            Msg("download the JSON form, and use {}", {ImportCommand(Format::kOcds)})};
   }
   if (own && own != format) return OtherFormat(*own);
   if (format == Format::kManual) return header;
   if (own) return ReadExportTable(format, *table, file);
-  return {Code::kInvalid, format == Format::kRup ? "has no column kd_rup or id"
-                                                 : "has neither kd_tender nor kd_nontender"};
+  return {Code::kInvalid, format == Format::kRup ? Msg("has no column kd_rup or id")
+                                                 : Msg("has neither kd_tender nor kd_nontender")};
 }
 
 Status ReadAnyForm(Format format, std::string_view bytes, ImportFile* file) {
@@ -140,15 +141,15 @@ Status ReadAnyForm(Format format, std::string_view bytes, ImportFile* file) {
   ASSIGN_OR_RETURN(const std::string_view text, FromUnicode(bytes, &converted));
   if (IsJson(text)) return ReadJson(format, text, file);
   if (Trim(text.substr(0, 100)).starts_with('<')) {
-    return {Code::kInvalid, "is a web page or XML; it begins with " + Shown(text, 24),
-            "if a spreadsheet opens it, save it as .xlsx; otherwise download it again"};
+    return {Code::kInvalid, Msg("is a web page or XML; it begins with {}", {Shown(text, 24)}),
+            Msg("if a spreadsheet opens it, save it as .xlsx; otherwise download it again")};
   }
-  if (text.starts_with('\0')) return {Code::kInvalid, "is not text"};
+  if (text.starts_with('\0')) return {Code::kInvalid, Msg("is not text")};
   return ReadAsTable(format, bytes, file);
 }
 
 Status OutOfMemory(const std::string& name) {
-  return PastLimit("does not fit into the memory of this machine").Prepend(name);
+  return PastLimit(Msg("does not fit into the memory of this machine")).Prepend(Msg::Plain(name));
 }
 
 }  // namespace
@@ -156,7 +157,7 @@ Status OutOfMemory(const std::string& name) {
 Result<std::string> ReadInput(const std::string& path, size_t bytes_max) try {
   Result<std::string> bytes =
       path == "-" ? ReadToEnd(STDIN_FILENO, path, bytes_max) : ReadFile(path, bytes_max);
-  if (bytes.status().code() == Code::kInvalid) return TooLarge(bytes_max).Prepend(path);
+  if (bytes.status().code() == Code::kInvalid) return TooLarge(bytes_max).Prepend(Msg::Plain(path));
   return bytes;
 } catch (const std::bad_alloc&) {
   return OutOfMemory(path);
@@ -164,7 +165,7 @@ Result<std::string> ReadInput(const std::string& path, size_t bytes_max) try {
 
 Result<ImportFile> ParseImport(Format format, const std::string& name, std::string_view bytes) try {
   ImportFile file{.path = name};
-  RETURN_IF_ERROR(ReadAnyForm(format, bytes, &file).Prepend(name));
+  RETURN_IF_ERROR(ReadAnyForm(format, bytes, &file).Prepend(Msg::Plain(name)));
   file.sha256_hex = ToHex(Sha256({bytes}));
   return file;
 } catch (const std::bad_alloc&) {

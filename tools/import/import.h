@@ -55,8 +55,8 @@ struct RowDraft {
 };
 
 struct Reject {
-  uint64_t row = 0;    // 0: a note about the whole file
-  std::string reason;  // one line of English, which names the byte, the key or the column
+  uint64_t row = 0;  // 0: a note about the whole file
+  Msg reason;        // one line of English, which names the byte, the key or the column
 };
 
 struct ImportFile {

@@ -50,11 +50,11 @@ Result<Slices> PartsAt(std::string_view bytes, size_t* pos) {
   while (true) {
     const size_t stop = PartEnd(bytes, begin);
     if (stop >= bytes.size()) {
-      return Status(Code::kInvalid,
-                    "truncated at byte " + std::to_string(bytes.size()) + ": the " +
-                        (bytes[open] == '[' ? "array" : "object") + " that opens at byte " +
-                        std::to_string(open) + " is never closed",
-                    "fetch or copy the file again; if it is whole, a quote or bracket is missing");
+      return Status(
+          Code::kInvalid,
+          Msg("truncated at byte {}: the {} that opens at byte {} is never closed",
+              {bytes.size(), bytes[open] == '[' ? Msg("array") : Msg("object"), open}),
+          Msg("fetch or copy the file again; if it is whole, a quote or bracket is missing"));
     }
     const size_t end = bytes.find_last_not_of(kBlanks, stop - 1) + 1;
     if (!is_empty) parts.push_back(bytes.substr(begin, std::max(begin, end) - begin));
@@ -149,8 +149,8 @@ Result<std::vector<JsonRow>> FindJsonRows(std::string_view text, bool packages) 
   }
   pos = SkipBlanks(text, pos);
   if (pos != text.size()) {
-    return Status(Code::kInvalid, "expected the end of the file at byte " + std::to_string(pos) +
-                                      ", found " + Shown(text.substr(pos), 24));
+    return Status(Code::kInvalid, Msg("expected the end of the file at byte {}, found {}",
+                                      {pos, Shown(text.substr(pos), 24)}));
   }
   const bool is_whole_file = !is_array && values.size() == 1;
   std::vector<JsonRow> rows;

@@ -55,7 +55,7 @@ using Places = std::map<std::string_view, size_t>;
 
 Result<Places> FindPlaces(const Table& table) {
   const auto bad = [&table](const Status& what) {
-    return what.Prepend("row " + std::to_string(table.header.number)).WithHint(ManualHeaderHint());
+    return what.Prepend(Msg("row {}", {table.header.number})).WithHint(ManualHeaderHint());
   };
   Places places;
   for (const Column& column : kColumns) {
@@ -64,9 +64,10 @@ Result<Places> FindPlaces(const Table& table) {
     const auto place = static_cast<size_t>(best - table.keys.begin());
     if (Distance(column, *best) == std::string::npos) {
       if (!column.needed) continue;
-      return bad({Code::kInvalid, "column \"" + std::string(column.name) + "\" is missing"});
+      return bad({Code::kInvalid, Msg("column \"{}\" is missing", {column.name})});
     }
-    if (std::ranges::count(table.keys, *best) > 1) return bad(table.Wrong(place, "appears twice"));
+    if (std::ranges::count(table.keys, *best) > 1)
+      return bad(table.Wrong(place, Msg("appears twice")));
     places[column.name] = place;
   }
   return places;
@@ -113,7 +114,7 @@ class ContractReader {
 
   // Says how dates are read, and names the columns whose contents are not recorded.
   void AddNotes(std::vector<Reject>* notes) const {
-    if (const std::string note = dates_.Note(); !note.empty()) notes->push_back({0, note});
+    if (const Msg note = dates_.Note(); !note.empty()) notes->push_back({0, note});
     std::set<size_t> unused;
     for (const SheetRow& row : table_.rows) {
       if (!table_.CheckShape(row, needed_).ok()) continue;
@@ -123,7 +124,7 @@ class ContractReader {
     std::string names;
     for (const size_t place : unused) names += (names.empty() ? "" : ", ") + table_.NameOf(place);
     if (!names.empty())
-      notes->push_back({0, "these columns are not recorded: " + Tidy(names, 500)});
+      notes->push_back({0, Msg("these columns are not recorded: {}", {Tidy(names, 500)})});
   }
 
   Result<RowDraft> Read(const SheetRow& row) const {
@@ -135,7 +136,7 @@ class ContractReader {
       const Cell& cell = row.At(place->second);
       RETURN_IF_ERROR(table_.CheckCell(cell));
       Result<std::string> text = ReadCell(column, cell);
-      if (!text.ok()) return table_.Wrong(place->second, text.status().message());
+      if (!text.ok()) return table_.Wrong(place->second, text.status().what());
       fields[column.name] = *std::move(text);
     }
     RowDraft draft{.package = fields["package"],
@@ -162,10 +163,11 @@ class ContractReader {
     std::string text = name == "title" ? Tidy(plain, kNameBytesMax)
                                        : JoinLines(plain, name == "attachments" ? ';' : ' ');
     const size_t bytes_max = name == "package" || name == "unit" ? kNameBytesMax : kColumnBytesMax;
-    if (column.needed && text.empty()) return Status(Code::kInvalid, "is empty");
-    if (HasControlCharacter(text)) return Status(Code::kInvalid, "contains a control character");
+    if (column.needed && text.empty()) return Status(Code::kInvalid, Msg("is empty"));
+    if (HasControlCharacter(text))
+      return Status(Code::kInvalid, Msg("contains a control character"));
     if (text.size() > bytes_max) {
-      return Status(Code::kInvalid, "is longer than " + std::to_string(bytes_max) + " bytes");
+      return Status(Code::kInvalid, Msg("is longer than {} bytes", {bytes_max}));
     }
     const bool is_number = cell.kind == Cell::Kind::kNumber;
     if (name == "value") return ReadContractValue(text, is_number);
@@ -174,23 +176,23 @@ class ContractReader {
       return text;
     if (IsShortened(text) || (is_number && text.size() > kExactDigitsMax)) return DigitsLost(text);
     if (cell.kind != Cell::Kind::kDate) return text;
-    return Status(Code::kInvalid,
-                  "has become a date in the spreadsheet; format the cell as text, "
-                  "and type it again");
+    return Status(
+        Code::kInvalid,
+        Msg("has become a date in the spreadsheet; format the cell as text, and type it again"));
   }
 
   Result<std::string> ReadContractValue(const std::string& text, bool is_number) const {
     ASSIGN_OR_RETURN(std::string value,
                      is_number ? Result<std::string>(text) : ReadAmount(text, amounts_));
     if (IsZero(value) || value.starts_with('-')) {
-      return Status(Code::kInvalid, Shown(text) + " is not more than 0");
+      return Status(Code::kInvalid, Msg("{} is not more than 0", {Shown(text)}));
     }
     const size_t point = std::min(value.find('.'), value.size());
     if (value.size() <= point + 3) return value;
     // Databases write four zeros and more. Three may be a group that has lost its dot.
     if (value.size() > point + 4 && IsZero(value.substr(point + 3)))
       return value.substr(0, point + 3);
-    return Status(Code::kInvalid, Shown(text) + " has more than two digits of sen");
+    return Status(Code::kInvalid, Msg("{} has more than two digits of sen", {Shown(text)}));
   }
 
   Result<std::string> ReadContractDate(const std::string& text, bool is_number) const {
@@ -198,8 +200,9 @@ class ContractReader {
     if (date.empty() || !IsDecimal(text)) return ReadDate(text, dates_);
     if (is_number) return ReadDate(date);
     // A CSV file does not say from which year its spreadsheet counts.
-    return Status(Code::kInvalid,
-                  Shown(text) + " is a spreadsheet's number of a day; format the cell as a date");
+    return Status(
+        Code::kInvalid,
+        Msg("{} is a spreadsheet's number of a day; format the cell as a date", {Shown(text)}));
   }
 
   const Table& table_;
@@ -249,13 +252,13 @@ void ChoosePackagesOfFile(PackageNames* names, ImportFile* file) {
     const std::vector<std::string> found = names->Find(draft.package);
     const std::string typed = "column \"package\": " + Shown(draft.package);
     if (found.size() > 1) {
-      file->rejected.push_back({draft.row, typed + " may mean " + found[0] + " or " + found[1] +
-                                               "; write the whole name"});
+      file->rejected.push_back({draft.row, Msg("{} may mean {} or {}; write the whole name",
+                                               {typed, found[0], found[1]})});
       continue;
     }
     if (found.empty()) names->Add(draft.package);
     if (!found.empty() && found[0] != draft.package) {
-      file->notes.push_back({draft.row, typed + " means the package " + found[0]});
+      file->notes.push_back({draft.row, Msg("{} means the package {}", {typed, found[0]})});
       draft.package = found[0];
     }
     const auto [at, fresh] = seen.try_emplace({draft.package, draft.item}, good.size());
@@ -263,9 +266,9 @@ void ChoosePackagesOfFile(PackageNames* names, ImportFile* file) {
       good.push_back(std::move(draft));
       continue;
     }
-    file->rejected.push_back(
-        {draft.row, "column \"contract_number\": row " + std::to_string(good[at->second].row) +
-                        " has this package and contract already, with other contents"});
+    file->rejected.push_back({draft.row, Msg("column \"contract_number\": row {} has this package "
+                                             "and contract already, with other contents",
+                                             {good[at->second].row})});
   }
   file->drafts = std::move(good);
 }
@@ -279,12 +282,12 @@ bool IsManualColumn(const std::string& key) {
 
 Status CheckManualHeader(const Table& table) { return FindPlaces(table).status(); }
 
-std::string ManualHeaderHint() {
+Msg ManualHeaderHint() {
   std::string names;
   for (const Column& column : kColumns) {
     names += (names.empty() ? "" : ",") + std::string(column.name);
   }
-  return "the header is " + names;
+  return Msg("the header is {}", {names});
 }
 
 Status ReadManual(const Table& table, ImportFile* file) {
@@ -297,7 +300,7 @@ Status ReadManual(const Table& table, ImportFile* file) {
     if (draft.ok()) {
       file->drafts.push_back(*std::move(draft));
     } else {
-      file->rejected.push_back({row.number, draft.status().message()});
+      file->rejected.push_back({row.number, draft.status().what()});
     }
   }
   return {};

@@ -24,7 +24,7 @@ bool IsManualColumn(const std::string& key);
 // kInvalid: a column is missing, or appears twice.
 Status CheckManualHeader(const Table& table);
 // The hint for such an error.
-std::string ManualHeaderHint();
+Msg ManualHeaderHint();
 
 // Adds the drafts, rejected rows and notes of a table whose header is right.
 Status ReadManual(const Table& table, ImportFile* file);

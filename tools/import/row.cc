@@ -29,10 +29,10 @@ constexpr size_t kKeptPathBytesMax = 64;  // no field that is mapped has a longe
 constexpr size_t kExcerptBytes = 24;
 
 // What the JSON library found wrong, without the places and quotations that it adds.
-std::string PlainReason(std::string_view what) {
+Msg PlainReason(std::string_view what) {
   const size_t why = what.find(" - ");
   what.remove_prefix(why == std::string_view::npos ? what.find("] ") + 2 : why + 3);
-  return "invalid JSON: " + std::string(what.substr(0, what.find("; last read")));
+  return Msg("invalid JSON: {}", {what.substr(0, what.find("; last read"))});
 }
 
 // ---- The fields of a row ------------------------------------------------------------------------
@@ -82,7 +82,7 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
   bool number_unsigned(uint64_t v) override { return Keep(Type::kNumber, std::to_string(v)); }
   bool number_float(double, const string_t& text) override { return Keep(Type::kNumber, text); }
   bool string(string_t& text) override { return Keep(Type::kString, std::move(text)); }
-  bool binary(binary_t&) override { return Fail("binary value"); }
+  bool binary(binary_t&) override { return Fail(Msg("binary value")); }
   bool start_object(std::size_t) override {
     return (path_ends_.empty() || Keep(Type::kOther)) && Open(false);
   }
@@ -95,19 +95,21 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
     path_.resize(path_ends_.back());
     path_ += '/';
     for (const char c : name) path_ += c == '~' ? "~0" : c == '/' ? "~1" : std::string(1, c);
-    return keys_.back().insert(name).second || Fail("key " + Shown(path_, 80) + " appears twice");
+    return keys_.back().insert(name).second ||
+           Fail(Msg("key {} appears twice", {Shown(path_, 80)}));
   }
 
   bool parse_error(std::size_t position, const std::string&,
                    const nlohmann::json::exception& e) override {
     const size_t at = position > 0 ? position - 1 : 0;
-    return Fail(PlainReason(e.what()) + " at byte " + std::to_string(offset_ + at) + ", near " +
-                Shown(bytes_.substr(at - std::min(at, kExcerptBytes / 2), kExcerptBytes)));
+    return Fail(Msg("{} at byte {}, near {}",
+                    {PlainReason(e.what()), offset_ + at,
+                     Shown(bytes_.substr(at - std::min(at, kExcerptBytes / 2), kExcerptBytes))}));
   }
 
  private:
   bool Keep(Type type, std::string text = {}) {
-    if (path_ends_.empty()) return Fail("not a JSON object");
+    if (path_ends_.empty()) return Fail(Msg("not a JSON object"));
     if (arrays_ > 0 || path_.size() > kKeptPathBytesMax) return true;
     const bool is_plain = path_.find_first_not_of("abcdefghijklmnopqrstuvwxyz_", 1) == path_.npos;
     if (path_ends_.size() == 1 && !is_plain) {
@@ -121,8 +123,7 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
     if (is_array) ++arrays_;
     path_ends_.push_back(path_.size());
     keys_.emplace_back();
-    return path_ends_.size() <= kNestingMax ||
-           Fail("nested deeper than " + std::to_string(kNestingMax));
+    return path_ends_.size() <= kNestingMax || Fail(Msg("nested deeper than {}", {kNestingMax}));
   }
 
   bool Close(bool is_array) {
@@ -133,7 +134,7 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
   }
 
   // The parser stops at the first event that returns false.
-  bool Fail(std::string reason) {
+  bool Fail(Msg reason) {
     error_ = std::move(reason);
     return false;
   }
@@ -146,11 +147,11 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
   std::vector<size_t> path_ends_;            // the length of the path of each open object or array
   size_t arrays_ = 0;                        // how many of these are arrays
   std::vector<std::set<std::string>> keys_;  // the keys that each of them has had
-  std::string error_;
+  Msg error_;
 };
 
-Status Wrong(std::string_view key, const std::string& why) {
-  return {Code::kInvalid, std::string(key.substr(1)) + " " + why};
+Status Wrong(std::string_view key, const Msg& why) {
+  return {Code::kInvalid, Msg("{} {}", {key.substr(1), why})};
 }
 
 // Spreadsheets and pandas write the code 7001 as "7001.0" or "7.001". Other texts stay as they are.
@@ -168,22 +169,24 @@ std::string PlainCode(const Field& field, const RowSource& source) {
 // A code such as kd_tender or id: a number or a string of digits from 1 to 2^63-1.
 Result<std::string> ReadCode(const Row& row, std::string_view key, const RowSource& source) {
   const Type type = row.At(key).type;
-  if (type == Type::kAbsent) return Wrong(key, "is missing");
-  if (type == Type::kNull) return Wrong(key, source.of_table ? "is empty" : "is null");
-  if (type == Type::kOther) return Wrong(key, "is not a number");
+  if (type == Type::kAbsent) return Wrong(key, Msg("is missing"));
+  if (type == Type::kNull) return Wrong(key, source.of_table ? Msg("is empty") : Msg("is null"));
+  if (type == Type::kOther) return Wrong(key, Msg("is not a number"));
   const std::string text = PlainCode(row.At(key), source);
-  if (IsShortened(text)) return Wrong(key, DigitsLost(text).message());
-  if (!IsDigits(text)) return Wrong(key, Shown(text) + " is not a whole positive number");
-  if (text[0] == '0') return Wrong(key, text == "0" ? "is 0" : Shown(text) + " begins with 0");
+  if (IsShortened(text)) return Wrong(key, DigitsLost(text).what());
+  if (!IsDigits(text)) return Wrong(key, Msg("{} is not a whole positive number", {Shown(text)}));
+  if (text[0] == '0')
+    return Wrong(key, text == "0" ? Msg("is 0") : Msg("{} begins with 0", {Shown(text)}));
   int64_t code = 0;
-  if (!ReadNumber(text, &code)) return Wrong(key, Tidy(text, 40) + " does not fit in 64 bits");
+  if (!ReadNumber(text, &code))
+    return Wrong(key, Msg("{} does not fit in 64 bits", {Tidy(text, 40)}));
   return text;
 }
 
 // Sets the draft's value to the amount at `path`. It is empty only if the field is.
 Status ReadValue(const Row& row, std::string_view path, const RowSource& source, RowDraft* draft) {
   const Field& field = row.At(path);
-  if (field.type == Type::kOther) return Wrong(path, "is not a number");
+  if (field.type == Type::kOther) return Wrong(path, Msg("is not a number"));
   const std::string_view text = Trim(field.text);
   draft->value = ExactDecimal(text);
   // A program writes an exponent with all digits; a spreadsheet does not.
@@ -193,7 +196,7 @@ Status ReadValue(const Row& row, std::string_view path, const RowSource& source,
     return {};
   }
   const Result<std::string> amount = ReadAmount(text, source.amounts);
-  if (!amount.ok()) return Wrong(path, amount.status().message());
+  if (!amount.ok()) return Wrong(path, amount.status().what());
   draft->interpreted = draft->interpreted || *amount != draft->value;
   draft->value = *amount;
   return {};
@@ -211,11 +214,11 @@ constexpr std::string_view kRupUnits[] = {"/nama_satker", "/satuan_kerja", "/nam
 // Reads an OCDS identifier. It is a string; the id of a release may also be an integer.
 Result<std::string> ReadIdentifier(const Row& row, std::string_view key, bool number_allowed) {
   const Field& field = row.At(key);
-  if (field.type == Type::kAbsent) return Wrong(key, "is missing");
+  if (field.type == Type::kAbsent) return Wrong(key, Msg("is missing"));
   const bool number = number_allowed && field.type == Type::kNumber;
-  if (field.type != Type::kString && !number) return Wrong(key, "is not a string");
-  if (field.text.empty()) return Wrong(key, "is empty");
-  if (HasControlCharacter(field.text)) return Wrong(key, "contains a control character");
+  if (field.type != Type::kString && !number) return Wrong(key, Msg("is not a string"));
+  if (field.text.empty()) return Wrong(key, Msg("is empty"));
+  if (HasControlCharacter(field.text)) return Wrong(key, Msg("contains a control character"));
   return field.text;
 }
 
@@ -232,8 +235,9 @@ Result<bool> ReadRupiah(const Row& row, const std::string& path, const RowSource
     return true;
   }
   mapped->draft.value.clear();
-  mapped->note = path.substr(1) + " has the currency " + Shown(currency) +
-                 "; the release is recorded, but only rupiah become the package's value";
+  mapped->note = Msg(
+      "{} has the currency {}; the release is recorded, but only rupiah become the package's value",
+      {path.substr(1), Shown(currency)});
   return false;
 }
 
@@ -245,10 +249,11 @@ Status MapRup(const Row& row, const RowSource& source, MappedRow* mapped) {
   const std::string_view title = row.FirstOf(kRupTitles);
   const std::string_view value = row.FirstOf(kRupValues);
   if (title.empty() && value.empty()) {
-    return {Code::kInvalid, "has no title (nama or nama_paket) and no value (total_pagu or pagu)"};
+    return {Code::kInvalid,
+            Msg("has no title (nama or nama_paket) and no value (total_pagu or pagu)")};
   }
-  if (title.empty()) mapped->note = "has no nama or nama_paket, so the package gets no title";
-  if (value.empty()) mapped->note = "has no total_pagu or pagu, so the package gets no value";
+  if (title.empty()) mapped->note = Msg("has no nama or nama_paket, so the package gets no title");
+  if (value.empty()) mapped->note = Msg("has no total_pagu or pagu, so the package gets no value");
   draft->package = "rup/" + id;
   draft->item = "rup";
   draft->title = row.Text(title);
@@ -268,14 +273,15 @@ void ReadReleaseDate(const Row& row, MappedRow* mapped) {
   if (time_us.ok()) {
     mapped->draft.date_us = *time_us;
   } else {
-    mapped->note = "date " + Shown(text) + " cannot be read, so the release counts as the oldest";
+    mapped->note =
+        Msg("date {} cannot be read, so the release counts as the oldest", {Shown(text)});
   }
 }
 
 Status MapOcds(const Row& row, const RowSource& source, MappedRow* mapped) {
   RowDraft* const draft = &mapped->draft;
   if (!row.Has("/ocid") && row.Has("/url")) {
-    return {Code::kInvalid, "is only a link to a release; import the file that it names"};
+    return {Code::kInvalid, Msg("is only a link to a release; import the file that it names")};
   }
   ASSIGN_OR_RETURN(draft->package, ReadIdentifier(row, "/ocid", false));
   std::string id = "compiled";
@@ -284,7 +290,7 @@ Status MapOcds(const Row& row, const RowSource& source, MappedRow* mapped) {
   }
   for (std::string_view taken : {"rup/", "tender/", "nontender/"}) {
     if (draft->package == kNoPackage || draft->package.starts_with(taken)) {
-      return Wrong("/ocid", Shown(draft->package, 80) + " is not an OCDS identifier");
+      return Wrong("/ocid", Msg("{} is not an OCDS identifier", {Shown(draft->package, 80)}));
     }
   }
   draft->item = "release/" + id;
@@ -340,15 +346,15 @@ Result<std::string> KeyPart(const Row& row, std::string_view key, const RowSourc
                             bool respelled) {
   if (!row.IsGiven(key)) return std::string("?");
   const Field& field = row.At(key);
-  if (field.type == Type::kOther) return Wrong(key, "is neither text nor a number");
+  if (field.type == Type::kOther) return Wrong(key, Msg("is neither text nor a number"));
   std::string text = Tidy(field.text, field.text.size());
   // Some exports write days with a time of midnight, some without.
   if (key.starts_with("/tgl_") && text.size() > 10 && text[10] == 'T') text.resize(10);
-  if (respelled && IsShortened(text)) return Wrong(key, DigitsLost(text).message());
+  if (respelled && IsShortened(text)) return Wrong(key, DigitsLost(text).what());
   if (respelled && key.starts_with("/kd_")) text = PlainCode(field, source);
   if (source.of_table && key.starts_with("/tgl_")) {
     const Result<std::string> day = ReadDate(text, source.dates);
-    if (!day.ok()) return Wrong(key, day.status().message());
+    if (!day.ok()) return Wrong(key, day.status().what());
     text = *day;
   }
   std::string out;
@@ -372,7 +378,7 @@ Result<std::string> ItemName(const Dataset& dataset, const Row& row, const RowSo
   const std::string typed = Tidy(row.At("/versi_addendum").text, 100);
   const std::string addendum = respelled ? ShortDecimal(ExactDecimal(typed)) : ExactDecimal(typed);
   if (!dataset.keys[0].empty() && addendum.empty() && !typed.empty() && typed != "-") {
-    return Wrong("/versi_addendum", Shown(typed) + " is not a whole positive number");
+    return Wrong("/versi_addendum", Msg("{} is not a whole positive number", {Shown(typed)}));
   }
   if (!dataset.keys[0].empty() && !IsZero(addendum)) item += "|addendum " + addendum;
   if (item.size() <= kItemBytesMax) return item;
@@ -383,11 +389,11 @@ Status MapIsb(const Row& row, const RowSource& source, MappedRow* mapped) {
   RowDraft* const draft = &mapped->draft;
   bool tender = row.IsGiven("/kd_tender");
   bool nontender = row.IsGiven("/kd_nontender");
-  if (tender && nontender) return {Code::kInvalid, "has both kd_tender and kd_nontender"};
+  if (tender && nontender) return {Code::kInvalid, Msg("has both kd_tender and kd_nontender")};
   if (!tender && !nontender) {
     // A row of the list of work units belongs to no package.
     const bool is_unit = row.Has("/kd_satker") && row.Has("/status_satker");
-    if (!is_unit) return {Code::kInvalid, "has neither kd_tender nor kd_nontender"};
+    if (!is_unit) return {Code::kInvalid, Msg("has neither kd_tender nor kd_nontender")};
     ASSIGN_OR_RETURN(const std::string unit, ReadCode(row, "/kd_satker", source));
     draft->package = kNoPackage;
     draft->item = "satker/" + unit;
@@ -403,7 +409,7 @@ Status MapIsb(const Row& row, const RowSource& source, MappedRow* mapped) {
   });
   if (dataset == std::end(kDatasets)) {
     draft->item = "lain/" + ToHex(Sha256({draft->payload})).substr(0, 16);
-    mapped->note = "fits no known dataset, so it gives its package no title and no value";
+    mapped->note = Msg("fits no known dataset, so it gives its package no title and no value");
     return Status::Ok();
   }
   const bool respelled = source.of_table || code != row.At(key).text;
@@ -414,7 +420,8 @@ Status MapIsb(const Row& row, const RowSource& source, MappedRow* mapped) {
   RETURN_IF_ERROR(ReadValue(row, "/hps", source, draft));
   if (!IsZero(draft->value)) return {};
   RETURN_IF_ERROR(ReadValue(row, "/pagu", source, draft));
-  if (!IsZero(draft->value)) mapped->note = "hps is empty or 0, so the package's value is its pagu";
+  if (!IsZero(draft->value))
+    mapped->note = Msg("hps is empty or 0, so the package's value is its pagu");
   return {};
 }
 
@@ -422,31 +429,33 @@ std::optional<Format> FormatOfFields(const Row& row) {
   return FormatOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
 }
 
-Status CheckLength(const std::string& what, std::string_view text, size_t bytes_max) {
+Status CheckLength(const Msg& what, std::string_view text, size_t bytes_max) {
   if (text.size() <= bytes_max) return {};
-  return {Code::kInvalid, what + " is longer than " + std::to_string(bytes_max) + " bytes"};
+  return {Code::kInvalid, Msg("{} is longer than {} bytes", {what, bytes_max})};
 }
 
 }  // namespace
 
 Result<MappedRow> MapRow(Format format, std::string_view json, const RowSource& source) {
-  RETURN_IF_ERROR(CheckLength("the row", json, kPayloadBytesMax));
-  if (json.empty()) return Status(Code::kInvalid, "is empty, because there is a comma too many");
+  RETURN_IF_ERROR(CheckLength(Msg("the row"), json, kPayloadBytesMax));
+  if (json.empty())
+    return Status(Code::kInvalid, Msg("is empty, because there is a comma too many"));
   Row row;
   RETURN_IF_ERROR(row.Parse(json, source.offset));
   if (format == Format::kRup && !row.Has(kRupValues[0])) {
     // An ISB row also names its RUP package, but no RUP row has the code of a tender.
     const std::optional<Format> own = FormatOfFields(row);
     if (own == Format::kOcds || own == Format::kIsb) {
-      return Status(Code::kInvalid, "is a row of another format; use " + ImportCommand(*own));
+      return Status(Code::kInvalid,
+                    Msg("is a row of another format; use {}", {ImportCommand(*own)}));
     }
   }
   MappedRow mapped;
   mapped.draft.payload = json;
   const auto map = format == Format::kRup ? MapRup : format == Format::kOcds ? MapOcds : MapIsb;
   RETURN_IF_ERROR(map(row, source, &mapped));
-  RETURN_IF_ERROR(CheckLength("the package's name", mapped.draft.package, kNameBytesMax));
-  RETURN_IF_ERROR(CheckLength("the item's name", mapped.draft.item, kNameBytesMax));
+  RETURN_IF_ERROR(CheckLength(Msg("the package's name"), mapped.draft.package, kNameBytesMax));
+  RETURN_IF_ERROR(CheckLength(Msg("the item's name"), mapped.draft.item, kNameBytesMax));
   return mapped;
 }
 

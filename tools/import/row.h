@@ -26,8 +26,8 @@ struct RowSource {
 };
 
 struct MappedRow {
-  RowDraft draft;    // without its number
-  std::string note;  // see ImportFile::notes; empty: there is none
+  RowDraft draft;  // without its number
+  Msg note;        // see ImportFile::notes; empty: there is none
 };
 
 // kInvalid: the row is rejected, and the message says why.

@@ -35,7 +35,7 @@ class CsvReader {
       const std::string_view content = WithoutFormula(Trim(field));
       if (content.empty()) continue;
       if (column >= kTableColumnsMax) {
-        return PastLimit("has more than " + std::to_string(kTableColumnsMax) + " columns");
+        return PastLimit(Msg("has more than {} columns", {kTableColumnsMax}));
       }
       RETURN_IF_ERROR(budget_.AddCell(content.size()));
       row->cells.push_back({.column = column, .text = std::string(content)});
@@ -60,7 +60,7 @@ class CsvReader {
   }
 
   // Reads up to a separator or the end of the row. Returns what is wrong with the field.
-  std::string_view ReadField(std::string* field) {
+  Msg ReadField(std::string* field) {
     SkipSpaces();
     if (done() || text_[at_] != '"') {
       const size_t begin = at_;
@@ -71,14 +71,14 @@ class CsvReader {
     while (true) {
       const size_t begin = at_ + 1;  // after the opening quote, or the second one of a pair
       const size_t quote = text_.find('"', begin);
-      if (quote == text_.npos) return "has a quote that is never closed";
+      if (quote == text_.npos) return Msg("has a quote that is never closed");
       field->append(text_.substr(begin, quote - begin));
       at_ = quote + 1;
       if (done() || text_[at_] != '"') break;
       field->push_back('"');
     }
     SkipSpaces();
-    return AtFieldEnd() ? "" : "has text between the closing quote and the next separator";
+    return AtFieldEnd() ? Msg() : Msg("has text between the closing quote and the next separator");
   }
 
   const std::string_view text_;
@@ -102,7 +102,7 @@ Status SheetBudget::AddCell(size_t bytes) {
   bytes_ += bytes;
   if (bytes_ > kTableBytesMax) return TooLarge(kTableBytesMax);
   if (++cells_ <= kTableCellsMax) return {};
-  return PastLimit("has more than " + std::to_string(kTableCellsMax) + " cells");
+  return PastLimit(Msg("has more than {} cells", {kTableCellsMax}));
 }
 
 Result<Sheet> ReadCsv(std::string_view text, char separator, size_t rows_max) {

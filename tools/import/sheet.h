@@ -30,7 +30,7 @@ struct SheetRow {
   std::vector<Cell> cells = {};  // from left to right
   uint32_t fields = 0;           // CSV only: how many fields the row has, with the empty ones
   bool ended = true;             // false: the file ends without a line break, and may be cut
-  std::string broken = {};       // CSV only: what is wrong with the row's last field
+  Msg broken = {};               // CSV only: what is wrong with the row's last field
 
   // An empty cell if the row has nothing in this column.
   const Cell& At(size_t column) const;

@@ -63,7 +63,7 @@ Result<Sheet> ReadTextSheet(std::string_view bytes, const KnownColumn& is_known,
   if (text.data() == bytes.data() && IsWindowsText(text)) {
     converted = FromWindows(text);
     text = converted;
-    table->notes.push_back({0, "is not UTF-8, so it is read as Windows-1252"});
+    table->notes.push_back({0, Msg("is not UTF-8, so it is read as Windows-1252")});
   }
   if (text.ends_with('\x1a')) text.remove_suffix(1);  // the end of a file in DOS
   table->separator = ChooseSeparator(&text, is_known);
@@ -85,17 +85,18 @@ Result<Sheet> ChooseSheet(std::string_view bytes, const KnownColumn& is_known, T
     const bool has_rows = headers[i].place + 1 < sheets[i].rows.size();
     if (!has_rows || headers[i].known * 3 < best->known * 2) continue;
     if (chosen != nullptr) {
-      return Status(Code::kInvalid,
-                    "the sheets " + Shown(chosen->name) + " and " + Shown(sheets[i].name) +
-                        " both hold such a table",
-                    "hide the sheets that are not wanted, or save each sheet as a file of its own");
+      return Status(
+          Code::kInvalid,
+          Msg("the sheets {} and {} both hold such a table",
+              {Shown(chosen->name), Shown(sheets[i].name)}),
+          Msg("hide the sheets that are not wanted, or save each sheet as a file of its own"));
     }
     chosen = &sheets[i];
   }
   if (chosen == nullptr) chosen = &sheets[static_cast<size_t>(best - headers.begin())];
   for (const Sheet& sheet : sheets) {
     if (&sheet != chosen)
-      table->notes.push_back({0, "the sheet " + Shown(sheet.name) + " is not read"});
+      table->notes.push_back({0, Msg("the sheet {} is not read", {Shown(sheet.name)})});
   }
   return std::move(*chosen);
 }
@@ -153,8 +154,8 @@ void TakeRows(Sheet sheet, size_t first, const KnownColumn& is_known, Table* tab
     SheetRow& row = rows[i];
     if (RepeatsHeader(row, table->header) || NumbersTheColumns(row)) continue;
     if (i >= end || is_total(row)) {
-      table->notes.push_back({row.number, Shown(row.cells.front().text) +
-                                              " is taken as a total or a remark, and left out"});
+      table->notes.push_back({row.number, Msg("{} is taken as a total or a remark, and left out",
+                                              {Shown(row.cells.front().text)})});
     } else {
       table->rows.push_back(std::move(row));
     }
@@ -194,31 +195,33 @@ std::string Table::NameOf(size_t column) const {
   return letters;
 }
 
-Status Table::Wrong(size_t column, const std::string& what) const {
-  return {Code::kInvalid, "column " + NameOf(column) + ": " + what};
+Status Table::Wrong(size_t column, const Msg& what) const {
+  return {Code::kInvalid, Msg("column {}: {}", {NameOf(column), what})};
 }
 
 Status Table::CheckShape(const SheetRow& row, size_t needed) const {
   if (!row.broken.empty()) return Wrong(row.fields - 1, row.broken);
   const size_t least = row.ended ? needed : keys.size();
   if (separator == 0 || (row.fields >= least && row.fields <= fields)) return {};
-  const std::string counts = "has " + std::to_string(row.fields) + " fields, the header has " +
-                             std::to_string(header.fields);
+  const Msg counts = Msg("has {} fields, the header has {}", {row.fields, header.fields});
   if (row.fields < least) return {Code::kInvalid, counts};
-  return {Code::kInvalid, counts + "; a cell that contains the separator must stand in quotes"};
+  return {Code::kInvalid,
+          Msg("{}; a cell that contains the separator must stand in quotes", {counts})};
 }
 
 Status Table::CheckCell(const Cell& cell) const {
   if (cell.kind == Cell::Kind::kFormulaWithoutValue) {
-    return Wrong(cell.column, "has a formula without a value; open the workbook and save it again");
+    return Wrong(cell.column,
+                 Msg("has a formula without a value; open the workbook and save it again"));
   }
   if (!IsUtf8(cell.text)) {
-    return Wrong(cell.column, "is not UTF-8, as the rest of the file is; save the file as UTF-8");
+    return Wrong(cell.column,
+                 Msg("is not UTF-8, as the rest of the file is; save the file as UTF-8"));
   }
   constexpr std::string_view kErrors[] = {"#N/A",  "#REF!",  "#VALUE!", "#DIV/0!",
                                           "#NUM!", "#NAME?", "#NULL!",  "#SPILL!"};
   if (std::ranges::count(kErrors, cell.text) == 0 && !cell.text.starts_with("####")) return {};
-  return Wrong(cell.column, Shown(cell.text) + " is an error of the spreadsheet");
+  return Wrong(cell.column, Msg("{} is an error of the spreadsheet", {Shown(cell.text)}));
 }
 
 Result<Table> ReadTable(std::string_view bytes, const KnownColumn& is_known) {
@@ -226,12 +229,14 @@ Result<Table> ReadTable(std::string_view bytes, const KnownColumn& is_known) {
   Table table;
   ASSIGN_OR_RETURN(Sheet sheet, IsZipArchive(bytes) ? ChooseSheet(bytes, is_known, &table)
                                                     : ReadTextSheet(bytes, is_known, &table));
-  if (sheet.rows.empty()) return Status(Code::kInvalid, "is empty");
+  if (sheet.rows.empty()) return Status(Code::kInvalid, Msg("is empty"));
   const HeaderGuess header = FindHeader(sheet, is_known);
   if (header.known == 0) {
     const std::vector<Cell>& first = sheet.rows.front().cells;
-    return Status(Code::kInvalid, "has no header with known columns; it begins with " +
-                                      Shown(first.empty() ? "" : first.front().text));
+    return Status(
+        Code::kInvalid,
+        Msg("has no header with known columns.Because(Cause::kNoHeader); it begins with {}",
+            {Shown(first.empty() ? "" : first.front().text)}));
   }
   table.header = sheet.rows[header.place];
   table.since_1904 = sheet.since_1904;
@@ -239,7 +244,7 @@ Result<Table> ReadTable(std::string_view bytes, const KnownColumn& is_known) {
   for (const Cell& cell : table.header.cells) table.keys[cell.column] = ColumnKey(cell.text);
   for (size_t i = 0; i < header.place; ++i) {
     if (sheet.rows[i].cells.size() * 2 <= table.header.cells.size() + 1) continue;  // a title
-    table.notes.push_back({sheet.rows[i].number, "stands above the header, and is left out"});
+    table.notes.push_back({sheet.rows[i].number, Msg("stands above the header, and is left out")});
   }
   TakeRows(std::move(sheet), header.place + 1, is_known, &table);
   return table;

@@ -33,7 +33,7 @@ struct Table {
   // The column's name as the header has it, or else its letter.
   std::string NameOf(size_t column) const;
   // An error that names the column.
-  Status Wrong(size_t column, const std::string& what) const;
+  Status Wrong(size_t column, const Msg& what) const;
   // Rejects a row whose cells may stand in the wrong columns. The row needs its first `needed`
   // fields; a program may have left out the empty ones after them.
   Status CheckShape(const SheetRow& row, size_t needed) const;

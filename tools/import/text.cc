@@ -22,7 +22,7 @@ bool IsWhiteSpace(char32_t code) {
 }
 
 Result<std::string> FromUtf16(std::string_view bytes, bool big_endian) {
-  Status broken(Code::kInvalid, "is broken UTF-16 text", "save it again, as UTF-8");
+  Status broken(Code::kInvalid, Msg("is broken UTF-16 text"), Msg("save it again, as UTF-8"));
   if (bytes.size() % 2 != 0) return broken;
   const auto unit = [bytes, big_endian](size_t at) -> char32_t {
     if (at >= bytes.size()) return 0;
@@ -50,20 +50,21 @@ Result<std::string> FromUtf16(std::string_view bytes, bool big_endian) {
 Status CheckIsText(std::string_view bytes) {
   struct Known {
     std::string_view begin;
-    const char* what;
-    const char* hint;
+    Words what, hint;
   };
   static constexpr Known kKnown[] = {
-      {"\xff\xfe\0\0"sv, "is UTF-32 text", "save it again, as UTF-8"},
-      {"\0\0\xfe\xff"sv, "is UTF-32 text", "save it again, as UTF-8"},
-      {"\x1f\x8b", "is packed by gzip", "unpack it with gunzip, and import what comes out"},
-      {"\x28\xb5\x2f\xfd", "is packed by zstd", "unpack it with unzstd"},
-      {"\3757zXZ", "is packed by xz", "unpack it with unxz"},
-      {"Rar!\x1a", "is a RAR or 7z archive", "unpack it, and import what comes out"},
-      {"7z\xbc\xaf", "is a RAR or 7z archive", "unpack it, and import what comes out"},
-      {"\xd0\xcf\x11\xe0", "is an Excel 97-2003 workbook, or a workbook with a password",
-       "save it as .xlsx without a password"},
-      {"%PDF-", "is a PDF document", "import the file from which it was printed"},
+      {"\xff\xfe\0\0"sv, Words("is UTF-32 text"), Words("save it again, as UTF-8")},
+      {"\0\0\xfe\xff"sv, Words("is UTF-32 text"), Words("save it again, as UTF-8")},
+      {"\x1f\x8b", Words("is packed by gzip"),
+       Words("unpack it with gunzip, and import what comes out")},
+      {"\x28\xb5\x2f\xfd", Words("is packed by zstd"), Words("unpack it with unzstd")},
+      {"\3757zXZ", Words("is packed by xz"), Words("unpack it with unxz")},
+      {"Rar!\x1a", Words("is a RAR or 7z archive"), Words("unpack it, and import what comes out")},
+      {"7z\xbc\xaf", Words("is a RAR or 7z archive"),
+       Words("unpack it, and import what comes out")},
+      {"\xd0\xcf\x11\xe0", Words("is an Excel 97-2003 workbook, or a workbook with a password"),
+       Words("save it as .xlsx without a password")},
+      {"%PDF-", Words("is a PDF document"), Words("import the file from which it was printed")},
   };
   for (const Known& known : kKnown) {
     if (bytes.starts_with(known.begin)) return {Code::kInvalid, known.what, known.hint};

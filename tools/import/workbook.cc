@@ -25,9 +25,9 @@ namespace {
 constexpr size_t kWorkbookListMax = 100'000;  // of relations, sheets or styles
 constexpr size_t kXmlTagBytesMax = size_t{1} << 20;
 
-Status DamagedWorkbook(const std::string& why) {
-  return {Code::kInvalid, "is a damaged workbook or zip archive (" + why + ")",
-          "fetch or save the file again"};
+Status DamagedWorkbook(const Msg& why) {
+  return {Code::kInvalid, Msg("is a damaged workbook or zip archive ({})", {why}),
+          Msg("fetch or save the file again")};
 }
 
 // ---- XML ---------------------------------------------------------------------------------------
@@ -62,18 +62,18 @@ class XmlParser {
     // No workbook declares entities, and they could make a small file large.
     XML_SetStartDoctypeDeclHandler(parser_.get(),
                                    [](void* self, const char*, const char*, const char*, int) {
-                                     Of(self).Note(DamagedWorkbook("DOCTYPE"));
+                                     Of(self).Note(DamagedWorkbook(Msg("DOCTYPE")));
                                    });
   }
 
   // An empty piece is the end.
   Status Feed(std::string_view piece) {
     since_tag_ += piece.size();
-    if (since_tag_ > kXmlTagBytesMax) return DamagedWorkbook("XML > 1 MiB");
+    if (since_tag_ > kXmlTagBytesMax) return DamagedWorkbook(Msg("XML > 1 MiB"));
     const XML_Status result =
         XML_Parse(parser_.get(), piece.data(), static_cast<int>(piece.size()), piece.empty());
     if (!status_.ok() || result == XML_STATUS_OK) return status_;
-    return DamagedWorkbook(XML_ErrorString(XML_GetErrorCode(parser_.get())));
+    return DamagedWorkbook(Msg::Plain(XML_ErrorString(XML_GetErrorCode(parser_.get()))));
   }
 
  private:
@@ -82,7 +82,7 @@ class XmlParser {
   static void Open(void* data, const char* name, const char** attributes) {
     XmlParser& self = Of(data);
     if (++self.depth_ > kNestingMax) {
-      self.Note({Code::kInvalid, "nested deeper than " + std::to_string(kNestingMax)});
+      self.Note({Code::kInvalid, Msg("nested deeper than {}", {kNestingMax})});
     }
     if (self.status_.ok()) self.Note(self.events_.open({LocalName(name), attributes}));
     self.text_.clear();
@@ -124,7 +124,8 @@ class ZipArchive {
     zip_source_t* const source = zip_source_buffer_create(bytes.data(), bytes.size(), 0, &error);
     if (source != nullptr) zip_.reset(zip_open_from_source(source, ZIP_RDONLY, &error));
     if (zip_ == nullptr) zip_source_free(source);  // otherwise the archive owns it
-    Status status = zip_ == nullptr ? DamagedWorkbook(zip_error_strerror(&error)) : Status();
+    Status status =
+        zip_ == nullptr ? DamagedWorkbook(Msg::Plain(zip_error_strerror(&error))) : Status();
     zip_error_fini(&error);
     return status;
   }
@@ -135,21 +136,23 @@ class ZipArchive {
 
   Status Parse(const std::string& part, const XmlEvents& events) {
     zip_stat_t facts;
-    if (zip_stat(zip_.get(), part.c_str(), 0, &facts) != 0) return DamagedWorkbook(Shown(part));
+    if (zip_stat(zip_.get(), part.c_str(), 0, &facts) != 0)
+      return DamagedWorkbook(Msg::Plain(Shown(part)));
     if (facts.size > kUnpackedBytesMax - unpacked_) {
-      return PastLimit("unpacks to more than " + std::to_string(kUnpackedBytesMax >> 20) + " MiB");
+      return PastLimit(Msg("unpacks to more than {} MiB", {kUnpackedBytesMax >> 20}));
     }
     unpacked_ += facts.size;
     const std::unique_ptr<zip_file_t, int (*)(zip_file_t*)> file(
         zip_fopen_index(zip_.get(), facts.index, 0), zip_fclose);
-    if (file == nullptr) return DamagedWorkbook(zip_strerror(zip_.get()));
+    if (file == nullptr) return DamagedWorkbook(Msg::Plain(zip_strerror(zip_.get())));
     XmlParser parser(events);
     char buffer[65536];
     for (uint64_t left = facts.size;;) {
       const zip_int64_t got = zip_fread(file.get(), buffer, sizeof buffer);
-      if (got < 0) return DamagedWorkbook(zip_file_strerror(file.get()));
+      if (got < 0) return DamagedWorkbook(Msg::Plain(zip_file_strerror(file.get())));
       const auto size = static_cast<size_t>(got);
-      if (size > left) return DamagedWorkbook(Shown(part));  // the archive states a wrong size
+      if (size > left)
+        return DamagedWorkbook(Msg::Plain(Shown(part)));  // the archive states a wrong size
       left -= size;
       RETURN_IF_ERROR(parser.Feed({buffer, size}));
       if (size == 0) return {};
@@ -252,14 +255,15 @@ class WorkbookReader {
   Result<std::vector<Sheet>> Read(std::string_view bytes) {
     RETURN_IF_ERROR(zip_.Open(bytes));
     if (zip_.Has("content.xml") || zip_.Has("xl/workbook.bin")) {
-      return Status(Code::kInvalid, "is an .ods or .xlsb workbook", "save it as .xlsx");
+      return Status(Code::kInvalid, Msg("is an .ods or .xlsb workbook"), Msg("save it as .xlsx"));
     }
     if (zip_.Has("word/document.xml")) {
-      return Status(Code::kInvalid, "is a Word document", "copy its table into a spreadsheet");
+      return Status(Code::kInvalid, Msg("is a Word document"),
+                    Msg("copy its table into a spreadsheet"));
     }
     if (!zip_.Has("xl/workbook.xml")) {
-      return Status(Code::kInvalid, "is a zip archive",
-                    "unpack it with unzip, and import what comes out");
+      return Status(Code::kInvalid, Msg("is a zip archive"),
+                    Msg("unpack it with unzip, and import what comes out"));
     }
     RETURN_IF_ERROR(ReadRelations());
     RETURN_IF_ERROR(ReadSheetList());
@@ -275,7 +279,7 @@ class WorkbookReader {
 
  private:
   static Status CheckCount(size_t count) {
-    return count <= kWorkbookListMax ? Status() : DamagedWorkbook("> 100000");
+    return count <= kWorkbookListMax ? Status() : DamagedWorkbook(Msg("> 100000"));
   }
 
   Status ReadRelations() {
@@ -350,7 +354,7 @@ class WorkbookReader {
     if (stored.type == "s") {
       size_t index = 0;
       if (!ReadNumber(stored.value, &index) || index >= strings_.size()) {
-        return DamagedWorkbook("sharedStrings.xml");
+        return DamagedWorkbook(Msg("sharedStrings.xml"));
       }
       return Cell{.text = strings_[index]};
     }
@@ -405,7 +409,8 @@ class WorkbookReader {
       if (!ReadNumber(tag.Get("s"), &stored.style)) stored.style = 0;
       uint32_t named = ColumnIn(tag.Get("r"));
       if (named == 0) named = next + 1;
-      if (named <= next || named > kTableColumnsMax) return DamagedWorkbook(Shown(tag.Get("r")));
+      if (named <= next || named > kTableColumnsMax)
+        return DamagedWorkbook(Msg::Plain(Shown(tag.Get("r"))));
       next = named;
       return Status();
     };

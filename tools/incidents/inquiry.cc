@@ -69,8 +69,7 @@ Result<v1::Record> Inquiry::RecordAt(uint64_t index) const {
   RETURN_IF_ERROR(
       client::ReadRecords(node.get(), request, client::Deadline::After(kInquiryTimeout), take));
   if (record.index() == index && index != 0) return record;
-  return Status(Code::kUnavailable,
-                node->address + " has not committed record " + std::to_string(index));
+  return Status(Code::kUnavailable, Msg("{} has not committed record {}", {node->address, index}));
 }
 
 Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const WatchNote& note,
@@ -103,7 +102,7 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
     };
     RETURN_IF_ERROR(client::ListItems(node.get(), request, know));
   }
-  if (stop.stop_requested()) return Status(Code::kCancelled, "stopping");
+  if (stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
   return judge;
 }
 

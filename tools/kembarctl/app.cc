@@ -7,47 +7,48 @@
 #include "node/service/fold_text.h"
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/cmd_archive.h"
-#include "tools/kembarctl/cmd_mapping.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/examples.h"
 #include "tools/kembarctl/losses.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/kembarctl/status_text.h"
+#include "tools/settings/saved_sites.h"
 #include "tools/status/log_view.h"
 #include "tools/terminal/screen.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
-constexpr char kFooter[] =
+constexpr Words kFooter(
     "Exit codes: 0 done, 1 failed, 2 wrong usage; `check`: 0 OK, 1 WARNING, 2 CRITICAL, 3 "
     "UNKNOWN.\n"
-    "Data goes to standard output, everything else to standard error.";
+    "Data goes to standard output, everything else to standard error.");
 
 // Global options may come before or after the command. The help of a command does not repeat them.
 void AddGlobals(Globals* globals, CommandLine* line) {
   line->Option("--node", &globals->node,
-               "Addresses of nodes, HOST:PORT[,HOST:PORT...]; one reachable node is enough",
+               Msg("Addresses of nodes, HOST:PORT[,HOST:PORT...]; one reachable node is enough"),
                {.variable = "KEMBAR_NODE"})
-      .Option("--log", &globals->log, "Name of the log (default: the only one)",
+      .Option("--log", &globals->log, Msg("Name of the log (default: the only one)"),
               {.variable = "KEMBAR_LOG"})
-      .Option("--output", &globals->output, "table or json", {.choices = {"table", "json"}})
-      .Option("--yes", &globals->yes, "Ask no questions")
-      .Option("--timeout", &globals->timeout_s, "Give up after so many seconds without progress",
-              {.min = 0.1, .max = 86'400})
+      .Option("--output", &globals->output, Msg("table or json"), {.choices = {"table", "json"}})
+      .Option("--yes", &globals->yes, Msg("Ask no questions"))
+      .Option("--timeout", &globals->timeout_s,
+              Msg("Give up after so many seconds without progress"), {.min = 0.1, .max = 86'400})
       .Option("--tls-ca", &globals->tls.authorities,
-              "The certificate authorities of all trusted institutions, a PEM file",
+              Msg("The certificate authorities of all trusted institutions, a PEM file"),
               {.variable = "KEMBAR_TLS_CA"})
-      .Option("--tls-cert", &globals->tls.certificate, "Your certificate, a PEM file",
+      .Option("--tls-cert", &globals->tls.certificate, Msg("Your certificate, a PEM file"),
               {.variable = "KEMBAR_TLS_CERT"})
       .Option("--tls-key", &globals->tls.key,
-              "The key of your certificate (default: it is in the same file)",
+              Msg("The key of your certificate (default: it is in the same file)"),
               {.variable = "KEMBAR_TLS_KEY"});
 }
 
 // Accepts a number as kembarctl prints it, "1,285,340". Returns what is wrong with the text.
 std::string ReadAsPrinted(std::string& text) {
   const std::string number = PlainNumber(text);
-  if (number.empty()) return text + " is not a number";
+  if (number.empty()) return Msg("{} is not a number", {text}).English();
   text = number;
   return {};
 }
@@ -68,32 +69,32 @@ std::string PathOf(const CLI::App* command) {
 // reason why another one is missing. The hint suggests the word that was probably meant.
 Status Explain(const CLI::App& app, const CLI::ParseError& error) {
   const CLI::App* const command = Chosen(&app);
-  const std::string help = "see " + PathOf(command) + " --help";
-  if (app.remaining(true).empty()) return {Code::kInvalid, error.what(), help};
+  const Msg help = Msg("see {} --help", {PathOf(command)});
+  if (app.remaining(true).empty()) return {Code::kInvalid, ParserMsg(error.what()), help};
   const std::string word = app.remaining(true).front();
   std::vector<std::string> known;
   if (word.starts_with('-')) {
     for (const CLI::App* of : {command, &app}) {
       for (const CLI::Option* option : of->get_options()) known.push_back(option->get_name());
     }
-    return {Code::kInvalid, "there is no option " + word,
+    return {Code::kInvalid, Msg("there is no option {}", {word}),
             DidYouMean(word, {known.begin(), known.end()})};
   }
   std::string meant = word;
   for (const CLI::App* sub : command->get_subcommands({})) {
     known.push_back(sub->get_name());
     // Commands are English, but people may type the Indonesian word that they have read.
-    if (Translate(known.back(), Language::kIndonesian) == word) meant = known.back();
+    if (PatternIn(Language::kIndonesian, known.back()) == word) meant = known.back();
   }
-  if (known.empty()) return {Code::kInvalid, word + " is one word too many", help};
-  return {Code::kInvalid, "there is no command " + word,
+  if (known.empty()) return {Code::kInvalid, Msg("{} is one word too many", {word}), help};
+  return {Code::kInvalid, Msg("there is no command {}", {word}),
           DidYouMean(meant, {known.begin(), known.end()})};
 }
 
 // Prints an error and returns the exit code, which is usually `code`. For a monitoring system, 1
 // and 2 would mean WARNING and CRITICAL. So `check` reports its own errors as UNKNOWN.
-int Fail(const CLI::App& app, const Status& status, int code) {
-  if (app.got_subcommand("check")) {
+int Fail(const Traits& traits, const Status& status, int code) {
+  if (traits.plugin) {
     Print(PluginLine(Severity::kUnknown, status.ToString(), "") + "\n");
     return static_cast<int>(Severity::kUnknown);
   }
@@ -102,36 +103,44 @@ int Fail(const CLI::App& app, const Status& status, int code) {
 }
 
 // Prints an answer in the format that --output chooses, and then its error. Returns the exit code.
-int Show(const CLI::App& app, const Context& context, const Result<Answer>& answer) {
+int Show(const Traits& traits, const Context& context, const Result<Answer>& answer) {
   if (answer.ok() && !answer->json.is_null()) {
     const bool as_json = context.globals.output == "json";
     const std::string text = as_json ? Dump(answer->json) + "\n" : answer->layout(answer->json);
-    // What these commands print is a file, or is read by a program.
-    const std::string command = PathOf(Chosen(&app));
-    const bool as_it_is = as_json || command == "kembarctl report" ||
-                          command == "kembarctl check" || command == "kembarctl mapping propose";
-    Print(as_it_is ? text : ForScreen(text, STDOUT_FILENO));
+
+    Print(as_json || traits.verbatim ? text : ForScreen(text, STDOUT_FILENO));
   }
   const Status trouble = answer.ok() ? answer->trouble : answer.status();
   if (trouble.ok()) return answer->code;
-  return Fail(app, trouble, context.wrong_usage ? kExitUsage : kExitFailed);
+  return Fail(traits, trouble, trouble.cause() == Cause::kWrongUsage ? kExitUsage : kExitFailed);
 }
 
-// The commands that bring data back take all that a damaged last copy still has.
-Result<Answer> RunCommand(const CommandLine::Run& run, const std::string& path, Context* context) {
-  if (!path.starts_with("kembarctl restore ") && path != "kembarctl export" &&
-      path != "kembarctl takeover") {
-    return run(context);
-  }
-  const auto losses = context->losses = std::make_shared<client::Losses>();
+Result<Answer> RunCommand(const CommandLine::Run& run, const Traits& traits, Context* context) {
+  if (!traits.past_damage) return run(context);
+  const auto losses = std::make_shared<client::Losses>();
+  context->handle = context->handle.PastDamage(losses);
   Result<Answer> answer = run(context);
   return WithLosses(std::move(answer), losses->list());
+}
+
+// Fills what the command line leaves open from this server's settings, and loads the certificate.
+Status CompleteGlobals(const Traits& traits, Globals* globals) {
+  ASSIGN_OR_RETURN(const SavedSites saved,
+                   traits.offline ? SavedSites() : ReadSavedSites(kConfigDir));
+  globals->here = saved.here;
+  if (globals->node.empty()) globals->node = saved.nodes;
+  TlsFiles& tls = globals->tls;
+  if (tls.certificate.empty())
+    tls.certificate = traits.unattended ? saved.UnattendedCertificate() : saved.certificate;
+  if (tls.authorities.empty()) tls.authorities = saved.authorities;
+  return UseTls(tls);
 }
 
 // ---- Help and manual ---------------------------------------------------------------------------
 
 // The texts of commands and options have their line breaks where the source code needs them.
-std::string AsOneParagraph(std::string text) {
+std::string HelpText(const Msg& message) {
+  std::string text = Say(message);
   for (size_t at = 0; (at = text.find('\n', at)) != text.npos; ++at) {
     const char next = at + 1 < text.size() ? text[at + 1] : ' ';
     if (at > 0 && text[at - 1] != '\n' && next != ' ' && next != '\n') text[at] = ' ';
@@ -141,23 +150,13 @@ std::string AsOneParagraph(std::string text) {
 
 // The help of one command in the reader's language, with its examples.
 std::string HelpOf(CLI::App* command, size_t columns) {
-  const auto told = [](const std::string& english) {
-    return AsOneParagraph(Translate(english, ReaderLanguage()));
-  };
-  command->description(told(command->get_description()));
-  command->footer(told(command->get_footer()));
-  for (CLI::Option* option : command->get_options()) {
-    option->description(told(option->get_description()));
-  }
-  for (CLI::App* sub : command->get_subcommands(std::function<bool(CLI::App*)>())) {
-    sub->description(told(sub->get_description()));
-  }
   const std::string path = PathOf(command);
   std::string help = CLI::Formatter().make_help(command, path, CLI::AppFormatMode::Normal);
   help.erase(help.find_last_not_of('\n') + 1);
-  for (const char* heading : {"Usage:", "Positionals:", "Options:", "Subcommands:"}) {
-    const size_t at = help.find(std::string("\n") + heading);
-    if (at != help.npos) help.replace(at + 1, std::string_view(heading).size(), Say(heading));
+  for (const Words heading :
+       {Words("Usage:"), Words("Positionals:"), Words("Options:"), Words("Subcommands:")}) {
+    const size_t at = help.find("\n" + std::string(heading.english));
+    if (at != help.npos) help.replace(at + 1, heading.english.size(), Say(heading));
   }
   std::string examples;
   const size_t blank = path.find(' ');
@@ -166,6 +165,38 @@ std::string HelpOf(CLI::App* command, size_t columns) {
   }
   if (!examples.empty()) examples = "\n" + Say("Example:") + "\n" + FoldText(examples, columns);
   return FoldHelp(help + "\n", columns) + examples;
+}
+
+// The help of the program, with only the commands that most people need.
+std::string HelpInGroups(CLI::App* app, const CommandLine& line) {
+  constexpr std::pair<Group, Words> kGroups[] = {{Group::kSetUp, Words("Set up:")},
+                                                 {Group::kEveryDay, Words("Every day:")},
+                                                 {Group::kBadDay, Words("A bad day:")},
+                                                 {Group::kCopies, Words("Copies and proofs:")}};
+  static constexpr size_t kNameColumns = 14;
+  const auto row = [](std::string name, const std::string& about) {
+    name.resize(std::max(size_t{kNameColumns}, name.size() + 2), ' ');
+    return "  " + name + about + "\n";
+  };
+  std::string help = Say("Usage:") + " kembarctl [OPTIONS] COMMAND\n";
+  for (const auto& [group, heading] : kGroups) {
+    help += "\n" + Say(heading) + "\n";
+    for (const CLI::App* command : app->get_subcommands(std::function<bool(CLI::App*)>())) {
+      if (line.TraitsOf(command).group == group)
+        help += row(command->get_name(), Say(line.TraitsOf(command).brief));
+    }
+  }
+  help += "\n" + Say("Options:") + "\n" +
+          row("--node", Say("Addresses of nodes, HOST:PORT[,HOST:PORT...]")) +
+          row("--log", Say("Name of the log (default: the only one)")) +
+          row("--output", Say("table or json")) + row("--yes", Say("Ask no questions")) +
+          row("--timeout", Say("Give up after so many seconds without progress")) +
+          row("--tls-cert", Say("Your certificate, a PEM file")) +
+          row("--tls-key", Say("Its key, if that is in another file")) +
+          row("--tls-ca", Say("The certificate authorities that you trust")) +
+          row("--version", Say("Show the version")) + row("--help-all", Say("List every command"));
+  return help + "\n" + Say("Each command has a help of its own. Example:") +
+         "\n  kembarctl status --help\n";
 }
 
 // The help of all commands below `group`, as a part of a manual page.
@@ -257,23 +288,23 @@ std::string Cases(const CLI::App& app, const CLI::App& root, const std::string& 
 
 }  // namespace
 
-CommandLine& CommandLine::Add(const std::string& name, const char* about, Run run) {
+CommandLine& CommandLine::Add(const std::string& name, const Msg& about, Run run) {
   const size_t blank = name.find(' ');
   CLI::App* const group = blank == name.npos ? root_ : root_->get_subcommand(name.substr(0, blank));
-  last_ = group->add_subcommand(name.substr(name.rfind(' ') + 1), about);
+  last_ = group->add_subcommand(name.substr(name.rfind(' ') + 1), HelpText(about));
   last_->footer(std::string());  // it would inherit that of its group
   if (!run) last_->require_subcommand(1);
   runs_[last_] = std::move(run);
   return *this;
 }
 
-CommandLine& CommandLine::Option(const std::string& name, Value value, const std::string& about,
+CommandLine& CommandLine::Option(const std::string& name, Value value, const Msg& about,
                                  const OptionRule& rule) {
   const auto add = [&]<class T>(T* variable) {
     if constexpr (std::is_same_v<T, bool>) {
-      return last_->add_flag(name, *variable, about);
+      return last_->add_flag(name, *variable, HelpText(about));
     } else {
-      CLI::Option* const added = last_->add_option(name, *variable, about);
+      CLI::Option* const added = last_->add_option(name, *variable, HelpText(about));
       return *variable == T() ? added : added->capture_default_str();
     }
   };
@@ -291,46 +322,60 @@ CommandLine& CommandLine::Option(const std::string& name, Value value, const std
 }
 
 CommandLine& CommandLine::Shared(const std::vector<std::string>& names) {
-  const std::map<std::string, std::pair<Value, const char*>> shared = {
+  const std::map<std::string, std::pair<Value, Msg>> shared = {
       {"--as-of",
        {&selected_->as_of,
-        "Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the newest\n"
-        "moment at which no document was missing. last-good: the moment before an incident.\n"
-        "newest: the newest state, also while an incident is open"}},
-      {"--at", {&selected_->at, "The node to read from (default: the primary)"}},
-      {"--package", {&selected_->packages, "Only these packages; - means what has no package"}},
-      {"--reason", {&selected_->reason, "The reason, which is recorded in the log"}},
+        Msg("Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the "
+            "newest\nmoment at which no document was missing. last-good: the moment before an "
+            "incident.\nnewest: the newest state, also while an incident is open")}},
+      {"--at", {&selected_->at, Msg("The node to read from (default: the primary)")}},
+      {"--package",
+       {&selected_->packages, Msg("Only these packages; - means what has no package")}},
+      {"--reason", {&selected_->reason, Msg("The reason, which is recorded in the log")}},
       {"--source",
-       {&selected_->source, "The capture, such as postgres/spse (default: the newest)"}}};
+       {&selected_->source, Msg("The capture, such as postgres/spse (default: the newest)")}}};
   for (const std::string& name : names) Option(name, shared.at(name).first, shared.at(name).second);
   return *this;
 }
 
-void CommandLine::Footer(const char* text) { last_->footer(text); }
+CommandLine& CommandLine::Is(const Traits& traits) {
+  traits_[last_] = traits;
+  return *this;
+}
+
+Traits CommandLine::TraitsOf(const CLI::App* command) const {
+  const auto found = traits_.find(command);
+  return found == traits_.end() ? Traits() : found->second;
+}
+
+void CommandLine::Footer(const Msg& text) { last_->footer(HelpText(text)); }
 
 int Main(int argc, char** argv) {
   // An error must be one line, so gRPC must not print its own lines before it.
   setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);
   // SIGPIPE keeps its default action, so `kembarctl … | head` ends quietly.
-  Context context;
-  CLI::App app("Kembar's tool for operators", "kembarctl");
-  app.set_help_flag("-h,--help", "Show this help");
-  app.set_version_flag("--version", std::string("kembarctl ") + KEMBAR_VERSION, "Show the version");
-  app.footer(kFooter);
+  Globals globals;
+  Selection selected;
+  CLI::App app(Say("Kembar's tool for operators"), "kembarctl");
+  app.set_help_flag("-h,--help", Say("Show this help"));
+  app.set_help_all_flag("--help-all", Say("List every command"));
+  app.set_version_flag("--version", std::string("kembarctl ") + KEMBAR_VERSION,
+                       Say("Show the version"));
+  app.footer(HelpText(kFooter));
   app.require_subcommand(1);
   app.fallthrough();
-  CommandLine line(&app, &context.selected);
-  AddGlobals(&context.globals, &line);
+  CommandLine line(&app, &selected);
+  AddGlobals(&globals, &line);
   for (AddCommands* add :
        {AddInitCommands, AddLogCommands, AddStatusCommands, AddSourceMoveCommands,
         AddImportCommands, AddExportCommands, AddArchiveCommands, AddPackageCommands,
         AddRestoreCommands, AddIncidentCommands, AddCheckpointCommands, AddCompareCommands,
-        AddAuditCommands, AddDrillCommands, AddFailoverCommands, AddQuarantineCommands,
-        AddMappingCommands, AddProofCommands}) {
+        AddAuditCommands, AddDrillCommands, AddTakeoverCommand, AddFailoverCommands,
+        AddQuarantineCommands, AddMappingCommands, AddProofCommands}) {
     add(&line);
   }
-  line.Add("completion", "Completion for a shell");
-  line.Add("completion bash", "For bash: save it as /etc/bash_completion.d/kembarctl",
+  line.Add("completion", Msg("Completion for a shell"));
+  line.Add("completion bash", Msg("For bash: save it as /etc/bash_completion.d/kembarctl"),
            [&app](Context*) {
              Print(kHead + Cases(app, app, "kembarctl") + kTail);
              return Answer{};
@@ -345,28 +390,25 @@ int Main(int argc, char** argv) {
   } catch (const CLI::CallForHelp&) {
     CLI::App* asked = &app;
     while (!asked->get_subcommands().empty()) asked = asked->get_subcommands().front();
-    Print(HelpOf(asked, kHelpColumns));
+    Print(asked == &app ? HelpInGroups(&app, line) : HelpOf(asked, kHelpColumns));
+    return kExitOk;
+  } catch (const CLI::CallForAllHelp&) {
+    Print(HelpOf(&app, kHelpColumns));
     return kExitOk;
   } catch (const CLI::Success& e) {
     return app.exit(e);
   } catch (const CLI::ParseError& e) {
-    return Fail(app, Explain(app, e), kExitUsage);
+    return Fail(line.TraitsOf(Chosen(&app)), Explain(app, e), kExitUsage);
   }
   const CLI::App* const command = Chosen(&app);
-  // These record their results without a person.
-  const std::string path = PathOf(command);
-  const bool drill = path == "kembarctl drill run" || path == "kembarctl archive run" ||
-                     path == "kembarctl archive verify";
-  // An auditor may have no right to read the settings of this server.
-  const bool offline = path == "kembarctl verify-proof";
-  Status status = offline ? Status() : UseSavedSites(kSavedSites, &context.globals, drill);
-  if (status.ok()) status = UseTls(context.globals.tls);
-  // Help is needed most when the configuration or the certificate is broken.
-  if (!status.ok() && !app.got_subcommand("support")) return Fail(app, status, kExitUsage);
-  const int code = Show(app, context, RunCommand(line.RunOf(command), PathOf(command), &context));
+  const Traits traits = line.TraitsOf(command);
+  const Status settled = CompleteGlobals(traits, &globals);
+  if (!settled.ok() && !traits.despite_settings) return Fail(traits, settled, kExitUsage);
+  Context context(std::move(globals), std::move(selected));
+  const int code = Show(traits, context, RunCommand(line.RunOf(command), traits, &context));
   if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
-  PrintError(Status(Code::kIo, "standard output could not be written"));
+  PrintError(Status(Code::kIo, Msg("standard output could not be written")));
   return code == kExitOk ? kExitFailed : code;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

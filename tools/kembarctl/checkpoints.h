@@ -6,9 +6,9 @@
 
 #include "tools/kembarctl/context.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // Ends an alarm whose key begins with kSignedAlarmKeys, at the node with this address.
 Status AcknowledgeAtNode(Context* context, const std::string& address, const std::string& key);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

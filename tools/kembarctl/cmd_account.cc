@@ -14,19 +14,19 @@
 #include "replicator/schema/accounts.h"
 #include "tools/capture/facts.h"
 #include "tools/kembarctl/page.h"
+#include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
 #include "tools/site/this_server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
-
-constexpr uint16_t kPagePortAfterNode = 42;
 
 // The newest version that a person has appended of each item with this prefix, unless it is a
 // deletion.
 Result<std::map<std::string, Record>> ItemsOfPersons(Context* context, const std::string& prefix) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  v1::ListItemsRequest request = client::ItemsRequest(context->log(), {}, kNoPackage, prefix);
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
+  v1::ListItemsRequest request =
+      client::ItemsRequest(context->handle.log(), {}, kNoPackage, prefix);
   request.set_versions_max(UINT32_MAX);
   request.set_as_records(true);
   ASSIGN_OR_RETURN(const auto answer,
@@ -44,10 +44,10 @@ Result<std::map<std::string, Record>> ItemsOfPersons(Context* context, const std
 
 // The page would ignore what anybody else appends.
 Status RequirePerson() {
-  if (IsFromPerson(Context::OwnSource(), OwnIdentity() != nullptr)) return {};
+  if (IsFromPerson(client::OwnSource(), OwnIdentity() != nullptr)) return {};
   return {Code::kDenied,
-          Say("only a person can change the page, and {} is none", {Context::Actor()}),
-          Say("use the certificate of a person")};
+          Msg("only a person can change the page, and {} is none", {client::Actor()}),
+          Msg("use the certificate of a person")};
 }
 
 // ---- account -----------------------------------------------------------------------------------
@@ -75,7 +75,7 @@ Result<std::string> ReadPassword(const std::string& file) {
   std::ifstream opened;
   if (file != "-") opened.open(file);
   std::istream& in = file == "-" ? std::cin : opened;
-  if (!in) return Status(Code::kIo, Say("the file {} cannot be read", {file}));
+  if (!in) return Status(Code::kIo, Msg("the file {} cannot be read", {file}));
   std::string password;
   for (char c = 0; password.size() <= kPasswordBytesMax && in.get(c) && c != '\n';) password += c;
   if (password.ends_with('\r')) password.pop_back();
@@ -85,13 +85,13 @@ Result<std::string> ReadPassword(const std::string& file) {
       IsUtf8(password) && !HasControlCharacter(password)) {
     return password;
   }
-  return Status(Code::kInvalid, Say("a password is one line of 12 to 256 characters"),
-                Say("without --password-file, Kembar makes one"));
+  return Status(Code::kInvalid, Msg("a password is one line of 12 to 256 characters"),
+                Msg("without --password-file, Kembar makes one"));
 }
 
 // Counts the packages that the account allows, and warns of a work unit that has none.
 Result<uint64_t> CountSeenPackages(Context* context, const Account& account) {
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   ASSIGN_OR_RETURN(const std::vector<v1::Package> packages, log->Packages({}));
   std::set<std::string_view> known;
   uint64_t seen = 0;
@@ -103,7 +103,7 @@ Result<uint64_t> CountSeenPackages(Context* context, const Account& account) {
     const Account one{.units = {unit}};
     if (std::ranges::any_of(known, [&one](std::string_view name) { return one.Sees(name); }))
       continue;
-    Note(Say("Warning: no package has the work unit {} yet.", {Quoted(unit)}));
+    Note(Msg("Warning: no package has the work unit {} yet.", {Quoted(unit)}));
     if (!known.empty()) Note(DidYouMean(unit, {known.begin(), known.end()}));
   }
   return seen;
@@ -114,30 +114,30 @@ Result<Answer> RunAccountAdd(Context* context, const AccountOptions& options) {
     return unit.find_first_not_of(' ') == std::string::npos || !IsUtf8(unit);
   };
   if ((!options.all && options.units.empty()) || std::ranges::any_of(options.units, is_blank)) {
-    return context->WrongUsage(Say("say which packages this person may see"),
-                               Say("add --all, or --unit with the name of a work unit"));
+    return WrongUsage(Msg("say which packages this person may see"),
+                      Msg("add --all, or --unit with the name of a work unit"));
   }
   Account account{.all = options.all, .units = options.units};
   ASSIGN_OR_RETURN(account.name, AccountName(options.name));
   const bool made = options.password_file.empty();
   ASSIGN_OR_RETURN(const std::string password,
                    made ? Result(NewPassword()) : ReadPassword(options.password_file));
-  RETURN_IF_ERROR(context->Open());
+  RETURN_IF_ERROR(context->handle.Open());
   RETURN_IF_ERROR(RequirePerson());
   const std::string item = kAccountPrefix + account.name;
   ASSIGN_OR_RETURN(const auto accounts, ItemsOfPersons(context, item));
   if (accounts.contains(item) && !options.replace) {
-    return Status(Code::kExists, Say("there is an account {} already", {account.name}),
-                  Say("--replace gives it these packages and a new password"));
+    return Status(Code::kExists, Msg("there is an account {} already", {account.name}),
+                  Msg("--replace gives it these packages and a new password"));
   }
   ASSIGN_OR_RETURN(const uint64_t packages, CountSeenPackages(context, account));
   ASSIGN_OR_RETURN(account.password, HashPassword(password, RandomBytes(kSaltBytes)));
   const std::string payload = EncodeAccount(account);
   RETURN_IF_ERROR(DecodeAccount(account.name, payload).status());
-  RETURN_IF_ERROR(context->Put(kNoPackage, item, payload).status());
+  RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, payload).status());
   const std::string address = PageAddressIn(kConfigDir);
   return Answer{{{"name", account.name},
-                 {"log", context->log()},
+                 {"log", context->handle.log()},
                  {"all", account.all},
                  {"units", account.units},
                  {"packages", packages},
@@ -150,30 +150,31 @@ Result<Answer> RunAccountAdd(Context* context, const AccountOptions& options) {
 
 Result<Answer> RunAccountRemove(Context* context, const AccountOptions& options) {
   ASSIGN_OR_RETURN(const std::string name, AccountName(options.name));
-  RETURN_IF_ERROR(context->Open());
+  RETURN_IF_ERROR(context->handle.Open());
   RETURN_IF_ERROR(RequirePerson());
   ASSIGN_OR_RETURN(const auto accounts, ItemsOfPersons(context, kAccountPrefix + name));
   if (!accounts.contains(kAccountPrefix + name)) {
-    return Status(Code::kNotFound, Say("there is no account {}", {name}), "kembarctl account list");
+    return Status(Code::kNotFound, Msg("there is no account {}", {name}),
+                  Msg("kembarctl account list"));
   }
   v1::Draft draft;
   draft.set_kind(v1::RECORD_KIND_DELETE);
   draft.set_package(kNoPackage);
   draft.set_item(kAccountPrefix + name);
-  RETURN_IF_ERROR(context->Append(std::move(draft)).status());
-  return Answer{{{"name", name}, {"log", context->log()}},
+  RETURN_IF_ERROR(context->handle.Append(std::move(draft)).status());
+  return Answer{{{"name", name}, {"log", context->handle.log()}},
                 Line("{name} cannot log in any more, and is logged out.")};
 }
 
 Result<Answer> RunAccountList(Context* context) {
-  RETURN_IF_ERROR(context->Open());
+  RETURN_IF_ERROR(context->handle.Open());
   ASSIGN_OR_RETURN(const auto items, ItemsOfPersons(context, kAccountPrefix));
   Json list = Json::array();
   Status trouble;
   for (const auto& [item, record] : items) {
     const auto account = DecodeAccount(item.substr(sizeof kAccountPrefix - 1), record.payload);
     if (!account.ok()) {
-      trouble = account.status().WithHint("kembarctl account remove");
+      trouble = account.status().WithHint(Msg("kembarctl account remove"));
       continue;
     }
     list.push_back({{"name", account->name},
@@ -208,22 +209,22 @@ Result<PageSettings> SettingsOfPage(Context* context) {
 // A table or a column that the log does not have would only make the page say less, unnoticed.
 Status RequireColumns(Context* context, const TableName& table,
                       const std::vector<std::string>& columns) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   std::optional<capture::TableShape> shape;
   const auto take = [&](const v1::ItemVersion& item) -> Status {
     if (item.item() != TableItem(table)) return {};
     ASSIGN_OR_RETURN(shape, capture::DecodeTable(item.payload()));
     return {};
   };
-  RETURN_IF_ERROR(
-      client::ForEachLiving(node.get(), context->log(), {}, kNoPackage, TableItem(table), take));
+  RETURN_IF_ERROR(client::ForEachLiving(node.get(), context->handle.log(), {}, kNoPackage,
+                                        TableItem(table), take));
   if (!shape)
-    return {Code::kNotFound, Say("the log does not hold the table {}", {table.Display()})};
+    return {Code::kNotFound, Msg("the log does not hold the table {}", {table.Display()})};
   std::vector<std::string_view> known;
   for (const capture::Column& column : shape->columns) known.push_back(column.name);
   for (const std::string& column : columns) {
     if (column.empty() || std::ranges::count(known, column) > 0) continue;
-    return {Code::kNotFound, Say("the table {} lacks the column {}", {table.Display(), column}),
+    return {Code::kNotFound, Msg("the table {} lacks the column {}", {table.Display(), column}),
             DidYouMean(column, known)};
   }
   return {};
@@ -261,7 +262,7 @@ Answer AnswerOfPage(const PageSettings& settings) {
 }
 
 Result<Answer> RunPageShow(Context* context) {
-  RETURN_IF_ERROR(context->Open());
+  RETURN_IF_ERROR(context->handle.Open());
   ASSIGN_OR_RETURN(const PageSettings settings, SettingsOfPage(context));
   return AnswerOfPage(settings);
 }
@@ -269,10 +270,10 @@ Result<Answer> RunPageShow(Context* context) {
 Result<Answer> RunPageSet(Context* context, const PageOptions& options) {
   const PageSettings& given = options.given;
   if (given == PageOptions().given && !options.reset) {
-    return context->WrongUsage(Say("say what is to be changed"), "kembarctl page set --help");
+    return WrongUsage(Msg("say what is to be changed"), Msg("kembarctl page set --help"));
   }
   RETURN_IF_ERROR(ValidatePageSettings(given));
-  RETURN_IF_ERROR(context->Open());
+  RETURN_IF_ERROR(context->handle.Open());
   RETURN_IF_ERROR(RequirePerson());
   RETURN_IF_ERROR(RequireTablesOfPage(context, given));
   PageSettings settings;
@@ -287,61 +288,50 @@ Result<Answer> RunPageSet(Context* context, const PageOptions& options) {
   }
   std::erase(settings.calls, "");
   RETURN_IF_ERROR(
-      context->Put(kNoPackage, kPageSettingsItem, EncodePageSettings(settings)).status());
+      context->handle.Put(kNoPackage, kPageSettingsItem, EncodePageSettings(settings)).status());
   return AnswerOfPage(settings);
 }
 
 }  // namespace
 
-std::string PageListenOf(const std::string& address) {
-  const HostPort node = *ParseHostPort(address);
-  const bool room = node.port <= UINT16_MAX - kPagePortAfterNode;
-  const int port = room ? node.port + kPagePortAfterNode : node.port - kPagePortAfterNode;
-  return JoinHostPort(node.host, static_cast<uint16_t>(port));
-}
-
-std::string PageAddressIn(const std::string& dir) {
-  const std::string path = dir + "/kembard.toml";
-  const Result<std::string> text = ReadConfigFile(path);
-  const auto file =
-      text.ok() ? ConfigFile::Parse(*text, path, {"[page]", kTopOfFile}) : text.status();
-  if (!file.ok()) return {};
-  const Result<HostPort> at = ParseHostPort(file->One("page").Texts()["listen"]);
-  if (!at.ok()) return {};
-  return "https://" + JoinHostPort(IsWildcard(at->host) ? HostName() : at->host, at->port) + "/";
-}
-
 void AddAccountCommands(CommandLine* line) {
   const auto a = std::make_shared<AccountOptions>();
-  line->Add("account", "Who may log in to the committee's page");
-  line->Add("account add", "Let a person see all packages, or those of some work units",
+  line->Add("account", Msg("Who may log in to the committee's page"))
+      .Is({.group = Group::kEveryDay, .brief = Words("Who may log in to the committee's page")});
+  line->Add("account add", Msg("Let a person see all packages, or those of some work units"),
             RunAccountAdd, a)
-      .Option("name", &a->name, "The name with which the person logs in, such as siti", kRequired)
-      .Option("--all", &a->all, "All packages")
-      .Option("--unit", &a->units, "The whole name of a work unit; may be repeated",
+      .Option("name", &a->name, Msg("The name with which the person logs in, such as siti"),
+              kRequired)
+      .Option("--all", &a->all, Msg("All packages"))
+      .Option("--unit", &a->units, Msg("The whole name of a work unit; may be repeated"),
               {.one_value = true, .excludes = "--all"})
-      .Option("--password-file", &a->password_file,
-              "Its first line is the password; - is standard input (default: Kembar makes one)")
-      .Option("--replace", &a->replace, "Replace an account of this name, and end its sessions");
-  line->Add("account remove", "Remove an account, and end its sessions", RunAccountRemove, a)
-      .Option("name", &a->name, "The name of the account", kRequired);
-  line->Add("account list", "All accounts, and what each may see", RunAccountList);
+      .Option(
+          "--password-file", &a->password_file,
+          Msg("Its first line is the password; - is standard input (default: Kembar makes one)"))
+      .Option("--replace", &a->replace,
+              Msg("Replace an account of this name, and end its sessions"));
+  line->Add("account remove", Msg("Remove an account, and end its sessions"), RunAccountRemove, a)
+      .Option("name", &a->name, Msg("The name of the account"), kRequired);
+  line->Add("account list", Msg("All accounts, and what each may see"), RunAccountList);
   const auto p = std::make_shared<PageOptions>();
-  line->Add("page", "What the committee's page says about the office");
-  line->Add("page show", "The address of the page, and its settings", RunPageShow);
-  line->Add("page set", "Change settings of the page, at all sites", RunPageSet, p)
-      .Option("--office", &p->given.office, "The office's name, such as \"LPSE Kabupaten Tebo\"")
-      .Option("--call", &p->given.calls, "Whom to call: a name, then a number; may be repeated",
-              {.one_value = true})
+  line->Add("page", Msg("What the committee's page says about the office"));
+  line->Add("page show", Msg("The address of the page, and its settings"), RunPageShow);
+  line->Add("page set", Msg("Change settings of the page, at all sites"), RunPageSet, p)
+      .Option("--office", &p->given.office,
+              Msg("The office's name, such as \"LPSE Kabupaten Tebo\""))
+      .Option("--call", &p->given.calls,
+              Msg("Whom to call: a name, then a number; may be repeated"), {.one_value = true})
       .Option("--tenders", &p->given.tenders,
-              "SCHEMA.TABLE whose keys are the codes of tenders; may be repeated",
+              Msg("SCHEMA.TABLE whose keys are the codes of tenders; may be repeated"),
               {.one_value = true})
       .Option("--schedule", &p->given.schedules,
-              "SCHEMA.TABLE:BEGINS:ENDS[:STAGE], the stages of tenders; may be repeated",
+              Msg("SCHEMA.TABLE:BEGINS:ENDS[:STAGE], the stages of tenders; may be repeated"),
               {.one_value = true})
-      .Option("--stages", &p->given.stages, "SCHEMA.TABLE:COLUMN with the names of the stages")
-      .Option("--zone", &p->given.zone, "WIB, WITA, WIT or UTC, for times of schedules without one")
-      .Option("--reset", &p->reset, "Begin with the usual settings, and not with the present ones");
+      .Option("--stages", &p->given.stages, Msg("SCHEMA.TABLE:COLUMN with the names of the stages"))
+      .Option("--zone", &p->given.zone,
+              Msg("WIB, WITA, WIT or UTC, for times of schedules without one"))
+      .Option("--reset", &p->reset,
+              Msg("Begin with the usual settings, and not with the present ones"));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -17,7 +17,7 @@
 #include "tools/copies/archive_source.h"
 #include "tools/site/this_server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr char kArchiveFile[] = "/archive.toml";
@@ -34,12 +34,12 @@ struct ArchiveOptions {
 // ---- The report in the log ---------------------------------------------------------------------
 
 // Returns a report whose `begun_us` is 0 if the log has none, or the archive was given up.
-Result<ArchiveReport> ReadArchiveReport(Context* context, const std::string& name) {
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
-  auto request = client::RequestFor<v1::GetItemRequest>(context->log());
+Result<ArchiveReport> ReadArchiveReport(const client::LogHandle& handle, const std::string& name) {
+  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.BestNode());
+  auto request = client::RequestFor<v1::GetItemRequest>(handle.log());
   request.set_package(kNoPackage);
   request.set_item(kArchivePrefix + name);
-  const auto item = client::GetItem(context->cluster()->Stubs(node->address).get(), request);
+  const auto item = client::GetItem(handle.cluster()->Stubs(node->address).get(), request);
   if (item.status().code() != Code::kNotFound) RETURN_IF_ERROR(item.status());
   ArchiveReport report = item.ok() ? DecodeArchiveReport(item->payload()) : ArchiveReport();
   if (report.given_up) report = {};
@@ -47,16 +47,10 @@ Result<ArchiveReport> ReadArchiveReport(Context* context, const std::string& nam
   return report;
 }
 
-Status RecordArchiveReport(Context* context, const ArchiveReport& report) {
-  return context->Put(kNoPackage, kArchivePrefix + report.name, EncodeArchiveReport(report))
+Status RecordArchiveReport(const client::LogHandle& handle, const ArchiveReport& report) {
+  return handle.Put(kNoPackage, kArchivePrefix + report.name, EncodeArchiveReport(report))
       .status()
-      .Prepend("the log cannot record the state of its archive");
-}
-
-void ChooseArchivedLog(const Context& context, const std::string& log, Context* each) {
-  each->globals = context.globals;
-  each->globals.log = log;
-  each->selected = context.selected;
+      .Prepend(Msg("the log cannot record the state of its archive"));
 }
 
 // ---- archive key -------------------------------------------------------------------------------
@@ -74,17 +68,17 @@ Result<Answer> RunArchiveKey(Context*, const ArchiveOptions& options) {
 // Two runs at once do no harm, but would send everything twice.
 Result<Fd> WaitForOtherRun(const std::string& file) {
   Fd held(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!held.ok()) return SystemError("open " + file);
+  if (!held.ok()) return SystemError(Msg("open {}", {file}));
   if (::flock(held.get(), LOCK_EX | LOCK_NB) == 0) return held;
-  Note("Another run of this archive is under way. This one waits for it.");
-  if (::flock(held.get(), LOCK_EX) != 0) return SystemError("lock " + file);
+  Note(Msg("Another run of this archive is under way. This one waits for it."));
+  if (::flock(held.get(), LOCK_EX) != 0) return SystemError(Msg("lock {}", {file}));
   return held;
 }
 
 // Without --log: those that the configuration names, or all that this server's node holds.
 Result<std::vector<std::string>> LogsToArchive(Context* context, const archive::Config& config) {
   if (context->globals.log.empty() && !config.logs.empty()) return config.logs;
-  ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->Connect());
+  ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->handle.Connect());
   const std::string& site =
       context->selected.at.empty() ? context->globals.here : context->selected.at;
   const client::NodeView* const node = cluster->Find(site);
@@ -93,14 +87,15 @@ Result<std::vector<std::string>> LogsToArchive(Context* context, const archive::
     if (node == nullptr || !node->reachable || node->Log(log) != nullptr) logs.push_back(log);
   }
   if (context->globals.log.empty() && !logs.empty()) return logs;
-  RETURN_IF_ERROR(context->Open());
-  return std::vector{context->log()};
+  RETURN_IF_ERROR(context->handle.Open());
+  return std::vector{context->handle.log()};
 }
 
-archive::Round TryRound(Context* context, const ArchiveOptions& options,
-                        const archive::Setup& setup, ArchiveReport* report) {
+archive::Round TryRound(const Context& context, const client::LogHandle& handle,
+                        const ArchiveOptions& options, const archive::Setup& setup,
+                        ArchiveReport* report) {
   const auto store = setup.OpenStore();
-  const auto source = OpenArchiveSource(context, options.past_damage);
+  const auto source = OpenArchiveSource(handle, context.globals.here, options.past_damage);
   if (!store.ok() || !source.ok()) {
     archive::Round round;
     round.failure = store.ok() ? source.status() : store.status();
@@ -109,32 +104,31 @@ archive::Round TryRound(Context* context, const ArchiveOptions& options,
   }
   const archive::RoundOptions round{
       .orders = options.orders,
-      .write = {
-          .now_us = WallUs,
-          .lock_us = setup.lock_us(),
-          .left_why = context->ReasonOr("no reason was given") + " (" + Context::Actor() + ")",
-          .progress = ShowProgress(Say("Archive, in records"))}};
-  return archive::RunRound(store->get(), setup.key, context->log(), source->get(), round, report);
+      .write = {.now_us = WallUs,
+                .lock_us = setup.lock_us(),
+                .left_why = context.ReasonOr("no reason was given") + " (" + client::Actor() + ")",
+                .progress = ShowProgress(Msg("Archive, in records"))}};
+  return archive::RunRound(store->get(), setup.key, handle.log(), source->get(), round, report);
 }
 
 // Adds an entry to `logs` if the records were written.
-Status ArchiveOneLog(Context* context, const ArchiveOptions& options, const archive::Setup& setup,
-                     Json* logs) {
-  RETURN_IF_ERROR(context->Open());
+Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
+                     const ArchiveOptions& options, const archive::Setup& setup, Json* logs) {
+  RETURN_IF_ERROR(handle.Open());
   // A log that cannot give or take a report needs its archive most, so the round runs anyway.
-  const Result<ArchiveReport> known = ReadArchiveReport(context, setup.name());
+  const Result<ArchiveReport> known = ReadArchiveReport(handle, setup.name());
   ArchiveReport report = known.ok() ? *known : ArchiveReport{.name = setup.name()};
   report.overdue_s = setup.config.overdue_s;
   Status recorded = known.status();
   if (report.begun_us == 0 && recorded.ok()) {
     // The first round may take days, or may never end.
     report.begun_us = WallUs();
-    recorded = RecordArchiveReport(context, report);
+    recorded = RecordArchiveReport(handle, report);
   }
-  const archive::Round round = TryRound(context, options, setup, &report);
-  if (recorded.ok()) recorded = RecordArchiveReport(context, report);
+  const archive::Round round = TryRound(context, handle, options, setup, &report);
+  if (recorded.ok()) recorded = RecordArchiveReport(handle, report);
   if (const std::optional<archive::End>& end = round.written.end) {
-    logs->push_back({{"log", context->log()},
+    logs->push_back({{"log", handle.log()},
                      {"history", end->ShortId()},
                      {"records", end->records()},
                      {"root", ToHex(end->head.after.Root())},
@@ -156,8 +150,8 @@ Status ArchiveOneLog(Context* context, const ArchiveOptions& options, const arch
 // Keeps the first error for the end of the command, and prints the others at once.
 void AddTroubleOfLog(const std::string& log, const Status& status, Answer* answer) {
   if (status.ok()) return;
-  if (!answer->trouble.ok()) return PrintError(status.Prepend("log " + log));
-  answer->trouble = status.Prepend("log " + log);
+  if (!answer->trouble.ok()) return PrintError(status.Prepend(Msg("log {}", {log})));
+  answer->trouble = status.Prepend(Msg("log {}", {log}));
 }
 
 Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
@@ -165,7 +159,7 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
   ASSIGN_OR_RETURN(const Fd alone, WaitForOtherRun(options.config));
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, LogsToArchive(context, setup.config));
   if (logs.size() > 1 && (options.orders.new_history || options.orders.from_step != 0)) {
-    return context->WrongUsage("--new-history and --from-step are about one log", "--log NAME");
+    return WrongUsage(Msg("--new-history and --from-step are about one log"), Msg("--log NAME"));
   }
   const Layout one = Stack(
       {Line("The archive has {records} records of log {log}. This run has sent {bytes:bytes}."),
@@ -177,9 +171,10 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
           Line("warning: no site could give {missing_chunks} parts of documents."))});
   Answer answer{{{"archive", setup.name()}, {"logs", Json::array()}}, Each("logs", one)};
   for (const std::string& log : logs) {
-    Context each;
-    ChooseArchivedLog(*context, log, &each);
-    AddTroubleOfLog(log, ArchiveOneLog(&each, options, setup, &answer.json["logs"]), &answer);
+    AddTroubleOfLog(
+        log,
+        ArchiveOneLog(*context, context->handle.OfLog(log), options, setup, &answer.json["logs"]),
+        &answer);
   }
   return answer;
 }
@@ -189,14 +184,16 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
 Status NoArchivedLog(ObjectStore* store, const archive::Key& key, const std::string& wanted) {
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, archive::FindLogs(store, key));
   if (logs.empty()) {
-    return {Code::kNotFound, store->where() + " holds no archive with the key " + key.Fingerprint(),
-            "check the bucket, and whether this is the key of this archive"};
+    return {Code::kNotFound,
+            Msg("{} holds no archive with the key {}", {store->where(), key.Fingerprint()}),
+            Msg("check the bucket, and whether this is the key of this archive")};
   }
   std::string names;
   for (const std::string& log : logs) names += (names.empty() ? "" : ", ") + log;
   return {Code::kNotFound,
-          wanted.empty() ? "the archive holds several logs" : "the archive holds no log " + wanted,
-          "name one of these with --log: " + names};
+          wanted.empty() ? Msg("the archive holds several logs")
+                         : Msg("the archive holds no log {}", {wanted}),
+          Msg("name one of these with --log: {}", {names})};
 }
 
 Result<std::vector<std::string>> ArchivedLogs(const Context& context, ObjectStore* store,
@@ -262,14 +259,13 @@ Json ReadingJson(const std::string& log, const archive::End& end, const archive:
 void ReportArchiveDamage(const Context& context, const archive::Setup& setup,
                          const std::string& log, const Status& damage, uint64_t step) {
   if (context.globals.node.empty()) return;
-  Context each;
-  ChooseArchivedLog(context, log, &each);
-  Result<ArchiveReport> report = ReadArchiveReport(&each, setup.name());
+  const client::LogHandle each = context.handle.OfLog(log);
+  Result<ArchiveReport> report = ReadArchiveReport(each, setup.name());
   if (!report.ok()) return PrintError(report.status());
   if (report->begun_us == 0) return;
   report->damage = damage.message();
   report->damaged_step = step;
-  if (const Status told = RecordArchiveReport(&each, *report); !told.ok()) PrintError(told);
+  if (const Status told = RecordArchiveReport(each, *report); !told.ok()) PrintError(told);
 }
 
 // Reads each history that no other one has left.
@@ -283,7 +279,7 @@ Status VerifyArchivedLog(const Context& context, const archive::Setup& setup,
   for (const archive::End& end : found.best) {
     if (WhoHasLeft(found.best, end) != nullptr) continue;
     ASSIGN_OR_RETURN(const archive::Reading read,
-                     archive::VerifyHistory(shelf, end, ShowProgress(Say("Archive, in steps"))));
+                     archive::VerifyHistory(shelf, end, ShowProgress(Msg("Archive, in steps"))));
     Status checked = archive::WithRewriteHint(read.damage, read.damaged_step);
     uint64_t at = read.damaged_step;
     if (checked.ok() && setup.lock_us() != 0) {
@@ -300,8 +296,9 @@ Status VerifyArchivedLog(const Context& context, const archive::Setup& setup,
     if (!checked.ok()) step = at;
   }
   if (current > 1) {
-    damage = {Code::kDiverged, "the archive holds histories that contradict each other",
-              "somebody else has the archive's key, or two logs have this name; see archive.md"};
+    damage = {
+        Code::kDiverged, Msg("the archive holds histories that contradict each other"),
+        Msg("somebody else has the archive's key, or two logs have this name; see archive.md")};
   }
   if (!damage.ok()) ReportArchiveDamage(context, setup, shelf.log(), damage, step);
   return damage;
@@ -335,18 +332,17 @@ Status LackOfRestore(const archive::End& end, const archive::Reading& read) {
   if (!read.damage.ok()) {
     if (read.intact_to.empty()) return read.damage;
     return read.damage.WithHint(
-        "for a copy that ends before the damage, use an empty directory and --history " +
-        read.intact_to.substr(0, end.ShortId().size()));
+        Msg("for a copy that ends before the damage, use an empty directory and --history {}",
+            {read.intact_to.substr(0, end.ShortId().size())}));
   }
   if (read.gaps != 0 || read.records != end.records()) {
-    return {Code::kCorrupt, "the copy lacks records",
-            "to import what is left: kembarctl import export DIR --incomplete"};
+    return {Code::kCorrupt, Msg("the copy lacks records"),
+            Msg("to import what is left: kembarctl import export DIR --incomplete")};
   }
   if (read.missing_chunks == 0) return {};
-  return {
-      Code::kNotFound,
-      "the last run had not sent " + std::to_string(read.missing_chunks) + " parts of documents",
-      "everything else is restored, and kembard --restore takes it"};
+  return {Code::kNotFound,
+          Msg("the last run had not sent {} parts of documents", {read.missing_chunks}),
+          Msg("everything else is restored, and kembard --restore takes it")};
 }
 
 Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options) {
@@ -364,25 +360,27 @@ Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options
     ASSIGN_OR_RETURN(found.best.emplace_back(), archive::FindEnd(shelf, options.history));
   }
   if (found.best.size() > 1) {
-    return Answer{{{"log", shelf.log()},
-                   {"complete", false},
-                   {"histories", HistoriesJson(shelf, found.best)}},
-                  ShowHistories(),
-                  kExitFailed,
-                  {Code::kDiverged,
-                   "nothing was restored: the archive holds histories that contradict each other",
-                   "the newer one may be forged; choose one with --history ID"}};
+    return Answer{
+        {{"log", shelf.log()},
+         {"complete", false},
+         {"histories", HistoriesJson(shelf, found.best)}},
+        ShowHistories(),
+        kExitFailed,
+        {Code::kDiverged,
+         Msg("nothing was restored: the archive holds histories that contradict each other"),
+         Msg("the newer one may be forged; choose one with --history ID")}};
   }
   const archive::End& end = found.best.front();
   ASSIGN_OR_RETURN(
       const archive::Reading read,
-      archive::RestoreHistory(shelf, end, options.to, ShowProgress(Say("Archive, in steps"))));
+      archive::RestoreHistory(shelf, end, options.to, ShowProgress(Msg("Archive, in steps"))));
   Status lack = LackOfRestore(end, read);
   if (lack.ok()) lack = found.doubt;
   const bool has_choice = !lack.ok() && found.ends.size() > 1;
   if (has_choice) {
-    lack = lack.WithHint((lack.hint().empty() ? "" : lack.hint() + "; ") +
-                         "try the other histories, each with --history ID and an empty directory");
+    lack = lack.WithHint(
+        Msg("{}try the other histories, each with --history ID and an empty directory",
+            {lack.advice().empty() ? Msg() : lack.advice() + "; "}));
   }
   Json json = ReadingJson(shelf.log(), end, read);
   json["dir"] = options.to;
@@ -400,26 +398,27 @@ Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options
 // ---- archive give-up ---------------------------------------------------------------------------
 
 Result<Answer> RunArchiveGiveUp(Context* context, const ArchiveOptions& options) {
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->handle.BestNode());
   std::vector<ArchiveReport> reports;
   std::string names;
-  for (const std::string& text : node->Log(context->log())->archives()) {
+  for (const std::string& text : node->Log(context->handle.log())->archives()) {
     ArchiveReport report = DecodeArchiveReport(text);
     names += (names.empty() ? "" : ", ") + report.name;
     if (options.name.empty() || report.name == options.name) reports.push_back(std::move(report));
   }
-  if (names.empty()) return Status(Code::kNotFound, "this log has no archive");
+  if (names.empty()) return Status(Code::kNotFound, Msg("this log has no archive"));
   if (reports.size() != 1) {
-    return Status(Code::kNotFound, "name one of the archives of this log: " + names);
+    return Status(Code::kNotFound, Msg("name one of the archives of this log: {}", {names}));
   }
   ArchiveReport& report = reports.front();
-  Note("Nobody will be told any more that {} is not written, or that its locks end.",
-       {report.name});
-  RETURN_IF_ERROR(context->Confirm("Type the name of the archive to give it up:", report.name));
+  Note(Msg("Nobody will be told any more that {} is not written, or that its locks end.",
+           {report.name}));
+  RETURN_IF_ERROR(
+      context->terminal.Confirm(Msg("Type the name of the archive to give it up:"), report.name));
   report.given_up = true;
   report.failure = context->ReasonOr("given up");
-  RETURN_IF_ERROR(RecordArchiveReport(context, report));
-  return Answer{{{"archive", report.name}, {"log", context->log()}, {"given_up", true}},
+  RETURN_IF_ERROR(RecordArchiveReport(context->handle, report));
+  return Answer{{{"archive", report.name}, {"log", context->handle.log()}, {"given_up", true}},
                 Line("The archive {archive} is given up. Remove its configuration, or the next run "
                      "sets it up again.")};
 }
@@ -428,74 +427,83 @@ Result<Answer> RunArchiveGiveUp(Context* context, const ArchiveOptions& options)
 
 Status CheckArchiveWritten(ObjectStore* store, const archive::Key& key) {
   const Status listed = store->ListVersions(archive::kTopFolder, [&key](const ObjectInfo& one) {
-    return archive::ParseHeadObject(key, one.name.key) ? Status(Code::kExists, "found") : Status();
+    return archive::ParseHeadObject(key, one.name.key) ? Status(Code::kExists, Msg("found"))
+                                                       : Status();
   });
   if (listed.code() == Code::kExists) return {};
   RETURN_IF_ERROR(listed);
-  return {Code::kNotFound, "the archive has not been written yet", "sudo kembarctl archive run"};
+  return {Code::kNotFound, Msg("the archive has not been written yet"),
+          Msg("sudo kembarctl archive run")};
 }
 
 }  // namespace
 
-Json ArchiveChecks(const std::string& dir) {
-  Json checks = Json::array();
+std::vector<Check> ArchiveChecks(const std::string& dir) {
+  std::vector<Check> checks;
   std::error_code error;
   if (!std::filesystem::exists(dir + kArchiveFile, error)) return checks;
-  const auto add = [&checks](const char* what, const Status& result) {
-    Json& check =
-        checks.emplace_back(Json{{"program", "archive"}, {"what", what}, {"ok", result.ok()}});
-    if (!result.ok())
-      check.update({{"fault", "archive: " + result.message()}, {"hint", result.hint()}});
+  const auto add = [&checks](const std::string& what, const Status& result) {
+    checks.push_back(
+        {.what = what, .result = result.Prepend(Msg("archive")), .program = "archive"});
     return result.ok();
   };
   const Result<archive::Setup> setup = archive::ReadSetup(dir + kArchiveFile);
-  if (!add("configuration and key", setup.status())) return checks;
+  if (!add(Msg("configuration and key").English(), setup.status())) return checks;
   const auto store = setup->OpenStore();
   const Status written =
       store.ok() ? CheckArchiveWritten(store->get(), setup->key) : store.status();
   const bool empty = written.code() == Code::kNotFound;
   if (!add("store", empty ? Status() : written)) return checks;
-  if (empty) checks.back().update({{"warning", written.message()}, {"hint", written.hint()}});
-  if (setup->lock_us() != 0) add("object lock", archive::ProveLock(store->get(), WallUs()));
+  if (empty) checks.back().warning = written;
+  if (setup->lock_us() != 0)
+    add(Msg("object lock").English(), archive::ProveLock(store->get(), WallUs()));
   return checks;
 }
 
 void AddArchiveCommands(CommandLine* line) {
   const auto o = std::make_shared<ArchiveOptions>();
-  const char* const about_config = "The file that names the bucket and the key";
-  const char* const about_errors = "Take an object for which the server gives an error as lost";
-  line->Add("archive", "An encrypted third copy that nobody can delete");
-  line->Add("archive key", "Make the key of an archive, to be printed on paper", RunArchiveKey, o)
-      .Option("--to", &o->to, "The file for the key; it must not exist", kRequired);
-  line->Add("archive run", "Send what is new to the archive, and renew its locks", RunArchiveRun, o)
+  const Msg about_config = Words("The file that names the bucket and the key");
+  const Msg about_errors = Words("Take an object for which the server gives an error as lost");
+  line->Add("archive", Msg("An encrypted third copy that nobody can delete"))
+      .Is({.group = Group::kCopies, .brief = Words("The encrypted third copy")});
+  line->Add("archive key", Msg("Make the key of an archive, to be printed on paper"), RunArchiveKey,
+            o)
+      .Option("--to", &o->to, Msg("The file for the key; it must not exist"), kRequired);
+  line->Add("archive run", Msg("Send what is new to the archive, and renew its locks"),
+            RunArchiveRun, o)
+      .Is({.unattended = true})
       .Option("--config", &o->config, about_config)
-      .Option("--at", &line->selected()->at, "The site to read from (default: this server)")
+      .Option("--at", &line->selected()->at, Msg("The site to read from (default: this server)"))
       .Shared({"--reason"})
-      .Option("--new-history", &o->orders.new_history,
-              "Go on although the log contradicts the archive, which then holds both histories",
-              {.needs = "--reason"})
+      .Option(
+          "--new-history", &o->orders.new_history,
+          Msg("Go on although the log contradicts the archive, which then holds both histories"),
+          {.needs = "--reason"})
       .Option("--from-step", &o->orders.from_step,
-              "Write everything again from this damaged step on")
-      .Option("--past-damage", &o->past_damage, "Leave a gap for records that the site has lost")
-      .Footer(
-          "A timer runs this every hour. An interrupted run loses little, and the next one\n"
-          "continues. Once a day it proves the lock, and reads a sample back.");
-  line->Add("archive verify", "Read the whole archive, and check every record, document and lock",
+              Msg("Write everything again from this damaged step on"))
+      .Option("--past-damage", &o->past_damage,
+              Msg("Leave a gap for records that the site has lost"))
+      .Footer(Msg("A timer runs this every hour. An interrupted run loses little, and the next "
+                  "one\ncontinues. Once a day it proves the lock, and reads a sample back."));
+  line->Add("archive verify",
+            Msg("Read the whole archive, and check every record, document and lock"),
             RunArchiveVerify, o)
+      .Is({.unattended = true})
       .Option("--config", &o->config, about_config)
       .Option("--past-damage", &o->past_damage, about_errors);
-  line->Add("archive restore", "Get a log out of the archive; needs no site", RunArchiveRestore, o)
+  line->Add("archive restore", Msg("Get a log out of the archive; needs no site"),
+            RunArchiveRestore, o)
       .Option("--config", &o->config, about_config)
-      .Option("--to", &o->to, "The directory for the copy, which kembard --restore takes",
+      .Option("--to", &o->to, Msg("The directory for the copy, which kembard --restore takes"),
               kRequired)
-      .Option("--history", &o->history, "Which history to restore, if there are several")
+      .Option("--history", &o->history, Msg("Which history to restore, if there are several"))
       .Option("--past-damage", &o->past_damage, about_errors)
-      .Footer(
-          "An interrupted restore continues. Exit code 1: the copy is not complete, or the\n"
-          "archive holds histories that contradict each other.");
-  line->Add("archive give-up", "Say that an archive is not written any more", RunArchiveGiveUp, o)
-      .Option("name", &o->name, "Its name, as the alarm shows it (default: the only one)")
+      .Footer(Msg("An interrupted restore continues. Exit code 1: the copy is not complete, or "
+                  "the\narchive holds histories that contradict each other."));
+  line->Add("archive give-up", Msg("Say that an archive is not written any more"), RunArchiveGiveUp,
+            o)
+      .Option("name", &o->name, Msg("Its name, as the alarm shows it (default: the only one)"))
       .Shared({"--reason"});
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

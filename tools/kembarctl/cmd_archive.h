@@ -4,14 +4,15 @@
 
 #include <string>
 
+#include "node/service/finding.h"
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 AddCommands AddArchiveCommands;
 
 // Tests the archive that `dir`/archive.toml sets up, and returns checks as CheckDaemons does. There
 // are none without that file.
-Json ArchiveChecks(const std::string& dir);
+std::vector<Check> ArchiveChecks(const std::string& dir);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

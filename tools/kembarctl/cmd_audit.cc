@@ -9,10 +9,12 @@
 #include "tools/capture/path_pattern.h"
 #include "tools/documents/audit.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
+#include "tools/status/audits.h"
 #include "tools/status/log_view.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct AuditOptions {
@@ -22,12 +24,10 @@ struct AuditOptions {
   double max_age_h = 49;  // the agent runs one a day (audit_every_s); allow one to be missed
 };
 
-constexpr char kNever[] = " was never audited";
-
 // The results of audits, and the problems that they show.
 struct AuditFindings {
   Json json = {{"tables", Json::array()}, {"files", Json::object()}, {"sources", Json::array()}};
-  std::vector<std::string> troubles;
+  std::vector<Status> troubles;
 
   void Add(const std::string& source, uint64_t index, int64_t time_us, const Json& payload,
            double max_age_h) {
@@ -37,9 +37,9 @@ struct AuditFindings {
                                {"time", JsonTime(time_us)},
                                {"age_seconds", age_s}});
     if (age_s > max_age_h * 3600) {
-      troubles.push_back("the audit of " + source + " is " +
-                         DurationText(static_cast<int64_t>(age_s * 1000), Language::kEnglish) +
-                         " old");
+      troubles.emplace_back(Code::kDiverged,
+                            Msg("the audit of {} is {} old",
+                                {source, DurationMsg(static_cast<int64_t>(age_s * 1000))}));
     }
     const auto tables = payload.find("tables");
     if (tables != payload.end() && tables->is_array()) {
@@ -47,28 +47,19 @@ struct AuditFindings {
     }
     const auto files = payload.find("files");
     if (files != payload.end() && files->is_object()) MergeFiles(*files, &json["files"]);
-    for (std::string& trouble : TroublesOf(source, payload)) troubles.push_back(std::move(trouble));
+    for (Status& trouble : TroublesOf(source, payload)) troubles.push_back(std::move(trouble));
   }
 
   // Reports a source that was never audited.
   void AddNever(const std::string& source) {
     json["sources"].push_back(
         {{"source", source}, {"index", nullptr}, {"time", nullptr}, {"age_seconds", nullptr}});
-    troubles.push_back("source " + source + kNever);
+    troubles.emplace_back(
+        Code::kDiverged, Msg("source {} was never audited", {source}),
+        Msg("kembar-agent runs an audit every audit_every_s, counted from its start; SIGUSR1 asks "
+            "it for one now, and --dsn or --dir runs one here"));
   }
 };
-
-std::string HintFor(const std::string& trouble) {
-  if (trouble.starts_with("not captured: ")) {
-    return "kembar-agent --check says what to do; or list the table in postgres.exclude";
-  }
-  if (trouble.starts_with("table ")) {
-    return "kembarctl compare postgres --dsn DSN names packages and rows";
-  }
-  if (!trouble.ends_with(kNever)) return "";
-  return "kembar-agent runs an audit every audit_every_s, counted from its start; SIGUSR1 "
-         "asks it for one now, and --dsn or --dir runs one here";
-}
 
 Answer ToAnswer(AuditFindings findings) {
   Answer answer{
@@ -81,19 +72,21 @@ Answer ToAnswer(AuditFindings findings) {
                               "{files.equal}")),
              Each("sources", Line("{source}: {age_seconds:ago}"))})};
   if (findings.troubles.empty()) return answer;
-  std::string first = findings.troubles.front();
-  if (findings.troubles.size() > 1) {
-    first += ", and " + std::to_string(findings.troubles.size() - 1) + " more";
-  }
-  answer.trouble = Status(Code::kDiverged, "audit: " + first, HintFor(findings.troubles.front()));
+  const Status& first = findings.troubles.front();
+  const size_t more = findings.troubles.size() - 1;
+  answer.trouble =
+      Status(first.code(), more == 0 ? first.what() : Msg("{}, and {} more", {first.what(), more}),
+             first.advice())
+          .Prepend(Msg("audit"));
   return answer;
 }
 
 // Returns the sources that have documents in the log. Each of them needs an audit. It reads the
 // documents, because a log has no list of its sources and the canary may be off.
 Result<std::set<std::string>> CapturedDirectories(Context* context) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  ASSIGN_OR_RETURN(const auto list, documents::ListDocuments(node.get(), context->log(), {}, {}));
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
+  ASSIGN_OR_RETURN(const auto list,
+                   documents::ListDocuments(node.get(), context->handle.log(), {}, {}));
   std::set<std::string> sources;
   for (const documents::PlacedDocument& placed : list) {
     const std::string& source = placed.document.source;
@@ -104,14 +97,15 @@ Result<std::set<std::string>> CapturedDirectories(Context* context) {
 
 Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
   const std::string& only = context->selected.source;
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   ASSIGN_OR_RETURN(const auto audits, restore::ReadItems(log.get(), kAuditPrefix, {}));
   // Each capture needs an audit, whether the records or the nodes' status name it.
   ASSIGN_OR_RETURN(std::set<std::string> unaudited, CapturedDirectories(context));
   ASSIGN_OR_RETURN(const auto markers, restore::ReadItems(log.get(), kTransactionPrefix, {}));
   for (const restore::Version& marker : markers) unaudited.insert(ParseItem(marker.item).key);
   std::set<std::string> retired;
-  for (const auto& source : MakeLogView(context->cluster()->nodes(), context->log()).sources) {
+  for (const auto& source :
+       MakeLogView(context->handle.cluster()->nodes(), context->handle.log()).sources) {
     (source.retired() ? retired : unaudited).insert(source.source());
   }
   AuditFindings findings;
@@ -126,8 +120,8 @@ Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
     if (!retired.contains(source) && (only.empty() || source == only)) findings.AddNever(source);
   }
   if (!findings.json["sources"].empty()) return ToAnswer(std::move(findings));
-  return Status(Code::kNotFound, only.empty() ? "audit: nothing is captured into the log"
-                                              : "audit: the log knows no source " + only);
+  return Status(Code::kNotFound, only.empty() ? Msg("audit: nothing is captured into the log")
+                                              : Msg("audit: the log knows no source {}", {only}));
 }
 
 // ---- An audit now ------------------------------------------------------------------------------
@@ -138,12 +132,13 @@ Result<std::string> ChosenDirectory(Context* context) {
   ASSIGN_OR_RETURN(const std::set<std::string> sources, CapturedDirectories(context));
   if (sources.size() == 1) return *sources.begin();
   if (sources.empty()) {
-    return Status(Code::kNotFound, "the log holds no documents that an agent captured",
-                  "kembar-agent with [documents] captures a directory");
+    return Status(Code::kNotFound, Msg("the log holds no documents that an agent captured"),
+                  Msg("kembar-agent with [documents] captures a directory"));
   }
-  return Status(Code::kInvalid,
-                "the log holds several sources of documents: " + absl::StrJoin(sources, ", "),
-                "choose one with --source " + *sources.begin());
+  return Status(
+      Code::kInvalid,
+      Msg("the log holds several sources of documents: {}", {absl::StrJoin(sources, ", ")}),
+      Msg("choose one with --source {}", {*sources.begin()}));
 }
 
 // A file that changed a moment ago may still wait for the agent.
@@ -171,15 +166,16 @@ Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindin
   for (const std::string& text : options.exclude) {
     ASSIGN_OR_RETURN(patterns.emplace_back(), capture::PathPattern::Parse(text));
   }
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(const std::string source, ChosenDirectory(context));
   documents::AuditReport report{.time_us = WallUs()};
-  ASSIGN_OR_RETURN(const auto listed,
-                   documents::ListDocuments(node.get(), context->log(), {}, {.source = source}));
+  ASSIGN_OR_RETURN(const auto listed, documents::ListDocuments(node.get(), context->handle.log(),
+                                                               {}, {.source = source}));
   uint64_t index = 0;
   for (const auto& placed : listed) index = std::max(index, placed.index);
-  ASSIGN_OR_RETURN(const auto files, documents::CompareDocuments(listed, options.dir, true,
-                                                                 ShowProgress("audit documents")));
+  ASSIGN_OR_RETURN(
+      const auto files,
+      documents::CompareDocuments(listed, options.dir, true, ShowProgress(Msg("audit documents"))));
   for (const documents::FileFinding& file : files) {
     const auto excludes = [&file](const auto& pattern) {
       return pattern.Matches(file.path, nullptr);
@@ -192,12 +188,12 @@ Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindin
 }
 
 Status AuditDatabase(Context* context, const AuditOptions& options, AuditFindings* findings) {
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   const std::string& chosen = context->selected.source;
   const std::string source = chosen.starts_with(kDocumentsSources) ? "" : chosen;
   ASSIGN_OR_RETURN(const auto audit,
-                   restore::AuditSource(log.get(), options.dsn, source, context->timeout(),
-                                        ShowProgress("audit")));
+                   restore::AuditSource(log.get(), options.dsn, source, context->handle.timeout(),
+                                        ShowProgress(Msg("audit"))));
   const restore::Boundary& boundary = audit.report.boundary;
   findings->json = WithBoundary(boundary, findings->json);
   findings->json["lsn"] = capture::FormatLsn(audit.lsn);
@@ -215,82 +211,32 @@ Result<Answer> RunAudit(Context* context, const AuditOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) return ShowRecorded(context, options);
   AuditFindings findings;
   if (!options.dsn.empty()) {
-    RETURN_IF_ERROR(AuditDatabase(context, options, &findings).Prepend("audit"));
+    RETURN_IF_ERROR(AuditDatabase(context, options, &findings).Prepend(Msg("audit")));
   }
   if (!options.dir.empty()) {
-    RETURN_IF_ERROR(AuditDirectory(context, options, &findings).Prepend("audit"));
+    RETURN_IF_ERROR(AuditDirectory(context, options, &findings).Prepend(Msg("audit")));
   }
   return ToAnswer(std::move(findings));
 }
 
-bool SaysEqual(const Json& checked) {
-  return checked.contains("equal") && checked["equal"] == true;
-}
-
-std::string TextIn(const Json& table, const char* key, const char* otherwise) {
-  const auto text = table.find(key);
-  return text != table.end() && text->is_string() ? text->get<std::string>() : otherwise;
-}
-
 }  // namespace
-
-std::vector<std::string> TroublesOf(const std::string& source, const Json& payload) {
-  const bool has_tables = payload.contains("tables");
-  const bool has_files = payload.contains("files");
-  const bool odd =
-      (has_tables && !payload["tables"].is_array()) || (has_files && !payload["files"].is_object());
-  // The audit of a database must have tables, and that of a directory must have files.
-  const bool lacks = (source.starts_with(kDatabaseSources) && !has_tables) ||
-                     (source.starts_with(kDocumentsSources) && !has_files);
-  if (odd || lacks || (!has_tables && !has_files)) {
-    return {"the audit of " + source + " cannot be read"};
-  }
-  std::vector<std::string> troubles;
-  for (const Json& table : payload.value("tables", Json::array())) {
-    if (SaysEqual(table)) continue;
-    const std::string name = TextIn(table, "name", "?");
-    const std::string why = TextIn(table, "not_captured", "");
-    troubles.push_back(why.empty() ? "table " + name + " is not equal"
-                                   : "not captured: " + name + " (" + why + ")");
-  }
-  if (has_files && !SaysEqual(payload["files"])) {
-    troubles.push_back("the files of " + source + " are not equal");
-  }
-  return troubles;
-}
-
-void MergeFiles(const Json& files, Json* all) {
-  for (const auto& [key, value] : files.items()) {
-    Json& sum = (*all)[key];
-    if (sum.is_number_unsigned() && value.is_number_unsigned()) {
-      sum = sum.get<uint64_t>() + value.get<uint64_t>();
-    } else if (sum.is_array() && value.is_array()) {
-      sum.insert(sum.end(), value.begin(), value.end());
-    } else if (sum.is_boolean() && value.is_boolean()) {
-      sum = sum.get<bool>() && value.get<bool>();
-    } else {
-      sum = value;
-    }
-  }
-  const auto equal = files.find("equal");
-  if (equal == files.end() || *equal != true) (*all)["equal"] = false;
-}
 
 void AddAuditCommands(CommandLine* line) {
   const auto o = std::make_shared<AuditOptions>();
-  line->Add("audit", "Check that the log equals its sources: show the last audit, or run one now",
+  line->Add("audit",
+            Msg("Check that the log equals its sources: show the last audit, or run one now"),
             RunAudit, o)
-      .Option("--dsn", &o->dsn, "Audit this running database now (its user needs REPLICATION)")
+      .Option("--dsn", &o->dsn, Msg("Audit this running database now (its user needs REPLICATION)"))
       .Option("--dir", &o->dir,
-              "Audit every byte in this directory now (one of several: --source NAME)")
-      .Option("--exclude", &o->exclude, "Paths in it that the agent leaves out (documents.exclude)")
-      .Option("--max-age", &o->max_age_h, "Hours after which a recorded audit is too old",
+              Msg("Audit every byte in this directory now (one of several: --source NAME)"))
+      .Option("--exclude", &o->exclude,
+              Msg("Paths in it that the agent leaves out (documents.exclude)"))
+      .Option("--max-age", &o->max_age_h, Msg("Hours after which a recorded audit is too old"),
               {.min = 1e-9})
       .Shared({"--source", "--at"})
-      .Footer(
-          "Exit code 1 when anything is unequal, or the audit of a source is too old, is missing\n"
-          "or could not run. kembar-agent runs its first audit audit_every_s after its start;\n"
-          "SIGUSR1 asks it for one now.");
+      .Footer(Msg("Exit code 1 when anything is unequal, or the audit of a source is too old, is "
+                  "missing\nor could not run. kembar-agent runs its first audit audit_every_s "
+                  "after its start;\nSIGUSR1 asks it for one now."));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

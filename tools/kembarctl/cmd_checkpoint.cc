@@ -9,7 +9,7 @@
 #include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct CheckpointOptions {
@@ -21,19 +21,19 @@ struct CheckpointOptions {
 // A node of an older protocol does not know the service. With TLS it says that nobody may call it.
 Status CheckSigns(const client::NodeView& node) {
   if (node.status.release().newest_protocol() >= kCheckpointsProtocol) return {};
-  return {Code::kUnimplemented, "the version of " + node.name + " signs no checkpoints",
-          "upgrade that site"};
+  return {Code::kUnimplemented, Msg("the version of {} signs no checkpoints", {node.name}),
+          Msg("upgrade that site")};
 }
 
 Result<v1::CheckpointsResponse> AskForCheckpoints(Context* context, const client::NodeView& node,
                                                   uint64_t covering) {
   RETURN_IF_ERROR(node.error);
   RETURN_IF_ERROR(CheckSigns(node));
-  auto request = client::RequestFor<v1::CheckpointsRequest>(context->log());
+  auto request = client::RequestFor<v1::CheckpointsRequest>(context->handle.log());
   request.set_covering(covering);
-  return Call(context->cluster()->Stubs(node.address)->checkpoints.get(),
-              &v1::Checkpoints::Stub::Get, request, context->timeout(),
-              "read the checkpoints of " + node.name);
+  return client::Call(context->handle.cluster()->Stubs(node.address)->checkpoints.get(),
+                      &v1::Checkpoints::Stub::Get, request, context->handle.timeout(),
+                      Msg("read the checkpoints of {}", {node.name}));
 }
 
 // Asks the node that --at names, or else all nodes, the primary first. Fails only if none answers.
@@ -41,9 +41,10 @@ Result<std::vector<v1::CheckpointsResponse>> AskAllForCheckpoints(Context* conte
                                                                   uint64_t covering) {
   const std::string& at = context->selected.at;
   ASSIGN_OR_RETURN(const client::NodeView* const first,
-                   at.empty() ? context->BestNode() : context->Site(at));
+                   at.empty() ? context->handle.BestNode() : context->handle.Site(at));
   std::vector<client::NodeView> nodes = {*first};
-  for (const client::NodeView& node : client::OfLog(context->cluster()->nodes(), context->log())) {
+  for (const client::NodeView& node :
+       client::OfLog(context->handle.cluster()->nodes(), context->handle.log())) {
     if (at.empty() && node.address != first->address) nodes.push_back(node);
   }
   std::vector<v1::CheckpointsResponse> answers;
@@ -59,7 +60,7 @@ Result<std::vector<v1::CheckpointsResponse>> AskAllForCheckpoints(Context* conte
   }
   if (answers.empty()) return failures.front().second;
   for (const auto& [name, why] : failures) {
-    Note("note: {} could not be asked: {}", {name, why.message()});
+    Note(Msg("note: {} could not be asked: {}", {name, why.what()}));
   }
   return answers;
 }
@@ -67,7 +68,8 @@ Result<std::vector<v1::CheckpointsResponse>> AskAllForCheckpoints(Context* conte
 Result<std::vector<NoteKey>> KeysOfAnswer(const v1::CheckpointsResponse& answer) {
   std::vector<NoteKey> keys;
   for (const std::string& line : answer.keys()) {
-    ASSIGN_OR_RETURN(NoteKey key, ParseNoteKey(line).Prepend("a key from " + answer.node()));
+    ASSIGN_OR_RETURN(NoteKey key,
+                     ParseNoteKey(line).Prepend(Msg("a key from {}", {answer.node()})));
     keys.push_back(std::move(key));
   }
   return keys;
@@ -105,7 +107,7 @@ Result<Answer> ShowCheckpointKeys(const client::Cluster& cluster,
   std::set<std::pair<std::string, std::string>> told;
   for (const auto& [line, said] : hearsay) {
     if (!told.insert(said).second) continue;
-    Note("note: keys of {} are listed on the word of {}", {said.first, said.second});
+    Note(Msg("note: keys of {} are listed on the word of {}", {said.first, said.second}));
   }
   return Answer{std::move(list), Fixed(text)};
 }
@@ -116,11 +118,11 @@ Result<Answer> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers)
   for (const v1::CheckpointsResponse& answer : answers) {
     for (const v1::TwoHistories& one : answer.evidence()) {
       for (const std::string* note : {&one.first(), &one.second()}) {
-        RETURN_IF_ERROR(ParseCheckpointNote(*note).status().Prepend(answer.node()));
+        RETURN_IF_ERROR(ParseCheckpointNote(*note).status().Prepend(Msg::Plain(answer.node())));
         text += (text.empty() ? "" : "\n") + *note;
       }
-      Note("At {}, {} found that {} shows two histories.",
-           {FormatMoment(one.found_us()), answer.node(), one.primary()});
+      Note(Msg("At {}, {} found that {} shows two histories.",
+               {MomentMsg(one.found_us()), answer.node(), one.primary()}));
       list.push_back({{"found_by", answer.node()},
                       {"primary", one.primary()},
                       {"time", JsonTime(one.found_us())},
@@ -129,14 +131,15 @@ Result<Answer> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers)
                       {"second", one.second()}});
     }
   }
-  if (list.empty()) Note("No site that was asked has seen two histories.");
+  if (list.empty()) Note(Msg("No site that was asked has seen two histories."));
   return Answer{std::move(list), Fixed(text)};
 }
 
 Result<Answer> ShowCheckpointNote(const v1::CheckpointsResponse& answer, const std::string& text) {
   ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, KeysOfAnswer(answer));
-  ASSIGN_OR_RETURN(const VerifiedCheckpoint verified,
-                   VerifyCheckpoint(text, keys).Prepend("the checkpoint of " + answer.node()));
+  ASSIGN_OR_RETURN(
+      const VerifiedCheckpoint verified,
+      VerifyCheckpoint(text, keys).Prepend(Msg("the checkpoint of {}", {answer.node()})));
   const auto describe = [](const GoodSignature& one) -> Json {
     const bool has_time = one.key.type == NoteKeyType::kCosigning;
     const int64_t time_s = std::min<int64_t>(one.time_s, INT64_MAX / 1'000'000);
@@ -158,11 +161,11 @@ Result<Answer> ShowCheckpointNote(const v1::CheckpointsResponse& answer, const s
 Result<Answer> RunCheckpoint(Context* context, const CheckpointOptions& options) {
   const bool modes[] = {options.keys, options.evidence, options.cosigned, options.covering != 0};
   if (std::ranges::count(modes, true) > 1) {
-    return context->WrongUsage("--keys, --evidence, --cosigned and --covering exclude each other",
-                               "give one of them");
+    return WrongUsage(Msg("--keys, --evidence, --cosigned and --covering exclude each other"),
+                      Msg("give one of them"));
   }
   ASSIGN_OR_RETURN(const auto answers, AskAllForCheckpoints(context, options.covering));
-  if (options.keys) return ShowCheckpointKeys(*context->cluster(), answers);
+  if (options.keys) return ShowCheckpointKeys(*context->handle.cluster(), answers);
   if (options.evidence) return ShowEvidence(answers);
   const v1::CheckpointsResponse* best = nullptr;
   std::string best_text;
@@ -171,30 +174,33 @@ Result<Answer> RunCheckpoint(Context* context, const CheckpointOptions& options)
     std::string text = options.cosigned ? answer.cosigned() : answer.newest();
     if (options.covering != 0) text = answer.covering();
     if (text.empty()) continue;
-    ASSIGN_OR_RETURN(const CheckpointNote note, ParseCheckpointNote(text).Prepend(answer.node()));
+    ASSIGN_OR_RETURN(const CheckpointNote note,
+                     ParseCheckpointNote(text).Prepend(Msg::Plain(answer.node())));
     if (best != nullptr && (options.covering == 0 || note.checkpoint.size >= best_size)) continue;
     best = &answer;
     best_size = note.checkpoint.size;
     best_text = std::move(text);
   }
   if (best != nullptr) return ShowCheckpointNote(*best, best_text);
-  std::string lacks = "nothing of log " + context->log() + " is signed yet";
+  Msg lacks = Msg("nothing of log {} is signed yet", {context->handle.log()});
   if (options.cosigned || options.covering != 0) {
-    lacks = "no mirror has cosigned such a checkpoint of log " + context->log() + " yet";
+    lacks = Msg("no mirror has cosigned such a checkpoint of log {} yet", {context->handle.log()});
   }
-  return Status(Code::kNotFound, lacks, "wait a few seconds; if it lasts, see kembarctl status");
+  return Status(Code::kNotFound, lacks,
+                Msg("wait a few seconds; if it lasts, see kembarctl status"));
 }
 
 Result<Answer> RunRotateKeys(Context* context, const CheckpointOptions& options) {
-  ASSIGN_OR_RETURN(client::Cluster* const cluster, context->Connect());
+  ASSIGN_OR_RETURN(client::Cluster* const cluster, context->handle.Connect());
   const client::NodeView* const node = cluster->Find(cluster->NameOf(options.node));
-  if (node == nullptr) return Status(Code::kNotFound, "no site is called " + options.node);
-  RETURN_IF_ERROR(node->error.Prepend(node->label()));
+  if (node == nullptr) return Status(Code::kNotFound, Msg("no site is called {}", {options.node}));
+  RETURN_IF_ERROR(node->error.Prepend(Msg::Plain(node->label())));
   RETURN_IF_ERROR(CheckSigns(*node));
   ASSIGN_OR_RETURN(
       const v1::RotateKeysResponse answer,
-      Call(cluster->Stubs(node->address)->checkpoints.get(), &v1::Checkpoints::Stub::RotateKeys,
-           v1::RotateKeysRequest(), context->timeout(), "replace the keys of " + node->name));
+      client::Call(cluster->Stubs(node->address)->checkpoints.get(),
+                   &v1::Checkpoints::Stub::RotateKeys, v1::RotateKeysRequest(),
+                   context->handle.timeout(), Msg("replace the keys of {}", {node->name})));
   const std::vector<std::string> keys(answer.keys().begin(), answer.keys().end());
   return Answer{{{"node", node->name}, {"keys", keys}},
                 Stack({Line("{node} signs with new keys. Its old public keys stay listed."),
@@ -204,29 +210,30 @@ Result<Answer> RunRotateKeys(Context* context, const CheckpointOptions& options)
 }  // namespace
 
 Status AcknowledgeAtNode(Context* context, const std::string& address, const std::string& key) {
-  auto request = client::RequestFor<v1::AcknowledgeRequest>(context->log());
+  auto request = client::RequestFor<v1::AcknowledgeRequest>(context->handle.log());
   request.set_key(key);
   request.set_reason(context->selected.reason);
-  const Status status =
-      Call(context->cluster()->Stubs(address)->checkpoints.get(),
-           &v1::Checkpoints::Stub::Acknowledge, request, context->timeout(), "acknowledge")
-          .status();
+  const Status status = client::Call(context->handle.cluster()->Stubs(address)->checkpoints.get(),
+                                     &v1::Checkpoints::Stub::Acknowledge, request,
+                                     context->handle.timeout(), Msg("acknowledge"))
+                            .status();
   return status.code() == Code::kNotFound ? Status() : status;  // it has ended meanwhile
 }
 
 void AddCheckpointCommands(CommandLine* line) {
   const auto o = std::make_shared<CheckpointOptions>();
-  line->Add("checkpoint", "Print the newest signed checkpoint of the log", RunCheckpoint, o)
-      .Option("--keys", &o->keys, "Print the public keys of all sites, the old ones too")
-      .Option("--cosigned", &o->cosigned, "Print the newest one that a mirror has signed too")
-      .Option("--covering", &o->covering,
-              "Print the oldest kept one that covers this record, and that a mirror has signed",
-              {.min = 1})
-      .Option("--evidence", &o->evidence, "Print the checkpoints that show two histories")
+  line->Add("checkpoint", Msg("Print the newest signed checkpoint of the log"), RunCheckpoint, o)
+      .Option("--keys", &o->keys, Msg("Print the public keys of all sites, the old ones too"))
+      .Option("--cosigned", &o->cosigned, Msg("Print the newest one that a mirror has signed too"))
+      .Option(
+          "--covering", &o->covering,
+          Msg("Print the oldest kept one that covers this record, and that a mirror has signed"),
+          {.min = 1})
+      .Option("--evidence", &o->evidence, Msg("Print the checkpoints that show two histories"))
       .Shared({"--at"});
-  line->Add("rotate-keys", "Give your site's node new keys for signing checkpoints", RunRotateKeys,
-            o)
-      .Option("node", &o->node, "The node of your site", kRequired);
+  line->Add("rotate-keys", Msg("Give your site's node new keys for signing checkpoints"),
+            RunRotateKeys, o)
+      .Option("node", &o->node, Msg("The node of your site"), kRequired);
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -9,9 +9,10 @@
 #include "replicator/schema/percent.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct CompareOptions {
@@ -92,11 +93,12 @@ std::string WhatOf(const Json& package) {
   size_t shown = 0;
   for (const auto& [name, keys] : groups.items()) {
     if (!text.empty()) text += "; ";
-    if (++shown > kGroupsShown) return text + "and more";
+    if (++shown > kGroupsShown) return text + Say("and more");
     const size_t end = name.find('\n');
-    text += name.substr(0, end) + " " +
-            (keys.size() == 1 ? keys[0].get<std::string>() : FormatCount(keys.size()) + " rows") +
-            name.substr(end + 1);
+    text +=
+        name.substr(0, end) + " " +
+        (keys.size() == 1 ? keys[0].get<std::string>() : Say("{} rows", {CountMsg(keys.size())})) +
+        name.substr(end + 1);
   }
   return text;
 }
@@ -105,21 +107,20 @@ Result<Answer> RunComparePostgres(Context* context, const CompareOptions& option
   // Today is the date in the machine's time zone.
   const std::string date = options.date.empty() ? FormatTime(WallUs()).substr(0, 10) : options.date;
   if (!IsDate(date)) {
-    return context->WrongUsage("--date " + date + " is not a date", "such as 2026-11-24");
+    return WrongUsage(Msg("--date {} is not a date", {date}), Msg("such as 2026-11-24"));
   }
-  RETURN_IF_ERROR(CompletePackages(context));
+  ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   restore::Thresholds thresholds = restore::Thresholds::BuiltIn();
   if (const std::string& path = options.thresholds; !path.empty()) {
     ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
     ASSIGN_OR_RETURN(thresholds, restore::Thresholds::Parse(text, path));
   }
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
-  const restore::CompareOptions comparing{options.dsn, as_of, context->selected.source,
-                                          context->selected.packages};
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
+  const restore::CompareOptions comparing{options.dsn, as_of, context->selected.source, packages};
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   ASSIGN_OR_RETURN(
       const restore::CompareReport report,
-      restore::Compare(log.get(), comparing, ShowProgress("compare")).Prepend("compare"));
+      restore::Compare(log.get(), comparing, ShowProgress(Msg("compare"))).Prepend(Msg("compare")));
   return Answer{CompareJson(report, thresholds, date), CompareText,
                 report.Identical() ? kExitOk : kExitFailed};
 }
@@ -197,17 +198,18 @@ void Judge(const DocumentsOfMoment& found, std::vector<FileFinding>* findings) {
            (finding.state == FileState::kExtra && unreadable.contains(finding.path));
   });
   for (const documents::Trouble& trouble : found.unreadable) {
-    findings->push_back({trouble.package, trouble.path, FileState::kMissing, trouble.why});
+    findings->push_back(
+        {trouble.package, trouble.path, FileState::kMissing, trouble.why.English()});
   }
 }
 
 Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& options) {
-  ASSIGN_OR_RETURN(const DocumentsOfMoment found, ListDocumentsOfMoment(context));
+  ASSIGN_OR_RETURN(const DocumentsOfMoment found, context->Documents());
   ASSIGN_OR_RETURN(
       std::vector<FileFinding> findings,
       documents::CompareDocuments(found.documents, options.dir, context->selected.packages.empty(),
-                                  ShowProgress("compare documents"))
-          .Prepend("compare documents"));
+                                  ShowProgress(Msg("compare documents")))
+          .Prepend(Msg("compare documents")));
   Judge(found, &findings);
   Json json = FindingsJson(findings, found.referenced);
   const bool same = json["documents"]["identical"] == findings.size();
@@ -299,20 +301,22 @@ std::string CompareText(const Json& json) {
 
 void AddCompareCommands(CommandLine* line) {
   const auto o = std::make_shared<CompareOptions>();
-  line->Add("compare", "Compare a database or a directory with the log")
-      .Footer("Nothing is written. Exit code 0: identical; 1: not identical, or not compared.");
+  line->Add("compare", Msg("Compare a database or a directory with the log"))
+      .Footer(
+          Msg("Nothing is written. Exit code 0: identical; 1: not identical, or not compared."));
   line->Add("compare postgres",
-            "A PostgreSQL database: identical, differing, missing, extra, by package",
+            Msg("A PostgreSQL database: identical, differing, missing, extra, by package"),
             RunComparePostgres, o)
-      .Option("--dsn", &o->dsn, "The database to compare (libpq DSN)", kRequired)
+      .Option("--dsn", &o->dsn, Msg("The database to compare (libpq DSN)"), kRequired)
       .Option("--thresholds", &o->thresholds,
-              "Limits of direct procurement, TOML (default: as built in)")
-      .Option("--date", &o->date, "The day whose limits count, YYYY-MM-DD (default: today)")
+              Msg("Limits of direct procurement, TOML (default: as built in)"))
+      .Option("--date", &o->date, Msg("The day whose limits count, YYYY-MM-DD (default: today)"))
       .Shared({"--package", "--as-of", "--source", "--at"});
-  line->Add("compare documents", "A directory: identical, differing, missing, extra, by package",
+  line->Add("compare documents",
+            Msg("A directory: identical, differing, missing, extra, by package"),
             RunCompareDocuments, o)
-      .Option("--dir", &o->dir, "The directory to compare", kRequired)
+      .Option("--dir", &o->dir, Msg("The directory to compare"), kRequired)
       .Shared({"--package", "--as-of", "--source", "--at"});
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -11,46 +11,18 @@
 #include "proto/wire/identity.h"
 #include "replicator/health/alarms.h"
 #include "tools/kembarctl/cmd_archive.h"
-#include "tools/kembarctl/cmd_mapping.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/site/first_copy.h"
+#include "tools/site/mappings.h"
 #include "tools/status/log_view.h"
 #include "tools/status/verdict_facts.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct DoctorOptions {
   std::string dir = kConfigDir;
 };
-
-// A daemon that passes all its own checks still protects nothing while it does not run.
-Status CheckRunning(const std::string& program, const std::string& file) {
-  const bool agent = program == "kembar-agent";
-  if (!DaemonRuns(program, file)) {
-    return {Code::kPrecondition,
-            agent ? "the agent does not run, so it records nothing" : "the node does not run",
-            agent && CanProtect().ok() ? "sudo kembarctl protect"
-                                       : "sudo systemctl restart " + program};
-  }
-  if (!agent) return {};
-  ASSIGN_OR_RETURN(const AgentFile config, ReadAgentFile(file));
-  if (config.http.empty()) return {};
-  const Result<CopyState> state = AskAgent(config.http);
-  if (!state.ok()) {
-    return state.status().Prepend("the agent").WithHint("sudo systemctl restart kembar-agent");
-  }
-  if (!state->alarm.empty()) return {Code::kPrecondition, state->alarm, state->advice};
-  if (state->finished()) return {};
-  return {Code::kPrecondition, "the first copy is not finished",
-          "sudo kembarctl protect    (it shows the time that is left)"};
-}
-
-Json CheckJsonOf(const std::string& program, const std::string& what, const Status& result) {
-  Json check = {{"program", program}, {"what", what}, {"ok", result.ok()}};
-  if (!result.ok()) check.update({{"fault", result.message()}, {"hint", result.hint()}});
-  return check;
-}
 
 // Checks the operator's own certificate, because no daemon watches it.
 Status CheckOwnCertificate(const Context& context) {
@@ -58,21 +30,21 @@ Status CheckOwnCertificate(const Context& context) {
   if (alarms.empty()) return {};
   const Identity& self = *OwnIdentity();
   return {Code::kPrecondition,
-          context.globals.tls.certificate + " ends in " + alarms.front().values.front() +
-              " days, and then no command works any more",
-          "where the authority is kept: kembar-certificates person " + self.institution + " " +
-              self.name + " 365"};
+          Msg("{} ends in {} days, and then no command works any more",
+              {context.globals.tls.certificate, Msg::Finished(alarms.front().values.front())}),
+          Msg("where the authority is kept: kembar-certificates person {} {} 365",
+              {self.institution, self.name})};
 }
 
 // The verdict of the log; on a hub, that of its worst log.
 Result<LogVerdict> AskForVerdict(Context* context) {
   if (context->globals.node.empty()) {
-    return Status(Code::kPrecondition, "no site can be asked whether the data is safe");
+    return Status(Code::kPrecondition, Msg("no site can be asked whether the data is safe"));
   }
-  ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->Connect());
+  ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->handle.Connect());
   if (!context->globals.log.empty() || cluster->Logs().size() < 2) {
-    RETURN_IF_ERROR(context->Open());
-    return MakeLogView(cluster->nodes(), context->log()).verdict;
+    RETURN_IF_ERROR(context->handle.Open());
+    return MakeLogView(cluster->nodes(), context->handle.log()).verdict;
   }
   std::vector<LogVerdict> verdicts;
   for (const client::NodeView& node : cluster->nodes()) {
@@ -89,10 +61,10 @@ Result<LogVerdict> AskForVerdict(Context* context) {
 // The first lines of `doctor` for a server without faults. It may still protect nothing.
 std::string DoctorHeadline(const Result<LogVerdict>& asked, size_t passed) {
   const Language language = ReaderLanguage();
-  const std::string checks = Say("All {} checks of this server passed.", {FormatCount(passed)});
+  const std::string checks = Say("All {} checks of this server passed.", {CountMsg(passed)});
   if (!asked.ok()) {
     return SeverityWord(Severity::kUnknown, language) + ": " +
-           Printable(Say(asked.status().message())) + ".\n" + checks + "\n";
+           Printable(Say(asked.status().what())) + ".\n" + checks + "\n";
   }
   std::string text = SeverityWord(asked->severity, language) + ": " +
                      Printable(VerdictSentence(*asked, WallUs(), language)) + ".\n";
@@ -114,7 +86,7 @@ Answer WithVerdict(Context* context, Answer answer) {
   if (faultless) head = DoctorHeadline(asked, answer.json["passed"].get<size_t>());
   if (faultless && !verdict.reasons.empty()) {
     const Words& advice = InfoOf(verdict.reasons.front().condition).advice;
-    next = "\n" + NextText(std::string(advice.In(ReaderLanguage())));
+    next = "\n" + NextText(Say(advice));
   }
   answer.layout = [=, faults = answer.layout](const Json& json) {
     const std::string text = faults(json);
@@ -124,110 +96,58 @@ Answer WithVerdict(Context* context, Answer answer) {
   return answer;
 }
 
-// A daemon has written this fault or hint in English. It may be an alarm, or the advice for one.
-std::string FaultInWords(const std::string& english) {
-  const Language language = ReaderLanguage();
-  if (language == Language::kEnglish || english.empty()) return english;
-  std::string lower = english;
-  lower[0] = absl::ascii_tolower(static_cast<unsigned char>(lower[0]));
-  std::string text = Translate(lower, language);
-  for (const ConditionInfo& info : Conditions()) {
-    if (text != lower) break;
-    if (info.advice.english == lower) text = info.advice.indonesian;
-    if (const auto values = MatchText(info.sentence.english, lower)) {
-      text = Fill(info.sentence.indonesian, *values);
-    }
-  }
-  if (text == lower) return Translate(english, language);
-  if (lower != english) text[0] = absl::ascii_toupper(static_cast<unsigned char>(text[0]));
-  return text;
-}
-
-// Applies `layout` to a fault or a note in the reader's language. Its JSON stays English.
-Layout InReadersWords(Layout layout) {
-  return [layout = std::move(layout)](Json check) {
-    for (const char* key : {"fault", "warning", "hint"}) {
-      if (check.contains(key) && check[key].is_string()) {
-        check[key] = FaultInWords(check[key].get<std::string>());
-      }
-    }
-    return layout(check);
-  };
-}
-
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
-  Result<Json> daemons = CheckDaemons(options.dir);
-  const Json archive_checks = ArchiveChecks(options.dir);
+  const Result<std::vector<Check>> daemons = CheckDaemons(options.dir);
+  const std::vector<Check> of_archive = ArchiveChecks(options.dir);
   // A server may do nothing but write the archive.
-  if (daemons.status().code() == Code::kNotFound && !archive_checks.empty())
-    daemons = Json::array();
-  ASSIGN_OR_RETURN(Json checks, std::move(daemons));
-  for (const Json& check : archive_checks) checks.push_back(check);
-  for (const Json& check : MappingChecks(options.dir + "/agent.toml")) checks.push_back(check);
-  checks.push_back(CheckJsonOf("kembarctl", "certificate", CheckOwnCertificate(*context)));
+  if (daemons.status().code() != Code::kNotFound || of_archive.empty())
+    RETURN_IF_ERROR(daemons.status());
+  std::vector<Check> checks = daemons.ok() ? *daemons : std::vector<Check>();
+  checks.insert(checks.end(), of_archive.begin(), of_archive.end());
+  for (Check& check : MappingChecks(options.dir + "/agent.toml"))
+    checks.push_back(std::move(check));
+  checks.push_back(
+      {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
   return WithVerdict(context, FaultsOf(checks));
 }
 
 }  // namespace
 
-Result<Json> CheckDaemons(const std::string& dir) {
-  Json checks = Json::array();
-  for (const auto& [program, config] : kDaemons) {
-    const std::string file = dir + "/" + config;
-    std::error_code error;
-    if (!std::filesystem::exists(file, error)) continue;
-    ASSIGN_OR_RETURN(
-        const ProgramEnd ended,
-        RunProgram({{InstalledProgram(program), "--config", file, "--check", "--json"}}));
-    const Json found = Json::parse(ended.output, nullptr, false);
-    if (!found.is_array()) {
-      return Status(Code::kInternal,
-                    std::string(program) + " --check: " + ended.output + ended.errors);
-    }
-    for (const Json& check : found) checks.emplace_back(check)["program"] = program;
-    checks.push_back(CheckJsonOf(program, "running", CheckRunning(program, file)));
-  }
-  if (!checks.empty()) return checks;
-  return Status(Code::kNotFound,
-                "Kembar is not set up on this server: " + dir + " has no kembard.toml",
-                "sudo kembarctl init");
-}
-
-Answer FaultsOf(const Json& checks) {
+Answer FaultsOf(const std::vector<Check>& checks) {
   Json faults = Json::array(), notes = Json::array();
   // `key` is "fault", or "warning" for a risk that a check names although it passes.
-  const auto add = [](const Json& check, const char* key, Json* list) {
-    std::string text = check.value(key, "");
-    text[0] = absl::ascii_toupper(static_cast<unsigned char>(text[0]));
+  const auto add = [](const Check& check, const char* key, const Status& found, Json* list) {
+    if (found.ok()) return;
     list->push_back({{"number", list->size() + 1},
-                     {"program", check["program"]},
-                     {"what", check["what"]},
-                     {key, text},
-                     {"hint", check["hint"]}});
+                     {"program", check.program},
+                     {"what", check.what},
+                     {key, Capitalised(found.what())},
+                     {"hint", found.advice()}});
   };
-  for (const Json& check : checks) {
-    if (check["ok"] != true) add(check, "fault", &faults);
-    if (check.contains("warning")) add(check, "warning", &notes);
+  for (const Check& check : checks) {
+    add(check, "fault", check.result, &faults);
+    if (check.result.ok()) add(check, "warning", check.warning, &notes);
   }
   const Json json = {{"faults", faults},
                      {"count", faults.size()},
                      {"passed", checks.size() - faults.size()},
                      {"notes", notes}};
   const Layout hint = If("hint", Line("   {hint}"));
-  const Layout noted = Each("notes", InReadersWords(Stack({Line("\nNote: {warning}."), hint})));
+  const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
   if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
   return Answer{json,
                 Stack({Line("Warning: {count} faults, {passed} checks passed."),
-                       Each("faults", InReadersWords(Stack({Line("\n{number}. {fault}."), hint}))),
-                       noted, Line("\nNext: type the commands, then kembarctl doctor")}),
+                       Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted,
+                       Line("\nNext: type the commands, then kembarctl doctor")}),
                 kExitFailed};
 }
 
 void AddDoctorCommand(CommandLine* line) {
   const auto o = std::make_shared<DoctorOptions>();
-  line->Add("doctor", "Test Kembar on this server, and say what to type for each fault", RunDoctor,
-            o)
-      .Option("--dir", &o->dir, "Where the configuration is stored");
+  line->Add("doctor", Msg("Test Kembar on this server, and say what to type for each fault"),
+            RunDoctor, o)
+      .Is({.group = Group::kSetUp, .brief = Words("Test this server, and say what to type")})
+      .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

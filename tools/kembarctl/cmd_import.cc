@@ -19,7 +19,7 @@
 #include "tools/import/text.h"
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // ---- import ------------------------------------------------------------------------------------
@@ -42,7 +42,7 @@ class Importer {
 
   // Asks the log, and completes the drafts with what it holds. May reject more rows.
   Status Prepare() {
-    ASSIGN_OR_RETURN(node_, context_->Primary());
+    ASSIGN_OR_RETURN(node_, context_->handle.Primary());
     if (options_.manual()) {
       RETURN_IF_ERROR(ReadPackages(""));
       std::set<std::string> names;
@@ -58,7 +58,7 @@ class Importer {
     // the same positions, and the log takes each row once.
     for (const import::ImportFile& file : files_) {
       const std::string source = ImportSource(options_.name, file);
-      ASSIGN_OR_RETURN(const auto appender, context_->StartAppender(source, nullptr));
+      ASSIGN_OR_RETURN(const auto appender, context_->handle.StartAppender(source, nullptr));
       positions_[source] = appender->last_position();
     }
     RETURN_IF_ERROR(ReadKnown());
@@ -67,14 +67,14 @@ class Importer {
   }
 
   Status Append(const import::ImportFile& file, const ProgressFn& progress) {
-    ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context_->Follower());
-    documents::Uploader uploader(follower, {.timeout = context_->timeout()}, /*stop=*/{});
+    ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context_->handle.Follower());
+    documents::Uploader uploader(follower, {.timeout = context_->handle.timeout()}, /*stop=*/{});
     const auto upload = [&uploader](const Digest& digest, std::string bytes) {
       return uploader.Add(digest, std::move(bytes));
     };
     const std::string source = ImportSource(options_.name, file);
     const auto count = [this](const v1::AppendResponse&) { ++appended_; };
-    ASSIGN_OR_RETURN(const auto appender, context_->StartAppender(source, count));
+    ASSIGN_OR_RETURN(const auto appender, context_->handle.StartAppender(source, count));
     for (const import::RowDraft& row : file.drafts) {
       const uint64_t position = positions_[source] + row.row;
       if (!plan_.contains(&row) || position <= appender->last_position()) continue;
@@ -82,9 +82,9 @@ class Importer {
       if (!row.attachments.empty()) {
         ASSIGN_OR_RETURN(const std::string payload, DescribeRow(file, row, upload, &drafts));
         if (payload != row.payload) {
-          return {Code::kUnavailable, "an attachment changed while it was read"};
+          return {Code::kUnavailable, Msg("an attachment changed while it was read")};
         }
-        RETURN_IF_ERROR(uploader.Ensure().Prepend("attachments"));
+        RETURN_IF_ERROR(uploader.Ensure().Prepend(Msg("attachments")));
       }
       documents_ += drafts.size();
       drafts.push_back(ToDraft(row));
@@ -100,7 +100,7 @@ class Importer {
 
  private:
   Status ReadPackages(const std::string& prefix) {
-    const auto request = client::RequestFor<v1::ListPackagesRequest>(context_->log());
+    const auto request = client::RequestFor<v1::ListPackagesRequest>(context_->handle.log());
     const auto take = [&](const v1::ListPackagesResponse& answer) {
       for (const v1::Package& one : answer.packages()) {
         if (one.package().starts_with(prefix)) packages_[one.package()] = one;
@@ -108,12 +108,12 @@ class Importer {
       return true;
     };
     return client::ReadStream(node_->tender, &v1::Tender::Stub::ListPackages, request, take)
-        .Prepend("read what the log already holds");
+        .Prepend(Msg("read what the log already holds"));
   }
 
   // Reads the versions that the log holds of the items in the files.
   Status ReadKnown() {
-    auto request = client::RequestFor<v1::ListItemsRequest>(context_->log());
+    auto request = client::RequestFor<v1::ListItemsRequest>(context_->handle.log());
     request.set_package_prefix(import::CommonPackagePrefix(files_));
     request.set_versions_max(import::VersionsNeeded(files_));
     request.set_with_payload(options_.manual());
@@ -130,7 +130,8 @@ class Importer {
       versions.insert(versions.begin(), digest);  // the newest comes first
       return true;
     };
-    return client::ListItems(node_.get(), request, add).Prepend("read what the log already holds");
+    return client::ListItems(node_.get(), request, add)
+        .Prepend(Msg("read what the log already holds"));
   }
 
   // The log may hold a contract under a number with a pasted no-break space in it. Its row
@@ -161,7 +162,7 @@ class Importer {
       return Status();
     };
     RETURN_IF_ERROR(
-        client::ForEachLiving(node_.get(), context_->log(), {}, package, "release/", add));
+        client::ForEachLiving(node_.get(), context_->handle.log(), {}, package, "release/", add));
     std::ranges::sort(releases, {}, &import::RowDraft::row);
     return releases;
   }
@@ -212,7 +213,7 @@ class Importer {
       const auto entry = known_otherwise_.try_emplace(row->package, false);
       if (!entry.second) continue;
       bool& found = entry.first->second;
-      auto brief = client::ItemsRequest(context_->log(), {}, row->package);
+      auto brief = client::ItemsRequest(context_->handle.log(), {}, row->package);
       brief.set_with_payload(false);
       RETURN_IF_ERROR(client::ListItems(node_.get(), brief, [&found](const auto& version) {
         const std::string& item = version.item();
@@ -228,7 +229,7 @@ class Importer {
     std::string payload = row.payload;
     if (options_.manual()) {
       Json json = Json::parse(payload);
-      json["recorded_by"] = Context::Actor();
+      json["recorded_by"] = client::Actor();
       payload = Dump(json);
     }
     v1::Draft draft =
@@ -254,22 +255,18 @@ class Importer {
   uint64_t documents_ = 0;
 };
 
-std::string InReaderLanguage(std::string_view english) {
-  return import::ReasonIn(ReaderLanguage(), english);
-}
-
 // Prints the rejected rows or the notes of all files for people.
 void PrintReasons(const std::vector<import::ImportFile>& files,
-                  std::vector<import::Reject> import::ImportFile::*list, const char* heading,
+                  std::vector<import::Reject> import::ImportFile::*list, const Msg& heading,
                   size_t each_max) {
-  std::vector<Cells> table = {
-      {InReaderLanguage("FILE"), InReaderLanguage("ROW"), InReaderLanguage(heading)}};
+  std::vector<Cells> table = {{Say("FILE"), Say("ROW"), Say(heading)}};
   for (const import::ImportFile& file : files) {
-    for (import::ReasonLine& line : import::SumUp(file.*list, each_max, ReaderLanguage())) {
-      table.push_back({file.path, std::move(line.rows), std::move(line.text)});
+    for (import::ReasonLine& line : import::SumUp(file.*list, each_max)) {
+      table.push_back({file.path, std::move(line.rows), Say(line.text)});
     }
   }
-  if (table.size() > 1) Note(TableText(std::move(table), /*width=*/0));  // a reason is never cut
+  if (table.size() > 1)
+    NoteText(TableText(std::move(table), /*width=*/0));  // a reason is never cut
 }
 
 Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
@@ -277,28 +274,23 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
   std::vector<import::ImportFile> files;
   for (const std::string& path : options.files) {
     Result<import::ImportFile> file = ReadImportFile(options.format, path);
-    if (const Status status = file.status(); !status.ok()) {
-      return Status(status.code(), InReaderLanguage(status.message()),
-                    InReaderLanguage(status.hint()))
-          .Prepend(InReaderLanguage("nothing was imported"));
-    }
+    RETURN_IF_ERROR(file.status().Prepend(Msg("nothing was imported")));
     files.push_back(*std::move(file));
   }
   Importer importer(context, options, &files);
   RETURN_IF_ERROR(importer.Prepare());
-  ProgressFn progress = ShowProgress("import");
+  ProgressFn progress = ShowProgress(Msg("import"));
   uint64_t rows = 0;  // those that were not rejected
   for (const import::ImportFile& file : files) {
     rows += file.drafts.size();
     const Status status = importer.Append(file, progress);
     if (status.ok()) continue;
-    return status
-        .Prepend("import " + file.path + ", after " + std::to_string(importer.appended()) + " rows")
-        .WithHint("run the same import again: it continues where it stopped");
+    return status.Prepend(Msg("import {}, after {} rows", {file.path, importer.appended()}))
+        .WithHint(Msg("run the same import again: it continues where it stopped"));
   }
   progress = nullptr;  // erases its line
-  PrintReasons(files, &import::ImportFile::notes, "NOTE", kNotesListed);
-  PrintReasons(files, &import::ImportFile::rejected, "REJECTED BECAUSE", kRejectsListed);
+  PrintReasons(files, &import::ImportFile::notes, Msg("NOTE"), kNotesListed);
+  PrintReasons(files, &import::ImportFile::rejected, Msg("REJECTED BECAUSE"), kRejectsListed);
   Json rejected = Json::array();
   for (const import::ImportFile& file : files) {
     for (const import::Reject& one : file.rejected) {
@@ -310,15 +302,15 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
   Json json = {{"read", rows + bad}, {"appended", appended}, {"unchanged", rows - appended}};
   json["rejected"] = std::move(rejected);
   if (options.manual()) json["documents"] = importer.documents();
-  const std::string line = Fill("read {}, appended {}, unchanged {}, rejected {}",
-                                {FormatCount(rows + bad), FormatCount(appended),
-                                 FormatCount(rows - appended), FormatCount(bad)});
-  return Answer{std::move(json), Fixed(InReaderLanguage(line) + "\n"),
-                bad == 0 ? kExitOk : kExitFailed};
+
+  return Answer{
+      std::move(json),
+      Line("read {read}, appended {appended}, unchanged {unchanged}, rejected {rejected:size}"),
+      bad == 0 ? kExitOk : kExitFailed};
 } catch (const std::bad_alloc&) {
-  return Status(Code::kFull, InReaderLanguage("does not fit into the memory of this machine"),
-                InReaderLanguage("split it into smaller files"))
-      .Prepend("import");
+  return Status(Code::kFull, Msg("does not fit into the memory of this machine"),
+                Msg("split it into smaller files"))
+      .Prepend(Msg("import"));
 }
 
 // ---- manual list, manual entered ---------------------------------------------------------------
@@ -351,7 +343,7 @@ Result<Contracts> ReadContracts(client::NodeStubs* node, const std::string& log,
       return Status::Ok();
     };
     RETURN_IF_ERROR(client::ForEachLiving(node, log, {}, package, prefix, add)
-                        .Prepend("read manual procurement"));
+                        .Prepend(Msg("read manual procurement")));
   }
   std::erase_if(contracts, [](const auto& entry) { return entry.second.record.index() == 0; });
   return contracts;
@@ -372,14 +364,16 @@ Json ContractJson(const Contract& contract) {
 }
 
 Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  ASSIGN_OR_RETURN(const Contracts contracts, ReadContracts(node.get(), context->log(), ""));
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
+  ASSIGN_OR_RETURN(const Contracts contracts, ReadContracts(node.get(), context->handle.log(), ""));
   Json rows = Json::array();
   for (const auto& [key, contract] : contracts) {
     const v1::ItemVersion& record = contract.record;
     if (!Json::parse(record.payload(), nullptr, false).is_object()) {
-      Note(Printable("warning: item " + record.item() + " of package " + record.package() +
-                     " is not the record of a contract; see kembarctl package history"));
+      Note(
+          Msg("warning: item {} of package {} is not the record of a contract; see kembarctl "
+              "package history",
+              {record.item(), record.package()}));
     } else if (options.all || !contract.is_entered()) {
       rows.push_back(ContractJson(contract));
     }
@@ -392,16 +386,17 @@ Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
 }
 
 Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) {
-  ASSIGN_OR_RETURN(const auto node, context->Primary());
+  ASSIGN_OR_RETURN(const auto node, context->handle.Primary());
   ASSIGN_OR_RETURN(const Contracts contracts,
-                   ReadContracts(node.get(), context->log(), options.package));
+                   ReadContracts(node.get(), context->handle.log(), options.package));
   const std::string key =
       ManualItem(options.contract).substr(std::string_view(kManualPrefix).size());
   const auto found = contracts.find({options.package, key});
   if (found == contracts.end()) {
-    return Status(Code::kNotFound,
-                  "no contract " + options.contract + " is recorded in package " + options.package,
-                  "see kembarctl manual list --all");
+    return Status(
+        Code::kNotFound,
+        Msg("no contract {} is recorded in package {}", {options.contract, options.package}),
+        Msg("see kembarctl manual list --all"));
   }
   Json json = Json::parse(found->second.entered.payload(), nullptr, false);
   if (!json.is_object()) json = {{"spse_code", ""}};  // it was never entered
@@ -409,8 +404,9 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
   const bool changed = !found->second.is_entered() || json["spse_code"] != code;
   if (changed) {
     json = {
-        {"entered_by", Context::Actor()}, {"entered_at", JsonTime(WallUs())}, {"spse_code", code}};
-    RETURN_IF_ERROR(context->Put(options.package, kEnteredPrefix + key, Dump(json)).status());
+        {"entered_by", client::Actor()}, {"entered_at", JsonTime(WallUs())}, {"spse_code", code}};
+    RETURN_IF_ERROR(
+        context->handle.Put(options.package, kEnteredPrefix + key, Dump(json)).status());
   }
   json.update({{"package", options.package},
                {"contract_number", options.contract},
@@ -423,30 +419,31 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
 }  // namespace
 
 void AddImportCommands(CommandLine* line) {
-  const auto add = [line](const std::string& name, import::Format format, const char* about) {
+  const auto add = [line](const std::string& name, import::Format format, Words about) {
     const auto options = std::make_shared<ImportOptions>(ImportOptions{format, name});
     line->Add("import " + name, about, RunImport, options)
-        .Option("files", &options->files, "Files to import", kRequired);
+        .Option("files", &options->files, Msg("Files to import"), kRequired);
   };
   const auto o = std::make_shared<ManualOptions>();
-  line->Add("import", "Append the rows of files, each row once")
-      .Footer(
-          "All files are read and checked before anything is appended. A broken row is rejected,\n"
-          "the rest goes in, and the exit code is then 1. The same import, run again, appends\n"
-          "nothing. If two files differ, the one that is imported last counts.");
-  add("rup", import::Format::kRup, "SiRUP procurement plans: JSON, CSV or .xlsx");
-  add("ocds", import::Format::kOcds, "OCDS 1.1 releases and records: JSON");
-  add("isb", import::Format::kIsb, "LKPP's ISB exports of an SPSE: JSON, CSV or .xlsx");
+  line->Add("import", Msg("Append the rows of files, each row once"))
+      .Footer(Msg(
+          "All files are read and checked before anything is appended. A broken row is "
+          "rejected,\nthe rest goes in, and the exit code is then 1. The same import, run again, "
+          "appends\nnothing. If two files differ, the one that is imported last counts."));
+  add("rup", import::Format::kRup, Words("SiRUP procurement plans: JSON, CSV or .xlsx"));
+  add("ocds", import::Format::kOcds, Words("OCDS 1.1 releases and records: JSON"));
+  add("isb", import::Format::kIsb, Words("LKPP's ISB exports of an SPSE: JSON, CSV or .xlsx"));
   add("manual", import::Format::kManual,
-      "Procurement done by hand during an outage: CSV or .xlsx, see docs/manual-procurement.md");
-  line->Add("manual", "Procurement done by hand during an outage (import manual)");
-  line->Add("manual list", "List contracts that are not yet entered in SPSE", RunManualList, o)
-      .Option("--all", &o->all, "Also list contracts that are already entered")
+      Words("Procurement done by hand during an outage: CSV or .xlsx, see "
+            "docs/manual-procurement.md"));
+  line->Add("manual", Msg("Procurement done by hand during an outage (import manual)"));
+  line->Add("manual list", Msg("List contracts that are not yet entered in SPSE"), RunManualList, o)
+      .Option("--all", &o->all, Msg("Also list contracts that are already entered"))
       .Shared({"--at"});
-  line->Add("manual entered", "Mark one contract as entered in SPSE", RunManualEntered, o)
-      .Option("--package", &o->package, "The contract's package", kRequired)
-      .Option("--contract", &o->contract, "The contract's number", kRequired)
-      .Option("--spse-code", &o->spse_code, "The code that SPSE gave it");
+  line->Add("manual entered", Msg("Mark one contract as entered in SPSE"), RunManualEntered, o)
+      .Option("--package", &o->package, Msg("The contract's package"), kRequired)
+      .Option("--contract", &o->contract, Msg("The contract's number"), kRequired)
+      .Option("--spse-code", &o->spse_code, Msg("The code that SPSE gave it"));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -7,7 +7,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/recover/incidents.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct IncidentOptions {
@@ -37,15 +37,15 @@ std::string TextOfIncident(const Incident& incident) {
   if (!incident.examples.empty()) {
     std::string names;
     for (const std::string& name : incident.examples) names += (names.empty() ? "" : ", ") + name;
-    text += "  " + Say("The packages with the highest values: {}", {Printable(names)}) + "\n";
+    text += "  " + Say("The packages with the highest values: {}", {names}) + "\n";
   }
   if (!incident.end) return text + "  " + Say("It is open.") + "\n";
   const IncidentEnd& end = *incident.end;
   const std::string when = FormatMoment(end.time_us);
   return text + "  " +
-         (end.by.empty() ? Say("It ended at {}, because nothing was missing any more.", {when})
-                         : Say("It was closed at {} by {}: {}",
-                               {when, Printable(end.by), Printable(end.reason)})) +
+         (end.by.empty()
+              ? Say("It ended at {}, because nothing was missing any more.", {when})
+              : Say("It was closed at {} by {}: {}", {when, end.by, Msg::Finished(end.reason)})) +
          "\n";
 }
 
@@ -53,8 +53,8 @@ std::string TextOfIncident(const Incident& incident) {
 // again. So a loss without an incident is listed only if no agent can have written one in time.
 Result<Answer> RunIncidentList(Context* context) {
   constexpr int64_t kAgentNeedsUs = 90'000'000;
-  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(context));
-  const bool has_primary = context->cluster()->Primary(context->log()) != nullptr;
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(context->handle));
+  const bool has_primary = context->handle.cluster()->Primary(context->handle.log()) != nullptr;
   std::erase_if(all, [has_primary](const Incident& incident) {
     return incident.index == 0 && has_primary &&
            WallUs() - incident.last_good_time_us < kAgentNeedsUs;
@@ -70,22 +70,24 @@ Result<Answer> RunIncidentList(Context* context) {
 Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options) {
   const std::string& reason = context->selected.reason;
   if (reason.find_first_not_of(" \t") == std::string::npos) {
-    return context->WrongUsage("an incident is closed only with a reason",
-                               "say why the loss was intended: --reason TEXT");
+    return WrongUsage(Msg("an incident is closed only with a reason"),
+                      Msg("say why the loss was intended: --reason TEXT"));
   }
-  ASSIGN_OR_RETURN(std::vector<Incident> found, AllIncidents(context));
+  ASSIGN_OR_RETURN(std::vector<Incident> found, AllIncidents(context->handle));
   std::erase_if(found, [&](const Incident& incident) { return incident.id != options.id; });
   if (found.empty()) {
-    return Status(Code::kNotFound, "there is no incident " + options.id, "kembarctl incident list");
+    return Status(Code::kNotFound, Msg("there is no incident {}", {options.id}),
+                  Msg("kembarctl incident list"));
   }
   std::erase_if(found, [](const Incident& incident) { return incident.end.has_value(); });
   const Json answer = {{"id", options.id}, {"open", false}, {"closed_now", !found.empty()}};
   if (found.empty()) return Answer{answer, Line("Incident {id} was closed already.")};
-  for (const Incident& incident : found) Note(AlarmText(IncidentAlarm(incident), ReaderLanguage()));
-  RETURN_IF_ERROR(context->Confirm(
-      Say("The warm copies will then lose the same data. Type the id {} to go on:", {options.id}),
+  for (const Incident& incident : found) Note(AlarmMsg(IncidentAlarm(incident)));
+  RETURN_IF_ERROR(context->terminal.Confirm(
+      Msg("The warm copies will then lose the same data. Type the id {} to go on:", {options.id}),
       options.id));
-  for (const Incident& incident : found) RETURN_IF_ERROR(EndIncident(context, incident, reason));
+  for (const Incident& incident : found)
+    RETURN_IF_ERROR(EndIncident(context->handle, incident, reason));
   return Answer{answer, Line("Incident {id} is closed. The log keeps its history.")};
 }
 
@@ -107,19 +109,19 @@ Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& option
   constexpr int64_t kLongestS = int64_t{7} * 86'400;
   const std::optional<int64_t> for_s = ParseExpectedSeconds(options.duration);
   if (!for_s || *for_s > kLongestS) {
-    return context->WrongUsage("--for " + options.duration + " is not a duration of at most 7 days",
-                               "write for example --for 30m, --for 2h or --for 1d");
+    return WrongUsage(Msg("--for {} is not a duration of at most 7 days", {options.duration}),
+                      Msg("write for example --for 30m, --for 2h or --for 1d"));
   }
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->handle.BestNode());
   const std::string& source = context->selected.source;
-  const auto& sources = node->Log(context->log())->sources();
+  const auto& sources = node->Log(context->handle.log())->sources();
   const auto is_named = [&source](const v1::SourceStatus& one) { return one.source() == source; };
   if (!source.empty() && std::none_of(sources.begin(), sources.end(), is_named)) {
-    return Status(Code::kNotFound, "log " + context->log() + " has no source " + source,
-                  "kembarctl source list");
+    return Status(Code::kNotFound, Msg("log {} has no source {}", {context->handle.log(), source}),
+                  Msg("kembarctl source list"));
   }
-  const std::string payload = EncodeExpectation(*for_s, Context::Actor(), context->selected.reason);
-  RETURN_IF_ERROR(context->Put("-", ExpectationItem(source), payload).status());
+  const std::string payload = EncodeExpectation(*for_s, client::Actor(), context->selected.reason);
+  RETURN_IF_ERROR(context->handle.Put("-", ExpectationItem(source), payload).status());
   const Json answer = {{"source", OrNull(!source.empty(), source)},
                        {"seconds", *for_s},
                        {"until", JsonTime(WallUs() + *for_s * 1'000'000)}};
@@ -131,20 +133,22 @@ Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& option
 
 void AddIncidentCommands(CommandLine* line) {
   const auto o = std::make_shared<IncidentOptions>();
-  line->Add("incident", "A source has lost much at once")
-      .Footer("While an incident is open, the warm copies stay at its last good moment.");
-  line->Add("incident list", "List the incidents: what was lost, and the last good moment",
+  line->Add("incident", Msg("A source has lost much at once"))
+      .Is({.group = Group::kBadDay, .brief = Words("Large losses that Kembar has noticed")})
+      .Footer(Msg("While an incident is open, the warm copies stay at its last good moment."));
+  line->Add("incident list", Msg("List the incidents: what was lost, and the last good moment"),
             RunIncidentList)
       .Shared({"--at"});
-  line->Add("incident close", "Say that a loss was intended, so that the warm copies follow again",
+  line->Add("incident close",
+            Msg("Say that a loss was intended, so that the warm copies follow again"),
             RunIncidentClose, o)
-      .Option("id", &o->id, "The incident, as `incident list` names it", kRequired)
+      .Option("id", &o->id, Msg("The incident, as `incident list` names it"), kRequired)
       .Shared({"--reason"});
-  line->Add("incident expect", "Announce a clean-up, so that it raises no incident",
+  line->Add("incident expect", Msg("Announce a clean-up, so that it raises no incident"),
             RunIncidentExpect, o)
-      .Option("--for", &o->duration, "How long it takes: 30m, 2h or 1d; 0 ends the announcement",
-              kRequired)
+      .Option("--for", &o->duration,
+              Msg("How long it takes: 30m, 2h or 1d; 0 ends the announcement"), kRequired)
       .Shared({"--source", "--reason"});
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include <filesystem>
-#include <iostream>
 
 #include "node/service/config_file.h"
 #include "node/service/host.h"
@@ -19,36 +18,36 @@
 #include "tools/site/join.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/running_site.h"
-#include "tools/takeover/takeover.h"
+#include "tools/site/set_up.h"
+#include "tools/takeover/readiness.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 namespace fs = std::filesystem;
 
 constexpr uint16_t kPort = 7401;
-constexpr int64_t kStartMs = 120'000;  // how long to wait until both nodes answer
-// A script at a terminal knows only the questions about the site. It must not wait for ever.
+
 constexpr client::Millis kAnswerWait = std::chrono::minutes(2);
 
-struct InitOptions : NewSite {
-  std::string join, code, allowed;
-  bool hub = false;
-  bool alone = false;     // no other site and no log: both were lost, and the log comes from a copy
+struct InitOptions : SetUp {
+  std::string allowed;
   bool answered = false;  // somebody has answered a question
 };
 
 // Asks for a value unless its option was given. An empty answer accepts the proposal.
-Status AskFor(const Context& context, const std::string& question, const char* option,
+Status AskFor(const Context& context, const Msg& question, const char* option,
               const std::string& proposal, std::string* value, bool* answered) {
   if (!value->empty()) return {};
-  if (!context.globals.yes && ::isatty(STDIN_FILENO) == 1) {
-    std::cerr << Say(question) << (proposal.empty() ? ": " : " [" + proposal + "]: ") << std::flush;
-    *answered = std::getline(std::cin, *value).good();
+  *value = proposal;
+  if (context.terminal.CanAsk()) {
+    const Result<std::string> typed =
+        context.terminal.Ask(question, proposal, client::Deadline::Never().remaining());
+    *answered = typed.ok();
+    if (typed.ok()) *value = *typed;
   }
-  if (value->empty()) *value = proposal;
   if (!value->empty()) return {};
-  return {Code::kInvalid, Say("{} is missing", {option}), Say("see {}", {"kembarctl init --help"})};
+  return {Code::kInvalid, Msg("{} is missing", {option}), Msg("see {}", {"kembarctl init --help"})};
 }
 
 // The first address that other machines can reach, with Kembar's port.
@@ -70,8 +69,8 @@ std::string OwnAddress() {
 
 Status AskCode(const Context& context, InitOptions* site) {
   if (!site->join.empty()) {
-    RETURN_IF_ERROR(AskFor(context, "Code that the other site shows", "--code", "", &site->code,
-                           &site->answered));
+    RETURN_IF_ERROR(AskFor(context, Msg("Code that the other site shows"), "--code", "",
+                           &site->code, &site->answered));
   } else if (site->code.empty()) {
     site->code = NewJoinCode();
   }
@@ -80,114 +79,34 @@ Status AskCode(const Context& context, InitOptions* site) {
 }
 
 Status AskAll(Context* context, InitOptions* site) {
-  const auto ask = [&](const char* question, const char* option, const std::string& proposal,
+  const auto ask = [&](const Msg& question, const char* option, const std::string& proposal,
                        std::string* value) {
     return AskFor(*context, question, option, proposal, value, &site->answered);
   };
-  RETURN_IF_ERROR(
-      ask("This site", "--site", HostName().substr(0, HostName().find('.')), &site->site));
-  RETURN_IF_ERROR(
-      ask("Domain of its institution", "--institution", site->site + ".go.id", &site->institution));
-  RETURN_IF_ERROR(
-      ask("Address for the other site (HOST:PORT)", "--address", OwnAddress(), &site->address));
+  RETURN_IF_ERROR(ask(Msg("This site"), "--site",
+                      client::HostName().substr(0, client::HostName().find('.')), &site->site));
+  RETURN_IF_ERROR(ask(Msg("Domain of its institution"), "--institution", site->site + ".go.id",
+                      &site->institution));
+  RETURN_IF_ERROR(ask(Msg("Address for the other site (HOST:PORT)"), "--address", OwnAddress(),
+                      &site->address));
   if (!ParseHostPort(site->address).ok()) site->address = JoinHostPort(site->address, kPort);
-  RETURN_IF_ERROR(ParseHostPort(site->address).status().Prepend("--address"));
+  RETURN_IF_ERROR(ParseHostPort(site->address).status().Prepend(Msg("--address")));
   return AskCode(*context, site);
-}
-
-// SPSE is recognised by its usual paths.
-void FindUsualSources(Recorded* recorded) {
-  std::error_code error;
-  if (recorded->database.empty() && fs::exists(kSocketDir, error)) {
-    recorded->database = kUsualDatabase;
-  }
-  if (recorded->documents.empty() && fs::exists(kUsualUploads, error)) {
-    recorded->documents = kUsualUploads;
-  }
-}
-
-// Creates the log. Tries again until the node has started.
-Status CreateLog(const InitOptions& site, const v1::Site& other) {
-  const client::Deadline deadline = client::Deadline::After(client::Millis(kStartMs));
-  client::Backoff backoff(client::Millis(500), client::Millis(2'000));
-  const std::string primary = site.site + "=" + site.address;
-  const std::string mirror = other.name() + "=" + other.address();
-  while (true) {
-    Status made = RunToEnd({InstalledProgram("kembarctl"), "--node", site.address, "--tls-cert",
-                            "person-" + PersonName() + ".pem", "--tls-ca", "authorities.pem", "log",
-                            "create", site.log, "--primary", primary, "--mirror", mirror});
-    if (made.ok()) return made;
-    if (backoff.Wait(deadline)) continue;
-    return made.WithHint("when both nodes run: kembarctl log create " + site.log + " --primary " +
-                         primary + " --mirror " + mirror);
-  }
-}
-
-Result<Joined> MeetOtherSite(const InitOptions& site, const v1::Site& self) {
-  if (site.hub) return Joined();
-  if (site.alone) return Joined{{}, site.log.empty() ? site.site : site.log, {}};
-  if (!site.join.empty()) {
-    v1::Candidacy candidacy;
-    candidacy.set_new_log(site.log);
-    return JoinSite(site.join, site.code, self, candidacy);
-  }
-  const std::string log = site.log.empty() ? site.site : site.log;
-  JoinHost host{.self = self, .code = site.code};
-  host.on_listening = [&site] {
-    Note("At the other site, within an hour:  sudo kembarctl init --join {}", {site.address});
-    Note("It asks for this code:  {}", {site.code});
-  };
-  host.admit = [&log](const v1::Site& /*other*/, const v1::Candidacy& candidacy,
-                      v1::Welcome* /*welcome*/) -> Result<std::string> {
-    if (!candidacy.set_up()) return log;
-    return Status(Code::kPrecondition, "a server that is set up cannot join a new one",
-                  "at that server: sudo kembarctl invite NAME");
-  };
-  ASSIGN_OR_RETURN(const v1::Site other, WaitForSite(site.address, host, std::chrono::hours(1)));
-  return Joined{other, log, {}};
-}
-
-// Makes the certificates, meets the other site, writes the configuration, and starts the node.
-// Returns whether this site leads the log, and so has SPSE.
-Result<bool> SetUpSite(InitOptions* site, v1::Site* other) {
-  RETURN_IF_ERROR(MakeCertificates(*site));
-  v1::Site self;
-  self.set_name(site->site);
-  self.set_address(site->address);
-  ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile("authority.pem"));
-  self.set_authority(authority);
-  ASSIGN_OR_RETURN(const Joined joined, MeetOtherSite(*site, self));
-  *other = joined.site;
-  site->log = joined.log;
-  site->joins_hub = joined.welcome.hub();
-  const bool leads = site->join.empty() ? !site->hub && !site->alone
-                                        : joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
-  if (leads) FindUsualSources(&site->recorded);
-  RETURN_IF_ERROR(WriteConfiguration(*site, self, *other));
-  for (const v1::Site& third : joined.welcome.others()) {
-    RETURN_IF_ERROR(TrustSite(third, {.log = site->log}));
-  }
-  if (HasSystemd()) {
-    RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", "kembard"}));
-  } else {
-    Note("start kembard now");
-  }
-  if (leads) RETURN_IF_ERROR(CreateLog(*site, *other));
-  if (!leads && !site->hub) PrepareTakeover(site->dir, site->log);
-  return leads;
 }
 
 // Goes on with `protect`. The sites are joined in any case, so it is not a failure of `init` if
 // nobody agrees to the plan.
-Answer ProtectAfterJoin(const Context& context, const InitOptions& given, Json json) {
+Answer ProtectAfterJoin(Context* context, const InitOptions& given, const std::string& address,
+                        Json json) {
+  const client::LogHandle handle = context->handle.OfNodes(address);
   const Recorded named{given.recorded.database, given.recorded.documents, /*port=*/""};
-  const Result<Protection> agreed = AgreeOnProtection(context, named, kAnswerWait);
+  const Result<Protection> agreed = AgreeOnProtection(context, handle, named, kAnswerWait);
   if (!agreed.ok()) {
-    Note(agreed.status().ToString());
+    Note(agreed.status().Told());
     return {json, Stack({Line("Warning: SPSE is not protected yet."),
                          Fixed(NextText("sudo kembarctl protect"))})};
   }
-  const Result<Answer> done = Protect(*agreed);
+  const Result<Answer> done = ProtectAndCheck(context, *agreed);
   if (!done.ok())
     return {json, Fixed(NextText("sudo kembarctl protect")), kExitFailed, done.status()};
   json.update(done->json);
@@ -196,27 +115,30 @@ Answer ProtectAfterJoin(const Context& context, const InitOptions& given, Json j
 
 Result<Answer> RunInit(Context* context, const InitOptions& given) {
   if (given.alone && (given.hub || !given.recorded.empty())) {
-    return context->WrongUsage(Say("--alone excludes --hub, --database and --documents"),
-                               Say("see {}", {"kembarctl init --help"}));
+    return WrongUsage(Msg("--alone excludes --hub, --database and --documents"),
+                      Msg("see {}", {"kembarctl init --help"}));
   }
   InitOptions site = given;
   ::umask(022);  // the services must be able to read their configuration
   std::error_code error;
   site.dir = fs::absolute(site.dir, error).string();
   fs::create_directories(site.dir, error);
-  fs::current_path(site.dir, error);
-  if (error) return Status(Code::kIo, Say("cannot use {}", {site.dir}) + ": " + error.message());
-  if (fs::exists("kembard.toml") && !site.join.empty()) {
+
+  if (error)
+    return Status(Code::kIo,
+                  Msg("{}: {}", {Msg("cannot use {}", {site.dir}), ErrnoMsg(error.value())}));
+  if (fs::exists(site.dir + "/kembard.toml", error) && !site.join.empty()) {
     RETURN_IF_ERROR(AskCode(*context, &site));
     return JoinFromRunningSite(context, site.dir, site.join, site.code, site.allowed);
   }
-  if (fs::exists("kembard.toml")) {
-    return Status(Code::kExists, Say("this server is set up already: {}/kembard.toml", {site.dir}),
-                  Say("to test it: kembarctl doctor; to take another server in: kembarctl invite"));
+  if (fs::exists(site.dir + "/kembard.toml", error)) {
+    return Status(Code::kExists, Msg("this server is set up already: {}/kembard.toml", {site.dir}),
+                  Msg("to test it: kembarctl doctor; to take another server in: kembarctl invite"));
   }
   RETURN_IF_ERROR(AskAll(context, &site));
   v1::Site other;
-  ASSIGN_OR_RETURN(const bool leads, SetUpSite(&site, &other));
+  ASSIGN_OR_RETURN(const bool leads, SetUpSite(context->handle, &site, &other));
+  if (!leads && !site.hub) PrepareTakeover(site.dir, site.log, &context->terminal);
   if (site.hub) {
     return Answer{{{"site", site.site}, {"dir", site.dir}},
                   Stack({Line("{site} is a hub, and waits for its offices."),
@@ -233,7 +155,7 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
                      {"other", other.name()},
                      {"log", site.log},
                      {"dir", site.dir},
-                     {"page", PageAddressIn(".")}};
+                     {"page", PageAddressIn(site.dir)}};
   const Layout joined =
       Stack({Line("{site} and {other} are joined. Both hold the log {log}."),
              Line("The committee's page: {page}"),
@@ -245,8 +167,8 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
     const char* const next = may_protect ? "protect" : "doctor";
     return Answer{json, Stack({joined, Fixed(NextText(std::string("sudo kembarctl ") + next))})};
   }
-  Note("{} and {} are joined.", {site.site, other.name()});
-  Answer answer = ProtectAfterJoin(*context, given, json);
+  Note(Msg("{} and {} are joined.", {site.site, other.name()}));
+  Answer answer = ProtectAfterJoin(context, given, site.address, json);
   answer.layout = Stack({joined, answer.layout});
   return answer;
 }
@@ -255,49 +177,30 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
 
 void AddInitCommands(CommandLine* line) {
   const auto o = std::make_shared<InitOptions>();
-  line->Add("init", "Set up this server: the first site, or one that joins it", RunInit, o)
-      .Option("--join", &o->join, "The address that `init` or `invite` shows at the other site")
-      .Option("--hub", &o->hub, "Set up a hub, which has no log until it invites an office",
+  line->Add("init", Msg("Set up this server: the first site, or one that joins it"), RunInit, o)
+      .Is({.group = Group::kSetUp, .brief = Words("Set up this server, and join the other site")})
+      .Option("--join", &o->join,
+              Msg("The address that `init` or `invite` shows at the other site"))
+      .Option("--hub", &o->hub, Msg("Set up a hub, which has no log until it invites an office"),
               {.excludes = "--join"})
-      .Option("--alone", &o->alone, "All sites are lost: set up one, for a log from the archive",
+      .Option("--alone", &o->alone,
+              Msg("All sites are lost: set up one, for a log from the archive"),
               {.excludes = "--join"})
-      .Option("--code", &o->code, "The code that the first site shows (there: to choose it)")
-      .Option("--site", &o->site, "The name of this site, such as tebo")
-      .Option("--institution", &o->institution, "Its institution's domain, such as tebo.go.id")
-      .Option("--address", &o->address, "Where the other site reaches this server, HOST:PORT")
-      .Option("--id", &o->log, "The new log's name (default: the site's)")
-      .Option("--database", &o->recorded.database, "SPSE's database on this server")
-      .Option("--documents", &o->recorded.documents, "The folder with SPSE's documents")
-      .Option("--allow-institution", &o->allowed, "On a server that is set up: as for `invite`")
-      .Option("--data", &o->data, "Where the data is stored")
-      .Option("--dir", &o->dir, "Where the configuration is stored");
+      .Option("--code", &o->code, Msg("The code that the first site shows (there: to choose it)"))
+      .Option("--site", &o->site, Msg("The name of this site, such as tebo"))
+      .Option("--institution", &o->institution, Msg("Its institution's domain, such as tebo.go.id"))
+      .Option("--address", &o->address, Msg("Where the other site reaches this server, HOST:PORT"))
+      .Option("--id", &o->log, Msg("The new log's name (default: the site's)"))
+      .Option("--database", &o->recorded.database, Msg("SPSE's database on this server"))
+      .Option("--documents", &o->recorded.documents, Msg("The folder with SPSE's documents"))
+      .Option("--allow-institution", &o->allowed,
+              Msg("On a server that is set up: as for `invite`"))
+      .Option("--data", &o->data, Msg("Where the data is stored"))
+      .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
   AddInviteCommand(line);
   AddProtectCommand(line);
   AddDoctorCommand(line);
   AddSupportCommand(line);
 }
 
-Status UseSavedSites(const std::string& path, Globals* globals, bool drill) {
-  std::error_code error;
-  if (!fs::exists(path, error)) return {};
-  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
-  ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(text, path, {"[sites]"}));
-  Globals saved;
-  std::string drill_certificate;
-  RETURN_IF_ERROR(
-      file.One("sites").Read({{"node", &saved.node, kAnyText, "as --node"},
-                              {"here", &globals->here, kAnyText, "the node of this server"},
-                              {"tls-cert", &saved.tls.certificate, kAnyText, "as --tls-cert"},
-                              {"drill-cert", &drill_certificate, kAnyText, "for drill run"},
-                              {"tls-ca", &saved.tls.authorities, kAnyText, "as --tls-ca"}}));
-  // The primary may belong to another institution, where a person of this one may record nothing.
-  if (drill && ::access(drill_certificate.c_str(), R_OK) == 0) {
-    saved.tls.certificate = drill_certificate;
-  }
-  if (globals->node.empty()) globals->node = saved.node;
-  if (globals->tls.certificate.empty()) globals->tls.certificate = saved.tls.certificate;
-  if (globals->tls.authorities.empty()) globals->tls.authorities = saved.tls.authorities;
-  return {};
-}
-
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

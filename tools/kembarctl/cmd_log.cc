@@ -9,13 +9,12 @@
 #include "tools/import/amount.h"
 #include "tools/import/import.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/site/members.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // ---- log create, config set, member add|remove: nodes and protection ---------------------------
-
-constexpr client::Millis kMirrorWait{2'000};  // how long `log create` waits for each mirror
 
 struct ConfigOptions {
   std::string log, primary;
@@ -35,30 +34,8 @@ Status Apply(const ConfigOptions& options, Config* config) {
   }
   const size_t nodes = config->members.size() + config->left_out.size();
   if (config->sync_mirrors < nodes) return Status::Ok();
-  return {Code::kInvalid, "the log has " + std::to_string(nodes - 1) + " mirrors; --sync-mirrors " +
-                              std::to_string(config->sync_mirrors) + " is too many"};
-}
-
-// Checks that the node at this address has the name that the operator gave and does not hold the
-// log, and learns the identity of its data directory.
-Status Identify(client::NodeStubs* node, const std::string& log, client::Millis timeout,
-                Member* member) {
-  ASSIGN_OR_RETURN(const v1::StatusResponse status,
-                   Call(node->admin.get(), &v1::Admin::Stub::Status, v1::StatusRequest(), timeout,
-                        "ask " + member->address));
-  member->directory = DirectoryOf(status.node_uuid());
-  if (!client::IsSame(status.node(), member->name)) {
-    return {Code::kInvalid, "the node at " + member->address + " is called " + status.node() +
-                                ", not " + member->name};
-  }
-  member->name = status.node();
-  for (const v1::LogStatus& held : status.logs()) {
-    if (!client::IsSame(held.log(), log)) continue;
-    return {Code::kExists, "log " + held.log() + " exists on node " + member->name + " already",
-            "a new server needs only kembard: it fetches the log by itself (runbook, \"The server "
-            "comes back\")"};
-  }
-  return Status::Ok();
+  return {Code::kInvalid, Msg("the log has {} mirrors; --sync-mirrors {} is too many",
+                              {nodes - 1, config->sync_mirrors})};
 }
 
 Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
@@ -67,32 +44,15 @@ Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
   for (const std::string& text : options.mirrors) {
     ASSIGN_OR_RETURN(const Member mirror, ParseMember(text));
     if (config.Find(mirror.name) != nullptr) {
-      return Status(Code::kInvalid, "node " + mirror.name + " is named twice");
+      return Status(Code::kInvalid, Msg("node {} is named twice", {mirror.name}));
     }
     config.members.push_back(mirror);
   }
   RETURN_IF_ERROR(Apply(options, &config));
-  const Member& primary = config.members.front();
-  client::ChannelPool channels;
-  const auto node = channels.Get(primary.address);
-  for (Member& member : config.members) {
-    const bool mirror = &member != &primary;
-    const client::Millis wait = mirror ? kMirrorWait : context->timeout();
-    const Status status = Identify(channels.Get(member.address).get(), options.log, wait, &member);
-    if (status.ok()) continue;
-    if (!mirror || member.directory != 0) return status;
-    // The primary records the mirror's data directory after the mirror has caught up.
-    Note("note: mirror " + member.name + " cannot be asked yet: " + status.message());
-  }
-  auto request = client::RequestFor<v1::ConfigRequest>(options.log);
-  request.set_actor(Context::Actor());
-  request.set_reason(context->ReasonOr("created"));
-  ToProto(config, request.mutable_config());
   ASSIGN_OR_RETURN(const v1::OrderResponse created,
-                   Call(node->admin.get(), &v1::Admin::Stub::CreateLog, request, context->timeout(),
-                        "create log " + options.log));
+                   CreateLog(context->handle, options.log, context->ReasonOr("created"), &config));
   return Answer{{{"log", options.log},
-                 {"primary", primary.name},
+                 {"primary", config.members.front().name},
                  {"epoch", EpochNumber(created.epoch())},
                  {"index", created.index()}},
                 Line("log {log} is created; its primary is {primary}")};
@@ -100,10 +60,10 @@ Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
 
 // The log's configuration, as its primary has it.
 Result<Config> PresentConfig(Context* context) {
-  RETURN_IF_ERROR(context->Open());
-  const std::string& log = context->log();
+  RETURN_IF_ERROR(context->handle.Open());
+  const std::string& log = context->handle.log();
   ASSIGN_OR_RETURN(const client::NodeView* view,
-                   context->cluster()->WaitForPrimary(log, context->deadline()));
+                   context->handle.cluster()->WaitForPrimary(log, context->handle.deadline()));
   Config config;
   RETURN_IF_ERROR(FromProto(view->Log(log)->control().config(), &config));
   return config;
@@ -111,14 +71,15 @@ Result<Config> PresentConfig(Context* context) {
 
 // `what` is recorded as the reason if the operator gives none.
 Result<Answer> Change(Context* context, const Config& config, const std::string& what) {
-  ASSIGN_OR_RETURN(const auto primary, context->Primary());
-  auto request = client::RequestFor<v1::ConfigRequest>(context->log());
+  ASSIGN_OR_RETURN(const auto primary, context->handle.Primary());
+  auto request = client::RequestFor<v1::ConfigRequest>(context->handle.log());
   ToProto(config, request.mutable_config());
-  request.set_actor(Context::Actor());
+  request.set_actor(client::Actor());
   request.set_reason(context->ReasonOr(what));
-  ASSIGN_OR_RETURN(const v1::OrderResponse changed,
-                   Call(primary->admin.get(), &v1::Admin::Stub::ChangeConfig, request,
-                        context->timeout(), "change log " + context->log()));
+  ASSIGN_OR_RETURN(
+      const v1::OrderResponse changed,
+      client::Call(primary->admin.get(), &v1::Admin::Stub::ChangeConfig, request,
+                   context->handle.timeout(), Msg("change log {}", {context->handle.log()})));
   return Answer{{{"index", changed.index()},
                  {"mode", ModeName(config.mode)},
                  {"sync_mirrors", config.sync_mirrors},
@@ -130,16 +91,17 @@ Result<Answer> Change(Context* context, const Config& config, const std::string&
 
 Result<Answer> RunSet(Context* context, const ConfigOptions& options) {
   if (options.mode.empty() && options.sync_mirrors == 0 && options.solo_after_s == 0) {
-    return context->WrongUsage("there is nothing to change",
-                               "give --mode, --sync-mirrors or --solo-after");
+    return WrongUsage(Msg("there is nothing to change"),
+                      Msg("give --mode, --sync-mirrors or --solo-after"));
   }
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
   const bool was_strict = config.mode == Mode::kMaxProtection;
   RETURN_IF_ERROR(Apply(options, &config));
   const std::string mode(ModeName(config.mode));
   if (was_strict && config.mode != Mode::kMaxProtection) {
-    const std::string warning = "In " + mode + " acknowledged records can be lost with one site.";
-    RETURN_IF_ERROR(context->Confirm(warning + " Type the mode's name to continue:", mode));
+    const Msg warning = Msg("In {} acknowledged records can be lost with one site.", {mode});
+    RETURN_IF_ERROR(
+        context->terminal.Confirm(Msg("{} Type the mode's name to continue:", {warning}), mode));
   }
   return Change(context, config, "config set");
 }
@@ -147,9 +109,9 @@ Result<Answer> RunSet(Context* context, const ConfigOptions& options) {
 Result<Answer> RunAddMember(Context* context, const ConfigOptions& options) {
   ASSIGN_OR_RETURN(Member member, ParseMember(options.member));
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
-  member.name = context->cluster()->NameOf(member.name);
+  member.name = context->handle.cluster()->NameOf(member.name);
   if (config.HasMember(member.name)) {
-    return Status(Code::kExists, "node " + member.name + " is a member already");
+    return Status(Code::kExists, Msg("node {} is a member already", {member.name}));
   }
   // The primary makes the node a member as soon as the node holds all records.
   std::erase_if(config.left_out, [&](const Member& m) { return m.name == member.name; });
@@ -159,11 +121,12 @@ Result<Answer> RunAddMember(Context* context, const ConfigOptions& options) {
 
 Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
-  const std::string name = context->cluster()->NameOf(options.member);
+  const std::string name = context->handle.cluster()->NameOf(options.member);
   if (config.Find(name) == nullptr) {
-    return Status(Code::kNotFound, "node " + name + " does not belong to log " + context->log());
+    return Status(Code::kNotFound,
+                  Msg("node {} does not belong to log {}", {name, context->handle.log()}));
   }
-  RETURN_IF_ERROR(context->Confirm("Type the name of the site to remove:", name));
+  RETURN_IF_ERROR(context->terminal.Confirm(Msg("Type the name of the site to remove:"), name));
   const auto is_it = [&](const Member& member) { return member.name == name; };
   std::erase_if(config.members, is_it);
   std::erase_if(config.left_out, is_it);
@@ -184,22 +147,21 @@ struct RecordOptions {
 Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
   Result<std::string> read = import::ReadInput(options.file, kPayloadBytesMax);
   if (read.status().code() == Code::kInvalid) {
-    return read.status().WithHint("a record holds at most " + std::to_string(kPayloadBytesMax) +
-                                  " bytes");
+    return read.status().WithHint(Msg("a record holds at most {} bytes", {kPayloadBytesMax}));
   }
   ASSIGN_OR_RETURN(std::string payload, std::move(read));
   // Programs give the value as a decimal. A person may have meant thousands.
   if (IsDecimal(options.value) && !import::ReadAmount(options.value).ok()) {
-    Note("note: the dot in --value " + options.value + " is a decimal point");
+    Note(Msg("note: the dot in --value {} is a decimal point", {options.value}));
   }
   v1::Draft draft =
       client::MakeDraft(v1::RECORD_KIND_PUT, options.package, options.item, std::move(payload));
   draft.set_title(options.title);
   draft.set_value(options.value);
   draft.set_unit(options.unit);
-  const std::string source = options.source.empty() ? Context::OwnSource() : options.source;
+  const std::string source = options.source.empty() ? client::OwnSource() : options.source;
   ASSIGN_OR_RETURN(const v1::AppendResponse answer,
-                   context->Append(std::move(draft), source, options.position));
+                   context->handle.Append(std::move(draft), source, options.position));
   return Answer{{{"index", answer.index()},
                  {"epoch", EpochNumber(answer.epoch())},
                  {"sites", answer.sites()},
@@ -214,23 +176,23 @@ Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
 // when nothing arrives for the timeout.
 Result<Answer> RunRead(Context* context, const RecordOptions& options) {
   const Layout line = Line("{index}  {time:time}  {kind}  {package} / {item}");
-  RETURN_IF_ERROR(context->Open());
-  auto request = client::RequestFor<v1::ReadRequest>(context->log());
+  RETURN_IF_ERROR(context->handle.Open());
+  auto request = client::RequestFor<v1::ReadRequest>(context->handle.log());
   request.set_from(std::max<uint64_t>(options.from, 1));
   request.set_to(options.to);
   client::Backoff backoff;
-  client::Deadline give_up = context->deadline();
+  client::Deadline give_up = context->handle.deadline();
   const auto take = [&](const v1::Record& record) {
     const Json json = RecordJson(record);
     Print(context->globals.output == "table" ? line(json) : Dump(json) + "\n");
     if (options.follow) std::fflush(stdout);
     request.set_from(record.index() + 1);
-    give_up = context->deadline();
+    give_up = context->handle.deadline();
     backoff.Reset();
     return std::ferror(stdout) == 0 && record.index() != options.to;
   };
   while (true) {
-    Result<std::shared_ptr<client::NodeStubs>> node = context->Reader();
+    Result<std::shared_ptr<client::NodeStubs>> node = context->handle.Reader();
     Status status = node.status();
     if (node.ok()) {
       const int64_t begun_ns = MonoNs();
@@ -238,78 +200,66 @@ Result<Answer> RunRead(Context* context, const RecordOptions& options) {
       status = read(node->get(), request, client::Deadline::Never(), take);
       // A quiet log may be silent for hours, so the timeout starts when the connection breaks.
       const bool was_connected = SecondsSince(begun_ns) > context->globals.timeout_s;
-      if (was_connected) give_up = context->deadline();
+      if (was_connected) give_up = context->handle.deadline();
     }
     if (status.ok()) return Answer{};
     if (!IsRetryable(status.code()) || !backoff.Wait(give_up)) {
-      return status.Prepend("read log " + request.log() + " from " +
-                            std::to_string(request.from()));
+      return status.Prepend(Msg("read log {} from {}", {request.log(), request.from()}));
     }
-    context->cluster()->Refresh().IgnoreError();
+    context->handle.cluster()->Refresh().IgnoreError();
   }
 }
 
 }  // namespace
 
-Result<Member> ParseMember(std::string_view text) {
-  const std::string_view name = text.substr(0, text.find('='));
-  const std::string_view address = text.substr(std::min(name.size() + 1, text.size()));
-  const Result<HostPort> parsed = ParseHostPort(address);
-  if (name.empty() || text.find_first_of(" \t,") != text.npos || !parsed.ok() ||
-      parsed->port == 0) {
-    return Status(Code::kInvalid, "\"" + std::string(text) + "\" is not NAME=HOST:PORT",
-                  "for example tebo=10.1.2.3:7301");
-  }
-  return Member{.name = std::string(name), .address = std::string(address)};
-}
-
 void AddLogCommands(CommandLine* line) {
   const auto c = std::make_shared<ConfigOptions>();
   const auto r = std::make_shared<RecordOptions>();
   const auto add_protection = [line, c] {
-    line->Option("--mode", &c->mode, "Protection mode (a new log: max-protection)",
+    line->Option("--mode", &c->mode, Msg("Protection mode (a new log: max-protection)"),
                  {.choices = {"max-protection", "max-availability", "max-performance"}})
         .Option("--sync-mirrors", &c->sync_mirrors,
-                "Mirrors that must hold a record before it is acknowledged (a new log: 1)",
+                Msg("Mirrors that must hold a record before it is acknowledged (a new log: 1)"),
                 {.min = 1, .max = 1'000})
         .Option("--solo-after", &c->solo_after_s,
-                "max-availability: seconds until the primary works alone (a new log: 30)",
+                Msg("max-availability: seconds until the primary works alone (a new log: 30)"),
                 {.min = 1, .max = 86'400})
         .Shared({"--reason"});
   };
-  line->Add("log", "List the logs, read one, create or remove one");
-  line->Add("log create", "Create a log on a primary and its mirrors", RunCreate, c)
-      .Option("id", &c->log, "The log's name, such as lpse-tebo", kRequired)
-      .Option("--primary", &c->primary, "NAME=HOST:PORT", kRequired)
-      .Option("--mirror", &c->mirrors, "NAME=HOST:PORT; may be repeated",
+  line->Add("log", Msg("List the logs, read one, create or remove one"));
+  line->Add("log create", Msg("Create a log on a primary and its mirrors"), RunCreate, c)
+      .Option("id", &c->log, Msg("The log's name, such as lpse-tebo"), kRequired)
+      .Option("--primary", &c->primary, Msg("NAME=HOST:PORT"), kRequired)
+      .Option("--mirror", &c->mirrors, Msg("NAME=HOST:PORT; may be repeated"),
               {.required = true, .one_value = true});
   add_protection();
-  line->Add("log read", "Print committed records, one JSON object each", RunRead, r)
-      .Option("--from", &r->from, "First index")
-      .Option("--to", &r->to, "Last index (default: the last committed)")
-      .Option("--follow", &r->follow, "Wait for new records and print them")
+  line->Add("log read", Msg("Print committed records, one JSON object each"), RunRead, r)
+      .Option("--from", &r->from, Msg("First index"))
+      .Option("--to", &r->to, Msg("Last index (default: the last committed)"))
+      .Option("--follow", &r->follow, Msg("Wait for new records and print them"))
       .Shared({"--at"});
-  line->Add("append", "Append one item of a package from a file", RunAppend, r)
-      .Option("--package", &r->package, "The package, such as tender/2612639", kRequired)
-      .Option("--item", &r->item, "The item inside the package", kRequired)
-      .Option("--file", &r->file, "Its content; - reads standard input", kRequired)
-      .Option("--title", &r->title, "The package's title")
-      .Option("--value", &r->value, "The package's value in rupiah, 999995334.78")
-      .Option("--unit", &r->unit, "The work unit (satuan kerja) that buys it")
-      .Option("--source", &r->source, "Who appends (default kembarctl/USER@HOST)")
-      .Option("--position", &r->position,
-              "Its position, which must grow; a repeated one is not appended (default: the clock)",
-              {.min = 1, .needs = "--source"});
-  line->Add("config", "Change a log's protection while it runs");
-  line->Add("config set", "Change the protection mode and its numbers", RunSet, c);
+  line->Add("append", Msg("Append one item of a package from a file"), RunAppend, r)
+      .Option("--package", &r->package, Msg("The package, such as tender/2612639"), kRequired)
+      .Option("--item", &r->item, Msg("The item inside the package"), kRequired)
+      .Option("--file", &r->file, Msg("Its content; - reads standard input"), kRequired)
+      .Option("--title", &r->title, Msg("The package's title"))
+      .Option("--value", &r->value, Msg("The package's value in rupiah, 999995334.78"))
+      .Option("--unit", &r->unit, Msg("The work unit (satuan kerja) that buys it"))
+      .Option("--source", &r->source, Msg("Who appends (default kembarctl/USER@HOST)"))
+      .Option(
+          "--position", &r->position,
+          Msg("Its position, which must grow; a repeated one is not appended (default: the clock)"),
+          {.min = 1, .needs = "--source"});
+  line->Add("config", Msg("Change a log's protection while it runs"));
+  line->Add("config set", Msg("Change the protection mode and its numbers"), RunSet, c);
   add_protection();
-  line->Add("member", "Add a mirror to a log, or remove one");
-  line->Add("member add", "Add a mirror; it counts when it holds all records", RunAddMember, c)
-      .Option("member", &c->member, "NAME=HOST:PORT", kRequired)
+  line->Add("member", Msg("Add a mirror to a log, or remove one"));
+  line->Add("member add", Msg("Add a mirror; it counts when it holds all records"), RunAddMember, c)
+      .Option("member", &c->member, Msg("NAME=HOST:PORT"), kRequired)
       .Shared({"--reason"});
-  line->Add("member remove", "Remove a mirror", RunRemoveMember, c)
-      .Option("name", &c->member, "Its name", kRequired)
+  line->Add("member remove", Msg("Remove a mirror"), RunRemoveMember, c)
+      .Option("name", &c->member, Msg("Its name"), kRequired)
       .Shared({"--reason"});
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

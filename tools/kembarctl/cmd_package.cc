@@ -17,11 +17,14 @@
 #include "tools/client/needs.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
+#include "tools/recover/package_names.h"
 #include "tools/recover/package_past.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 std::string PackageStateText(v1::PackageState state) {
@@ -66,10 +69,10 @@ Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
 // Creates a request for the package that the operator has typed, at the moment of --as-of.
 template <class Request>
 Result<Request> Prepare(Context* context, const std::string& typed) {
-  RETURN_IF_ERROR(context->Open());
-  auto request = client::RequestFor<Request>(context->log());
-  ASSIGN_OR_RETURN(*request.mutable_package(), CompletePackage(context, typed));
-  ASSIGN_OR_RETURN(*request.mutable_as_of(), AsOf(context));
+  RETURN_IF_ERROR(context->handle.Open());
+  auto request = client::RequestFor<Request>(context->handle.log());
+  ASSIGN_OR_RETURN(*request.mutable_package(), CompletePackage(context->handle, typed));
+  ASSIGN_OR_RETURN(*request.mutable_as_of(), context->AsOf());
   return request;
 }
 
@@ -97,8 +100,8 @@ Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter
 }
 
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(std::vector<v1::Package> packages, log->Packages(as_of));
   return ListAnswer(std::move(packages), filter);
 }
@@ -111,15 +114,15 @@ constexpr const char* kBidTables[] = {"public.peserta", "ekontrak.peserta_nonlel
 
 // Finds the packages in which a row or a manual contract contains the text.
 Result<std::set<std::string>> FindInside(Context* context, const std::string& text) {
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   std::set<std::string> packages;
   const auto list = [&](const std::string& prefix, auto take) {
     const auto each = [&](const v1::ItemVersion& item) {
       if (take(item)) packages.insert(item.package());
       return Status::Ok();
     };
-    return client::ForEachLiving(node.get(), context->log(), as_of, "", prefix, each);
+    return client::ForEachLiving(node.get(), context->handle.log(), as_of, "", prefix, each);
   };
   for (const char* table : kTenderTables) {
     const std::string item = kRowPrefix + std::string(table) + "/" + text;
@@ -146,7 +149,7 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
 // Finds the packages that have had a tender with this code, although its row is deleted.
 Result<std::set<std::string>> FindDeletedTender(Context* context, const v1::AsOf& as_of,
                                                 const std::string& code) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   std::set<std::string> packages;
   for (const char* table : kTenderTables) {
     const std::string item = kRowPrefix + std::string(table) + "/" + code;
@@ -154,8 +157,8 @@ Result<std::set<std::string>> FindDeletedTender(Context* context, const v1::AsOf
       if (row.item() == item) packages.insert(row.package());
       return true;
     };
-    RETURN_IF_ERROR(
-        client::ListItems(node.get(), client::ItemsRequest(context->log(), as_of, "", item), take));
+    RETURN_IF_ERROR(client::ListItems(
+        node.get(), client::ItemsRequest(context->handle.log(), as_of, "", item), take));
   }
   return packages;
 }
@@ -168,8 +171,8 @@ Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
     ASSIGN_OR_RETURN(answer, RunPackageList(context, {.packages = inside}));
   }
   if (!answer.json.empty()) return answer;
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
-  ASSIGN_OR_RETURN(const auto deleted, DeletedPackages(context, as_of));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
+  ASSIGN_OR_RETURN(const auto deleted, DeletedPackages(context->handle, as_of));
   answer = ListAnswer(deleted, filter);
   ASSIGN_OR_RETURN(const auto had_it, FindDeletedTender(context, as_of, filter.text));
   if (answer.json.empty() && !had_it.empty()) {
@@ -178,12 +181,12 @@ Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
     answer = ListAnswer(deleted, {.packages = had_it});
   }
   if (!answer.json.empty()) {
-    Note(Say("This list has packages that were deleted in SPSE."));
+    Note(Msg("This list has packages that were deleted in SPSE."));
     return answer;
   }
   return Status(Code::kNotFound,
-                "no package has \"" + filter.text + "\" in its code, title, unit or vendor",
-                "try one word of the title. Done on paper? kembarctl import manual FILE.csv");
+                Msg("no package has \"{}\" in its code, title, unit or vendor", {filter.text}),
+                Msg("try one word of the title. Done on paper? kembarctl import manual FILE.csv"));
 }
 
 // ---- package show ------------------------------------------------------------------------------
@@ -224,7 +227,7 @@ Json StoredIn(const Json& sites, const std::string& document) {
 
 // Adds the details of each document's file (not of its record), and the sites that store it.
 Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* json) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   std::vector<documents::Trouble> unreadable;  // the package's state already shows them
   ASSIGN_OR_RETURN(const auto placed,
                    documents::ListDocuments(node.get(), request.log(), request.as_of(),
@@ -291,8 +294,8 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
     if (sites.size() == asked.size() && !file.value("flaw", "").ends_with("differs")) ++whole;
     if (sites.empty() && IsDocument(name)) nowhere = Printable(file["name"].get<std::string>());
   }
-  const std::vector<std::string> counts = {FormatCount(whole), FormatCount(files.size()),
-                                           ListSites(asked)};
+  const std::initializer_list<Msg::Value> counts = {CountMsg(whole), CountMsg(files.size()),
+                                                    ListSites(asked)};
   std::string text = files.empty() ? Say("This package has no documents.")
                      : json["state"] == "complete"
                          ? Say("Whole: {} of {} documents are stored in {}.", counts)
@@ -318,21 +321,23 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
 Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   ASSIGN_OR_RETURN(auto request, Prepare<v1::ShowPackageRequest>(context, options.package));
   request.set_with_payload(options.payload);
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  ASSIGN_OR_RETURN(const auto shown,
-                   ReadPackage(*node, request).Prepend("show package " + request.package()));
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
+  ASSIGN_OR_RETURN(
+      const auto shown,
+      ReadPackage(*node, request).Prepend(Msg("show package {}", {request.package()})));
   Json json = PackageJson(shown.package());
   json["items"] =
       ListOf(shown.items(), [&](const auto& item) { return ItemJson(item, options.payload); });
   json.update({{"rows", shown.package().items()}, {"sites", Json::array()}});
   request.set_with_payload(false);
-  for (const client::NodeView& view : client::OfLog(context->cluster()->nodes(), request.log())) {
-    json["sites"].push_back(AskSite(context->cluster(), view, request));
+  for (const client::NodeView& view :
+       client::OfLog(context->handle.cluster()->nodes(), request.log())) {
+    json["sites"].push_back(AskSite(context->handle.cluster(), view, request));
   }
   AddNeededDocuments(shown, &json);
   RETURN_IF_ERROR(AddFiles(context, request, &json));
-  const Result<Json> deleted = DeletionJson(context, request.package(), request.as_of());
-  if (!deleted.ok()) Note("warning: " + deleted.status().message());
+  const Result<Json> deleted = DeletionJson(context->handle, request.package(), request.as_of());
+  if (!deleted.ok()) Note(Msg("warning: {}", {deleted.status().what()}));
   json["deleted"] = deleted.ok() ? *deleted : Json();
   const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown)](
                         const Json& all) { return ShowText(all, caveat, flaws); };
@@ -343,10 +348,10 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
 
 Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
   ASSIGN_OR_RETURN(auto request, Prepare<v1::PackageHistoryRequest>(context, options.package));
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(const auto history,
                    client::ReadWhole(node->tender, &v1::Tender::Stub::PackageHistory, request)
-                       .Prepend("history of package " + request.package()));
+                       .Prepend(Msg("history of package {}", {request.package()})));
   return Answer{ListOf(history.records(), RecordJson),
                 Rows("RECORD {index:plain} | TIME {time:time} | KIND {kind} | ITEM {item} | "
                      "SOURCE {source}")};
@@ -374,28 +379,31 @@ Result<Answer> ShowPackage(Context* context, const std::string& package) {
 void AddPackageCommands(CommandLine* line) {
   const auto filter = std::make_shared<PackageFilter>();
   const auto o = std::make_shared<ShowOptions>();
-  constexpr char kCodeHelp[] = "Its code, such as 10074391000 or paket/10074391000";
-  line->Add("package", "Show tender packages, now or at an earlier time");
-  line->Add("package list", "All packages with title, value and state", RunPackageList, filter)
-      .Option("--state", &filter->states, "Only packages in this state; may be repeated",
+  constexpr Words kCodeHelp("Its code, such as 10074391000 or paket/10074391000");
+  line->Add("package", Msg("Show tender packages, now or at an earlier time"))
+      .Is({.group = Group::kEveryDay, .brief = Words("Is a package whole?")});
+  line->Add("package list", Msg("All packages with title, value and state"), RunPackageList, filter)
+      .Option("--state", &filter->states, Msg("Only packages in this state; may be repeated"),
               {.choices = {"complete", "incomplete", "at-risk", "unproven"}})
       .Option("--min-value", &filter->min_value,
-              "Only packages worth at least this many rupiah, such as 50,000,000,000",
+              Msg("Only packages worth at least this many rupiah, such as 50,000,000,000"),
               {.amount = true})
-      .Option("--unit", &filter->unit, "Only packages of work units with this text in the name")
+      .Option("--unit", &filter->unit,
+              Msg("Only packages of work units with this text in the name"))
       .Shared({"--as-of", "--at"});
-  line->Add("package find", "The packages with this tender code, or word in title, unit or vendor",
+  line->Add("package find",
+            Msg("The packages with this tender code, or word in title, unit or vendor"),
             RunPackageFind, filter)
-      .Option("package", &filter->text, "A code or a word", kRequired)
+      .Option("package", &filter->text, Msg("A code or a word"), kRequired)
       .Shared({"--as-of", "--at"});
-  line->Add("package show", "Is this package whole? Its documents, and where they are stored",
+  line->Add("package show", Msg("Is this package whole? Its documents, and where they are stored"),
             RunPackageShow, o)
       .Option("package", &o->package, kCodeHelp, kRequired)
-      .Option("--payload", &o->payload, "With the contents of all rows")
+      .Option("--payload", &o->payload, Msg("With the contents of all rows"))
       .Shared({"--as-of", "--at"});
-  line->Add("package history", "All records of a package, oldest first", RunPackageHistory, o)
+  line->Add("package history", Msg("All records of a package, oldest first"), RunPackageHistory, o)
       .Option("package", &o->package, kCodeHelp, kRequired)
       .Shared({"--as-of", "--at"});
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

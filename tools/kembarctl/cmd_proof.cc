@@ -14,8 +14,9 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/proof_view.h"
 #include "tools/recover/cut.h"
+#include "tools/recover/package_names.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr size_t kProofKeysBytesMax = size_t{16} << 20;
@@ -36,9 +37,9 @@ Result<std::string> FetchProofFrom(Context* context, const client::NodeView& vie
   const auto holds = [&request](const client::NodeView& one) {
     return one.reachable && one.Log(request.log()) != nullptr;
   };
-  const bool alone = std::ranges::count_if(context->cluster()->nodes(), holds) < 2;
-  const auto node = context->cluster()->Stubs(view.address);
-  const client::Deadline deadline = context->deadline();
+  const bool alone = std::ranges::count_if(context->handle.cluster()->nodes(), holds) < 2;
+  const auto node = context->handle.cluster()->Stubs(view.address);
+  const client::Deadline deadline = context->handle.deadline();
   client::Backoff backoff(client::Millis(200), client::Millis(2'000));
   for (;;) {
     std::string bytes;
@@ -49,8 +50,8 @@ Result<std::string> FetchProofFrom(Context* context, const client::NodeView& vie
                                              });
     if (status.ok()) return bytes;
     if (status.code() == Code::kUnimplemented) {
-      return Status(Code::kUnimplemented, Say("{} is too old to make a proof", {view.label()}),
-                    Say("upgrade both sites; they then sign all records, the old ones too"));
+      return Status(Code::kUnimplemented, Msg("{} is too old to make a proof", {view.label()}),
+                    Msg("upgrade both sites; they then sign all records, the old ones too"));
     }
     if (status.code() != Code::kPrecondition || alone || !backoff.Wait(deadline)) return status;
   }
@@ -60,10 +61,10 @@ Result<std::string> FetchProofFrom(Context* context, const client::NodeView& vie
 Result<std::string> FetchProof(Context* context, const v1::ProveRequest& request) {
   const std::string& at = context->selected.at;
   ASSIGN_OR_RETURN(const client::NodeView* const first,
-                   at.empty() ? context->BestNode() : context->Site(at));
+                   at.empty() ? context->handle.BestNode() : context->handle.Site(at));
   Result<std::string> bytes = FetchProofFrom(context, *first, request);
   if (!at.empty() || bytes.status().code() != Code::kCorrupt) return bytes;
-  for (const client::NodeView& other : context->cluster()->nodes()) {
+  for (const client::NodeView& other : context->handle.cluster()->nodes()) {
     if (&other == first || !other.reachable || other.Log(request.log()) == nullptr) continue;
     Result<std::string> instead = FetchProofFrom(context, other, request);
     if (instead.ok()) return instead;
@@ -75,23 +76,23 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
   std::error_code absent;
   const std::filesystem::file_status target = std::filesystem::status(options.to, absent);
   if (options.to.empty() || (exists(target) && !is_regular_file(target))) {
-    return context->WrongUsage(Say("--to must name an ordinary file"), "--to paket.proof");
+    return WrongUsage(Msg("--to must name an ordinary file"), Msg("--to paket.proof"));
   }
-  RETURN_IF_ERROR(context->Open());
-  ASSIGN_OR_RETURN(const std::string package, CompletePackage(context, options.package));
-  auto request = client::RequestFor<v1::ProveRequest>(context->log());
+  RETURN_IF_ERROR(context->handle.Open());
+  ASSIGN_OR_RETURN(const std::string package, CompletePackage(context->handle, options.package));
+  auto request = client::RequestFor<v1::ProveRequest>(context->handle.log());
   request.set_package(ReadableText(package));
   request.set_with_shared(options.with_shared);
   request.set_signed_part(options.signed_part);
   ASSIGN_OR_RETURN(const std::string bytes, FetchProof(context, request));
-  ASSIGN_OR_RETURN(const SignedNote note, ParseNote(bytes).Prepend("the node's answer"));
+  ASSIGN_OR_RETURN(const SignedNote note, ParseNote(bytes).Prepend(Msg("the node's answer")));
   ASSIGN_OR_RETURN(const proof::ProofFile file,
-                   proof::ParseProof(note.text).Prepend("the node's answer"));
+                   proof::ParseProof(note.text).Prepend(Msg("the node's answer")));
   // It has the package's rows, and these may be secret.
   RETURN_IF_ERROR(WriteFile(options.to, bytes, kPrivateFile));
   const std::string next = "kembarctl verify-proof " + ShellWord(options.to) + " --keys keys.txt";
   return Answer{
-      {{"log", context->log()},
+      {{"log", context->handle.log()},
        {"package", file.package},
        {"file", options.to},
        {"bytes", bytes.size()},
@@ -113,36 +114,37 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
 
 Result<Digest> HashOfProvenFile(const std::string& path) {
   const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.ok()) return SystemError(path);
+  if (!file.ok()) return SystemError(Msg::Plain(path));
   Hasher hasher;
   std::string part(size_t{1} << 20, '\0');
   for (;;) {
     const ssize_t got = ::read(file.get(), part.data(), part.size());
-    if (got < 0) return SystemError(path);
+    if (got < 0) return SystemError(Msg::Plain(path));
     if (got == 0) return hasher.Finish();
     hasher.Update(std::string_view(part).substr(0, static_cast<size_t>(got)));
   }
 }
 
-Result<Answer> RunVerifyProof(Context* context, const VerifyProofOptions& options) {
-  if (options.files.size() > 1) return context->WrongUsage(Say("give --file only once"), "");
+Result<Answer> RunVerifyProof(Context* /*context*/, const VerifyProofOptions& options) {
+  if (options.files.size() > 1) return WrongUsage(Msg("give --file only once"), Msg());
   ASSIGN_OR_RETURN(const std::string lines, import::ReadInput(options.keys, kProofKeysBytesMax));
-  ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, ParseNoteKeys(lines).Prepend(options.keys));
+  ASSIGN_OR_RETURN(const std::vector<NoteKey> keys,
+                   ParseNoteKeys(lines).Prepend(Msg::Plain(options.keys)));
   ASSIGN_OR_RETURN(const std::string bytes,
                    import::ReadInput(options.proof, proof::kProofBytesMax));
   const Result<proof::Verified> verified = proof::Verify(bytes, keys);
   if (!verified.ok()) {
     return Answer{.json = {{"holds", false}, {"reason", verified.status().message()}},
                   .layout = Fixed(""),
-                  .trouble = verified.status().Prepend("the proof does not hold")};
+                  .trouble = verified.status().Prepend(Msg("the proof does not hold"))};
   }
   Answer answer{ProofJson(*verified), ProofText};
   if (options.files.empty()) return answer;
   ASSIGN_OR_RETURN(const Digest sha256, HashOfProvenFile(options.files.front()));
   Json file = FileInProof(answer.json, options.files.front(), sha256);
   if (file["belonged"] == false) {
-    answer.trouble = {Code::kNotFound, "the proof does not show that this file belonged to " +
-                                           verified->file->package};
+    answer.trouble = {Code::kNotFound, Msg("the proof does not show that this file belonged to {}",
+                                           {verified->file->package})};
   }
   answer.json["file"] = std::move(file);
   return answer;
@@ -152,23 +154,27 @@ Result<Answer> RunVerifyProof(Context* context, const VerifyProofOptions& option
 
 void AddProofCommands(CommandLine* line) {
   const auto p = std::make_shared<ProveOptions>();
-  line->Add("prove", "Write the proof of a package's documents and rows, for an auditor", RunProve,
-            p)
-      .Option("--package", &p->package, "The package, or its code", kRequired)
-      .Option("--to", &p->to, "The file to write", kRequired)
+  line->Add("prove", Msg("Write the proof of a package's documents and rows, for an auditor"),
+            RunProve, p)
+      .Is({.group = Group::kCopies, .brief = Words("Write the proof of a package")})
+      .Option("--package", &p->package, Msg("The package, or its code"), kRequired)
+      .Option("--to", &p->to, Msg("The file to write"), kRequired)
       .Option("--with-shared", &p->with_shared,
-              "Also prove files that are recorded in another package; this reveals its name")
+              Msg("Also prove files that are recorded in another package; this reveals its name"))
       .Option("--signed-part", &p->signed_part,
-              "Leave out the newest records if two institutions have not signed them")
+              Msg("Leave out the newest records if two institutions have not signed them"))
       .Shared({"--at"});
   const auto v = std::make_shared<VerifyProofOptions>();
-  line->Add("verify-proof", "Check a proof with the public keys alone; it needs no node",
+  line->Add("verify-proof", Msg("Check a proof with the public keys alone; it needs no node"),
             RunVerifyProof, v)
-      .Option("proof", &v->proof, "The file that `prove` has written", kRequired)
-      .Option("--keys", &v->keys, "The public keys of the institutions, one on each line",
+      .Is({.group = Group::kCopies,
+           .brief = Words("Check such a proof, without any node"),
+           .offline = true})
+      .Option("proof", &v->proof, Msg("The file that `prove` has written"), kRequired)
+      .Option("--keys", &v->keys, Msg("The public keys of the institutions, one on each line"),
               kRequired)
-      .Option("--file", &v->files, "Also check that this file belonged to the package",
+      .Option("--file", &v->files, Msg("Also check that this file belonged to the package"),
               {.one_value = true});
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -7,7 +7,7 @@
 #include "replicator/base/utf8.h"
 #include "tools/kembarctl/page.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct ReportOptions {
@@ -19,8 +19,8 @@ struct ReportOptions {
 // Returns the status, and adds who chose the current primary, when, and why.
 Result<Answer> DescribeLog(Context* context) {
   ASSIGN_OR_RETURN(Answer status, ShowStatusOfLog(context));
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
-  const v1::LogStatus& log = *node->Log(context->log());
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->handle.BestNode());
+  const v1::LogStatus& log = *node->Log(context->handle.log());
   auto request = client::RequestFor<v1::ReadRequest>(log.log());
   request.set_from(log.control_index());
   request.set_to(log.control_index());
@@ -29,8 +29,8 @@ Result<Answer> DescribeLog(Context* context) {
     time_us = record.time_us();
     return true;
   };
-  const auto stubs = context->cluster()->Stubs(node->address);
-  RETURN_IF_ERROR(client::ReadRecords(stubs.get(), request, context->deadline(), take));
+  const auto stubs = context->handle.cluster()->Stubs(node->address);
+  RETURN_IF_ERROR(client::ReadRecords(stubs.get(), request, context->handle.deadline(), take));
   const v1::ControlState& control = log.control();
   status.json["last_change"] = {{"primary", control.primary()},
                                 {"actor", control.actor()},
@@ -52,12 +52,12 @@ Result<Answer> FactsOfReport(Context* context, const std::string& package) {
 // A node of version 0.1.0 writes no statement. Then the page has what the commands print.
 Result<Answer> ReportOfOldNode(Context* context, const ReportOptions& options) {
   if (options.format != "markdown" || !options.from.empty()) {
-    return Status(Code::kPrecondition, Say("this node is too old to write such a statement"),
-                  Say("upgrade it, or name another one with --at"));
+    return Status(Code::kPrecondition, Msg("this node is too old to write such a statement"),
+                  Msg("upgrade it, or name another one with --at"));
   }
   ASSIGN_OR_RETURN(Answer answer, FactsOfReport(context, options.package));
-  const std::string title = Say(options.package.empty() ? "Statement of disturbance"
-                                                        : "Statement about a tender package");
+  const std::string title = Say(options.package.empty() ? Msg("Statement of disturbance")
+                                                        : Msg("Statement about a tender package"));
   answer.layout = [title, facts = answer.layout](const Json& json) {
     return "# " + title + "\n\n" + Say("as of {}", {MomentText(WallUs(), 0, ReaderLanguage())}) +
            "\n\n" + MarkdownBlock(facts(json)) + "\n" + Say("Place and date:") +
@@ -72,11 +72,11 @@ Result<v1::StatementRequest> StatementRequestOf(const ReportOptions& options) {
   request.set_html(options.format == "html");
   request.set_indonesian(ReaderLanguage() == Language::kIndonesian);
   if (!options.from.empty()) {
-    ASSIGN_OR_RETURN(const int64_t from_us, ParseTime(options.from).Prepend("--from"));
+    ASSIGN_OR_RETURN(const int64_t from_us, ParseTime(options.from).Prepend(Msg("--from")));
     request.set_from_us(from_us);
   }
   if (!options.to.empty()) {
-    ASSIGN_OR_RETURN(const int64_t to_us, ParseTime(options.to).Prepend("--until"));
+    ASSIGN_OR_RETURN(const int64_t to_us, ParseTime(options.to).Prepend(Msg("--until")));
     request.set_to_us(to_us);
   }
   return request;
@@ -84,11 +84,11 @@ Result<v1::StatementRequest> StatementRequestOf(const ReportOptions& options) {
 
 Result<Answer> RunReport(Context* context, const ReportOptions& options) {
   ASSIGN_OR_RETURN(v1::StatementRequest request, StatementRequestOf(options));
-  RETURN_IF_ERROR(context->Open());
-  request.set_log(context->log());
+  RETURN_IF_ERROR(context->handle.Open());
+  request.set_log(context->handle.log());
   const std::string& at = context->selected.at;
   ASSIGN_OR_RETURN(const client::NodeView* const view,
-                   at.empty() ? context->BestNode() : context->Site(at));
+                   at.empty() ? context->handle.BestNode() : context->handle.Site(at));
   if (!view->status.has_release()) return ReportOfOldNode(context, options);
   std::string text, facts;
   const auto take = [&](const v1::StatementResponse& part) {
@@ -96,7 +96,7 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
     facts += part.facts();
     return true;
   };
-  const auto node = context->cluster()->Stubs(view->address);
+  const auto node = context->handle.cluster()->Stubs(view->address);
   RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::Statement, request, take));
   if (context->globals.output != "json") {
     // It is a file, so it is not folded or coloured. But a node's text must not steer a terminal.
@@ -110,7 +110,7 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
   const bool named =
       options.package.empty() || (stated.contains("package") && stated["package"].is_string());
   if (!stated.is_object() || !named) {
-    return Status(Code::kCorrupt, Say("the statement of {} cannot be read", {view->label()}));
+    return Status(Code::kCorrupt, Msg("the statement of {} cannot be read", {view->label()}));
   }
   ASSIGN_OR_RETURN(Answer answer, FactsOfReport(context, stated.value("package", "")));
   answer.json["statement"] = stated;
@@ -121,15 +121,19 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
 
 void AddReportCommand(CommandLine* line) {
   const auto o = std::make_shared<ReportOptions>();
-  line->Add("report", "A statement to sign: about the latest disturbance, or about a package",
+  line->Add("report", Msg("A statement to sign: about the latest disturbance, or about a package"),
             RunReport, o)
-      .Option("package", &o->package, "Its code, or that of its tender (default: the disturbance)")
-      .Option("--format", &o->format, "HTML prints well from a browser",
+      .Is({.group = Group::kEveryDay,
+           .brief = Words("Write a statement to print and sign"),
+           .verbatim = true})
+      .Option("package", &o->package,
+              Msg("Its code, or that of its tender (default: the disturbance)"))
+      .Option("--format", &o->format, Msg("HTML prints well from a browser"),
               {.choices = {"markdown", "html"}})
-      .Option("--from", &o->from, "When the disturbance began (default: the log tells)",
+      .Option("--from", &o->from, Msg("When the disturbance began (default: the log tells)"),
               {.excludes = "package"})
-      .Option("--until", &o->to, "When it ended (default: it has not)", {.needs = "--from"})
+      .Option("--until", &o->to, Msg("When it ended (default: it has not)"), {.needs = "--from"})
       .Shared({"--at"});
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -3,7 +3,6 @@
 // data from the log, as it was at any moment.
 #include <unistd.h>
 
-#include <fstream>
 #include <functional>
 #include <set>
 
@@ -11,24 +10,28 @@
 #include "tools/documents/directory_sink.h"
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/deletions.h"
+#include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
 #include "tools/recover/incidents.h"
+#include "tools/recover/moment.h"
 #include "tools/recover/package_past.h"
+#include "tools/restore/left_out.h"
 #include "tools/restore/repair.h"
 #include "tools/restore/restore.h"
 #include "tools/restore/standby.h"
-#include "tools/site/application.h"
+#include "tools/settings/application.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
-constexpr char kTrustSchemaHelp[] =
-    "Work as a superuser: functions in the captured schema can then do anything on the server";
+constexpr Words kTrustSchemaHelp(
+    "Work as a superuser: functions in the captured schema can then do anything on the server");
 
 struct TargetOptions {
   std::string dsn, dir, owner;
   std::vector<std::string> tables, paths;
-  std::string left_out = "kembar-left-out.sql";
+  std::string left_out = restore::kLeftOutFile;
   bool overwrite = false, strict = false, roles = false, trust_schema = false;
   bool accept_behind = false;
 };
@@ -36,10 +39,9 @@ struct TargetOptions {
 // Runs a restore, unless --as-of is in the future, and then says how that option was read.
 template <Result<Answer> (*Restore)(Context*, const TargetOptions&)>
 Result<Answer> WithCheckedAsOf(Context* context, const TargetOptions& options) {
-  const Result<std::string> zone = CheckAsOf(context->selected.as_of, WallUs());
-  if (!zone.ok()) return context->WrongUsage(zone.status().message(), zone.status().hint());
+  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(context->selected.as_of, WallUs()));
   Result<Answer> answer = Restore(context, options);
-  if (answer.ok()) Note(*zone);
+  if (answer.ok()) Note(zone);
   return answer;
 }
 
@@ -52,13 +54,13 @@ Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | 
 class LeftOut {
  public:
   explicit LeftOut(const TargetOptions& options)
-      : path_(options.left_out), strict_(options.strict) {}
+      : file_(options.left_out, /*continues=*/false), strict_(options.strict) {}
 
   Status operator()(const restore::RefusedPart& refused) {
     const std::string what = refused.object.type + " " + refused.object.name;
     if (strict_) {
-      return {Code::kPrecondition, what + ": " + refused.reason,
-              "without --strict, everything else is restored"};
+      return {Code::kPrecondition, Msg("{}: {}", {what, refused.reason}),
+              Msg("without --strict, everything else is restored")};
     }
     Json& list = refused.not_valid ? not_valid_ : list_;
     if (refused.not_valid || ++count_ <= kListed) {
@@ -67,34 +69,32 @@ class LeftOut {
                       {"reason", refused.reason}});
     }
     if (refused.not_valid) return {};
-    if (!file_.is_open()) file_.open(path_);
-    file_ << SqlComment(what) << "\n"
-          << SqlComment(refused.reason) << "\n"
-          << refused.object.sql << std::endl;
-    return {};  // a write error must not stop the restore; AddTo reports it
+    file_.Add(refused);
+    return {};
   }
 
   Answer AddTo(Answer answer) const {
+    const Status written = file_.Finish();
     answer.json["left_out"] = list_;
-    answer.json["left_out_file"] = OrNull(file_.is_open() && file_, path_);
+    answer.json["left_out_file"] = OrNull(count_ > 0 && written.ok(), file_.path());
     answer.json["not_valid"] = not_valid_;
     if (count_ == 0) return answer;
-    answer.trouble =
-        Status(Code::kDiverged,
-               "restore: everything else is in the database, but the server refused " +
-                   FormatCount(count_) + " parts, such as " + list_[0]["name"].get<std::string>() +
-                   ": " + list_[0]["reason"].get<std::string>(),
-               file_ ? "fix the causes, then run " + path_ + " with psql"
-                     : "their SQL cannot be written to " + path_ + ", see --left-out");
+    answer.trouble = Status(
+        Code::kDiverged,
+        Msg("restore: everything else is in the database, but the server refused {} parts, such as "
+            "{}: {}",
+            {CountMsg(count_), list_[0]["name"].get<std::string>(),
+             list_[0]["reason"].get<std::string>()}),
+        written.ok() ? Msg("fix the causes, then run {} with psql", {file_.path()})
+                     : Msg("their SQL cannot be written to {}, see --left-out", {file_.path()}));
     return answer;
   }
 
  private:
   static constexpr size_t kListed = 1000;
 
-  const std::string path_;
+  restore::LeftOutFile file_;
   const bool strict_;
-  std::ofstream file_;
   uint64_t count_ = 0;
   Json list_ = Json::array();
   Json not_valid_ = Json::array();
@@ -116,14 +116,14 @@ Json NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
                    const restore::Boundary& boundary) {
   Result<uint64_t> index = IndexOfDocuments(log, as_of, boundary);
   if (!index.ok()) {  // the database is restored already, so the command must not fail
-    Note("warning: the documents cannot be listed: " + index.status().message());
+    Note(Msg("warning: the documents cannot be listed: {}", {index.status().what()}));
     index = boundary.index;
   }
   if (context->globals.output != "json") {
-    Note("documents of that moment: kembarctl restore documents --to DIR" +
-         (*index != 0                          ? " --as-of " + std::to_string(*index)
-          : context->selected.as_of == kNewest ? " --as-of newest"
-                                               : ""));
+    Note(Msg("documents of that moment: kembarctl restore documents --to DIR{}",
+             {*index != 0                          ? Msg(" --as-of {}", {*index})
+              : context->selected.as_of == kNewest ? Msg(" --as-of newest")
+                                                   : Msg()}));
   }
   return OrNull(*index != 0, *index);
 }
@@ -140,23 +140,22 @@ Json WarnOfLocale(restore::LogReader* log, const restore::RestoreOptions& rules)
   const capture::DatabaseOffice office = capture::DecodeDatabaseOffice(*payload);
   const Result<restore::OtherLocale> other = restore::CompareLocale(connection->get(), office);
   if (!other.ok() || (other->encoding.empty() && other->locale.empty())) return nullptr;
-  Note(other->encoding.empty()
-           ? Say("Warning: this database has the locale {}, and the office has {}. So text is "
-                 "sorted in another order.",
-                 {other->locale, office.collate})
-           : Say("Warning: this database has the encoding {}, and the office has {}. So lengths "
-                 "and searches of text can be wrong.",
-                 {other->encoding, office.encoding}));
+  Note(other->encoding.empty() ? Msg("Warning: this database has the locale {}, and the office has "
+                                     "{}. So text is sorted in another order.",
+                                     {other->locale, office.collate})
+                               : Msg("Warning: this database has the encoding {}, and the office "
+                                     "has {}. So lengths and searches of text can be wrong.",
+                                     {other->encoding, office.encoding}));
   const std::string command = "createdb " + restore::CreatedbOptions(office) + " -- " +
                               ShellWord(office.name.empty() ? "spse" : office.name);
-  Note(Say("This makes a database like that of the office:") + "\n  " + command);
+  Note(Msg("{}\n  {}", {Msg("This makes a database like that of the office:"), command}));
   return command;
 }
 
 Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                                const v1::AsOf& as_of) {
   const int64_t start_ns = MonoNs();
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   LeftOut left_out(options);
   const restore::RestoreOptions rules{.dsn = options.dsn,
                                       .as_of = as_of,
@@ -165,9 +164,9 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                                       .trust_schema = options.trust_schema,
                                       .on_refused = std::ref(left_out)};
   const Json createdb = WarnOfLocale(log.get(), rules);
-  ASSIGN_OR_RETURN(
-      const restore::Restored restored,
-      restore::RestoreDatabase(log.get(), rules, ShowProgress("restore")).Prepend("restore"));
+  ASSIGN_OR_RETURN(const restore::Restored restored,
+                   restore::RestoreDatabase(log.get(), rules, ShowProgress(Msg("restore")))
+                       .Prepend(Msg("restore")));
   const Json counts = {{"tables", TablesJson(restored.rows.tables)},
                        {"sequences", restored.sequences},
                        {"large_objects", restored.large_objects},
@@ -192,7 +191,7 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
           Line("warning: rows may be missing in {incomplete_tables}: the capture had not read them "
                "yet at that moment")),
        Each("not_valid", Line("warning: rows violate {name}: it is restored as NOT VALID"))});
-  Note(warnings(answer.json));
+  NoteText(warnings(answer.json));
   answer.json["documents_as_of"] = NameDocuments(context, log.get(), as_of, restored.boundary);
   return answer;
 }
@@ -222,25 +221,25 @@ Json RepairedJson(const restore::RepairReport& report, double seconds) {
                                         {"seconds", seconds}});
 }
 
-Layout ShowNotes(const std::string& path, const std::string& title) {
+Layout ShowNotes(const std::string& path, Layout title) {
   const Layout notes =
       Rows(path, "PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}");
-  return If(path, Stack({Line(title), notes}));
+  return If(path, Stack({std::move(title), notes}));
 }
 
 Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& options) {
   const int64_t start_ns = MonoNs();
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   ASSIGN_OR_RETURN(const restore::RepairReport report,
-                   restore::Repair(log.get(), options).Prepend("restore"));
+                   restore::Repair(log.get(), options).Prepend(Msg("restore")));
   Json json = RepairedJson(report, SecondsSince(start_ns));
-  const Layout deleted =
-      ShowNotes("deleted_in_log", "Deleted in the log, but still in the database (they stay):");
+  const Layout deleted = ShowNotes(
+      "deleted_in_log", Line("Deleted in the log, but still in the database (they stay):"));
   if (report.refused.empty()) {
     const Layout tables = Rows("tables",
                                "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED "
                                "{deleted} | UNCHANGED {unchanged}");
-    if (report.Written() == 0) NoteDeletions(context);
+    if (report.Written() == 0) NoteDeletions(*context, options.packages);
     const Layout done =
         report.Written() == 0
             ? Line(
@@ -252,20 +251,20 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
     return Answer{std::move(json), Stack({deleted, tables, done})};
   }
   const restore::RowNote& first = report.refused.front();
-  const Status trouble(Code::kDiverged,
-                       "restore: " + std::to_string(report.refused.size()) +
-                           " rows are newer in the database or not ours, such as " +
-                           first.table.Display() + " " + first.key + " (" + first.package +
-                           "); nothing was written to the database",
-                       "--overwrite takes the log's state for all of them");
+  const Status trouble(
+      Code::kDiverged,
+      Msg("restore: {} rows are newer in the database or not ours, such as {} {} ({}); nothing was "
+          "written to the database",
+          {report.refused.size(), first.table.Display(), first.key, first.package}),
+      Msg("--overwrite takes the log's state for all of them"));
   const Layout refused =
-      ShowNotes("refused", "In a state that the log does not know (newer, or not ours):");
+      ShowNotes("refused", Line("In a state that the log does not know (newer, or not ours):"));
   return Answer{std::move(json), Stack({deleted, refused}), kExitFailed, trouble};
 }
 
 Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {
-  if (options.strict) context->losses.reset();
-  RETURN_IF_ERROR(CompletePackages(context));
+  if (options.strict) context->handle = context->handle.PastDamage(nullptr);
+  ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   const Selection& selected = context->selected;
   std::set<TableName> tables;
   for (const std::string& text : options.tables) {
@@ -274,16 +273,16 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
   }
   const bool whole = selected.packages.empty() && tables.empty();
   if (options.overwrite && whole) {
-    return context->WrongUsage("--overwrite goes with --package or --table",
-                               "a whole database can only be restored into an empty one");
+    return WrongUsage(Msg("--overwrite goes with --package or --table"),
+                      Msg("a whole database can only be restored into an empty one"));
   }
-  RETURN_IF_ERROR(RequireChoice(context));
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   if (whole) return RestoreDatabase(context, options, as_of);
   return RepairDatabase(context, {.dsn = options.dsn,
                                   .as_of = as_of,
                                   .source = selected.source,
-                                  .packages = selected.packages,
+                                  .packages = packages,
                                   .tables = std::move(tables),
                                   .overwrite = options.overwrite});
 }
@@ -297,12 +296,10 @@ Json TroublesJson(const std::vector<documents::Trouble>& troubles) {
 }
 
 Layout ShowDocuments() {
-  const auto troubles = [](const std::string& path, const std::string& title) {
-    return Rows(path, "PACKAGE {package} | " + title + " {path} | WHY {why}");
-  };
-  return Stack({troubles("missing", "MISSING"), troubles("refused", "NOT OVERWRITTEN"),
-                troubles("dangling", "ROWS REFER TO IT"),
-                troubles("differing", "DIFFERS FROM ITS ROW"),
+  return Stack({Rows("missing", "PACKAGE {package} | MISSING {path} | WHY {why}"),
+                Rows("refused", "PACKAGE {package} | NOT OVERWRITTEN {path} | WHY {why}"),
+                Rows("dangling", "PACKAGE {package} | ROWS REFER TO IT {path} | WHY {why}"),
+                Rows("differing", "PACKAGE {package} | DIFFERS FROM ITS ROW {path} | WHY {why}"),
                 Line("{files} files restored, {bytes:bytes}; {skipped} were there already, "
                      "{missing:size} missing, {refused:size} not overwritten"),
                 If("referenced", Line("{referenced} of these only because rows refer to them: "
@@ -310,25 +307,25 @@ Layout ShowDocuments() {
 }
 
 // Returns how many documents are too new for --as-of; null: that is not known.
-Json WarnOfNewer(Context* context, const DocumentsOfMoment& found) {
-  const Result<uint64_t> newer = CountNewerDocuments(context, found);
+Json WarnOfNewer(Context* context, const DocumentsOfMoment& found,
+                 const std::vector<std::string>& packages) {
+  const Result<uint64_t> newer = CountNewerDocuments(context->handle, found, packages);
   if (!newer.ok()) {
-    Note("warning: the newer documents cannot be counted: " + newer.status().message());
+    Note(Msg("warning: the newer documents cannot be counted: {}", {newer.status().what()}));
     return nullptr;
   }
   if (*newer > 0) {
-    Note("warning: " + FormatCount(*newer) + " newer documents are left out");
+    Note(Msg("warning: {} newer documents are left out", {CountMsg(*newer)}));
     Note(
-        "A file is recorded some seconds after its row. Without --as-of, you get the newest "
-        "files.");
+        Msg("A file is recorded some seconds after its row. Without --as-of, you get the newest "
+            "files."));
   }
   return *newer;
 }
 
 // Returns who gets the files; nullopt: the user who restores. The application could not use files
 // of root, so root gives them to the owner of the directory.
-Result<std::optional<documents::Owner>> ChooseOwner(Context* context,
-                                                    const TargetOptions& options) {
+Result<std::optional<documents::Owner>> ChooseOwner(const TargetOptions& options) {
   const bool root = geteuid() == 0;
   if (options.owner.empty()) {
     std::optional<documents::Owner> owner = documents::OwnerOf(options.dir);
@@ -337,12 +334,12 @@ Result<std::optional<documents::Owner>> ChooseOwner(Context* context,
   }
   const Result<documents::Owner> owner = documents::ParseOwner(options.owner);
   if (!owner.ok()) {
-    return context->WrongUsage("--owner: " + owner.status().message(),
-                               "name the application's user as USER or USER:GROUP");
+    return WrongUsage(Msg("--owner: {}", {owner.status().what()}),
+                      Msg("name the application's user as USER or USER:GROUP"));
   }
   if (!root && owner->user != geteuid()) {
-    return context->WrongUsage("--owner: only root can give files to another user",
-                               "run the command with sudo");
+    return WrongUsage(Msg("--owner: only root can give files to another user"),
+                      Msg("run the command with sudo"));
   }
   return std::optional(*owner);
 }
@@ -352,10 +349,10 @@ Result<std::optional<documents::Owner>> ChooseOwner(Context* context,
 Result<std::optional<documents::Arrangement>> ChooseArrangement(
     Context* context, const TargetOptions& options, const DocumentsOfMoment& found,
     const std::optional<documents::Owner>& owner) {
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   documents::Arrangement arrangement{.others = owner};
   ASSIGN_OR_RETURN(arrangement.places,
-                   documents::ListPlaces(found.node.get(), context->log(), as_of));
+                   documents::ListPlaces(found.node.get(), context->handle.log(), as_of));
   if (arrangement.places.empty()) return std::optional<documents::Arrangement>();
   if (geteuid() != 0 || !options.owner.empty()) return std::optional(std::move(arrangement));
   arrangement.accounts = documents::LocalAccounts(arrangement.places);
@@ -365,8 +362,8 @@ Result<std::optional<documents::Arrangement>> ChooseArrangement(
     if (user != "root" && !arrangement.accounts.contains(place.owner)) unknown.insert(user);
   }
   if (!unknown.empty()) {
-    Note("Warning: this server lacks these owners of files: {}. Add them, or use --owner.",
-         {restore::NamesText({unknown.begin(), unknown.end()})});
+    Note(Msg("Warning: this server lacks these owners of files: {}. Add them, or use --owner.",
+             {restore::NamesText({unknown.begin(), unknown.end()})}));
   }
   return std::optional(std::move(arrangement));
 }
@@ -393,47 +390,49 @@ Json WarnOfInexact(const std::vector<documents::PlacedDocument>& all) {
   for (const documents::PlacedDocument& placed : all) {
     const Document& document = placed.document;
     if (!document.open && !documents::IsTimeLimit(document.mtime_ns)) continue;
-    const std::string why = document.open ? "it was still being written when it was recorded"
-                                          : "its real time is not within the years 1677 to 2262";
+    const Msg why = document.open ? Msg("it was still being written when it was recorded")
+                                  : Msg("its real time is not within the years 1677 to 2262");
     inexact.push_back({placed.package, document.path, why});
-    if (inexact.size() <= kWarnings) Note("warning: " + JsonPath(document.path) + ": " + why);
+    if (inexact.size() <= kWarnings) Note(Msg("warning: {}: {}", {JsonPath(document.path), why}));
   }
-  if (inexact.size() > kWarnings) Note("warning: --output json lists more such files");
+  if (inexact.size() > kWarnings) Note(Msg("warning: --output json lists more such files"));
   return TroublesJson(inexact);
 }
 
 Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& options) {
   const int64_t start_ns = MonoNs();
-  ASSIGN_OR_RETURN(std::optional<documents::Owner> owner, ChooseOwner(context, options));
+  ASSIGN_OR_RETURN(std::optional<documents::Owner> owner, ChooseOwner(options));
   documents::RestoreRules rules{
       .overwrite = options.overwrite,
       .owner = owner,
       .owner_takes_all = !options.owner.empty(),
       .whole = context->selected.packages.empty() && options.paths.empty()};
-  RETURN_IF_ERROR(RequireChoice(context));
+  RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
+  ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(const DocumentsOfMoment found,
                    options.paths.empty()
-                       ? ListDocumentsOfMoment(context)
-                       : ListDocumentsAtPaths(context, options.paths, options.dir));
+                       ? context->Documents()
+                       : ListDocumentsAtPaths(context->handle, options.paths, options.dir, as_of));
   ASSIGN_OR_RETURN(const auto arrangement, ChooseArrangement(context, options, found, owner));
   if (arrangement) {
     rules.arrangement = &*arrangement;
     owner = UsualOwner(*arrangement, found);
   }
-  documents::Fetcher fetcher(context->log(), NodesOf(context, found));
+  documents::Fetcher fetcher(context->handle.log(), NodesOf(context->handle, found));
   Result<documents::RestoreReport> report = documents::RestoreDocuments(
-      &fetcher, found.documents, options.dir, rules, ShowProgress("restore documents"));
+      &fetcher, found.documents, options.dir, rules, ShowProgress(Msg("restore documents")));
   RETURN_IF_ERROR(report.status()
-                      .Prepend("restore documents")
-                      .WithHint("run the same command again: it continues where it stopped"));
+                      .Prepend(Msg("restore documents"))
+                      .WithHint(Msg("run the same command again: it continues where it stopped")));
   report->missing.insert(report->missing.end(), found.unreadable.begin(), found.unreadable.end());
-  if (!report->refused.empty()) Note("--overwrite replaces files that differ");
+  if (!report->refused.empty()) Note(Msg("--overwrite replaces files that differ"));
   const Json inexact = WarnOfInexact(found.documents);
-  const Json newer = options.paths.empty() ? WarnOfNewer(context, found) : Json(0);
-  if (report->files == 0) NoteDeletions(context);
-  if (owner) Note("The restored files belong to " + owner->Text() + ".");
+  const Json newer = options.paths.empty() ? WarnOfNewer(context, found, packages) : Json(0);
+  if (report->files == 0) NoteDeletions(*context, packages);
+  if (owner) Note(Msg("The restored files belong to {}.", {owner->Text()}));
   if (!owner && geteuid() == 0 && report->files > 0) {
-    Note("The files belong to root. For the application, add --owner USER, or use chown -R.");
+    Note(Msg("The files belong to root. For the application, add --owner USER, or use chown -R."));
   }
   return Answer{{{"files", report->files},
                  {"bytes", report->bytes},
@@ -454,18 +453,18 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
 // ---- sink promote ------------------------------------------------------------------------------
 
 Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   LeftOut left_out(options);
   const restore::PromoteOptions rules{.dsn = options.dsn,
                                       .source = context->selected.source,
                                       .as_of = as_of,
-                                      .timeout = context->timeout(),
+                                      .timeout = context->handle.timeout(),
                                       .accept_behind = options.accept_behind,
                                       .trust_schema = options.trust_schema,
                                       .on_refused = std::ref(left_out)};
   ASSIGN_OR_RETURN(const restore::Promoted promoted,
-                   restore::PromoteStandby(log.get(), rules).Prepend("promote"));
+                   restore::PromoteStandby(log.get(), rules).Prepend(Msg("promote")));
   const Layout next = Line(
       "the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}"
       ", and no sink writes to it any more.\nNow give its roles passwords, point "
@@ -476,21 +475,22 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
 }
 
 Result<Json> PromoteDirectory(Context* context, const TargetOptions& options) {
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->BestNode());
-  ASSIGN_OR_RETURN(const documents::ClaimStanding standing,
-                   documents::TakeOver(options.dir, node->Log(context->log())->commit_index(),
-                                       context->timeout(), options.accept_behind));
+  ASSIGN_OR_RETURN(const client::NodeView* const node, context->handle.BestNode());
+  ASSIGN_OR_RETURN(
+      const documents::ClaimStanding standing,
+      documents::TakeOver(options.dir, node->Log(context->handle.log())->commit_index(),
+                          context->handle.timeout(), options.accept_behind));
   return Json{{"dir", options.dir}, {"index", standing.index}, {"incomplete", standing.waiting}};
 }
 
 Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) {
-    return context->WrongUsage("nothing to promote", "name the standby with --dsn, --dir or both");
+    return WrongUsage(Msg("nothing to promote"), Msg("name the standby with --dsn, --dir or both"));
   }
-  RETURN_IF_ERROR(CheckPromotion(context));
+  RETURN_IF_ERROR(CheckPromotion(context->handle, context->selected.as_of));
   Json directory;
   if (!options.dir.empty()) {
-    ASSIGN_OR_RETURN(directory, PromoteDirectory(context, options).Prepend("promote"));
+    ASSIGN_OR_RETURN(directory, PromoteDirectory(context, options).Prepend(Msg("promote")));
   }
   const Layout show_directory = Line(
       "{directory.dir} has the documents up to record {directory.index:plain}, and no sink "
@@ -500,7 +500,7 @@ Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
   Result<Answer> answer = PromoteDatabase(context, options);
   if (directory.is_null()) return answer;
   if (!answer.ok()) {
-    return answer.status().Prepend(options.dir + " was promoted, but the database was not");
+    return answer.status().Prepend(Msg("{} was promoted, but the database was not", {options.dir}));
   }
   answer->json["directory"] = std::move(directory);
   answer->layout = Stack({show_directory, answer->layout});
@@ -511,7 +511,8 @@ Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
 
 Result<Answer> RunCutList(Context* context, const uint64_t& last) {
   ASSIGN_OR_RETURN(const std::vector<Cut> cuts,
-                   last == 0 ? FindCuts(context) : NewestCuts(context, last));
+                   last == 0 ? FindCuts(context->handle, context->selected.source)
+                             : NewestCuts(context->handle, context->selected.source, last));
   Json list = ListOf(cuts, [](const Cut& cut) -> Json {
     return {{"index", cut.boundary.index},
             {"time", JsonTime(cut.boundary.time_us)},
@@ -527,63 +528,76 @@ Result<Answer> RunCutList(Context* context, const uint64_t& last) {
 
 }  // namespace
 
+Json WithBoundary(const restore::Boundary& boundary, const Json& more) {
+  Json json = {{"source", boundary.source},
+               {"as_of", boundary.index},
+               {"boundary_lsn", capture::FormatLsn(boundary.marker.lsn)},
+               {"boundary_time", JsonTime(boundary.time_us)}};
+  json.update(more);
+  return json;
+}
+
 void AddRestoreCommands(CommandLine* line) {
   const auto o = std::make_shared<TargetOptions>();
   std::vector<std::string>* const packages = &line->selected()->packages;
-  line->Add("restore", "Restore a database or documents from the log")
-      .Footer(
-          "One database transaction: after a failure the database is as it was, and the same\n"
-          "command can be run again. docs/restore.md has the whole procedure.");
+  line->Add("restore", Msg("Restore a database or documents from the log"))
+      .Is({.group = Group::kBadDay, .brief = Words("Bring back a package, a database or files")})
+      .Footer(Msg("One database transaction: after a failure the database is as it was, and the "
+                  "same\ncommand can be run again. docs/restore.md has the whole procedure."));
   line->Add("restore postgres",
-            "Restore into an empty PostgreSQL database, or packages into one in use",
+            Msg("Restore into an empty PostgreSQL database, or packages into one in use"),
             WithCheckedAsOf<RunRestorePostgres>, o)
-      .Option("--dsn", &o->dsn, "The database to write to (libpq DSN)", kRequired)
+      .Is({.past_damage = true})
+      .Option("--dsn", &o->dsn, Msg("The database to write to (libpq DSN)"), kRequired)
       .Option("--overwrite", &o->overwrite,
-              "With --package or --table: also replace rows in a state that the log does not know, "
-              "and delete rows that are deleted in the log")
+              Msg("With --package or --table: also replace rows in a state that the log does not "
+                  "know, and delete rows that are deleted in the log"))
       .Option("--roles", &o->roles,
-              "Also create the source's roles (no passwords), with owners and rights")
-      .Option("--strict", &o->strict, "Write nothing when the server refuses any object or row")
-      .Option("--package", packages, "Repair only these packages, in a database in use")
+              Msg("Also create the source's roles (no passwords), with owners and rights"))
+      .Option("--strict", &o->strict,
+              Msg("Write nothing when the server refuses any object or row"))
+      .Option("--package", packages, Msg("Repair only these packages, in a database in use"))
       .Option("--table", &o->tables,
-              "Repair only these tables (SCHEMA.TABLE), in a database in use",
+              Msg("Repair only these tables (SCHEMA.TABLE), in a database in use"),
               {.excludes = "--package"})
       .Option("--trust-schema", &o->trust_schema, kTrustSchemaHelp)
-      .Option("--left-out", &o->left_out, "The file for the SQL of what the server refuses")
+      .Option("--left-out", &o->left_out, Msg("The file for the SQL of what the server refuses"))
       .Shared({"--as-of", "--source", "--at"});
   line->Add("restore documents",
-            "Restore files into a directory; skips equal ones, so you can repeat it",
+            Msg("Restore files into a directory; skips equal ones, so you can repeat it"),
             WithCheckedAsOf<RunRestoreDocuments>, o)
-      .Option("--to", &o->dir, "The directory to write to", kRequired)
-      .Option("--overwrite", &o->overwrite, "Replace files that differ")
+      .Is({.past_damage = true})
+      .Option("--to", &o->dir, Msg("The directory to write to"), kRequired)
+      .Option("--overwrite", &o->overwrite, Msg("Replace files that differ"))
       .Option("--owner", &o->owner,
-              "USER[:GROUP] who gets the files (default for root: as at the source)")
+              Msg("USER[:GROUP] who gets the files (default for root: as at the source)"))
       .Shared({"--package", "--as-of", "--source", "--at"})
-      .Option("--path", &o->paths, "Only this file or folder of the uploads, even if it is deleted",
+      .Option("--path", &o->paths,
+              Msg("Only this file or folder of the uploads, even if it is deleted"),
               {.excludes = "--package"});
   AddRestorePackageCommand(line);
-  line->Add("sink", "The warm standby that kembar-agent keeps");
+  line->Add("sink", Msg("The warm standby that kembar-agent keeps"));
   line->Add("sink promote",
-            "Promote a standby database and directory: stop the sinks, set sequences, roles and "
-            "rights",
+            Msg("Promote a standby database and directory: stop the sinks, set sequences, roles "
+                "and rights"),
             RunPromote, o)
-      .Option("--dsn", &o->dsn, "The standby database (libpq DSN)")
-      .Option("--dir", &o->dir, "The standby directory; it must be on this machine")
+      .Option("--dsn", &o->dsn, Msg("The standby database (libpq DSN)"))
+      .Option("--dir", &o->dir, Msg("The standby directory; it must be on this machine"))
       .Option("--accept-behind", &o->accept_behind,
-              "Promote them even if they are not in sync with the log after --timeout")
+              Msg("Promote them even if they are not in sync with the log after --timeout"))
       .Option("--trust-schema", &o->trust_schema, kTrustSchemaHelp)
-      .Option("--left-out", &o->left_out, "The file for the SQL of what the server refuses")
+      .Option("--left-out", &o->left_out, Msg("The file for the SQL of what the server refuses"))
       .Option("--as-of", &line->selected()->as_of,
-              "last-good: promote them at the last good moment of an open incident",
+              Msg("last-good: promote them at the last good moment of an open incident"),
               {.choices = {kLastGood, kNewest}})
       .Shared({"--source", "--at"});
-  line->Add("cut", "Moments to which rows and documents can be restored");
+  line->Add("cut", Msg("Moments to which rows and documents can be restored"));
   const auto last = std::make_shared<uint64_t>();
-  line->Add("cut list", "List the moments that --as-of cut checks for missing documents",
+  line->Add("cut list", Msg("List the moments that --as-of cut checks for missing documents"),
             RunCutList, last)
-      .Option("--last", last.get(), "List so many of the newest moments instead",
+      .Option("--last", last.get(), Msg("List so many of the newest moments instead"),
               {.min = 1, .max = 1'000})
       .Shared({"--source", "--at"});
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -13,11 +13,14 @@
 #include "tools/documents/staged.h"
 #include "tools/kembarctl/package_needs.h"
 #include "tools/postgres/local_login.h"
+#include "tools/read/log_reader.h"
 #include "tools/recover/incidents.h"
+#include "tools/recover/moment_documents.h"
+#include "tools/recover/package_names.h"
 #include "tools/recover/package_past.h"
-#include "tools/site/application.h"
+#include "tools/settings/application.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct PackageRestoreOptions : Application {
@@ -53,13 +56,13 @@ class PackageRestorer {
   Status Open() {
     if (!options_.owner.empty()) {
       const Result<documents::Owner> owner = documents::ParseOwner(options_.owner);
-      if (!owner.ok()) return context_->WrongUsage("--owner: " + owner.status().message(), "");
+      if (!owner.ok()) return WrongUsage(Msg("--owner: {}", {owner.status().what()}), Msg());
       ownership_.chosen = *owner;
     }
-    ASSIGN_OR_RETURN(log_, OpenLog(context_));
-    ASSIGN_OR_RETURN(package_, CompletePackage(context_, options_.package));
-    if (package_ == kNoPackage) return context_->WrongUsage("- is no package", "");
-    ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context_));
+    ASSIGN_OR_RETURN(log_, restore::OpenLog(context_->handle));
+    ASSIGN_OR_RETURN(package_, CompletePackage(context_->handle, options_.package));
+    if (package_ == kNoPackage) return WrongUsage(Msg("- is no package"), Msg());
+    ASSIGN_OR_RETURN(const v1::AsOf as_of, context_->AsOf());
     std::vector<postgres::ForeignKey> keys;
     if (!options_.dsn.empty()) {
       ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options_.dsn));
@@ -67,25 +70,28 @@ class PackageRestorer {
       RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '5s'"));
       ASSIGN_OR_RETURN(keys, postgres::ListForeignKeys(connection_.get()));
     }
-    ASSIGN_OR_RETURN(wanted_, FindWantedPackage(context_, package_, as_of, keys));
+    ASSIGN_OR_RETURN(wanted_,
+                     FindWantedPackage(context_->handle, package_, as_of, context_->selected.source,
+                                       context_->selected.as_of.empty(), keys));
     if (wanted_.rows.empty() && wanted_.documents.empty()) {
-      return {Code::kNotFound, Say("the log has nothing of package {} at that moment", {package_}),
-              "kembarctl package show " + ShellWord(package_)};
+      return {Code::kNotFound, Msg("the log has nothing of package {} at that moment", {package_}),
+              Msg("kembarctl package show {}", {ShellWord(package_)})};
     }
     if (!wanted_.rows.empty() && connection_ == nullptr) {
-      return context_->WrongUsage("--dsn is missing", Say("name SPSE's database"));
+      return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
     }
-    ASSIGN_OR_RETURN(const auto node, context_->Reader());
+    ASSIGN_OR_RETURN(const auto node, context_->handle.Reader());
     if (wanted_.documents.empty()) {
       // The mapping may assign no files. Then nobody must think that they are back.
-      return WarnOfUnassigned(node.get(), context_->log(), as_of, {package_});
+      return WarnOfUnassigned(node.get(), context_->handle.log(), as_of, {package_},
+                              &context_->terminal);
     }
     if (options_.dir.empty()) {
-      return context_->WrongUsage("--dir is missing", Say("name the folder with SPSE's uploads"));
+      return WrongUsage(Msg("--dir is missing"), Msg("name the folder with SPSE's uploads"));
     }
     ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
-    ASSIGN_OR_RETURN(ownership_.places,
-                     documents::ListPlaces(node.get(), context_->log(), wanted_.before_files));
+    ASSIGN_OR_RETURN(ownership_.places, documents::ListPlaces(node.get(), context_->handle.log(),
+                                                              wanted_.before_files));
     return {};
   }
 
@@ -96,8 +102,8 @@ class PackageRestorer {
       const std::string path = JsonPath(document.path);
       ASSIGN_OR_RETURN(const Occupant occupant, documents::OccupantOf(*tree_, document));
       if (occupant == Occupant::kNoFile) {
-        return {Code::kExists, Say("a folder or a link is in the way of {}", {path}),
-                Say("move it away; nothing was changed")};
+        return {Code::kExists, Msg("a folder or a link is in the way of {}", {path}),
+                Msg("move it away; nothing was changed")};
       }
       if (occupant == Occupant::kSame) {
         ++files_.there;
@@ -119,8 +125,8 @@ class PackageRestorer {
   Result<documents::Owner> OwnerFor(const std::string& path) const {
     Result<documents::Owner> owner = ownership_.Of(*tree_, path, false);
     if (!owner.ok() || options_.dry_run || geteuid() == 0 || geteuid() == owner->user) return owner;
-    return Status(Code::kDenied, Say("only root can give the files to {}", {owner->Text()}),
-                  Say("run the command with sudo"));
+    return Status(Code::kDenied, Msg("only root can give the files to {}", {owner->Text()}),
+                  Msg("run the command with sudo"));
   }
 
   Status RunRepair() {
@@ -128,7 +134,7 @@ class PackageRestorer {
     Result<restore::RepairReport> report = restore::RepairRows(
         connection_.get(), log_.get(), *wanted_.captured, wanted_.rows, wanted_.rules);
     if (!report.ok() && connection_->sqlstate() == "55P03") {
-      return report.status().WithHint(Say("SPSE is busy with these tables; try again in a minute"));
+      return report.status().WithHint(Msg("SPSE is busy with these tables; try again in a minute"));
     }
     ASSIGN_OR_RETURN(rows_, std::move(report));
     return {};
@@ -141,11 +147,12 @@ class PackageRestorer {
   Status Write() {
     std::optional<documents::StagedFiles> staged;
     if (!files_.write.empty()) {
-      ASSIGN_OR_RETURN(const auto node, context_->Reader());
-      documents::Fetcher fetcher(context_->log(), NodesOf(context_, {.node = node}));
-      const Status fetched = staged.emplace(*tree_, ownership_)
-                                 .Fetch(&fetcher, files_.write, ShowProgress("restore package"));
-      RETURN_IF_ERROR(fetched.Prepend(Say("nothing was changed")));
+      ASSIGN_OR_RETURN(const auto node, context_->handle.Reader());
+      documents::Fetcher fetcher(context_->handle.log(), NodesOf(context_->handle, {.node = node}));
+      const Status fetched =
+          staged.emplace(*tree_, ownership_)
+              .Fetch(&fetcher, files_.write, ShowProgress(Msg("restore package")));
+      RETURN_IF_ERROR(fetched.Prepend(Msg("nothing was changed")));
     }
     const auto place = [&] { return staged ? staged->Place(options_.overwrite) : Status(); };
     if (rows_.Written() == 0) {
@@ -197,21 +204,22 @@ class PackageRestorer {
     if (Refused()) {
       return {Facts(), newer, kExitFailed,
               Status(Code::kDiverged,
-                     Say("SPSE has rows or files of {} in another state; nothing was changed",
+                     Msg("SPSE has rows or files of {} in another state; nothing was changed",
                          {package_}),
-                     Say("--keep-newer brings back only what is missing; --overwrite also replaces "
+                     Msg("--keep-newer brings back only what is missing; --overwrite also replaces "
                          "what has changed"))};
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
-    const char* const summary =
-        nothing ? "Nothing was restored: SPSE lacks nothing that the log has of {package}."
-        : options_.dry_run ? "Nothing was changed. Without --dry-run, {package} gets back {rows} "
-                             "rows and {files} files."
-                           : "Restored: {package} has got back {rows} rows and {files} files.";
-    std::vector<Layout> parts = {newer, Rows("missing", "NOT IN THE LOG {path}"), Line(summary)};
+    const Layout summary =
+        nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
+        : options_.dry_run
+            ? Line(
+                  "Nothing was changed. Without --dry-run, {package} gets back {rows} rows and "
+                  "{files} files.")
+            : Line("Restored: {package} has got back {rows} rows and {files} files.");
+    std::vector<Layout> parts = {newer, Rows("missing", "NOT IN THE LOG {path}"), summary};
     if (nothing) {
-      context_->selected.packages = {package_};
-      NoteDeletions(context_);
+      NoteDeletions(*context_, {package_});
     } else {
       parts.insert(parts.begin(),
                    {Rows("tables",
@@ -242,10 +250,10 @@ class PackageRestorer {
 };
 
 Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& given) {
-  const Result<std::string> zone = CheckAsOf(context->selected.as_of, WallUs());
-  if (!zone.ok()) return context->WrongUsage(zone.status().message(), zone.status().hint());
+  const Result<Msg> zone = CheckAsOf(context->selected.as_of, WallUs());
+  if (!zone.ok()) return WrongUsage(zone.status().what(), zone.status().advice());
   Note(*zone);
-  RETURN_IF_ERROR(RequireChoice(context));
+  RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
   PackageRestoreOptions options = given;
   ASSIGN_OR_RETURN(const Application found, CompleteApplication({given.dsn, given.dir}));
   options.dsn = found.dsn;
@@ -257,22 +265,23 @@ Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& 
 
 void AddRestorePackageCommand(CommandLine* line) {
   const auto o = std::make_shared<PackageRestoreOptions>();
-  line->Add("restore package", "Bring a package's rows and files back into the running SPSE",
+  line->Add("restore package", Msg("Bring a package's rows and files back into the running SPSE"),
             RunRestorePackage, o)
-      .Option("package", &o->package, "Its code, such as 10074391000", kRequired)
-      .Option("--dsn", &o->dsn, "SPSE's database (default: that of this server's agent)")
-      .Option("--dir", &o->dir, "The folder with SPSE's uploads (default: that of the agent)")
-      .Option("--dry-run", &o->dry_run, "Show what would be restored, and change nothing")
-      .Option("--overwrite", &o->overwrite, "Also replace rows and files that have changed")
+      .Is({.past_damage = true})
+      .Option("package", &o->package, Msg("Its code, such as 10074391000"), kRequired)
+      .Option("--dsn", &o->dsn, Msg("SPSE's database (default: that of this server's agent)"))
+      .Option("--dir", &o->dir, Msg("The folder with SPSE's uploads (default: that of the agent)"))
+      .Option("--dry-run", &o->dry_run, Msg("Show what would be restored, and change nothing"))
+      .Option("--overwrite", &o->overwrite, Msg("Also replace rows and files that have changed"))
       .Option("--keep-newer", &o->keep_newer,
-              "Bring back what is missing, and keep the rows and files that have changed",
+              Msg("Bring back what is missing, and keep the rows and files that have changed"),
               {.excludes = "--overwrite"})
       .Option("--owner", &o->owner,
-              "USER[:GROUP] who gets the files (default: the owner that they had)")
+              Msg("USER[:GROUP] who gets the files (default: the owner that they had)"))
       .Shared({"--as-of", "--source", "--at"})
-      .Footer(
-          "Without --as-of, it brings back what was deleted last, and all else that SPSE lacks.\n"
-          "It deletes nothing. After a failure, the database and the folder are as they were.");
+      .Footer(Msg("Without --as-of, it brings back what was deleted last, and all else that SPSE "
+                  "lacks.\nIt deletes nothing. After a failure, the database and the folder are as "
+                  "they were."));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -6,7 +6,7 @@
 #include "tools/kembarctl/setup.h"
 #include "tools/recover/handover.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct SourceMoveOptions {
@@ -16,38 +16,41 @@ struct SourceMoveOptions {
 // Also says who records the source, and which agents wait for it.
 Result<SourceWriter> FindSourceWriter(Context* context, const std::string& source,
                                       std::vector<std::string>* waiting) {
-  ASSIGN_OR_RETURN(const SourceWriter writer, WriterOf(context, source));
-  ASSIGN_OR_RETURN(const client::NodeView* node, context->BestNode());
+  ASSIGN_OR_RETURN(const SourceWriter writer, WriterOf(context->handle, source));
+  ASSIGN_OR_RETURN(const client::NodeView* node, context->handle.BestNode());
   for (const v1::Alarm& alarm : node->status.alarms()) {
     const bool waits = alarm.id() == InfoOf(Condition::kWriterRefused).id &&
-                       alarm.log() == context->log() && alarm.source() == source;
+                       alarm.log() == context->handle.log() && alarm.source() == source;
     if (waits && alarm.values_size() == 2) {
       waiting->push_back(alarm.values(0) + " (" + alarm.values(1) + ")");
     }
   }
   if (!writer.id.empty()) return writer;
-  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
-  ASSIGN_OR_RETURN(const auto last, ReadSourcePosition(follower, source, context->deadline()));
+  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->handle.Follower());
+  ASSIGN_OR_RETURN(const auto last,
+                   ReadSourcePosition(follower, source, context->handle.deadline()));
   const bool is_capture =
       source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
   if (is_capture && last.position() != 0) return writer;
   return Status(Code::kNotFound,
-                Say("the log {} has no source called {}", {context->log(), source}),
-                "see kembarctl source list");
+                Msg("the log {} has no source called {}", {context->handle.log(), source}),
+                Msg("see kembarctl source list"));
 }
 
 Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options) {
   std::vector<std::string> waiting;
   ASSIGN_OR_RETURN(const SourceWriter writer, FindSourceWriter(context, options.source, &waiting));
   if (!writer.id.empty()) {
-    Note("So far the agent on {} records {} from {}.", {writer.host, options.source, writer.place});
+    Note(Msg("So far the agent on {} records {} from {}.",
+             {writer.host, options.source, writer.place}));
   }
   for (const std::string& agent : waiting) {
-    Note("An agent on {} waits, and may take it at once.", {agent});
+    Note(Msg("An agent on {} waits, and may take it at once.", {agent}));
   }
-  Note("The log then becomes equal to what the next agent reads. Its history stays.");
-  RETURN_IF_ERROR(context->Confirm("Type the name of the source to move it:", options.source));
-  RETURN_IF_ERROR(MoveSource(context, options.source, options.host));
+  Note(Msg("The log then becomes equal to what the next agent reads. Its history stays."));
+  RETURN_IF_ERROR(
+      context->terminal.Confirm(Msg("Type the name of the source to move it:"), options.source));
+  RETURN_IF_ERROR(MoveSource(context->handle, options.source, options.host));
   return Answer{{{"source", options.source},
                  {"from", OrNull(!writer.id.empty(), writer.host)},
                  {"to", OrNull(!options.host.empty(), options.host)}},
@@ -59,7 +62,7 @@ Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options)
 Result<Answer> RunSourceResume(Context* context, const SourceMoveOptions& options) {
   std::vector<std::string> waiting;
   ASSIGN_OR_RETURN(const SourceWriter writer, FindSourceWriter(context, options.source, &waiting));
-  RETURN_IF_ERROR(ResumeSource(context, options.source));
+  RETURN_IF_ERROR(ResumeSource(context->handle, options.source));
   return Answer{{{"source", options.source}, {"host", OrNull(!writer.id.empty(), writer.host)}},
                 Line("{source} stays with the agent on {host}, which may record it.")};
 }
@@ -68,17 +71,16 @@ Result<Answer> RunSourceResume(Context* context, const SourceMoveOptions& option
 
 void AddSourceMoveCommands(CommandLine* line) {
   const auto o = std::make_shared<SourceMoveOptions>();
-  line->Add("source move", "Let another agent take a source, such as one on a new server",
+  line->Add("source move", Msg("Let another agent take a source, such as one on a new server"),
             RunSourceMove, o)
-      .Option("source", &o->source, "Its name, as `source list` prints it", kRequired)
-      .Option("--host", &o->host, "Only an agent on the machine with this name may take it")
-      .Footer(
-          "A source has one writer. Any other agent under its name is refused, unless it continues "
-          "from where the log ends. After this command the next other agent takes the source, and "
-          "the old one records nothing more.");
-  line->Add("source resume", "Take back a move, or the stop of a takeover that is given up",
+      .Option("source", &o->source, Msg("Its name, as `source list` prints it"), kRequired)
+      .Option("--host", &o->host, Msg("Only an agent on the machine with this name may take it"))
+      .Footer(Msg("A source has one writer. Any other agent under its name is refused, unless it "
+                  "continues from where the log ends. After this command the next other agent "
+                  "takes the source, and the old one records nothing more."));
+  line->Add("source resume", Msg("Take back a move, or the stop of a takeover that is given up"),
             RunSourceResume, o)
-      .Option("source", &o->source, "Its name, as `source list` prints it", kRequired);
+      .Option("source", &o->source, Msg("Its name, as `source list` prints it"), kRequired);
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

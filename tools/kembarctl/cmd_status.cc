@@ -14,10 +14,11 @@
 #include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/page.h"
+#include "tools/kembarctl/status_text.h"
 #include "tools/status/log_view.h"
 #include "tools/status/verdict_facts.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // ---- hub status, log list, check --all ---------------------------------------------------------
@@ -52,8 +53,8 @@ void AddHubVerdict(HubLog* log) {
 
 // Returns all logs, the worst first, and ignores --log. The result points into the cluster's nodes.
 Result<std::vector<HubLog>> AllLogs(Context* context) {
-  context->globals.log.clear();
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
+  context->handle = context->handle.OfLog("");
+  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
   std::vector<HubLog> logs;
   for (const client::NodeView& node : cluster->nodes()) {
     std::map<std::string, size_t> places;
@@ -111,12 +112,11 @@ std::string HubText(const std::vector<HubLog>& logs) {
                      since, until_us == 0 ? "" : FormatMoment(until_us)});
   }
   const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
-  std::string verdict =
-      SeverityWord(worst, ReaderLanguage()) + ": " +
-      Say("of {} logs, {} are critical and {} need a look",
-          {FormatCount(logs.size()), FormatCount(Count(logs, Severity::kCritical)),
-           FormatCount(Count(logs, Severity::kWarning))}) +
-      ".\n";
+  std::string verdict = SeverityWord(worst, ReaderLanguage()) + ": " +
+                        Say("of {} logs, {} are critical and {} need a look",
+                            {CountMsg(logs.size()), CountMsg(Count(logs, Severity::kCritical)),
+                             CountMsg(Count(logs, Severity::kWarning))}) +
+                        ".\n";
   if (worst == Severity::kOk) return verdict;
   return verdict + "\n" + TableText(table, TerminalWidth()) + "\n" +
          NextText("kembarctl --log " + ShellWord(logs.front().name()) + " status");
@@ -156,12 +156,12 @@ Result<Answer> CheckHub(Context* context) {
 // ---- status, check, verify ---------------------------------------------------------------------
 
 Result<LogView> ViewOfLog(Context* context, Limits limits = {}) {
-  RETURN_IF_ERROR(context->Open());
+  RETURN_IF_ERROR(context->handle.Open());
   // Nodes and agents raise an alarm about their own certificates.
   const Identity* self = OwnIdentity();
   const bool is_person = self != nullptr && self->kind == Identity::Kind::kPerson;
   if (is_person) limits.certificate_s = OwnSecondsValid();
-  return MakeLogView(context->cluster()->nodes(), context->log(), limits);
+  return MakeLogView(context->handle.cluster()->nodes(), context->handle.log(), limits);
 }
 
 Result<Answer> ShowStatus(Context* context) {
@@ -170,7 +170,7 @@ Result<Answer> ShowStatus(Context* context) {
 }
 
 Result<Answer> RunStatus(Context* context) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
+  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
   if (context->globals.log.empty() && cluster->Logs().size() > 1) return RunHubStatus(context);
   return ShowStatus(context);
 }
@@ -202,8 +202,9 @@ Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::
       view.reachable ? client::ReadStream(stubs->admin, &v1::Admin::Stub::Verify, request, take)
                      : view.error;
   // An unfinished check counts as failed.
-  if (!status.ok()) errors.push_back(status.Prepend("could not be checked").ToString());
-  if (status.ok() && !last.done()) errors.push_back("not finished: the node stopped answering");
+  if (!status.ok()) errors.push_back(status.Prepend(Msg("could not be checked")).ToString());
+  if (status.ok() && !last.done())
+    errors.push_back(Msg("not finished: the node stopped answering").English());
   return {{"name", view.label()},
           {"records", last.records()},
           {"blobs", last.blobs()},
@@ -211,11 +212,12 @@ Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::
 }
 
 Result<Answer> RunVerify(Context* context) {
-  RETURN_IF_ERROR(context->Open());
-  client::Cluster* const cluster = context->cluster();
+  RETURN_IF_ERROR(context->handle.Open());
+  client::Cluster* const cluster = context->handle.cluster();
   std::vector<std::future<Json>> checks;
-  for (const client::NodeView& view : client::OfLog(cluster->nodes(), context->log())) {
-    checks.push_back(std::async(std::launch::async, VerifyNode, cluster, context->log(), view));
+  for (const client::NodeView& view : client::OfLog(cluster->nodes(), context->handle.log())) {
+    checks.push_back(
+        std::async(std::launch::async, VerifyNode, cluster, context->handle.log(), view));
   }
   Json nodes = Json::array();
   int code = kExitOk;
@@ -226,46 +228,46 @@ Result<Answer> RunVerify(Context* context) {
   const Layout table =
       Rows("nodes", "NODE {name} | RECORDS {records} | CHUNKS {blobs} | ERRORS {errors:size}");
   const Layout errors = Each("nodes", If("errors", Line("{name}: {errors}")));
-  return Answer{{{"log", context->log()}, {"nodes", nodes}}, Stack({table, errors}), code};
+  return Answer{{{"log", context->handle.log()}, {"nodes", nodes}}, Stack({table, errors}), code};
 }
 
 // Appends an operator's statement. Its payload has only the name and the reason.
 Result<v1::AppendResponse> AppendStatement(Context* context, const std::string& item) {
-  return context->Put(kNoPackage, item,
-                      Dump({{"by", Context::Actor()}, {"reason", context->selected.reason}}));
+  return context->handle.Put(kNoPackage, item,
+                             Dump({{"by", client::Actor()}, {"reason", context->selected.reason}}));
 }
 
 // A node reads an acknowledgement a moment after it is committed. Waits for that, so that a `check`
 // after this command does not show the alarms. An alarm that needs a second person may stay.
 void WaitUntilEnded(Context* context, const std::string& node, const std::set<std::string>& keys) {
-  const client::Deadline give_up = context->deadline().Within(client::Millis(3'000));
+  const client::Deadline give_up = context->handle.deadline().Within(client::Millis(3'000));
   const auto is_one = [&](const v1::Alarm& alarm) {
-    return alarm.log() == context->log() && keys.contains(alarm.key());
+    return alarm.log() == context->handle.log() && keys.contains(alarm.key());
   };
   client::Backoff backoff;
   while (true) {
-    const client::NodeView view = context->cluster()->Ask(node);
+    const client::NodeView view = context->handle.cluster()->Ask(node);
     if (std::none_of(view.status.alarms().begin(), view.status.alarms().end(), is_one)) return;
     if (!backoff.Wait(give_up)) break;
   }
-  Note("note: " + node + " still raises an acknowledged alarm");
+  Note(Msg("note: {} still raises an acknowledged alarm", {node}));
 }
 
 Result<Answer> RunAcknowledge(Context* context, const std::string& typed) {
-  ASSIGN_OR_RETURN(const client::NodeView* view, context->Site(typed));
+  ASSIGN_OR_RETURN(const client::NodeView* view, context->handle.Site(typed));
   const std::string node = view->name;  // the item must spell the name as the node does
   const Identity* const self = OwnIdentity();
   if (self != nullptr &&
       (self->kind != Identity::Kind::kPerson || self->institution != view->institution)) {
     return Status(Code::kDenied,
-                  "only people of " + view->institution + " can end the alarms of " + node,
-                  "somebody of that site types this command");
+                  Msg("only people of {} can end the alarms of {}", {view->institution, node}),
+                  Msg("somebody of that site types this command"));
   }
   Json alarms = Json::array();
   std::set<std::string> keys;
   std::vector<std::string> items;
   for (const v1::Alarm& alarm : view->status.alarms()) {
-    if (alarm.key().empty() || alarm.log() != context->log()) continue;
+    if (alarm.key().empty() || alarm.log() != context->handle.log()) continue;
     if (alarm.key().starts_with(kSignedAlarmKeys)) {
       RETURN_IF_ERROR(AcknowledgeAtNode(context, view->address, alarm.key()));
     } else {
@@ -296,11 +298,12 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
                           std::ranges::count(view.verdict.evidence, source, &Evidence::name) > 0;
   if (!is_standby && std::ranges::count(view.sources, source, &v1::SourceStatus::source) == 0) {
     // A source that is not listed, such as a directory without a canary, may still have records.
-    ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
-    ASSIGN_OR_RETURN(const auto last, ReadSourcePosition(follower, source, context->deadline()));
+    ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->handle.Follower());
+    ASSIGN_OR_RETURN(const auto last,
+                     ReadSourcePosition(follower, source, context->handle.deadline()));
     if (last.position() == 0) {
-      return Status(Code::kNotFound, "no capture called " + source + " feeds log " + view.log,
-                    "see kembarctl source list");
+      return Status(Code::kNotFound, Msg("no capture called {} feeds log {}", {source, view.log}),
+                    Msg("see kembarctl source list"));
     }
   }
   ASSIGN_OR_RETURN(const v1::AppendResponse answer,
@@ -317,42 +320,45 @@ Result<Answer> ShowStatusOfLog(Context* context) { return ShowStatus(context); }
 void AddStatusCommands(CommandLine* line) {
   const auto check = std::make_shared<CheckOptions>();
   const auto word = std::make_shared<std::string>();
-  line->Add("status", "Show the state of the log and of each node", RunStatus);
+  line->Add("status", Msg("Show the state of the log and of each node"), RunStatus)
+      .Is({.group = Group::kEveryDay, .brief = Words("Is the data safe?")});
   line->Add("check",
-            "Monitoring plugin: one line, exit code 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN",
+            Msg("Monitoring plugin: one line, exit code 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN"),
             RunCheck, check)
-      .Option("--all", &check->all, "All logs of the nodes that --node names")
+      .Is({.verbatim = true, .plugin = true})
+      .Option("--all", &check->all, Msg("All logs of the nodes that --node names"))
       .Option("--warn-lag", &check->limits.warn_lag_s,
-              "WARNING when a mirror is so many seconds behind")
+              Msg("WARNING when a mirror is so many seconds behind"))
       .Option("--crit-lag", &check->limits.crit_lag_s,
-              "CRITICAL when a mirror is so many seconds behind")
-      .Option("--warn-source", &check->limits.warn_source_s,
-              "WARNING when a capture was silent for so many seconds (default: as the nodes say)")
-      .Option("--crit-source", &check->limits.crit_source_s, "The same for CRITICAL");
-  line->Add("verify", "Re-read and check every record and document on every node", RunVerify)
-      .Footer(
-          "Exit code 1 when anything is missing or damaged, or a node cannot be checked. Damaged\n"
-          "chunks of documents are fetched again from another node; then run verify once more.");
+              Msg("CRITICAL when a mirror is so many seconds behind"))
+      .Option(
+          "--warn-source", &check->limits.warn_source_s,
+          Msg("WARNING when a capture was silent for so many seconds (default: as the nodes say)"))
+      .Option("--crit-source", &check->limits.crit_source_s, Msg("The same for CRITICAL"));
+  line->Add("verify", Msg("Re-read and check every record and document on every node"), RunVerify)
+      .Footer(Msg("Exit code 1 when anything is missing or damaged, or a node cannot be checked. "
+                  "Damaged\nchunks of documents are fetched again from another node; then run "
+                  "verify once more."));
   line->Add("acknowledge",
-            "Confirm that you have seen a warning of your site's node: quarantine, or an accepted "
-            "loss",
+            Msg("Confirm that you have seen a warning of your site's node: quarantine, or an "
+                "accepted loss"),
             RunAcknowledge, word)
-      .Option("node", word.get(), "The node of your site", kRequired)
+      .Option("node", word.get(), Msg("The node of your site"), kRequired)
       .Shared({"--reason"});
-  line->Add("source", "List the captures that feed the log; move or retire one");
-  line->Add("source list", "List all captures, and when each was last heard", RunSourceList);
+  line->Add("source", Msg("List the captures that feed the log; move or retire one"));
+  line->Add("source list", Msg("List all captures, and when each was last heard"), RunSourceList);
   line->Add("source retire",
-            "Tell Kembar that a capture has ended for good, so that it raises no more alarms",
+            Msg("Tell Kembar that a capture has ended for good, so that it raises no more alarms"),
             RunSourceRetire, word)
-      .Option("source", word.get(), "Its name, such as postgres/epns, or that of a warm standby",
-              kRequired)
+      .Option("source", word.get(),
+              Msg("Its name, such as postgres/epns, or that of a warm standby"), kRequired)
       .Shared({"--reason"});
   AddReportCommand(line);
   AddAccountCommands(line);
-  line->Add("hub", "A node that keeps the logs of many offices");
-  line->Add("hub status", "A line for each log that needs attention, the worst first",
+  line->Add("hub", Msg("A node that keeps the logs of many offices"));
+  line->Add("hub status", Msg("A line for each log that needs attention, the worst first"),
             RunHubStatus);
-  line->Add("log list", "All logs of the nodes that --node names", RunLogList);
+  line->Add("log list", Msg("All logs of the nodes that --node names"), RunLogList);
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

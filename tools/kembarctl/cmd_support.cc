@@ -16,7 +16,7 @@
 #include "tools/kembarctl/support_filter.h"
 #include "tools/status/log_view.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 struct SupportOptions {
@@ -57,19 +57,19 @@ Result<std::string> DescribeSystem() {
 }
 
 Result<std::string> DescribeChecks(const std::string& dir, const OwnWording& wording) {
-  ASSIGN_OR_RETURN(const Json checks, CheckDaemons(dir));
+  ASSIGN_OR_RETURN(const std::vector<Check> checks, CheckDaemons(dir));
   std::string text;
-  for (const Json& check : checks) {
-    text += Fill("{}, {}: {}\n",
-                 {check.value("program", ""), check.value("what", ""),
-                  check["ok"] == true ? "ok" : wording.Filter(check.value("fault", ""))});
+  for (const Check& check : checks) {
+    text +=
+        Fill("{}, {}: {}\n", {check.program, check.what,
+                              check.result.ok() ? "ok" : wording.Filter(check.result.message())});
   }
   return text;
 }
 
 // Only numbers and the names of logs, nodes, sources and alarms are kept as they are.
 Result<std::string> DescribeLogs(Context* context, const OwnWording& wording) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->Connect());
+  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
   Json logs = Json::array();
   for (const std::string& log : cluster->Logs()) {
     const LogView view = MakeLogView(cluster->nodes(), log);
@@ -161,7 +161,7 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
                            "kembar-drill", "kembar-archive"}) {
     if (HasSystemd()) add(std::string("journal of ") + unit, DescribeJournal(unit, wording));
   }
-  context->wrong_usage = false;  // it is no mistake that no node is known
+
   RETURN_IF_ERROR(WriteFile(options.to, text, {.mode = 0600, .must_be_new = true}));
   return Answer{{{"file", options.to}, {"bytes", text.size()}, {"unread", unread}},
                 Stack({Line("{file} is written. It has no secrets and no tender data."),
@@ -173,10 +173,14 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
 
 void AddSupportCommand(CommandLine* line) {
   const auto o = std::make_shared<SupportOptions>();
-  line->Add("support", "Describe this server for whoever helps, without secrets or tender data",
+  line->Add("support",
+            Msg("Describe this server for whoever helps, without secrets or tender data"),
             RunSupport, o)
-      .Option("--to", &o->to, "The new text file", kRequired)
-      .Option("--dir", &o->dir, "Where the configuration is stored");
+      .Is({.group = Group::kBadDay,
+           .brief = Words("Describe this server for whoever helps"),
+           .despite_settings = true})
+      .Option("--to", &o->to, Msg("The new text file"), kRequired)
+      .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

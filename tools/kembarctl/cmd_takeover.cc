@@ -1,403 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_takeover.cc — see takeover.h: shows the plan, asks once, fails over, and runs the steps.
-#include <fcntl.h>
-#include <sys/file.h>
-#include <sys/stat.h>
-
-#include <algorithm>
-#include <filesystem>
-
-#include "node/service/host.h"
-#include "replicator/base/escape.h"
-#include "tools/recover/failover.h"
-#include "tools/recover/handover.h"
-#include "tools/recover/incidents.h"
-#include "tools/site/this_server.h"
-#include "tools/takeover/steps.h"
+// cmd_takeover.cc — `takeover`: makes this site run the office, or says whether it could.
+#include "tools/kembarctl/commands.h"
+#include "tools/settings/saved_sites.h"
+#include "tools/takeover/readiness.h"
 #include "tools/takeover/takeover.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
-constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
-
-// The operator must type this command again, and not the one that it calls.
-Status AsTakeoverError(const Status& status) {
-  std::string hint = status.hint();
-  for (const std::string_view other : {"kembarctl failover --to", "kembarctl switchover --to"}) {
-    if (const size_t at = hint.find(other); at != std::string::npos) {
-      hint.replace(at, other.size(), "kembarctl takeover --to");
-    }
+Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
+  TakeoverOptions options = given;
+  options.as_of = context->selected.as_of;
+  options.reason = context->selected.reason;
+  options.here = context->globals.here;
+  options.tls = context->globals.tls;
+  if (options.dry_run) {
+    ASSIGN_OR_RETURN(Readiness found, CheckReadiness(context->handle, options));
+    return Answer{std::move(found.json), Fixed(found.text), found.ready ? kExitOk : kExitFailed};
   }
-  return status.WithHint(hint);
-}
-
-// The time of the last transaction, or else that of the newest file.
-int64_t TimeOfCopy(const OfficeCopy& copy) {
-  if (copy.database) return copy.database->captured.boundary.time_us;
-  int64_t time_us = 0;
-  for (const auto& placed : copy.files.found.documents) time_us = std::max(time_us, placed.time_us);
-  return time_us;
-}
-
-std::string PasswordCommand(const std::string& role) {
-  const bool plain = role.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == role.npos;
-  return "  sudo -u postgres " + HostSystem().PostgresProgram("psql") + " -c " +
-         ShellWord("\\password " + (plain ? role : postgres::QuoteIdent(role))) + "\n";
-}
-
-std::string RestForPeople(const TakeoverJournal& journal, const std::string& config_dir) {
-  std::vector<std::string> tasks;
-  if (!journal.results.contains(kAgentStep) || journal.results.at(kAgentStep) != kStepDone) {
-    tasks.push_back(Say("Start the agent:") + "\n  kembar-agent --config " +
-                    ShellWord(config_dir + "/agent.toml") + "\n");
-  }
-  if (!journal.logins.empty()) {
-    tasks.push_back(Say("The log has no passwords. Give SPSE's roles theirs:") + "\n");
-    for (const std::string& role : journal.logins) tasks.back() += PasswordCommand(role);
-  }
-  tasks.push_back(Say("Start SPSE. Let the committees check the tenders before it is opened.") +
-                  "\n");
-  if (journal.site_lost || !journal.newest) {
-    tasks.push_back(Say("Extend all deadlines by the length of the outage."));
-    if (journal.safe_until_us != 0) {
-      tasks.back() += " " + Say("Ask the bidders to send again what they sent after {}.",
-                                {FormatMoment(journal.safe_until_us)});
-    }
-    tasks.back() += "\n";
-  }
-  tasks.push_back(Say("Send the letter of the runbook, so that SPSE's address leads to {}.",
-                      {SiteName(journal.site)}) +
-                  "\n");
-  std::string text = Say("Only people can do the rest:") + "\n";
-  for (size_t i = 0; i < tasks.size(); ++i) text += std::to_string(i + 1) + ". " + tasks[i];
-  return text;
-}
-
-class TakeoverRun {
- public:
-  TakeoverRun(Context* context, TakeoverSetting setting)
-      : context_(context), setting_(std::move(setting)), as_of_(context->selected.as_of) {}
-
-  Result<Answer> Run() {
-    RETURN_IF_ERROR(Lock());
-    ASSIGN_OR_RETURN(const bool resumed, TakeJournal());
-    if (resumed && journal_.finished) return EndAgain();
-    if (!resumed) RETURN_IF_ERROR(ChooseMoment());
-    ASSIGN_OR_RETURN(survey_, MakeSurvey(context_, setting_, journal_.index, resumed));
-    if (!resumed && survey_.runs_here && journal_.newest) return KeepRunningHere();
-    survey_.facts.waits = journal_.newest && !journal_.site_lost;
-    plan_ = PlanTakeover(survey_.facts);
-    if (!resumed) RETURN_IF_ERROR(PreviewSwitch());
-    RETURN_IF_ERROR(Agree(resumed));
-    const Status done = RunSteps();
-    if (done.ok()) return End();
-    return done.hint().empty() ? done.WithHint(Say("type the same command again: it continues"))
-                               : done;
-  }
-
- private:
-  const TakeoverOptions& options() const { return setting_.options; }
-  LogView View() const { return MakeLogView(context_->cluster()->nodes(), context_->log()); }
-
-  Status Lock() {
-    const std::string& dir = options().config_dir;
-    ::umask(022);  // the services must be able to read what is written
-    std::error_code error;
-    std::filesystem::create_directories(dir, error);
-    lock_ = Fd(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (!lock_.ok() || ::access(dir.c_str(), W_OK) != 0) {
-      return {Code::kDenied, Say("no file can be written in {}", {dir}),
-              Say("type the command with sudo")};
-    }
-    if (::flock(lock_.get(), LOCK_EX | LOCK_NB) == 0) return {};
-    return {Code::kUnavailable, Say("another takeover is running on this server")};
-  }
-
-  // Returns whether the journal is about this takeover.
-  Result<bool> TakeJournal() {
-    ASSIGN_OR_RETURN(TakeoverJournal found, ReadJournal(options().config_dir));
-    ASSIGN_OR_RETURN(const auto writers, ReadWriters(context_));
-    const LogView view = View();
-    const auto agrees = [](const std::string& typed, const std::string& noted) {
-      return typed.empty() || noted.empty() || typed == noted;
-    };
-    const bool same_words = (as_of_.empty() || as_of_ == found.as_of) &&
-                            (found.finished || (agrees(options().dir, found.dir) &&
-                                                agrees(options().database, found.database)));
-    const bool leaves_out =
-        found.finished && std::ranges::any_of(view.config.members(), [&](auto& one) {
-          return std::ranges::count(options().without, one.name()) != 0;
-        });
-    if (found.log != context_->log() || found.site != options().to || view.primary != found.site ||
-        !same_words || leaves_out || !IsCurrent(found, writers, HostName())) {
-      return false;
-    }
-    journal_ = std::move(found);
-    setting_.options.dir = journal_.dir;
-    setting_.options.database = journal_.database;
-    return true;
-  }
-
-  Status ChooseMoment() {
-    RETURN_IF_ERROR(RequireChoice(context_));
-    ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(context_));
-    if (!open.empty()) {
-      ASSIGN_OR_RETURN(choices_, DescribeChoices(context_, open));
-    }
-    ASSIGN_OR_RETURN(journal_.index, ChosenMoment(context_));
-    journal_.newest = journal_.index == 0;
-    if (journal_.newest) {
-      ASSIGN_OR_RETURN(journal_.index, NewestIndexAt(context_, options().to));
-    }
-    const LogView view = View();
-    journal_.log = context_->log();
-    journal_.site = options().to;
-    journal_.as_of = as_of_;
-    journal_.safe_until_us = view.verdict.UntilAt(options().to);
-    const bool leads = view.primary == options().to;
-    journal_.site_lost = !options().without.empty() || (leads && view.config.left_out_size() > 0);
-    if (!journal_.site_lost && !leads && !view.primary.empty()) {
-      const client::NodeView* const primary = context_->cluster()->Find(view.primary);
-      if (primary != nullptr && primary->reachable) return {};
-      return {Code::kUnavailable, Say("{} does not answer", {SiteName(view.primary)}),
-              Say("only if that site is lost: kembarctl takeover --to {} --without {}",
-                  {options().to, view.primary})};
-    }
-    return {};
-  }
-
-  // A loss is accepted only if the failover needs that, because a colleague must approve of it.
-  Status PreviewSwitch() {
-    if (!survey_.facts.switches) return {};
-    request_ = {.to = options().to,
-                .without = {options().without.begin(), options().without.end()},
-                .switchover = !survey_.facts.leaving.empty(),
-                .reason = context_->ReasonOr("takeover"),
-                .actor = Context::Actor()};
-    const Result<std::vector<std::string>> lossless = PreviewFailover(context_, request_);
-    if (lossless.ok() || !options().accept_loss) return AsTakeoverError(lossless.status());
-    request_.switchover = false;
-    request_.accept_loss = true;
-    request_.emergency = options().emergency;
-    Result<std::vector<std::string>> account = PreviewFailover(context_, request_);
-    RETURN_IF_ERROR(AsTakeoverError(account.status()));
-    doubts_ = *std::move(account);
-    return {};
-  }
-
-  void SayWhatCanBeLost() {
-    const std::string site = SiteName(options().to);
-    if (!journal_.newest) {
-      const int64_t until_us = TimeOfCopy(survey_.copy);
-      if (journal_.safe_until_us == 0 || until_us < journal_.safe_until_us) {
-        journal_.safe_until_us = until_us;
-      }
-    }
-    if (survey_.facts.waits) {
-      Note(Say("Stop SPSE at the other site before you go on. Then nothing is lost."));
-    } else if (journal_.safe_until_us == 0) {
-      Note(Say("It is not known up to which moment {} has all data.", {site}));
-    } else {
-      Note(Say("{} gets all data up to {}. What SPSE accepted after that may be lost.",
-               {site, FormatMoment(journal_.safe_until_us)}));
-    }
-    if (!doubts_.empty()) Note(Say("Warning: you accept that data may be lost. This is known:"));
-    for (const std::string& line : doubts_) Note("  {}", {line});
-    Note(choices_);
-  }
-
-  Status Agree(bool resumed) {
-    const std::string site = SiteName(options().to);
-    if (std::ranges::any_of(plan_.lacks, &Lack::blocks)) {
-      const Status first = std::ranges::find_if(plan_.lacks, &Lack::blocks)->what;
-      if (plan_.lacks.size() > 1) Note(LacksText(plan_.lacks));
-      return first.Prepend(Say("{} cannot take over", {site}));
-    }
-    Note(resumed ? Say("The takeover by {} goes on:", {site}) : Say("{} takes over:", {site}));
-    Note(TakeoverPlanText(plan_, journal_.results));
-    Note(LacksText(plan_.lacks));
-    if (!resumed) SayWhatCanBeLost();
-    return context_->Confirm(Say("Type {} to continue:", {options().to}), options().to);
-  }
-
-  Status Switch() {
-    if (!survey_.facts.switches) return {};
-    RETURN_IF_ERROR(AsTakeoverError(FailOverAsAgreed(context_, request_)));
-    ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, context_->Follower());
-    follower->Failed();
-    return context_->cluster()->Refresh();
-  }
-
-  // On the way home nothing may be lost. So if anything fails, the other site records on.
-  Status HandOver() {
-    ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(context_));
-    Status handed;
-    for (const AwaitedSource& one : sources) {
-      if (one.why_not.empty()) continue;
-      const std::string what = Say("the newest data of {} may not be in the log: {}",
-                                   {one.source, Translate(one.why_not, ReaderLanguage())});
-      journal_.remarks.push_back(Say("This loss was accepted: {}.", {what}));
-      if (options().accept_loss) continue;
-      handed = {Code::kUnavailable, what, Say("start the agent there, or add --accept-loss")};
-    }
-    if (handed.ok() && !survey_.facts.leaving.empty()) handed = Switch();
-    if (handed.ok()) return {};
-    for (const AwaitedSource& one : sources) {
-      if (Status resumed = ResumeSource(context_, one.source); !resumed.ok()) PrintError(resumed);
-    }
-    return handed;
-  }
-
-  // Afterwards no agent adds anything to the log, and the journal has the moment.
-  Status StopAndSwitch() {
-    RETURN_IF_ERROR(RemoveJournal(options().config_dir));
-    const bool waits = survey_.facts.waits;
-    // Only a primary can take the order to stop. If there is none, the switch comes first.
-    if (!waits || survey_.facts.leaving.empty()) RETURN_IF_ERROR(Switch());
-    RETURN_IF_ERROR(waits ? HandOver() : StopSources(context_, /*wait=*/false).status());
-    if (journal_.newest) {
-      RETURN_IF_ERROR(context_->cluster()->Refresh());
-      ASSIGN_OR_RETURN(journal_.index, NewestIndexAt(context_, options().to));
-      RETURN_IF_ERROR(ReadCopyAgain(context_, journal_.index, &survey_));
-    }
-    if (waits)
-      journal_.safe_until_us =
-          std::max(journal_.safe_until_us, View().verdict.UntilAt(options().to));
-    const TakeoverFacts& facts = survey_.facts;
-    if (survey_.copy.database.has_value() != facts.database.has_value() ||
-        survey_.copy.files.sources.empty() == facts.directory.has_value()) {
-      return {Code::kUnavailable, Say("the sources of the log have changed meanwhile")};
-    }
-    ASSIGN_OR_RETURN(const auto writers, ReadWriters(context_));
-    for (const auto& [source, items] : writers) {
-      journal_.writers[source] = {items.id(), items.claim ? items.claim->seat.run : ""};
-    }
-    journal_.database = facts.database ? facts.database->name : "";
-    journal_.dir = facts.directory ? facts.directory->dir : "";
-    journal_.warm_dir = facts.directory && facts.directory->warm;
-    journal_.standbys = setting_.local.standbys;
-    return {};
-  }
-
-  Status RunSteps() {
-    TakeoverSteps steps(context_, setting_, &survey_, &journal_);
-    const auto count =
-        std::ranges::count_if(plan_.steps, [](auto& one) { return !one.text.empty(); });
-    int number = 0;
-    for (const PlannedStep& step : plan_.steps) {
-      if (!step.text.empty()) ++number;
-      if (journal_.results.contains(step.name)) continue;
-      if (!step.text.empty()) {
-        Note("[" + std::to_string(number) + "/" + std::to_string(count) + "] " + step.text);
-        RETURN_IF_ERROR(step.name == kFailoverStep ? StopAndSwitch() : steps.Run(step.name));
-      }
-      journal_.results[step.name] = step.text.empty() ? kStepSkipped : kStepDone;
-      journal_.finished = &step == &plan_.steps.back();
-      if (journal_.finished) RETURN_IF_ERROR(RecordReadiness(context_, options().to, {}));
-      RETURN_IF_ERROR(WriteJournal(options().config_dir, journal_));
-    }
-    return {};
-  }
-
-  Json ResultJson(const std::map<std::string, std::string>& results) const {
-    Json steps = Json::array();
-    for (const PlannedStep& step : PlanTakeover({.site = options().to}).steps) {
-      const auto result = results.find(step.name);
-      steps.push_back({{"name", step.name},
-                       {"result", result == results.end() ? kStepSkipped : result->second}});
-    }
-    return {{"primary", options().to},
-            {"database", OrNull(!journal_.database.empty(), journal_.database)},
-            {"dir", OrNull(!journal_.dir.empty(), journal_.dir)},
-            {"safe_until", TimeOrNull(journal_.safe_until_us)},
-            {"steps", std::move(steps)},
-            {"seconds", SecondsSince(start_ns_)},
-            {"as_of", journal_.index},
-            {"warm", {{"database", journal_.warm_database}, {"dir", journal_.warm_dir}}},
-            {"remarks", journal_.remarks}};
-  }
-
-  Answer End() const {
-    std::string text = Say("{} has taken over.", {SiteName(journal_.site)}) + "\n";
-    if (!journal_.database.empty())
-      text += Say("SPSE's database: {}", {Printable(journal_.database)}) + "\n";
-    if (!journal_.dir.empty()) text += Say("SPSE's uploads: {}", {Printable(journal_.dir)}) + "\n";
-    for (const std::string& remark : journal_.remarks)
-      text += Say("Note: {}", {Printable(remark)}) + "\n";
-    if (!journal_.database.empty() || !journal_.dir.empty()) {
-      text += RestForPeople(journal_, options().config_dir);
-    }
-    Answer answer{ResultJson(journal_.results), Fixed(text)};
-    if (journal_.left_out.empty()) return answer;
-    answer.trouble = {Code::kDiverged,
-                      Say("all else is done, but parts of the database were refused, such as {}",
-                          {journal_.left_out}),
-                      Say("read {}, and run with psql what you trust",
-                          {options().config_dir + "/kembar-left-out.sql"})};
-    return answer;
-  }
-
-  // Lets the agent of this server record again, if a way home was given up.
-  Status ResumeOwnSources() {
-    ASSIGN_OR_RETURN(const auto writers, ReadWriters(context_));
-    bool resumed = false;
-    for (const auto& [source, items] : writers) {
-      const auto before = journal_.writers.find(source);
-      const bool is_ours = before == journal_.writers.end() || before->second.first != items.id();
-      if (!is_ours || !items.IsStopped()) continue;
-      RETURN_IF_ERROR(ResumeSource(context_, source));
-      resumed = true;
-    }
-    if (!setting_.starts_agent) return {};
-    return RunToEnd({"systemctl", resumed ? "restart" : "start", "kembar-agent"});
-  }
-
-  // SPSE may be at work by now, so neither the database nor a file is touched.
-  Result<Answer> EndAgain() {
-    Note(Say("This takeover was finished before. Nothing is restored again."));
-    RETURN_IF_ERROR(ResumeOwnSources());
-    return End();
-  }
-
-  Result<Answer> KeepRunningHere() {
-    const TakeoverFacts& facts = survey_.facts;
-    Note(Say("SPSE is recorded on this server already."));
-    std::map<std::string, std::string> results;
-    if (facts.switches) {
-      RETURN_IF_ERROR(PreviewSwitch());
-      Note(Say("Make {} the primary site.", {SiteName(options().to)}));
-      for (const std::string& line : doubts_) Note("  {}", {line});
-      RETURN_IF_ERROR(context_->Confirm(Say("Type {} to continue:", {options().to}), options().to));
-      RETURN_IF_ERROR(Switch());
-      results[kFailoverStep] = kStepDone;
-    }
-    RETURN_IF_ERROR(ResumeOwnSources());
-    journal_.database = facts.database ? facts.database->name : "";
-    journal_.dir = facts.directory ? facts.directory->dir : "";
-    return Answer{
-        ResultJson(results),
-        Fixed(Say("{} is the primary site. Nothing had to be restored.", {SiteName(options().to)}) +
-              "\n")};
-  }
-
-  Context* const context_;
-  TakeoverSetting setting_;
-  const std::string as_of_;  // as it was typed
-  const int64_t start_ns_ = MonoNs();
-  Fd lock_;
-  TakeoverJournal journal_;
-  Survey survey_;
-  TakeoverPlan plan_;
-  failover::Request request_;
-  std::vector<std::string> doubts_;  // what is known of a failover that may lose data
-  std::string choices_;              // what the two choices of an open incident leave out
-};
-
-Result<Answer> RunTakeover(Context* context, const TakeoverOptions& options) {
-  if (options.dry_run) return RunTakeoverDryRun(context, options);
-  ASSIGN_OR_RETURN(TakeoverSetting setting, CompleteOptions(context, options));
-  return TakeoverRun(context, std::move(setting)).Run();
+  ASSIGN_OR_RETURN(TakenOver done, TakeOverOffice(context->handle, options));
+  return Answer{std::move(done.json), Fixed(done.text), kExitOk, done.trouble};
 }
 
 }  // namespace
@@ -405,29 +27,33 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& options) {
 void AddTakeoverCommand(CommandLine* line) {
   const auto o = std::make_shared<TakeoverOptions>();
   o->config_dir = kConfigDir;
-  line->Add("takeover", "Run the office at this site: after a disaster, or on the way home",
+  line->Add("takeover", Msg("Run the office at this site: after a disaster, or on the way home"),
             RunTakeover, o)
-      .Option("--to", &o->to, "This site")
-      .Option("--without", &o->without, "A site that is lost; may be repeated", {.one_value = true})
-      .Option("--dry-run", &o->dry_run, "Only say whether it would work here")
-      .Option("--due", &o->due, "For the timer: only if this site was set up to take over",
+      .Is({.group = Group::kBadDay,
+           .brief = Words("Run the office at this site"),
+           .past_damage = true})
+      .Option("--to", &o->to, Msg("This site"))
+      .Option("--without", &o->without, Msg("A site that is lost; may be repeated"),
+              {.one_value = true})
+      .Option("--dry-run", &o->dry_run, Msg("Only say whether it would work here"))
+      .Option("--due", &o->due, Msg("For the timer: only if this site was set up to take over"),
               {.needs = "--dry-run"})
-      .Option("--dsn", &o->dsn, "Any database of the server to use, as its superuser")
+      .Option("--dsn", &o->dsn, Msg("Any database of the server to use, as its superuser"))
       .Option("--database", &o->database,
-              "The name of the new database (default: as at the office)")
-      .Option("--dir", &o->dir, "Where the files go (default: /home/file/file_prod)")
-      .Option("--owner", &o->owner, "USER[:GROUP] who gets all files (default: as at the office)")
-      .Option("--config-dir", &o->config_dir, "Where agent.toml and the mapping go")
-      .Option("--no-start", &o->no_start, "Start and stop no service")
-      .Option("--trust-schema", &o->trust_schema, "Run the SQL of the log as a superuser")
-      .Option("--accept-loss", &o->accept_loss, "Continue although data may be missing")
+              Msg("The name of the new database (default: as at the office)"))
+      .Option("--dir", &o->dir, Msg("Where the files go (default: /home/file/file_prod)"))
+      .Option("--owner", &o->owner,
+              Msg("USER[:GROUP] who gets all files (default: as at the office)"))
+      .Option("--config-dir", &o->config_dir, Msg("Where agent.toml and the mapping go"))
+      .Option("--no-start", &o->no_start, Msg("Start and stop no service"))
+      .Option("--trust-schema", &o->trust_schema, Msg("Run the SQL of the log as a superuser"))
+      .Option("--accept-loss", &o->accept_loss, Msg("Continue although data may be missing"))
       .Option("--emergency", &o->emergency,
-              "Accept a loss without approval, if no colleague can be reached")
+              Msg("Accept a loss without approval, if no colleague can be reached"))
       .Shared({"--as-of", "--reason"})
-      .Footer(
-          "Shows its plan and what can be lost, and asks once. If it is interrupted, type it "
-          "again.\n"
-          "Without --without, it first waits for the last row and file of the other site.");
+      .Footer(Msg("Shows its plan and what can be lost, and asks once. If it is interrupted, type "
+                  "it again.\nWithout --without, it first waits for the last row and file of the "
+                  "other site."));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -11,8 +11,6 @@
 #include <variant>
 #include <vector>
 
-#include "replicator/log/control.h"
-#include "tools/import/import.h"
 #include "tools/kembarctl/context.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/thresholds.h"
@@ -22,7 +20,7 @@ namespace CLI {
 class App;
 }
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // What the command line demands of an option.
 struct OptionRule {
@@ -37,7 +35,22 @@ struct OptionRule {
 };
 inline const OptionRule kRequired = {.required = true};
 
-// Defines the commands. Option, Shared and Footer apply to the command that was added last.
+// The groups of `kembarctl --help`. Only --help-all lists the rest.
+enum class Group : uint8_t { kRest, kSetUp, kEveryDay, kBadDay, kCopies };
+
+// How the program treats a command.
+struct Traits {
+  Group group = Group::kRest;
+  Words brief = {};          // its line in that group
+  bool past_damage = false;  // it takes all that a damaged last copy still has, and names the rest
+  bool unattended = false;   // it records its result without a person, with the drill's certificate
+  bool offline = false;      // it reads no settings of this server: an auditor may have no right to
+  bool despite_settings = false;  // it also runs if they, or the certificate, are broken
+  bool verbatim = false;          // it prints a file, or for a program, so its lines are not folded
+  bool plugin = false;            // a monitoring system reads its errors, too
+};
+
+// Defines the commands. Is, Option, Shared and Footer apply to the command that was added last.
 class CommandLine {
  public:
   using Run = std::function<Result<Answer>(Context*)>;
@@ -47,54 +60,45 @@ class CommandLine {
       : root_(root), last_(root), selected_(selected) {}
 
   // Adds a command such as "restore postgres". Without `run`, adds a group such as "restore".
-  CommandLine& Add(const std::string& name, const char* about, Run run = {});
+  CommandLine& Add(const std::string& name, const Msg& about, Run run = {});
   // The same for a command that takes the values of its options.
   template <class Values>
-  CommandLine& Add(const std::string& name, const char* about,
+  CommandLine& Add(const std::string& name, const Msg& about,
                    Result<Answer> (*run)(Context*, const Values&), std::shared_ptr<Values> values) {
     return Add(name, about, [run, values](Context* context) { return run(context, *values); });
   }
   // Adds "--name", or "name" for a word after the command. `value` holds the default.
-  CommandLine& Option(const std::string& name, Value value, const std::string& about,
+  CommandLine& Option(const std::string& name, Value value, const Msg& about,
                       const OptionRule& rule = {});
   // Adds options that several commands share: --as-of, --at, --package, --reason, --source.
   CommandLine& Shared(const std::vector<std::string>& names);
-  void Footer(const char* text);
+  CommandLine& Is(const Traits& traits);
+  void Footer(const Msg& text);
 
   Selection* selected() const { return selected_; }
   const Run& RunOf(const CLI::App* command) const { return runs_.at(command); }
+  //  A group has traits, too.
+  Traits TraitsOf(const CLI::App* command) const;
 
  private:
   CLI::App* const root_;
   CLI::App* last_;
   Selection* const selected_;
   std::map<const CLI::App*, Run> runs_;
+  std::map<const CLI::App*, Traits> traits_;
 };
 
 using AddCommands = void(CommandLine* line);
 AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommands,
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
     AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
-AddCommands AddIncidentCommands;
+AddCommands AddIncidentCommands, AddMappingCommands, AddTakeoverCommand, AddRestorePackageCommand;
 AddCommands AddCheckpointCommands, AddProofCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 
 // Returns the answer of `package show`. `report` prints it, too.
 Result<Answer> ShowPackage(Context* context, const std::string& package);
-
-// Reads "tebo=10.0.0.1:7301". kInvalid: the text has another form.
-Result<Member> ParseMember(std::string_view text);
-
-// Returns the problems that an audit (docs/audit.md) shows. A missing field is a problem, too.
-std::vector<std::string> TroublesOf(const std::string& source, const Json& payload);
-// Adds the "files" object of one audit to `all`: sums the counts and appends the troubles. "equal"
-// stays true only if it is true in every audit.
-void MergeFiles(const Json& files, Json* all);
-
-// Reads the attachments of all rows and adds their descriptions to the payloads. A row whose
-// attachments cannot be read is rejected. The file's hash then covers the attachments.
-void DescribeAttachments(import::ImportFile* file);
 
 // Chooses the packages that `package list` and `package find` show. An empty field matches all.
 struct PackageFilter {
@@ -108,30 +112,6 @@ struct PackageFilter {
 // A package without a known value or unit does not match a filter for it.
 bool Matches(const PackageFilter& filter, const v1::Package& package);
 
-// The settings that `init` has saved for this machine.
-inline constexpr char kSavedSites[] = "/etc/kembar/kembarctl.toml";
-// Fills each unset value of `globals` from this file, if the file exists. A `drill` uses
-// the certificate that `init` created for drills.
-Status UseSavedSites(const std::string& path, Globals* globals, bool drill = false);
-
-// ---- drill: the settings of a site (docs/drill.md) ---------------------------------------------
-
-// A query for the restored database, and its expected result.
-struct DrillCheck {
-  std::string sql;
-  std::string expect;  // the expected result, as psql -At prints it
-  std::string log;     // the log that the check applies to; empty: every log
-};
-struct DrillConfig {
-  int64_t every_days = 30;
-  // The site's own limits; 0: no limit. A drill that exceeds one has failed.
-  int64_t seconds_max = 0;      // how long the restore and its checks may take
-  int64_t age_seconds_max = 0;  // how old the restored moment may be
-  std::vector<DrillCheck> checks;
-};
-// If `file` is empty, reads /etc/kembar/drill.toml if it exists.
-Result<DrillConfig> ReadDrillConfig(const std::string& file);
-
 // ---- compare: as JSON, and as text for the Pokja (the tender committee) ------------------------
 
 // Returns the answer of `compare postgres`. The thresholds of `date` decide which of the missing
@@ -144,50 +124,7 @@ Layout NotInLog();
 // of them must be tendered again.
 std::string CompareText(const Json& json);
 
-// ---- quarantine: which records may be appended again -------------------------------------------
-//
-// Captures and imports repeat unacknowledged records by themselves. An operator appends the other
-// records again, unless there is newer data for the item:
-//   - quarantine holds a later version;
-//   - the log got a version after the two histories separated;
-//   - the same capture has appended anything since: a running capture keeps the log equal to its
-//     database or directory.
-// In these cases, the old record would undo newer data.
+// Returns "source", "as_of", "boundary_lsn" and "boundary_time", and then the fields of `more`.
+Json WithBoundary(const restore::Boundary& boundary, const Json& more);
 
-// Chooses records in quarantine.
-struct QuarantineOptions {
-  std::string node;     // empty: all nodes
-  uint64_t id = 0;      // 0: all quarantines
-  std::string package;  // empty: all packages
-  std::string file;     // where `export` writes; empty: standard output
-};
-
-// The records that one node moved to quarantine at one time.
-struct SetAside {
-  std::string node;
-  v1::QuarantineEntry entry;
-  std::vector<v1::Record> records;  // puts and deletions
-  uint64_t control_records = 0;     // other records, which concern only the log itself
-};
-void AddRecord(const v1::Record& record, SetAside* aside);
-// Reads the quarantines of all nodes that answer and allow it.
-Result<std::vector<SetAside>> ReadAsides(Context* context, const QuarantineOptions& options);
-// Returns the output of `quarantine export`.
-std::string QuarantineLines(const std::vector<SetAside>& asides);
-
-using ItemKey = std::pair<std::string, std::string>;  // package and item
-// Whether the log lacks a record that is in quarantine, has it, or has newer data.
-enum class Standing : uint8_t { kAbsent, kPresent, kSuperseded };
-struct Newest {
-  const v1::Record* record = nullptr;
-  uint64_t diverged_at = 0;  // the first index at which the histories differ
-  Standing standing = Standing::kAbsent;
-};
-// Finds the newest record of each item, but not yet its standing. `asides` must outlive the result.
-std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
-
-// Judges an item's newest record in quarantine. `latest` is the item's latest version in the log
-// (null: none). `source_index` is the index of the same source's last record in the log (0: none).
-Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index);
-
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -3,7 +3,7 @@
 // for an example that its command does not accept.
 #include "tools/kembarctl/examples.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // clang-format off
@@ -102,4 +102,4 @@ std::vector<std::string> ExamplesOf(std::string_view command) {
   return found;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -7,7 +7,7 @@
 #include "replicator/schema/items.h"
 #include "tools/kembarctl/context.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr size_t kLostItemsListed = 1000;
@@ -67,18 +67,18 @@ Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& los
   if (lost.empty()) return answer;
   const Json json = LossesJson(lost);
   if (!answer.ok() || !answer->json.is_object()) {
-    Note(ShowLosses()({{"damaged", json}}));
+    NoteText(ShowLosses()({{"damaged", json}}));
     if (!answer.ok()) return answer;
   } else {
     answer->json["damaged"] = json;
     answer->layout = Stack({answer->layout, ShowLosses()});
   }
   if (!answer->trouble.ok()) PrintError(answer->trouble);
-  answer->trouble = {
-      Code::kCorrupt,
-      "some records or documents are damaged or missing at this site, and all others were taken",
-      "keep this disk; an offline copy or another site may have them"};
+  answer->trouble = {Code::kCorrupt,
+                     Msg("some records or documents are damaged or missing at this site, and all "
+                         "others were taken"),
+                     Msg("keep this disk; an offline copy or another site may have them")};
   return answer;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -6,10 +6,10 @@
 #include "tools/client/losses.h"
 #include "tools/terminal/layout.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // Adds the key "damaged", tables for people, and an error, so that the exit code is 1. Without a
 // loss, it returns the answer as it is.
 Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& lost);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -14,7 +14,7 @@
 #include "tools/kembarctl/context.h"
 #include "tools/terminal/format.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown) {
   std::set<std::string> differing;
@@ -35,7 +35,7 @@ std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown) {
 void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
   const v1::Package& package = shown.package();
   (*json)["caveat"] =
-      CaveatText(client::AssignmentOf(package), package.unchecked_documents(), Language::kEnglish);
+      CaveatMsg(client::AssignmentOf(package), package.unchecked_documents()).English();
   (*json)["flaws"] = Json::array();
   Json& items = (*json)["items"];
   std::map<std::string, size_t> places;
@@ -64,42 +64,22 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
                                 {"row", one.row},
                                 {"table", one.table},
                                 {"number", one.number},
-                                {"text", FlawText(one, Language::kEnglish)}});
+                                {"text", FlawMsg(one).English()}});
   }
 }
 
 std::string CaveatOf(const v1::Package& package) {
-  return CaveatText(client::AssignmentOf(package), package.unchecked_documents(), ReaderLanguage());
+  return TextIn(ReaderLanguage(),
+                CaveatMsg(client::AssignmentOf(package), package.unchecked_documents()));
 }
 
 std::string FlawLines(const v1::ShowPackageResponse& shown) {
   std::string lines;
   for (const v1::NeededDocument& sent : shown.documents()) {
     const NeededDocument one = client::NeededFrom(sent);
-    if (IsLack(one.flaw)) lines += Printable(FlawText(one, ReaderLanguage())) + "\n";
+    if (IsLack(one.flaw)) lines += Printable(TextIn(ReaderLanguage(), FlawMsg(one))) + "\n";
   }
   return lines;
 }
 
-Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                        const std::vector<std::string>& packages) {
-  for (const std::string& name : packages) {
-    if (name == kNoPackage) continue;
-    auto request = client::RequestFor<v1::ShowPackageRequest>(log);
-    request.set_package(name);
-    *request.mutable_as_of() = as_of;
-    v1::Package package;
-    RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request,
-                                       [&package](const v1::ShowPackageResponse& first) {
-                                         package = first.package();
-                                         return false;
-                                       }));
-    if (package.assignment() != v1::ASSIGNMENT_NONE) continue;
-    Note("Unproven: {}", {CaveatOf(package)});
-    Note("Without --package, all files count.");
-    break;
-  }
-  return {};
-}
-
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -12,7 +12,7 @@
 #include "tools/client/channel.h"
 #include "tools/terminal/layout.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // The documents that the node which answered does not store whole. One that only differs from its
 // row is stored.
@@ -27,8 +27,4 @@ std::string CaveatOf(const v1::Package& package);
 // One line for each flaw, in the reader's language.
 std::string FlawLines(const v1::ShowPackageResponse& shown);
 
-// Warns if the mapping assigns no files to one of these packages.
-Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                        const std::vector<std::string>& packages);
-
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

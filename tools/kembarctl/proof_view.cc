@@ -11,7 +11,7 @@
 #include "replicator/schema/items.h"
 #include "tools/terminal/format.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // These have the order of their enums in story.h and links.h.
@@ -98,31 +98,32 @@ std::string ProofMoment(const Json& time) {
   return us.ok() ? MomentText(*us, 0, ReaderLanguage()) : "?";
 }
 
-std::string ProofLine(size_t indent, std::string_view english,
-                      const std::vector<std::string>& values = {}) {
-  return std::string(indent, ' ') + Printable(Say(english, values)) + "\n";
+std::string ProofLine(size_t indent, Words pattern, const std::vector<std::string>& values = {}) {
+  return std::string(indent, ' ') + Printable(Fill(PatternIn(ReaderLanguage(), pattern), values)) +
+         "\n";
 }
 
 std::string ProvenVersionText(const Json& version, size_t number) {
-  std::string text = ProofLine(2, "Version {}, {}, received {}",
+  std::string text = ProofLine(2, Words("Version {}, {}, received {}"),
                                {FormatCount(number), BytesText(version["size"], ReaderLanguage()),
                                 ProofMoment(version["received"])});
   text += "    SHA-256 " + version["sha256"].get<std::string>() + "\n";
-  text += ProofLine(4, "Both held it on {}.", {ProofMoment(version["held"])});
+  text += ProofLine(4, Words("Both held it on {}."), {ProofMoment(version["held"])});
   if (version["in_package"].is_null()) {
-    text += ProofLine(4, "Nothing shows that this version belonged to the package.");
+    text += ProofLine(4, Words("Nothing shows that this version belonged to the package."));
   } else if (version["in_package"] != version["held"]) {
-    text += ProofLine(4, "Both held it as a part of the package on {}.",
+    text += ProofLine(4, Words("Both held it as a part of the package on {}."),
                       {ProofMoment(version["in_package"])});
   }
-  if (version["row"].is_string()) text += ProofLine(4, "It is the file of {}.", {version["row"]});
-  if (version["unfinished"] == true) text += ProofLine(4, "It was still being written.");
+  if (version["row"].is_string())
+    text += ProofLine(4, Words("It is the file of {}."), {version["row"]});
+  if (version["unfinished"] == true) text += ProofLine(4, Words("It was still being written."));
   if (version["contradicted"] == true) {
-    text += ProofLine(4, "DIFFERENT: the application has stated another size or hash.");
+    text += ProofLine(4, Words("DIFFERENT: the application has stated another size or hash."));
   }
   const std::string ended = ProofMoment(version["end_time"]);
-  if (version["end"] == "replaced") text += ProofLine(4, "REPLACED on {}.", {ended});
-  if (version["end"] == "deleted") text += ProofLine(4, "DELETED on {}.", {ended});
+  if (version["end"] == "replaced") text += ProofLine(4, Words("REPLACED on {}."), {ended});
+  if (version["end"] == "deleted") text += ProofLine(4, Words("DELETED on {}."), {ended});
   return text;
 }
 
@@ -131,13 +132,15 @@ std::string ProvenDocumentText(const Json& document) {
   size_t number = 0;
   for (const Json& version : document["versions"]) text += ProvenVersionText(version, ++number);
   if (document["state"] == "detached") {
-    text += document["state_time"].is_null() ? ProofLine(2, "TAKEN OUT of the package.")
-                                             : ProofLine(2, "TAKEN OUT of the package on {}.",
-                                                         {ProofMoment(document["state_time"])});
+    text += document["state_time"].is_null()
+                ? ProofLine(2, Words("TAKEN OUT of the package."))
+                : ProofLine(2, Words("TAKEN OUT of the package on {}."),
+                            {ProofMoment(document["state_time"])});
   }
-  if (document["state"] == "missing") text += ProofLine(2, "MISSING: the log lacks this file.");
+  if (document["state"] == "missing")
+    text += ProofLine(2, Words("MISSING: the log lacks this file."));
   if (document["withheld"] != 0) {
-    text += ProofLine(2, "WITHHELD: some of its records concern another package.");
+    text += ProofLine(2, Words("WITHHELD: some of its records concern another package."));
   }
   return text;
 }
@@ -146,8 +149,10 @@ std::string FileInProofText(const Json& file) {
   const std::string name = file["name"];
   if (file["belonged"] == false) {
     return file["matches"].empty()
-               ? ProofLine(0, "NOT PROVEN: the proof has no file with the content of {}.", {name})
-               : ProofLine(0, "NOT PROVEN: nothing shows that {} belonged to the package.", {name});
+               ? ProofLine(0, Words("NOT PROVEN: the proof has no file with the content of {}."),
+                           {name})
+               : ProofLine(0, Words("NOT PROVEN: nothing shows that {} belonged to the package."),
+                           {name});
   }
   std::string text;
   for (const Json& match : file["matches"]) {
@@ -155,9 +160,11 @@ std::string FileInProofText(const Json& file) {
     const std::vector<std::string> values = {
         name, FormatCount(match["version"]), FormatCount(match["versions"]),
         match[match["path"].is_null() ? "item" : "path"], ProofMoment(match["in_package"])};
-    text += ProofLine(0, "Proven: {} is version {} of {} of {}. Both held it on {}.", values);
+    text +=
+        ProofLine(0, Words("Proven: {} is version {} of {} of {}. Both held it on {}."), values);
     if (match["changed"] == true) {
-      text += ProofLine(0, "ATTENTION: that document did not stay the same. Read its versions.");
+      text +=
+          ProofLine(0, Words("ATTENTION: that document did not stay the same. Read its versions."));
     }
   }
   return text;
@@ -177,17 +184,18 @@ std::string ProofSummaryText(const Json& proof) {
   for (const Json& name : proof["signers"]) {
     signers += (signers.empty() ? "" : ", ") + name.get<std::string>();
   }
-  std::string text = ProofLine(0, "The proof holds. It is about the package {} in the log {}.",
-                               {proof["package"], proof["log"]});
+  std::string text =
+      ProofLine(0, Words("The proof holds. It is about the package {} in the log {}."),
+                {proof["package"], proof["log"]});
   if (proof["title"].is_string()) text += Printable(proof["title"].get<std::string>()) + "\n";
-  text += ProofLine(0, "Signed by: {}", {signers});
-  text += ProofLine(0, "Made by {} on {}.", {proof["made_by"], ProofMoment(proof["made"])});
+  text += ProofLine(0, Words("Signed by: {}"), {signers});
+  text += ProofLine(0, Words("Made by {} on {}."), {proof["made_by"], ProofMoment(proof["made"])});
   text +=
-      ProofLine(0, "Documents: {}. Replaced: {}. Deleted: {}. Taken out: {}. Missing: {}.",
+      ProofLine(0, Words("Documents: {}. Replaced: {}. Deleted: {}. Taken out: {}. Missing: {}."),
                 {FormatCount(proof["documents"].size()), count("documents", "replaced", true),
                  count("documents", "state", "deleted"), count("documents", "state", "detached"),
                  count("documents", "state", "missing")});
-  return text + ProofLine(0, "Rows and other items: {}. Changed or deleted: {}.",
+  return text + ProofLine(0, Words("Rows and other items: {}. Changed or deleted: {}."),
                           {FormatCount(proof["items"].size()), count("items", "changed", true)});
 }
 
@@ -196,39 +204,44 @@ std::string ChangedItemsText(const Json& items) {
   for (const Json& item : items) {
     if (item["changed"] == false) continue;
     const Json& last = item["versions"].back();
-    text +=
-        ProofLine(2, last["deleted"] == true ? "{} was deleted on {}." : "{} last changed on {}.",
-                  {item["item"], ProofMoment(last["time"])});
+    text += ProofLine(
+        2,
+        last["deleted"] == true ? Words("{} was deleted on {}.") : Words("{} last changed on {}."),
+        {item["item"], ProofMoment(last["time"])});
   }
   if (text.empty()) return text;
-  return "\n" + ProofLine(0, "These items have changed; --output json shows each version:") + text;
+  return "\n" + ProofLine(0, Words("These items have changed; --output json shows each version:")) +
+         text;
 }
 
 std::string ProofLimitsText(const Json& proof) {
-  std::string text = "\n" + ProofLine(0, "What this proof does not show:");
-  const auto add = [&text](std::string_view english, const std::vector<std::string>& values = {}) {
-    text += "- " + ProofLine(0, english, values);
+  std::string text = "\n" + ProofLine(0, Words("What this proof does not show:"));
+  const auto add = [&text](Words pattern, const std::vector<std::string>& values = {}) {
+    text += "- " + ProofLine(0, pattern, values);
   };
-  add("That nothing was left out. Only {} vouches for that. Ask the other site for a proof, too.",
+  add(Words("That nothing was left out. Only {} vouches for that. Ask the other site for a proof, "
+            "too."),
       {proof["made_by"]});
-  add("What happened after {}, or before Kembar received a file.", {ProofMoment(proof["until"])});
-  add("That the sites still have the files. They have signed the SHA-256 of each.");
+  add(Words("What happened after {}, or before Kembar received a file."),
+      {ProofMoment(proof["until"])});
+  add(Words("That the sites still have the files. They have signed the SHA-256 of each."));
   if (proof["institutions"] == false) {
-    add("That the sites belong to two institutions. Their keys name none.");
+    add(Words("That the sites belong to two institutions. Their keys name none."));
   }
   if (proof["unsigned"] != 0) {
-    add("{} newer records of this package. Two institutions had not signed them.",
+    add(Words("{} newer records of this package. Two institutions had not signed them."),
         {FormatCount(proof["unsigned"])});
   }
   if (proof["withheld"] != 0) {
-    add("{} records that also concern another package. `prove --with-shared` includes them.",
+    add(Words("{} records that also concern another package. `prove --with-shared` includes them."),
         {FormatCount(proof["withheld"])});
   }
   if (proof["unreadable"] != 0) {
-    add("{} records that the maker's disk has lost. They may belong to any package.",
+    add(Words("{} records that the maker's disk has lost. They may belong to any package."),
         {FormatCount(proof["unreadable"])});
   }
-  if (proof["after_loss"] == true) add("The records that an operator has once given up as lost.");
+  if (proof["after_loss"] == true)
+    add(Words("The records that an operator has once given up as lost."));
   return text;
 }
 
@@ -299,4 +312,4 @@ std::string ProofText(const Json& proof) {
   return text + ChangedItemsText(proof["items"]) + ProofLimitsText(proof);
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,7 +10,7 @@
 #include "replicator/proof/verify.h"
 #include "tools/terminal/layout.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 Json ProofJson(const proof::Verified& verified);
 // Returns the "file" of the answer: where `proof`, a result of ProofJson, has this content.
@@ -18,4 +18,4 @@ Json FileInProof(const Json& proof, const std::string& name, const Digest& sha25
 // Takes the result of ProofJson, with or without "file".
 std::string ProofText(const Json& proof);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// status_text.cc — a log's state as people read it (`status`), and as monitoring systems do
-// (`check`). See status_view.h.
+#include "tools/kembarctl/status_text.h"
+
 #include <absl/strings/str_join.h>
 #include <fmt/core.h>
 
@@ -13,7 +13,7 @@
 #include "tools/status/log_view.h"
 #include "tools/terminal/format.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr size_t kAlarmsShown = 6;
@@ -33,8 +33,7 @@ const NodeRow* FindRow(const LogView& view, const std::string& name) {
 
 std::string Silence(const NodeRow& row) {
   if (!row.last_contact_us) return Say("{} does not answer", {SiteName(row.name)});
-  return Say("{} has not answered since {}",
-             {SiteName(row.name), FormatMoment(*row.last_contact_us)});
+  return Say("{} has not answered since {}", {SiteName(row.name), MomentMsg(*row.last_contact_us)});
 }
 
 Summary ExplainSafe(const LogView& view) {
@@ -75,16 +74,16 @@ Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror, bool c
   const std::string failover = "kembarctl failover" + sites;
   Summary summary{
       .verdict = Silence(primary),
-      .next =
-          Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
-          Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
-          Say("The server is lost:    {}", {captures ? "kembarctl takeover" + sites : failover}) +
-          (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : ""),
+      .next = Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
+              Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
+              Say("The server is lost:    {}",
+                  {captures ? Msg("kembarctl takeover{}", {sites}) : Msg::Plain(failover)}) +
+              (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : ""),
       .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);
   if (!mirror.data_to_us) return summary;
-  summary.lines = {Say("Data up to {} is safe in {}.", {FormatMoment(*mirror.data_to_us), site}),
+  summary.lines = {Say("Data up to {} is safe in {}.", {MomentMsg(*mirror.data_to_us), site}),
                    Say("What SPSE accepted after that is not in {}.", {site})};
   return summary;
 }
@@ -93,22 +92,24 @@ Summary ExplainLostMirror(const LogView& view, const NodeRow& mirror) {
   const bool left_out = mirror.role == NodeRole::kLeftOut;
   Summary summary{
       .verdict = Silence(mirror),
-      .next = Say(left_out ? "start the server in {} again. It fetches by itself what it lacks."
-                           : "call {}. Only the line? Wait; it catches up by itself.",
-                  {SiteName(mirror.name)}),
+      .next =
+          Say(left_out ? Msg("start the server in {} again. It fetches by itself what it lacks.",
+                             {SiteName(mirror.name)})
+                       : Msg("call {}. Only the line? Wait; it catches up by itself.",
+                             {SiteName(mirror.name)})),
       .covered = {Condition::kStalled, Condition::kSolo, Condition::kNeededNodeSilent,
                   Condition::kNodeSilent, Condition::kLagUnknown, Condition::kBehind,
                   Condition::kFarBehind, Condition::kLeftOut}};
   if (mirror.data_to_us) {
     summary.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
-                         {FormatMoment(*mirror.data_to_us), SiteName(view.primary)})};
+                         {MomentMsg(*mirror.data_to_us), SiteName(view.primary)})};
   }
   return summary;
 }
 
 // The alarm in the reader's language, with the sites that raise it.
 std::string AlarmOf(const AlarmRow& row, const LogView& view) {
-  std::string text = row.text;
+  std::string text = Say(Msg::Finished(row.text));
   if (row.alarm) {
     Alarm alarm = *row.alarm;
     for (std::string& value : alarm.values) {
@@ -118,14 +119,15 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
   }
   // An alarm that all sites raise needs no site names.
   const bool everywhere = row.nodes.empty() || row.nodes.size() == view.nodes.size();
-  return Printable(everywhere ? text : InSites(row.nodes, ReaderLanguage()) + ": " + text);
+  return Printable(everywhere ? text : Say(InSites(row.nodes)) + ": " + text);
 }
 
 // That site runs. So the advice for a lost site would be wrong.
 Summary ExplainVersions(const LogView& view, const AlarmRow& row) {
-  return {.verdict = AlarmOf(row, view),
-          .next = std::string(InfoOf(Condition::kVersionsDiffer).advice.In(ReaderLanguage())),
-          .covered = {Condition::kVersionsDiffer, Condition::kNoPrimary, Condition::kLagUnknown}};
+  return {
+      .verdict = AlarmOf(row, view),
+      .next = std::string(PatternIn(ReaderLanguage(), InfoOf(Condition::kVersionsDiffer).advice)),
+      .covered = {Condition::kVersionsDiffer, Condition::kNoPrimary, Condition::kLagUnknown}};
 }
 
 Summary Summarise(const LogView& view) {
@@ -152,7 +154,8 @@ Summary Summarise(const LogView& view) {
   }
   const AlarmRow& worst = view.alarms.front();
   Summary summary{.verdict = AlarmOf(worst, view)};
-  if (worst.alarm) summary.next = InfoOf(worst.alarm->condition).advice.In(ReaderLanguage());
+  if (worst.alarm)
+    summary.next = PatternIn(ReaderLanguage(), InfoOf(worst.alarm->condition).advice);
   return WithMoment(view, std::move(summary));
 }
 
@@ -180,56 +183,58 @@ std::string FeaturesOff(const LogView& view) {
       names.append(names.empty() ? "" : ", ").append(feature.name);
     }
     if (names.empty()) continue;
-    text += Say("{} has the older version {}.", {SiteName(name), Printable(release->version)}) +
-            "\n" + Say("Until it is upgraded, these features are off: {}.", {names}) + "\n";
+    text += Say("{} has the older version {}.", {SiteName(name), release->version}) + "\n" +
+            Say("Until it is upgraded, these features are off: {}.", {names}) + "\n";
   }
   return text;
 }
 
 // The sites, the captures, the packages and the last drill, in four columns.
 std::vector<Cells> Facts(const LogView& view) {
-  static constexpr std::string_view kRoles[] = {"unknown", "primary site", "mirror site",
-                                                "left out", "removed"};  // as NodeRole
+  static constexpr Words kRoles[] = {Words("unknown"), Words("primary site"), Words("mirror site"),
+                                     Words("left out"), Words("removed")};  // as NodeRole
   std::vector<Cells> table;
   for (const NodeRow& row : view.nodes) {
-    const std::string silent = row.linked ? "does not answer here" : "does not answer";
+    const Msg silent = row.linked ? Msg("does not answer here") : Msg("does not answer");
     table.push_back(
         {SiteName(row.name), Say(kRoles[static_cast<size_t>(row.role)]),
-         row.data_to_us ? Say("data up to {}", {FormatMoment(*row.data_to_us)}) : "",
-         row.reachable ? "" : Say(row.versions_differ ? "has another version" : silent)});
+         row.data_to_us ? Say("data up to {}", {MomentMsg(*row.data_to_us)}) : "",
+         row.reachable ? "" : Say(row.versions_differ ? Msg("has another version") : silent)});
   }
   for (const v1::SourceStatus& source : view.sources) {
     if (source.retired()) continue;
     const std::string& name = source.source();
     const bool files = name.starts_with(kDocumentsSources);
-    table.push_back({Say(files ? "Documents" : "Database"), name.substr(name.find('/') + 1),
-                     Say("sent {} ago", {DurationText(source.silent_ms(), ReaderLanguage())}), ""});
+    table.push_back({Say(files ? Msg("Documents") : Msg("Database")),
+                     name.substr(name.find('/') + 1),
+                     Say("sent {} ago", {DurationMsg(source.silent_ms())}), ""});
   }
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kStandbyPrefix)) continue;
     table.push_back({Say("Warm standby"), Printable(one.name.substr(sizeof kStandbyPrefix - 1)),
-                     Say(one.ok ? "works" : "does not work"), ""});
+                     Say(one.ok ? Msg("works") : Msg("does not work")), ""});
   }
   // Take the counts of packages from the primary, or else from the mirror with the most records.
   const NodeRow* counter = FindRow(view, view.primary);
   if (counter == nullptr || !counter->packages) counter = BestMirror(view);
   if (counter != nullptr && counter->packages) {
-    const auto count = [](uint64_t number, std::string_view text) {
-      return number == 0 ? std::string() : Say(text, {FormatCount(number)});
+    const auto count = [](uint64_t number, Words text) {
+      return number == 0 ? std::string() : Say(Msg(text, {CountMsg(number)}));
     };
-    table.push_back({Say("Packages"), Say("{} whole", {FormatCount(counter->packages->complete())}),
-                     count(counter->packages->incomplete(), "{} incomplete"),
-                     count(counter->packages->at_risk(), "{} perhaps at one site only"),
-                     count(counter->packages->unproven(), "{} unproven")});
+    table.push_back({Say("Packages"), Say("{} whole", {CountMsg(counter->packages->complete())}),
+                     count(counter->packages->incomplete(), Words("{} incomplete")),
+                     count(counter->packages->at_risk(), Words("{} perhaps at one site only")),
+                     count(counter->packages->unproven(), Words("{} unproven"))});
   }
   if (const Drill& last = view.drills.last; last.time_us != 0) {
     const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());
-    table.push_back({Say("Restore drill"), Say(DrillWord(last.result)), Say("{} ago", {age}), ""});
+    table.push_back({Say("Restore drill"), Say(Msg::Finished(DrillWord(last.result))),
+                     Say("{} ago", {age}), ""});
   }
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kArchivePrefix)) continue;
     table.push_back({Say("Archive"), Printable(one.name.substr(sizeof kArchivePrefix - 1)),
-                     one.time_us == 0 ? "" : Say("data up to {}", {FormatMoment(one.time_us)}),
+                     one.time_us == 0 ? "" : Say("data up to {}", {MomentMsg(one.time_us)}),
                      one.ok ? "" : Say("does not work")});
   }
   return table;
@@ -308,4 +313,4 @@ std::string CheckLine(const LogView& view, const Limits& limits) {
   return PluginLine(WorstOf(view), text, Figures(view, limits));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,9 +10,10 @@
 
 #include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
+#include "tools/postgres/connection.h"
 #include "tools/site/this_server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr char kLeftOutMark[] = "…";
@@ -53,7 +54,7 @@ std::string NameKey(std::string_view text, std::string_view word) {
 std::string WhereDsnLeads(const std::string& quoted) {
   const Result<ConfigFile> file = ConfigFile::Parse("[one]\ndsn = " + quoted, "", {"[one]"});
   if (!file.ok()) return kLeftOutMark;
-  std::map<std::string, std::string> dsn = KeywordsOf(file->One("one").Texts()["dsn"]);
+  std::map<std::string, std::string> dsn = postgres::KeywordsOf(file->One("one").Texts()["dsn"]);
   std::string kept;
   for (const char* keyword : {"host", "port", "dbname", "user"}) {
     if (dsn.contains(keyword)) kept.append(keyword).append("=").append(dsn[keyword]).append(" ");
@@ -128,4 +129,4 @@ std::string FilterConfig(const std::string& printed) {
   return kept;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

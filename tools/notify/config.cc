@@ -17,7 +17,7 @@ void NoteUnknownKeys(const ConfigSection& section, const std::vector<std::string
     const std::string& name = entry.first;
     if (std::ranges::count(known, name) > 0) continue;
     config->faults.push_back(
-        section.Error(name, "unknown key or section", DidYouMean(name, known)));
+        section.Error(name, Msg("unknown key or section"), DidYouMean(name, known)));
   }
 }
 
@@ -36,7 +36,7 @@ void ReadLanguage(const ConfigSection& section, Language* language, Config* conf
   if (word == "\"en\"" || word == "\"id\"") {
     *language = word == "\"en\"" ? Language::kEnglish : Language::kIndonesian;
   } else if (!word.empty()) {
-    config->faults.push_back(section.Error("language", "must be \"en\" or \"id\""));
+    config->faults.push_back(section.Error("language", Msg("must be \"en\" or \"id\"")));
   }
 }
 
@@ -82,7 +82,7 @@ Status ReadMail(const ConfigSection& section, const std::string& file, Language 
   RETURN_IF_ERROR(ReadList(section, "to", &to));
   ReadLanguage(section, &mail.language, config);
   const std::vector<std::string> senders = MailAddresses(from);
-  if (senders.empty()) return section.Error("from", "has no address");
+  if (senders.empty()) return section.Error("from", Msg("has no address"));
   mail.from = senders.back();
   if (const size_t open = from.rfind('<'); open != std::string::npos) {
     mail.from_name = Without(from.substr(0, open), " \"");
@@ -95,21 +95,22 @@ Status ReadMail(const ConfigSection& section, const std::string& file, Language 
   }
   if (mail.user.empty() != mail.password.empty()) {
     config->faults.push_back(section.Error(mail.user.empty() ? "user" : "password",
-                                           "is missing: a login needs user and password"));
+                                           Msg("is missing: a login needs user and password")));
   }
   if (!mail.verify && !mail.authorities.empty()) {
-    config->faults.push_back(section.Error("authorities", "is not used", "add verify = true"));
+    config->faults.push_back(
+        section.Error("authorities", Msg("is not used"), Msg("add verify = true")));
   }
   if (section.Json("verify").empty()) {
-    config->warnings.push_back(section.Error(
-        "verify",
-        "is missing, so the mail server's certificate is not checked, and a password may be sent "
-        "in clear",
-        "add verify = true"));
+    config->warnings.push_back(
+        section.Error("verify",
+                      Msg("is missing, so the mail server's certificate is not checked, and a "
+                          "password may be sent in clear"),
+                      Msg("add verify = true")));
   }
   if (mail.to.empty()) {
-    config->faults.push_back(
-        section.Error("to", "has no address", "write e.g. to = [\"lpse@tebokab.go.id\"]"));
+    config->faults.push_back(section.Error("to", Msg("has no address"),
+                                           Msg("write e.g. to = [\"lpse@tebokab.go.id\"]")));
   } else {
     config->mails.push_back(std::move(mail));
   }
@@ -124,7 +125,8 @@ Status ReadWebhook(const ConfigSection& section, Language language, Config* conf
   ReadLanguage(section, &hook.language, config);
   if (const std::string fields = section.Json("fields"); !fields.empty()) hook.fields = fields;
   if (!hook.fields.starts_with('{')) {
-    return section.Error("fields", "must be a table", "write e.g. fields = {chat_id = \"-100\"}");
+    return section.Error("fields", Msg("must be a table"),
+                         Msg("write e.g. fields = {chat_id = \"-100\"}"));
   }
   config->webhooks.push_back(std::move(hook));
   return {};
@@ -141,12 +143,15 @@ Status ReadWatched(const ConfigSection& top, Config* config) {
   for (const std::string& text : nodes) {
     for (std::string& address : NodeAddresses(text)) config->nodes.push_back(std::move(address));
   }
-  if (config->site.empty()) return top.Error("site", "is missing", "write e.g. site = \"tebo\"");
+  if (config->site.empty())
+    return top.Error("site", Msg("is missing"), Msg("write e.g. site = \"tebo\""));
   if (config->nodes.empty()) {
-    return top.Error("nodes", "is missing", "write e.g. nodes = \"10.1.0.5:7401,10.2.0.5:7401\"");
+    return top.Error("nodes", Msg("is missing"),
+                     Msg("write e.g. nodes = \"10.1.0.5:7401,10.2.0.5:7401\""));
   }
   if (top.Json("logs") == "[]") {
-    config->faults.push_back(top.Error("logs", "is empty", "leave it out to watch all logs"));
+    config->faults.push_back(
+        top.Error("logs", Msg("is empty"), Msg("leave it out to watch all logs")));
   }
   return {};
 }
@@ -180,8 +185,8 @@ Result<Config> ParseConfig(std::string_view text, const std::string& file, Confi
     RETURN_IF_ERROR(ReadWebhook(section, language, &config));
   }
   if (config.faults.empty() && config.mails.empty() && config.webhooks.empty()) {
-    config.faults.emplace_back(Code::kInvalid, file + ": nobody is notified",
-                               "add a section [[mail]] or [[webhook]]");
+    config.faults.emplace_back(Code::kInvalid, Msg("{}: nobody is notified", {file}),
+                               Msg("add a section [[mail]] or [[webhook]]"));
   }
   return config;
 }

@@ -12,24 +12,20 @@
 namespace kembar::notify {
 namespace {
 
-constexpr Words kFrom = {"Kembar at {}: ", "Kembar di {}: "};
-constexpr Words kBegun = {"{} since {}: {}. Next: {}", "{} sejak {}: {}. Selanjutnya: {}"};
-constexpr Words kOver = {"OVER since {}: {}", "SELESAI sejak {}: {}"};
-constexpr Words kLasting = {"Still there: {}", "Masih ada: {}"};
-constexpr Words kAllWell = {"Weekly report: all is well.", "Laporan mingguan: semuanya baik."};
-constexpr Words kNotWell = {"Weekly report: not all is well.",
-                            "Laporan mingguan: tidak semuanya baik."};
-constexpr Words kAlike = {" (There are {} alarms of this kind, in: {})",
-                          " (Ada {} alarm sejenis ini, di: {})"};
-constexpr Words kCut = {"The rest is too long. See: kembarctl hub status",
-                        "Sisanya terlalu panjang. Lihat: kembarctl hub status"};
-constexpr Words kLogSafe = {"{} is safe now.", "{} sekarang aman."};
-constexpr Words kLogNotSafe = {"{} is NOT safe now.", "{} sekarang TIDAK aman."};
-constexpr Words kNoMomentKnown = {"No moment is known up to which the other site has everything.",
-                                  "Tidak diketahui sampai kapan data di situs lain lengkap."};
-constexpr Words kLogsSafe = {
-    "{} of {} logs are safe now. The moment of each: kembarctl log list",
-    "{} dari {} log sekarang aman. Waktu masing-masing: kembarctl log list"};
+constexpr Words kFrom = Words("Kembar at {}: ");
+constexpr Words kBegun = Words("{} since {}: {}. Next: {}");
+constexpr Words kOver = Words("OVER since {}: {}");
+constexpr Words kLasting = Words("Still there: {}");
+constexpr Words kAllWell = Words("Weekly report: all is well.");
+constexpr Words kNotWell = Words("Weekly report: not all is well.");
+constexpr Words kAlike = Words(" (There are {} alarms of this kind, in: {})");
+constexpr Words kCut = Words("The rest is too long. See: kembarctl hub status");
+constexpr Words kLogSafe = Words("{} is safe now.");
+constexpr Words kLogNotSafe = Words("{} is NOT safe now.");
+constexpr Words kNoMomentKnown =
+    Words("No moment is known up to which the other site has everything.");
+constexpr Words kLogsSafe =
+    Words("{} of {} logs are safe now. The moment of each: kembarctl log list");
 constexpr size_t kVerdictLinesMax = 5;
 constexpr size_t kAlarmBytesMax = 1'500;  // so that one long text does not push out the others
 constexpr size_t kSubjectBytesMax = 120;
@@ -47,15 +43,14 @@ std::string_view HeadOf(std::string_view text, size_t bytes_max) {
 
 std::string ClockText(int64_t moment, Language language) {
   const int64_t us = moment * 1'000'000;
-  const size_t month = std::stoul(FormatTime(us, "%m")) - 1;
-  return FormatTime(us, "%d ") + Translate(kMonths, language).substr(4 * month, 3) +
+  return FormatTime(us, "%d ") + TextIn(language, MonthMsg(std::stoi(FormatTime(us, "%m")))) +
          FormatTime(us, language == Language::kEnglish ? " %H:%M" : " %H.%M");
 }
 
 std::string_view LoudSeverity(const std::string& severity, Language language) {
-  if (severity == "critical") return Words{"CRITICAL", "KRITIS"}.In(language);
-  if (severity == "warning") return Words{"WARNING", "PERINGATAN"}.In(language);
-  return Words{"UNKNOWN", "TIDAK DIKETAHUI"}.In(language);
+  if (severity == "critical") return PatternIn(language, Words("CRITICAL"));
+  if (severity == "warning") return PatternIn(language, Words("WARNING"));
+  return PatternIn(language, Words("UNKNOWN"));
 }
 
 enum class Tense : uint8_t { kBegunNow, kOverNow, kStillThere };
@@ -64,11 +59,11 @@ std::string AlarmLine(const Notice& alarm, Tense tense, Language language) {
   const std::string whole = PlainLine(alarm.text.In(language));
   std::string text(HeadOf(whole, kAlarmBytesMax));
   if (text.size() < whole.size()) text += "…";
-  if (tense == Tense::kStillThere) return Fill(kLasting.In(language), {text});
+  if (tense == Tense::kStillThere) return Fill(PatternIn(language, kLasting), {text});
   if (tense == Tense::kOverNow) {
-    return Fill(kOver.In(language), {ClockText(alarm.last, language), text});
+    return Fill(PatternIn(language, kOver), {ClockText(alarm.last, language), text});
   }
-  return Fill(kBegun.In(language),
+  return Fill(PatternIn(language, kBegun),
               {std::string(LoudSeverity(alarm.severity, language)),
                ClockText(alarm.first, language), text, PlainLine(alarm.advice.In(language))});
 }
@@ -89,7 +84,7 @@ void AddAlarmLines(const Memory& memory, const std::vector<std::string>& keys, T
     for (const Notice* alarm : alarms) logs.insert(alarm->log);
     std::string names;
     for (const std::string& log : logs) names += (names.empty() ? "" : ", ") + PlainLine(log);
-    line += Fill(kAlike.In(language), {std::to_string(alarms.size()), names});
+    line += Fill(PatternIn(language, kAlike), {std::to_string(alarms.size()), names});
   }
 }
 
@@ -107,11 +102,13 @@ void AddVerdictLines(const Memory& memory, const News& news,
     safe += standing.safe ? 1 : 0;
     if (!news.weekly && !named.contains("") && !named.contains(log)) continue;
     const std::string& moment = standing.moment.In(language);
-    lines.push_back(Fill((standing.safe ? kLogSafe : kLogNotSafe).In(language), {PlainLine(log)}) +
-                    " " + PlainLine(moment.empty() ? kNoMomentKnown.In(language) : moment));
+    lines.push_back(
+        Fill(PatternIn(language, (standing.safe ? kLogSafe : kLogNotSafe)), {PlainLine(log)}) +
+        " " + PlainLine(moment.empty() ? PatternIn(language, kNoMomentKnown) : moment));
   }
   if (lines.size() > kVerdictLinesMax) {
-    lines = {Fill(kLogsSafe.In(language), {std::to_string(safe), std::to_string(logs.size())})};
+    lines = {
+        Fill(PatternIn(language, kLogsSafe), {std::to_string(safe), std::to_string(logs.size())})};
   }
   letter->insert(letter->end(), lines.begin(), lines.end());
 }
@@ -125,7 +122,7 @@ Letter LinesOf(const Memory& memory, const News& news, Language language, bool s
     const auto is_safe = [](const auto& log) { return log.second.safe; };
     const bool well =
         news.begun.empty() && news.lasting.empty() && std::ranges::all_of(logs, is_safe);
-    letter.emplace_back((well ? kAllWell : kNotWell).In(language));
+    letter.emplace_back(PatternIn(language, (well ? kAllWell : kNotWell)));
     AddAlarmLines(memory, news.lasting, Tense::kStillThere, language, sum_up, &letter);
   }
   if (!letter.empty()) AddVerdictLines(memory, news, logs, language, &letter);
@@ -197,7 +194,8 @@ Letter WriteLetter(const std::string& site, const Memory& memory, const News& ne
   size_t bytes = 0;
   for (const std::string& line : letter) bytes += line.size() + 1;
   if (bytes > kChatBytesMax) letter = LinesOf(memory, news, language, true, logs);
-  if (!letter.empty()) letter.front().insert(0, Fill(kFrom.In(language), {PlainLine(site)}));
+  if (!letter.empty())
+    letter.front().insert(0, Fill(PatternIn(language, kFrom), {PlainLine(site)}));
   return letter;
 }
 
@@ -220,7 +218,7 @@ std::vector<std::string> ChatMessages(const Letter& letter, Language language,
   }
   if (messages.size() > kChatMessagesMax) {
     messages.resize(kChatMessagesMax);
-    messages.back() = kCut.In(language);
+    messages.back() = PatternIn(language, kCut);
   }
   return messages;
 }

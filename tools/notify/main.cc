@@ -15,11 +15,11 @@
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "node/service/language.h"
 #include "replicator/base/escape.h"
-#include "tools/kembarctl/commands.h"
 #include "tools/notify/round.h"
 #include "tools/notify/watch.h"
-#include "tools/terminal/format.h"
+#include "tools/settings/saved_sites.h"
 
 namespace kembar::notify {
 namespace {
@@ -76,28 +76,26 @@ std::optional<int> ReadOptions(int argc, char** argv, NotifyOptions* options) {
 }
 
 // The journal reads the number as the line's priority. A person at a terminal does not need it.
-void Complain(const std::string& text, bool error = true) {
+void Complain(const Msg& text, bool error = true) {
   const char* const priority = isatty(STDERR_FILENO) == 1 ? "" : (error ? "<3>" : "<4>");
-  std::fprintf(stderr, "%s%s: %s\n", priority, error ? "error" : "warning",
-               PlainLine(text).c_str());
+  const Msg line = error ? Msg("error: {}", {text}) : Msg("warning: {}", {text});
+  std::fprintf(stderr, "%s%s\n", priority, PlainLine(TextIn(ReaderLanguage(), line)).c_str());
 }
 
 // What the file leaves out is taken from where kembarctl takes it.
 Result<Config> LoadConfig(const std::string& file) {
-  const auto variable = [](const char* name) {
+  const auto variable = [](const char* name, const std::string& otherwise) {
     const char* const value = std::getenv(name);
-    return std::string(value == nullptr ? "" : value);
+    return value == nullptr || *value == '\0' ? otherwise : value;
   };
-  ctl::Globals saved;
-  saved.tls.certificate = variable("KEMBAR_TLS_CERT");
-  saved.tls.authorities = variable("KEMBAR_TLS_CA");
+  const Result<admin::SavedSites> read = admin::ReadSavedSites(admin::kConfigDir);
+  const admin::SavedSites saved = read.ok() ? *read : admin::SavedSites();
   // The services may read the certificate of the drill, but not that of a person.
-  const Status read = ctl::UseSavedSites(ctl::kSavedSites, &saved, true);
   Config defaults{.site = saved.here,
-                  .nodes = NodeAddresses(saved.node),
-                  .certificate = saved.tls.certificate,
-                  .authorities = saved.tls.authorities};
-  if (!read.ok()) defaults.warnings.push_back(read);
+                  .nodes = NodeAddresses(saved.nodes),
+                  .certificate = variable("KEMBAR_TLS_CERT", saved.UnattendedCertificate()),
+                  .authorities = variable("KEMBAR_TLS_CA", saved.authorities)};
+  if (!read.ok()) defaults.warnings.push_back(read.status());
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
   return ParseConfig(text, file, std::move(defaults), ReaderLanguage());
 }
@@ -113,25 +111,28 @@ int Notify(const NotifyOptions& options) {
   const Result<Config> config = LoadConfig(options.config);
   std::vector<std::string> troubles;
   for (const Status& fault : config.ok() ? config->faults : std::vector{config.status()}) {
-    Complain(troubles.emplace_back(fault.ToString()));
+    Complain(fault.Told());
+    troubles.push_back(fault.ToString());
   }
   if (options.test && !troubles.empty()) return kWrongSetUp;
   std::vector<Status> written;
   Memory memory;
   if (config.ok()) {
-    for (const Status& warning : config->warnings) Complain(warning.ToString(), false);
+    for (const Status& warning : config->warnings) Complain(warning.Told(), false);
     // Without its memory it tells everything again, which is better than silence.
     if (!options.test) memory = DecodeMemory(ContentOrNothing(options.state));
     const Seen seen = WatchLogs(*config);
     RunRound(*config, seen, WallUs() / 1'000'000, &memory);
     for (const auto& [name, reason] : memory.undelivered) {
-      Complain(troubles.emplace_back(UndeliveredNotice(name, reason).text.english));
+      const auto notice = UndeliveredNotice(name, reason);
+      Complain(Msg::Plain(notice.text.In(ReaderLanguage())));
+      troubles.push_back(notice.text.english);
     }
     if (!options.test) written.push_back(WriteFile(options.state, EncodeMemory(memory)));
   }
   if (!options.test) written.push_back(LeaveNote(options, troubles));
   std::erase_if(written, [](const Status& status) { return status.ok(); });
-  for (const Status& failure : written) Complain(failure.ToString());
+  for (const Status& failure : written) Complain(failure.Told());
   if (!config.ok()) return kWrongSetUp;
   if (!memory.undelivered.empty() || !written.empty()) return kNotAllDelivered;
   if (options.test) std::printf("A message was sent to %zu receivers.\n", memory.receivers.size());

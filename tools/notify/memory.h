@@ -25,6 +25,7 @@ inline constexpr int64_t kWeekS = int64_t{7} * 24 * 3600;
 inline constexpr std::string_view kMailPrefix = "e-mail to ";
 
 // A finished text in both languages.
+// The state file has each text in both languages, because the receivers read different ones.
 struct Phrase {
   std::string english;
   std::string indonesian;
@@ -32,6 +33,9 @@ struct Phrase {
     return language == Language::kEnglish ? english : indonesian;
   }
 };
+inline Phrase InBoth(const Msg& text) {
+  return {text.English(), TextIn(Language::kIndonesian, text)};
+}
 
 // An alarm, as people are told of it.
 struct Notice {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/notify/post.h"
 
-#include <curl/curl.h>
 #include <netdb.h>
 #include <unistd.h>
 
@@ -11,7 +10,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "node/service/host.h"
+#include "node/transfer/transfer.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 
@@ -22,64 +21,10 @@ constexpr long kConnectS = 20;
 constexpr long kTransferS = 40;
 constexpr size_t kReasonBytesMax = 200;
 
-// One transfer. If libcurl refuses an option, Run fails, so that nothing is sent less safely.
-class Transfer {
- public:
-  Transfer(const std::string& url, const char* protocols) {
-    static const CURLcode kStarted = curl_global_init(CURL_GLOBAL_DEFAULT);
-    handle_.reset(kStarted == CURLE_OK ? curl_easy_init() : nullptr);
-    Set(CURLOPT_URL, url.c_str());
-    Set(CURLOPT_PROTOCOLS_STR, protocols);
-    Set(CURLOPT_NOSIGNAL, 1L);
-    Set(CURLOPT_CONNECTTIMEOUT, kConnectS);
-    Set(CURLOPT_TIMEOUT, kTransferS);
-    Set(CURLOPT_ERRORBUFFER, error_.data());
-    Set(
-        CURLOPT_WRITEFUNCTION,
-        +[](char*, size_t size, size_t count, void*) { return size * count; });
-  }
-
-  template <class Value>
-  void Set(CURLoption option, Value value) {
-    if (code_ != CURLE_OK) return;
-    code_ = handle_ ? curl_easy_setopt(handle_.get(), option, value) : CURLE_FAILED_INIT;
-  }
-
-  // A transfer has one list.
-  void SetList(CURLoption option, const std::vector<std::string>& texts) {
-    for (const std::string& text : texts) {
-      curl_slist* const head = curl_slist_append(list_.get(), text.c_str());
-      if (head == nullptr) code_ = CURLE_OUT_OF_MEMORY;
-      if (!list_) list_.reset(head);
-    }
-    Set(option, list_.get());
-  }
-
-  // Trusts the authorities in this file; if it is empty, those of the system. The paths that are
-  // built into the portable package's libcurl are Debian's.
-  void Trust(std::string file) {
-    if (!file.empty()) Set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-    const char* const chosen = std::getenv("SSL_CERT_FILE");
-    if (file.empty()) file = chosen != nullptr ? chosen : HostSystem().PublicAuthorities();
-    if (!file.empty()) Set(CURLOPT_CAINFO, file.c_str());
-  }
-
-  CURLcode Run() { return code_ == CURLE_OK ? code_ = curl_easy_perform(handle_.get()) : code_; }
-  std::string Failure() const {
-    return PlainLine(error_.front() != '\0' ? error_.data() : curl_easy_strerror(code_));
-  }
-  long Answer() const {
-    long answer = 0;
-    curl_easy_getinfo(handle_.get(), CURLINFO_RESPONSE_CODE, &answer);
-    return answer;
-  }
-
- private:
-  CURLcode code_ = CURLE_OK;
-  std::array<char, CURL_ERROR_SIZE> error_{};
-  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> list_{nullptr, curl_slist_free_all};
-  std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> handle_{nullptr, curl_easy_cleanup};
-};
+void SetPatience(Transfer* transfer) {
+  transfer->Set(CURLOPT_CONNECTTIMEOUT, kConnectS);
+  transfer->Set(CURLOPT_TIMEOUT, kTransferS);
+}
 
 // The talk with a mail server. libcurl says only whether any recipient was taken, so the server's
 // answers are read here.
@@ -104,7 +49,8 @@ struct MailTalk {
       if (talk.asks_recipient) talk.refusals.emplace_back();
     } else if (type == CURLINFO_HEADER_IN && (line.starts_with('4') || line.starts_with('5'))) {
       const size_t end = std::min(line.find_first_of("\r\n"), kReasonBytesMax);
-      talk.last_refusal = "the mail server says: " + PlainLine(line.substr(0, end));
+      talk.last_refusal =
+          Msg("the mail server says: {}", {PlainLine(line.substr(0, end))}).English();
       if (talk.asks_recipient) talk.refusals.back() = talk.last_refusal;
     }
     return 0;
@@ -129,11 +75,12 @@ std::string GreetingName() {
 
 std::string MailFailure(CURLcode code, const Transfer& transfer, const MailTalk& talk) {
   if (code == CURLE_PEER_FAILED_VERIFICATION) {
-    return transfer.Failure() +
-           "; name the authority of the mail server with authorities = \"FILE\"";
+    return Msg("{}; name the authority of the mail server with authorities = \"FILE\"",
+               {transfer.Failure()})
+        .English();
   }
   if (code == CURLE_USE_SSL_FAILED) {
-    return "the mail server offers no encryption, which verify = true asks for";
+    return Msg("the mail server offers no encryption, which verify = true asks for").English();
   }
   return talk.last_refusal.empty() ? transfer.Failure()
                                    : transfer.Failure() + "; " + talk.last_refusal;
@@ -150,6 +97,7 @@ std::map<std::string, std::string> PostMail(const Mail& mail, const std::vector<
   Transfer transfer((server.port == kEncryptedPort ? "smtps://" : "smtp://") +
                         JoinHostPort(server.host, server.port) + "/" + GreetingName(),
                     "smtp,smtps");
+  SetPatience(&transfer);
   transfer.Set(CURLOPT_PROXY, "");
   // Without a password, a server on this machine needs no encryption.
   const bool needs_tls = mail.verify && (!mail.user.empty() || !IsLoopback(server.host));
@@ -186,19 +134,21 @@ std::map<std::string, std::string> PostMail(const Mail& mail, const std::vector<
 
 Status PostWebhook(const Webhook& hook, const std::string& text) {
   nlohmann::json json = nlohmann::json::parse(hook.fields, nullptr, false);
-  if (!json.is_object()) return {Code::kInvalid, "its fields cannot be written as JSON"};
+  if (!json.is_object()) return {Code::kInvalid, Msg("its fields cannot be written as JSON")};
   json["text"] = text;
   const std::string body = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   Transfer transfer(hook.url, "http,https");
+  SetPatience(&transfer);
   transfer.Trust("");
   transfer.Set(CURLOPT_USERAGENT, "kembar-notify/" KEMBAR_VERSION);
   transfer.SetList(CURLOPT_HTTPHEADER, {"Content-Type: application/json", "Expect:"});
   transfer.Set(CURLOPT_POSTFIELDS, body.c_str());
-  if (transfer.Run() != CURLE_OK) return {Code::kUnavailable, transfer.Failure()};
-  const long answer = transfer.Answer();
+  if (transfer.Run() != CURLE_OK) return {Code::kUnavailable, Msg::Plain(transfer.Failure())};
+  const long answer = transfer.StatusCode();
   if (answer / 100 == 2) return {};
-  return {Code::kUnavailable, "it answers with HTTP status " + std::to_string(answer) +
-                                  (answer / 100 == 3 ? ", which leads to another address" : "")};
+  return {Code::kUnavailable,
+          Msg("it answers with HTTP status {}{}",
+              {answer, answer / 100 == 3 ? Msg(", which leads to another address") : Msg()})};
 }
 
 }  // namespace kembar::notify

@@ -102,9 +102,8 @@ void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory) {
     seen.alarms[AlarmKey("", "notify", text)] = {
         .severity = "critical",
         .id = "notify",
-        .text = {text, Translate(text, Language::kIndonesian)},
-        .advice = {"correct the file, then: kembar-notify --test",
-                   "perbaiki berkas itu, lalu: kembar-notify --test"}};
+        .text = InBoth(fault.Told()),
+        .advice = InBoth(Words("correct the file, then: kembar-notify --test"))};
   }
   memory->Remember(seen, now);
 

@@ -66,17 +66,15 @@ void AddUnknownLog(const std::string& log, const Status& why, Seen* seen) {
       .severity = "critical",
       .log = log,
       .id = "unknown",
-      .text = {name + ": the state is not known: " + why.ToString(),
-               name + ": keadaannya tidak diketahui: " +
-                   Translate(why.message(), Language::kIndonesian)},
-      .advice = {"check whether both sites run", "periksa apakah kedua situs berjalan"}};
+      .text = InBoth(Msg("{}: the state is not known: {}", {name, why.Told()})),
+      .advice = InBoth(Words("check whether both sites run"))};
 }
 
-void AddAlarmsOf(const ctl::LogView& view, const std::string& site, Seen* seen) {
+void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen) {
   seen->logs[view.log] = {view.verdict.safe,
                           {MomentSentence(view.verdict, 0, Language::kEnglish),
                            MomentSentence(view.verdict, 0, Language::kIndonesian)}};
-  for (const ctl::AlarmRow& row : view.alarms) {
+  for (const admin::AlarmRow& row : view.alarms) {
     // It runs right now, so the node's alarm is about to end.
     if (row.id == InfoOf(Condition::kNotifySilent).id && row.nodes == std::vector{site}) continue;
     // That is this program's own note, which it tells in its own words.
@@ -90,7 +88,7 @@ void AddAlarmsOf(const ctl::LogView& view, const std::string& site, Seen* seen) 
         .text = {view.log + ": " + text,
                  view.log + ": " +
                      (row.alarm ? AlarmText(*row.alarm, Language::kIndonesian) : text)},
-        .advice = {std::string(advice.english), std::string(advice.indonesian)}};
+        .advice = InBoth(advice)};
   }
 }
 
@@ -106,7 +104,7 @@ Seen WatchLogs(const Config& config) {
   std::vector<std::string> logs = config.logs;
   if (logs.empty()) logs.assign(held.begin(), held.end());
   if (logs.empty()) logs.emplace_back();
-  ctl::Limits limits;
+  admin::Limits limits;
   if (OwnIdentity() != nullptr && OwnIdentity()->kind == Identity::Kind::kPerson) {
     limits.certificate_s = OwnSecondsValid();  // nodes and agents watch their own
   }
@@ -116,7 +114,7 @@ Seen WatchLogs(const Config& config) {
     Result<std::string> log = wanted;
     if (!held.contains(wanted)) log = asked.ok() ? cluster.ResolveLog(wanted) : asked;
     if (log.ok()) {
-      AddAlarmsOf(ctl::MakeLogView(answers.About(*log), *log, limits), config.site, &seen);
+      AddAlarmsOf(admin::MakeLogView(answers.About(*log), *log, limits), config.site, &seen);
     } else {
       AddUnknownLog(wanted, log.status(), &seen);
     }

@@ -118,7 +118,7 @@ Status ReadKeys(Connection* connection, ListedTables* tables) {
 Result<std::string> Fingerprint(Connection* connection, const std::vector<const char*>& queries) {
   std::string text;
   for (const char* const sql : queries) {
-    ASSIGN_OR_RETURN(const Rows rows, connection->Query(sql).Prepend("list names"));
+    ASSIGN_OR_RETURN(const Rows rows, connection->Query(sql).Prepend(Msg("list names")));
     for (const auto& row : rows) {
       for (const Value& value : row) text += Text(value) + "=";
       text += "\n";
@@ -131,9 +131,9 @@ Result<std::string> Fingerprint(Connection* connection, const std::vector<const 
 
 Result<std::vector<TableInfo>> ListTables(Connection* connection) {
   ListedTables found;
-  RETURN_IF_ERROR(ReadTables(connection, &found).Prepend("list tables"));
-  RETURN_IF_ERROR(ReadColumns(connection, &found).Prepend("list columns"));
-  RETURN_IF_ERROR(ReadKeys(connection, &found).Prepend("list keys"));
+  RETURN_IF_ERROR(ReadTables(connection, &found).Prepend(Msg("list tables")));
+  RETURN_IF_ERROR(ReadColumns(connection, &found).Prepend(Msg("list columns")));
+  RETURN_IF_ERROR(ReadKeys(connection, &found).Prepend(Msg("list keys")));
   // We do not check which names a table really uses, for example inside domains, arrays or ranges.
   ASSIGN_OR_RETURN(const auto types, Fingerprint(connection, {kEnumLabels, kCompositeColumns}));
   std::string objects;  // read only if a table needs them

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "replicator/base/bytes.h"
@@ -45,13 +47,13 @@ Status CheckDsn(const std::string& dsn) {
     PQconninfoFree(options);
     return {};
   }
-  std::string why = error == nullptr ? "out of memory" : OneLine(error);
+  std::string why = error == nullptr ? std::strerror(ENOMEM) : OneLine(error);
   PQfreemem(error);
   // libpq quotes pieces of the DSN, and they may contain the password.
   const size_t from = why.find('"'), to = why.rfind('"');
   if (from != to) why.replace(from, to - from, "\"…");
-  return {Code::kInvalid, "the DSN is not well-formed: " + why,
-          "write e.g. host=db.local port=5432 dbname=epns_prod user=kembar"};
+  return {Code::kInvalid, Msg("the DSN is not well-formed: {}", {why}),
+          Msg("write e.g. host=db.local port=5432 dbname=epns_prod user=kembar")};
 }
 
 std::string WhereOf(PGconn* conn) {
@@ -67,24 +69,26 @@ std::string WhereOf(PGconn* conn) {
 Status ConnectFailure(PGconn* conn) {
   const std::string why = OneLine(PQerrorMessage(conn));
   const auto says = [&why](std::string_view words) { return why.find(words) != why.npos; };
-  std::string hint;
+  Msg hint;
   if (says("pg_hba.conf")) {
-    hint = "add a line for this user and database to pg_hba.conf";
+    hint = Msg("add a line for this user and database to pg_hba.conf");
   } else if (says("password authentication failed") || says("no password supplied")) {
-    hint = "set the password in ~/.pgpass or the configuration's DSN";
+    hint = Msg("set the password in ~/.pgpass or the configuration's DSN");
   } else if (says("role \"") && says("does not exist")) {
     const std::string name = why.substr(why.find("role \"") + 6);
-    hint = "sudo -u postgres createuser --replication " + ShellWord(name.substr(0, name.find('"')));
+    hint = Msg("sudo -u postgres createuser --replication {}",
+               {ShellWord(name.substr(0, name.find('"')))});
   } else if (says("Connection refused") || says("No such file or directory")) {
-    hint = "is the server running, and does it listen there (listen_addresses, port)?";
+    hint = Msg("is the server running, and does it listen there (listen_addresses, port)?");
   } else if (says("number of requested standby connections exceeds max_wal_senders")) {
-    hint = "raise max_wal_senders";
+    hint = Msg("raise max_wal_senders");
   }
   const bool refused = says("FATAL") && (says("pg_hba.conf") || says("authentication failed") ||
                                          says("role \"") || says("database \"") ||
                                          says("no password supplied") || says("permission denied"));
-  return {refused ? Code::kInvalid : Code::kUnavailable,
-          "cannot connect to " + WhereOf(conn) + ": " + why, hint};
+  const Status failed(refused ? Code::kInvalid : Code::kUnavailable,
+                      Msg("cannot connect to {}: {}", {WhereOf(conn), why}), hint);
+  return says("password") ? failed.Because(Cause::kPasswordWanted) : failed;
 }
 
 Code CodeOf(std::string_view sqlstate) {
@@ -181,7 +185,7 @@ Status Connection::Failure(const PGresult* result) {
   std::string hint = OneLine(field(PG_DIAG_MESSAGE_HINT));
   FromServer(&message);
   FromServer(&hint);
-  return {code, where_ + ": " + message, hint};
+  return {code, Msg("{}: {}", {where_, message}), Msg::Plain(hint)};
 }
 
 void Connection::FromServer(std::string* text) const {
@@ -192,9 +196,9 @@ Result<std::string> Connection::ForServer(std::string_view text) {
   if (!charset_) return std::string(text);
   if (std::optional<std::string> bytes = charset_->FromUtf8(text)) return *std::move(bytes);
   sqlstate_ = "22P05";  // what the server would say
-  return Status(Code::kInvalid, where_ + ": a character has no equivalent in encoding " +
-                                    PQparameterStatus(conn_, "server_encoding") +
-                                    " (SQLSTATE 22P05)");
+  return Status(Code::kInvalid,
+                Msg("{}: a character has no equivalent in encoding {} (SQLSTATE 22P05)",
+                    {where_, PQparameterStatus(conn_, "server_encoding")}));
 }
 
 Result<Rows> Connection::Drain() {
@@ -249,8 +253,8 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
   const auto ignore = [](void*, const char*) {};
   PQsetNoticeProcessor(conn_, ignore, nullptr);
   if (const int version = server_version(); version < 100000) {
-    return {Code::kInvalid, where_ + ": the server's version is " +
-                                std::to_string(version / 10000) + "; at least 10 is needed"};
+    return {Code::kInvalid, Msg("{}: the server's version is {}; at least 10 is needed",
+                                {where_, version / 10000})};
   }
   RETURN_IF_ERROR(Execute(kSettings));
   return ChooseEncoding(options, replication);
@@ -288,7 +292,7 @@ Status Connection::LearnCharset() {
   for (std::string& form : forms) {
     const size_t comma = rest.find(',');
     if (comma == rest.npos) {
-      return {Code::kCorrupt, where_ + ": its list of characters is too short"};
+      return {Code::kCorrupt, Msg("{}: its list of characters is too short", {where_})};
     }
     form = FromHex(rest.substr(0, comma)).value_or("");
     rest.remove_prefix(comma + 1);
@@ -304,7 +308,7 @@ Result<Rows> Connection::Query(const std::string& sql, const std::vector<ValueVi
   texts.reserve(parameters.size());
   for (const ValueView& parameter : parameters) {
     if (parameter && parameter->find('\0') != std::string_view::npos) {
-      return Status(Code::kInvalid, where_ + ": a parameter has a zero byte in it");
+      return Status(Code::kInvalid, Msg("{}: a parameter has a zero byte in it", {where_}));
     }
     ASSIGN_OR_RETURN(texts.emplace_back(), ForServer(parameter.value_or("")));
     values.push_back(parameter ? texts.back().c_str() : nullptr);
@@ -347,7 +351,7 @@ Status Connection::CopyOut(const std::string& sql, const EachRow& each) {
     if (charset_) line = converted;
     auto values = capture::ParseCopyLine(line, &storage);
     if (values.ok() && PQnfields(result.get()) == 0) values->clear();
-    Status status = values.ok() ? each(*values) : values.status().Prepend(where_);
+    Status status = values.ok() ? each(*values) : values.status().Prepend(Msg::Plain(where_));
     PQfreemem(buffer);
     if (status.ok()) continue;
     Cancel(conn_);
@@ -400,6 +404,17 @@ void AppendOption(std::string_view keyword, std::string_view value, std::string*
     dsn->push_back(c);
   }
   dsn->push_back('\'');
+}
+
+std::map<std::string, std::string> KeywordsOf(const std::string& dsn) {
+  std::map<std::string, std::string> keywords;
+  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
+      PQconninfoParse(dsn.c_str(), nullptr), PQconninfoFree);
+  for (const PQconninfoOption* one = options.get(); one != nullptr && one->keyword != nullptr;
+       ++one) {
+    if (one->val != nullptr) keywords[one->keyword] = one->val;
+  }
+  return keywords;
 }
 
 }  // namespace kembar::postgres

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -128,5 +129,8 @@ std::string QuoteLiteral(std::string_view text);
 std::string QuoteTable(const TableName& table);
 // Adds "keyword='value'" to a connection string.
 void AppendOption(std::string_view keyword, std::string_view value, std::string* dsn);
+
+// The keywords of a connection string of libpq, with their values. Empty: it is not well-formed.
+std::map<std::string, std::string> KeywordsOf(const std::string& dsn);
 
 }  // namespace kembar::postgres

@@ -19,14 +19,15 @@ namespace {
 Status AddDsn(const std::string& dsn, Program* program) {
   const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> options(
       PQconninfoParse(dsn.c_str(), /*errmsg=*/nullptr), PQconninfoFree);
-  if (options == nullptr) return Status(Code::kInvalid, "the DSN is not well-formed");
+  if (options == nullptr) return Status(Code::kInvalid, Msg("the DSN is not well-formed"));
   std::string safe = "--dbname=connect_timeout=10";  // later options override this
   for (const PQconninfoOption* o = options.get(); o->keyword != nullptr; ++o) {
     if (o->val == nullptr) continue;
     const std::string_view keyword = o->keyword;
     if (keyword == "sslpassword") {
-      return Status(Code::kInvalid, "sslpassword in the DSN would be visible to others of the host",
-                    "use a key file without a password that only the agent may read");
+      return Status(Code::kInvalid,
+                    Msg("sslpassword in the DSN would be visible to others of the host"),
+                    Msg("use a key file without a password that only the agent may read"));
     }
     if (keyword == "password") {
       if (*o->val != '\0') program->environment.push_back(std::string("PGPASSWORD=") + o->val);
@@ -61,10 +62,11 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   std::string why = OneLine(ReadableText(end.errors.substr(0, 500)));
   if (why.empty()) why = end.failure;
   const auto says = [&why](std::string_view words) { return why.find(words) != std::string::npos; };
-  std::string hint;
-  if (says("permission denied")) hint = "the agent's role must be able to read every table";
+  Msg hint;
+  if (says("permission denied")) hint = Msg("the agent's role must be able to read every table");
   const bool away = says("connection to server") || says("canceling statement due to lock");
-  return {away ? Code::kUnavailable : Code::kInvalid, "pg_dump of " + section + ": " + why, hint};
+  return {away ? Code::kUnavailable : Code::kInvalid, Msg("pg_dump of {}: {}", {section, why}),
+          hint};
 }
 
 // Dumps what pg_dump leaves out, in the format of pg_dump: the roles that own objects or have
@@ -135,10 +137,9 @@ Result<std::string> FindPgDump(int server_version) {
     }
     found = "the newest says " + OneLine(ReadableText((said + end->errors).substr(0, 200)));
   }
-  return Status(
-      Code::kInvalid,
-      "there is no pg_dump for a server of version " + std::to_string(major) + ": " + found,
-      "beside the agent: " + host.InstallPostgresClient(major));
+  return Status(Code::kInvalid,
+                Msg("there is no pg_dump for a server of version {}: {}", {major, found}),
+                Msg("beside the agent: {}", {host.InstallPostgresClient(major)}));
 }
 
 // Both sections come from one snapshot. Otherwise one could have a constraint on a table that the

@@ -125,8 +125,8 @@ Result<PgMessage> DecodePgMessage(std::string_view bytes) {
   const uint8_t tag = in.U8();
   PgMessage message = ReadMessage(tag, &in);
   if (in.AtEnd()) return message;
-  return Status(Code::kCorrupt, "pgoutput message of type " + std::to_string(tag) + " and " +
-                                    std::to_string(bytes.size()) + " bytes is malformed");
+  return Status(Code::kCorrupt, Msg("pgoutput message of type {} and {} bytes is malformed",
+                                    {uint32_t{tag}, bytes.size()}));
 }
 
 Result<PgMessage> DecodeStreamData(std::string_view bytes) {
@@ -139,7 +139,7 @@ Result<PgMessage> DecodeStreamData(std::string_view bytes) {
   const KeepaliveMessage keepalive{lsn, in.U8() != 0};
   if (tag == 'k' && in.AtEnd()) return PgMessage(keepalive);
   return Status(Code::kCorrupt,
-                "replication message of " + std::to_string(bytes.size()) + " bytes is malformed");
+                Msg("replication message of {} bytes is malformed", {bytes.size()}));
 }
 
 }  // namespace kembar::postgres

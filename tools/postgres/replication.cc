@@ -58,7 +58,8 @@ Result<std::optional<CreatedSlot>> ReplicationStream::PollCreatedSlot(int timeou
   }
   ASSIGN_OR_RETURN(const Rows rows, Drain());
   if (rows.size() != 1 || rows[0].size() < 3) {
-    return Status(Code::kCorrupt, "the server's answer to CREATE_REPLICATION_SLOT is not complete");
+    return Status(Code::kCorrupt,
+                  Msg("the server's answer to CREATE_REPLICATION_SLOT is not complete"));
   }
   ASSIGN_OR_RETURN(const Lsn consistent_point, capture::ParseLsn(Text(rows[0][1])));
   return std::optional(CreatedSlot{consistent_point, Text(rows[0][2])});
@@ -79,7 +80,7 @@ Status ReplicationStream::WaitReadable(int timeout_ms, int wake_fd) {
                                 pollfd{.fd = wake_fd, .events = POLLIN, .revents = 0}};
   const int ready = ::poll(waiting.data(), waiting.size(), timeout_ms);
   if (ready < 0 && errno != EINTR) {
-    return Status(Code::kIo, std::string("poll: ") + std::strerror(errno));
+    return Status(Code::kIo, Msg("poll: {}", {ErrnoMsg(errno)}));
   }
   if (ready > 0 && waiting[0].revents != 0 && PQconsumeInput(conn_) != 1) return Failure(nullptr);
   return Status::Ok();
@@ -114,7 +115,7 @@ Result<std::optional<PgMessage>> ReplicationStream::Receive(int timeout_ms, int 
   // The server ended the stream, because of an error or because it shuts down.
   const ResultPtr result(PQgetResult(conn_), PQclear);
   if (result && PQresultStatus(result.get()) == PGRES_FATAL_ERROR) return Failure(result.get());
-  return Status(Code::kUnavailable, where() + ": the server ended the replication stream");
+  return Status(Code::kUnavailable, Msg("{}: the server ended the replication stream", {where()}));
 }
 
 Status ReplicationStream::SendStatus(Lsn received, Lsn flushed, bool reply_wanted) {

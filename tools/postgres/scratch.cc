@@ -48,23 +48,24 @@ Result<std::string> FindServerPrograms() {
   const HostSystem host;
   std::string found = host.PostgresFolder("initdb");
   if (!found.empty()) return found;
-  return Status(Code::kNotFound, "PostgreSQL's server is not installed here",
-                host.InstallPostgresServer() + ", at least as new as the source's");
+  return Status(Code::kNotFound, Msg("PostgreSQL's server is not installed here"),
+                Msg("{}, at least as new as the source's", {host.InstallPostgresServer()}));
 }
 
 Result<std::unique_ptr<Scratch>> Scratch::Make(const std::string& parent,
                                                const std::string& programs) {
   std::error_code error;
   if (!programs.empty() && !fs::exists(programs + "/initdb", error)) {
-    return Status(Code::kNotFound, "there is no PostgreSQL server in " + programs);
+    return Status(Code::kNotFound, Msg("there is no PostgreSQL server in {}", {programs}));
   }
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {
-    return SystemError("socketpair");
+    return SystemError(Msg("socketpair"));
   }
   Fd ours(ends[0]), theirs(ends[1]);
   std::string directory = parent + "/kembar-drill-XXXXXX";
-  if (mkdtemp(directory.data()) == nullptr) return SystemError("create a directory in " + parent);
+  if (mkdtemp(directory.data()) == nullptr)
+    return SystemError(Msg("create a directory in {}", {parent}));
   const Result<pid_t> shell =
       StartProgram({.words = {"/bin/sh", "-c", kShell, "sh", directory, programs, kSuperuser},
                     .input = theirs.get(),
@@ -79,7 +80,7 @@ Result<std::unique_ptr<Scratch>> Scratch::Make(const std::string& parent,
   std::string said;
   for (char c = 0; read(ends[0], &c, 1) == 1 && c != '\n';) said += c;
   if (said == "ready") return scratch;
-  return Status(Code::kUnavailable, "PostgreSQL does not start: " + said);
+  return Status(Code::kUnavailable, Msg("PostgreSQL does not start: {}", {said}));
 }
 
 Scratch::~Scratch() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/text/texts.h"
 #include "tools/propose/file_tables.h"
 #include "tools/propose/links.h"
 #include "tools/propose/propose.h"
@@ -15,14 +16,14 @@ class MappingChecker {
   MappingChecker(Survey* survey, const capture::Mapping& mapping)
       : mapping_(mapping), fields_(survey) {}
 
-  Result<std::vector<MappingFinding>> Run(bool has_uploads) {
+  Result<std::vector<Check>> Run(bool has_uploads) {
     const auto exists = [this](const auto& rule) {
       return fields_.IndexOf(rule.table).has_value();
     };
     const std::vector<capture::PackageTable>& packages = mapping_.packages();
     if (!packages.empty() && std::ranges::none_of(packages, exists)) {
-      findings_.push_back({false, "the database has no table " + packages[0].table.Display() +
-                                      ", so no row belongs to a package"});
+      Warn(Msg("the database has no table {}, so no row belongs to a package",
+               {packages[0].table.Display()}));
     }
     for (size_t table = 0; table < fields_.table_count(); ++table) {
       RETURN_IF_ERROR(CheckMember(table));
@@ -39,10 +40,12 @@ class MappingChecker {
 
  private:
   // One or two rows prove nothing about a rule.
-  void Judge(const Tally& tally, const std::string& what) {
-    if (tally.tried >= 3 && tally.share() < 0.5) {
-      findings_.push_back({true, "only " + tally.Text() + what});
-    }
+  void Fail(const Msg& what) { findings_.push_back({"mapping", {Code::kInvalid, what}}); }
+  void Warn(const Msg& what) { findings_.push_back({"mapping", {}, {Code::kInvalid, what}}); }
+
+  void Judge(const Tally& tally, const Msg& what) {
+    if (tally.tried >= 3 && tally.share() < 0.5)
+      Fail(Msg("only {} of {} {}", {CountMsg(tally.hits), CountMsg(tally.tried), what}));
   }
 
   Status JudgeIds(const Field* field, const Field* target) {
@@ -54,7 +57,7 @@ class MappingChecker {
     ASSIGN_OR_RETURN(const IdSet* const ids, fields_.AllIds(*target));
     Tally tally{.tried = field->ids.size()};
     for (const int64_t id : field->ids.ids) tally.hits += ids->RankOf(id) ? 1U : 0U;
-    Judge(tally, " values of " + fields_.NameOf(*field) + " are in " + fields_.NameOf(*target));
+    Judge(tally, Msg("values of {} are in {}", {fields_.NameOf(*field), fields_.NameOf(*target)}));
     return {};
   }
 
@@ -69,7 +72,7 @@ class MappingChecker {
     const std::optional<size_t> table = fields_.IndexOf(rule.table), to = fields_.IndexOf(rule.to);
     if (!table || rule.optional) return {};
     if (!to) {
-      findings_.push_back({true, "the database has no table of files " + rule.to.Display()});
+      Fail(Msg("the database has no table of files {}", {rule.to.Display()}));
       return {};
     }
     return JudgeIds(fields_.Matching(*table, rule.column),
@@ -85,11 +88,11 @@ class MappingChecker {
     const size_t rows = fields_.table(*table).sampled();
     // A column of paths may be empty. In a table of files, a field that is never there is misspelt.
     if (rule.has_files && tested.paths.tried == 0 && rule.path.Columns() != rule.number.Columns()) {
-      Judge({0, rows}, " rows of " + name + " have a path");
+      Judge({0, rows}, Msg("rows of {} have a path", {name}));
     }
-    Judge(tested.paths, " paths in " + name + " lead to a file");
-    Judge(tested.sizes, " sizes in " + name + " are those of the files");
-    Judge(tested.hashes, " hashes in " + name + " are those of the files");
+    Judge(tested.paths, Msg("paths in {} lead to a file", {name}));
+    Judge(tested.sizes, Msg("sizes in {} are those of the files", {name}));
+    Judge(tested.hashes, Msg("hashes in {} are those of the files", {name}));
   }
 
   Status CheckPatterns() {
@@ -99,15 +102,14 @@ class MappingChecker {
       return mapping_.PackageOfDocument(path).has_value();
     };
     if (!paths.empty() && std::ranges::none_of(paths, assigned)) {
-      findings_.push_back(
-          {false, "it assigns none of the " + CountText(paths.size()) + " files to a package"});
+      Warn(Msg("it assigns none of the {} files to a package", {CountMsg(paths.size())}));
     }
     return {};
   }
 
   const capture::Mapping& mapping_;
   Fields fields_;
-  std::vector<MappingFinding> findings_;
+  std::vector<Check> findings_;
 };
 
 }  // namespace
@@ -121,8 +123,8 @@ std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping) {
   return tables;
 }
 
-Result<std::vector<MappingFinding>> CheckMapping(Survey* survey, const capture::Mapping& mapping,
-                                                 bool has_uploads) {
+Result<std::vector<Check>> CheckMapping(Survey* survey, const capture::Mapping& mapping,
+                                        bool has_uploads) {
   return MappingChecker(survey, mapping).Run(has_uploads);
 }
 

@@ -333,9 +333,7 @@ bool FitsTemplate(std::string_view name) {
          name.find("->") == std::string_view::npos && IsUtf8(name) && !HasControlCharacter(name);
 }
 
-std::string CountText(uint64_t count) {
-  return GroupDigits(std::to_string(count), Language::kEnglish);
-}
+std::string CountText(uint64_t count) { return CountMsg(count).English(); }
 
 std::string PartText(uint64_t part, uint64_t whole) {
   return CountText(part) + " of " + CountText(whole);

@@ -534,14 +534,16 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given) {
   ASSIGN_OR_RETURN(Proposal proposal, Proposer(survey, given, std::move(paths)).Run());
   if (!given.text().empty()) {
     ASSIGN_OR_RETURN(const auto findings, CheckMapping(survey, given, proposal.files_in_all > 0));
-    for (const MappingFinding& finding : findings) {
-      if (finding.fault)
-        proposal.notes.push_back("A rule that was kept is wrong: " + finding.text + ".");
+    for (const Check& finding : findings) {
+      if (!finding.result.ok())
+        proposal.notes.push_back("A rule that was kept is wrong: " + finding.result.message() +
+                                 ".");
     }
   }
   proposal.text = ProposalText(proposal, given.text());
   const Result<capture::Mapping> whole = capture::Mapping::Parse(proposal.text, "the proposal");
-  RETURN_IF_ERROR(whole.status().Prepend("the new rules do not go together with the given ones"));
+  RETURN_IF_ERROR(
+      whole.status().Prepend(Msg("the new rules do not go together with the given ones")));
   return proposal;
 }
 

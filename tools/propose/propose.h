@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "node/service/finding.h"
 #include "tools/capture/mapping.h"
 #include "tools/propose/survey.h"
 
@@ -47,15 +48,12 @@ struct Proposal {
 // Keeps the text of `given`, and adds what that lacks.
 Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given);
 
-struct MappingFinding {
-  bool fault = false;  // the mapping gives false answers. Otherwise it only says too little.
-  std::string text;
-};
 // Returns the tables that CheckMapping needs a sample of.
 std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping);
+// A failed check: the mapping gives false answers. A warning: it only says too little.
 // Single files may really be missing. So a rule is at fault only if it fails for most rows.
 // `has_uploads`: the survey knows the files.
-Result<std::vector<MappingFinding>> CheckMapping(Survey* survey, const capture::Mapping& mapping,
-                                                 bool has_uploads);
+Result<std::vector<Check>> CheckMapping(Survey* survey, const capture::Mapping& mapping,
+                                        bool has_uploads);
 
 }  // namespace kembar::propose

@@ -68,9 +68,9 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
   }
   if (newest.index > 0) return DecodeBoundary(newest);
   return Status(Code::kNotFound,
-                "the log holds no captured database" +
-                    (source.empty() ? std::string() : " of source " + source) + " at that moment",
-                "kembar-agent must have captured it, and --as-of must not be earlier");
+                Msg("the log holds no captured database{} at that moment",
+                    {source.empty() ? Msg() : Msg(" of source {}", {source})}),
+                Msg("kembar-agent must have captured it, and --as-of must not be earlier"));
 }
 
 Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::string& source) {
@@ -99,12 +99,12 @@ Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, ca
     ASSIGN_OR_RETURN(const Boundary boundary, DecodeBoundary(version));
     if (boundary.marker.lsn > lsn) return {};
     found = boundary;
-    return {Code::kCancelled, "it is found"};
+    return {Code::kCancelled, Msg("it is found")};
   });
   if (found) return *found;
   RETURN_IF_ERROR(ended);
-  return Status(Code::kNotFound, "the log holds no transaction of source " + source +
-                                     " at or before " + capture::FormatLsn(lsn));
+  return Status(Code::kNotFound, Msg("the log holds no transaction of source {} at or before {}",
+                                     {source, capture::FormatLsn(lsn)}));
 }
 
 std::set<std::string> Captured::Schemas() const {

@@ -29,7 +29,7 @@ Result<Version> FromProto(const v1::ItemVersion& in) {
   if (in.payload_sha256().size() == Digest{}.size()) {
     out.sha256 = DigestFromBytes(in.payload_sha256());
   } else if (!out.deleted) {
-    return Status(Code::kCorrupt, out.Which() + ": no SHA-256");
+    return Status(Code::kCorrupt, Msg("{}: no SHA-256", {out.Which()}));
   }
   return out;
 }
@@ -60,7 +60,7 @@ Status LogReader::List(const ListQuery& query, const EachVersion& each) {
   request.set_as_records(query.in_log_order);
   Status failed;
   const auto take = [&](Result<Version> version) {
-    if (stop_.stop_requested()) version = Status(Code::kCancelled, "stopping");
+    if (stop_.stop_requested()) version = Status(Code::kCancelled, Msg("stopping"));
     failed = version.ok() ? MakeWhole(&*version) : version.status();
     if (version.ok() && failed.code() == Code::kCorrupt && node_->losses) {
       node_->losses->AddPut(version->package, version->item, version->index);  // a part is lost
@@ -83,7 +83,7 @@ Status LogReader::List(const ListQuery& query, const EachVersion& each) {
                                                                  return take(FromProto(version));
                                                                });
   RETURN_IF_ERROR(failed);
-  return status.Prepend("list items of log " + log_ + " at " + node_->address);
+  return status.Prepend(Msg("list items of log {} at {}", {log_, node_->address}));
 }
 
 Result<std::optional<Version>> LogReader::Get(const std::string& package, const std::string& item,
@@ -106,7 +106,7 @@ Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of) {
   *request.mutable_as_of() = as_of;
   ASSIGN_OR_RETURN(auto all,
                    client::ReadWhole(node_->tender, &v1::Tender::Stub::ListPackages, request)
-                       .Prepend("list packages of log " + log_));
+                       .Prepend(Msg("list packages of log {}", {log_})));
   auto& packages = *all.mutable_packages();
   return std::vector(std::move_iterator(packages.begin()), std::move_iterator(packages.end()));
 }
@@ -137,10 +137,15 @@ Status LogReader::MakeWhole(Version* version) {
   const auto get = [&](const std::string& item) -> Result<std::string> {
     ASSIGN_OR_RETURN(std::optional<Version> part, Get(kNoPackage, item, AtIndex(version->index)));
     if (part) return std::move(part->payload);
-    return Status(Code::kCorrupt, "log " + log_ + " does not hold " + item);
+    return Status(Code::kCorrupt, Msg("log {} does not hold {}", {log_, item}));
   };
   ASSIGN_OR_RETURN(version->payload, capture::ReadParts(version->payload, get));
   return {};
+}
+
+Result<std::unique_ptr<LogReader>> OpenLog(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(auto node, handle.Reader());
+  return std::make_unique<LogReader>(std::move(node), handle.log());
 }
 
 }  // namespace kembar::restore

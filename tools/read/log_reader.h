@@ -17,6 +17,7 @@
 #include "replicator/base/status.h"
 #include "tools/client/channel.h"
 #include "tools/client/deadline.h"
+#include "tools/client/log_handle.h"
 #include "tools/client/needs.h"
 
 namespace kembar::restore {
@@ -35,7 +36,7 @@ struct Version {
   std::vector<std::string> documents = {};  // those that it names; unset as `sha256` is
 
   // Names this version in messages.
-  std::string Which() const { return "record " + std::to_string(index) + ", " + item; }
+  Msg Which() const { return Msg("record {}, {}", {index, item}); }
 };
 
 // Reports progress in records or rows. `total` is an estimate; 0: it is not known yet.
@@ -89,5 +90,8 @@ class LogReader {
   const std::string log_;
   const std::stop_token stop_;
 };
+
+// Opens the log at the node from which `handle` reads.
+Result<std::unique_ptr<LogReader>> OpenLog(const client::LogHandle& handle);
 
 }  // namespace kembar::restore

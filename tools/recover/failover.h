@@ -1,20 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
-// failover.h — the failover of cmd_failover.cc, for a command that asks the operator itself.
+// failover.h — carries out what the Proposer (replicator/failover) asks for: it calls the nodes,
+// and asks the operator.
 //
-// Thread-safety: none; kembarctl runs one command on one thread.
+// Thread-safety: none.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "replicator/failover/plan.h"
-#include "tools/kembarctl/context.h"
+#include "tools/client/log_handle.h"
+#include "tools/recover/handover.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
+struct FailedOver {
+  uint64_t epoch = 0, from_index = 0;
+  bool lossless = false;
+  std::string assurance;      // what the operator has vouched for; empty: nothing
+  int64_t safe_until_us = 0;  // of the new primary site, when the operator was asked
+  double seconds = 0;         // since he has confirmed
+  std::vector<AwaitedSource> not_waited_for;
+};
+// Tells what is known, asks, and changes the primary. The handle is open.
+Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request request);
+
+// These two are for work that asks the operator itself.
 // Changes nothing. Returns what is known, or the error with which the failover would be refused.
-Result<std::vector<std::string>> PreviewFailover(Context* context, failover::Request request);
+Result<std::vector<Msg>> PreviewFailover(const client::LogHandle& handle,
+                                         failover::Request request);
 // Fails over without a question, and waits for no agent.
-Status FailOverAsAgreed(Context* context, failover::Request request);
+Status FailOverAsAgreed(const client::LogHandle& handle, failover::Request request);
 
-}  // namespace kembar::ctl
+// Approves that a colleague destroys data of the log at `node`. With `ask`, it only checks whether
+// somebody has approved. With `remove`, the act is to remove the log; otherwise to accept a loss.
+Status Approve(const client::LogHandle& handle, const std::string& node, bool ask, bool remove);
+
+// Lists the packages of the records from..to at this node, the latest first. After an error, the
+// last line says why packages may be missing, because the operator decides by what he sees.
+std::vector<Msg> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
+                            uint64_t to);
+
+}  // namespace kembar::admin

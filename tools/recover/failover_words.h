@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// failover_words.h — what is known before a failover, in the operator's words and language. The log
+// failover_words.h — what is known before a failover, in the operator's words. The log
 // keeps the exact account of replicator/failover/plan.h, with its epochs and indices.
 //
-// Thread-safety: as in format.h.
+// Pure.
 #pragma once
 
 #include <string>
@@ -10,10 +10,9 @@
 
 #include "replicator/failover/plan.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
-std::vector<std::string> FailoverWords(const std::vector<failover::NodeFact>& nodes,
-                                       const failover::Request& request,
-                                       const failover::Plan& plan);
+std::vector<Msg> FailoverWords(const std::vector<failover::NodeFact>& nodes,
+                               const failover::Request& request, const failover::Plan& plan);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

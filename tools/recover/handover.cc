@@ -8,29 +8,28 @@
 #include "replicator/log/record.h"
 #include "tools/client/writer_gate.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // An agent looks for orders every second.
 constexpr client::Millis kAgentAnswerWait{10'000};
 constexpr client::Millis kAgentLookEvery{250};
 
-Result<client::PrimaryFollower*> PresentPrimary(Context* context) {
-  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context->Follower());
+Result<client::PrimaryFollower*> PresentPrimary(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, handle.Follower());
   follower->Failed();  // the same command may have changed the primary
   return follower;
 }
 
-Result<WriterItems> WriterItemsOf(Context* context, const std::string& source) {
-  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, PresentPrimary(context));
-  return client::WriterItemsReader(follower, source).Read(context->deadline());
+Result<WriterItems> WriterItemsOf(const client::LogHandle& handle, const std::string& source) {
+  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, PresentPrimary(handle));
+  return client::WriterItemsReader(follower, source).Read(handle.deadline());
 }
 
-Result<uint64_t> GiveOrder(Context* context, const std::string& source, WriterItem what,
-                           const WriterOrder& order) {
-  ASSIGN_OR_RETURN(
-      const v1::AppendResponse appended,
-      context->Put(kNoPackage, WriterItemName(source, what), EncodeWriterOrder(order)));
+Result<uint64_t> GiveOrder(const client::LogHandle& handle, const std::string& source,
+                           WriterItem what, const WriterOrder& order) {
+  ASSIGN_OR_RETURN(const v1::AppendResponse appended,
+                   handle.Put(kNoPackage, WriterItemName(source, what), EncodeWriterOrder(order)));
   return appended.index();
 }
 
@@ -45,29 +44,29 @@ struct AwaitedAgent {
   client::Deadline give_up = client::Deadline::Never();
 };
 
-Result<std::list<AwaitedAgent>> LivingAgents(Context* context) {
-  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, PresentPrimary(context));
+Result<std::list<AwaitedAgent>> LivingAgents(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(client::PrimaryFollower * follower, PresentPrimary(handle));
   ASSIGN_OR_RETURN(const client::NodeView* primary,
-                   context->cluster()->WaitForPrimary(context->log(), context->deadline()));
+                   handle.cluster()->WaitForPrimary(handle.log(), handle.deadline()));
   std::list<AwaitedAgent> agents;
-  for (const v1::SourceStatus& source : primary->Log(context->log())->sources()) {
+  for (const v1::SourceStatus& source : primary->Log(handle.log())->sources()) {
     if (source.retired()) continue;
-    agents.push_back({.result = {source.source(), "", ""},
+    agents.push_back({.result = {source.source(), "", {}},
                       .reader = client::WriterItemsReader(follower, source.source())});
   }
   for (AwaitedAgent& agent : agents) {
-    ASSIGN_OR_RETURN(agent.items, agent.reader.Read(context->deadline()));
+    ASSIGN_OR_RETURN(agent.items, agent.reader.Read(handle.deadline()));
     if (agent.items.claim) {
       agent.result.host = agent.items.claim->seat.host;
     } else {
-      agent.result.why_not = "its agent is of an older version, and cannot be asked";
+      agent.result.why_not = Msg("its agent is of an older version, and cannot be asked");
     }
   }
   return agents;
 }
 
 // Takes the newest reply of an agent to the order `what`.
-void TakeReply(const Context& context, WriterItem what, AwaitedAgent* agent) {
+void TakeReply(const client::LogHandle& handle, WriterItem what, AwaitedAgent* agent) {
   const WriterReply& reply = agent->items.reply;
   const bool flush = what == WriterItem::kFlush;
   const bool heard = (flush ? reply.flush : reply.stop) >= agent->order;
@@ -75,20 +74,22 @@ void TakeReply(const Context& context, WriterItem what, AwaitedAgent* agent) {
     agent->waiting = false;
   } else if (heard && reply.left < agent->left) {
     agent->left = reply.left;
-    agent->give_up = client::Deadline::After(std::max(context.timeout(), kAgentAnswerWait));
+    agent->give_up = client::Deadline::After(std::max(handle.timeout(), kAgentAnswerWait));
   } else if (agent->give_up.expired()) {
     agent->waiting = false;
-    agent->result.why_not = heard ? "its agent has not caught up" : "its agent does not answer";
+    agent->result.why_not =
+        heard ? Msg("its agent has not caught up") : Msg("its agent does not answer");
   }
 }
 
-Status AwaitReplies(const Context& context, WriterItem what, std::list<AwaitedAgent>* agents) {
+Status AwaitReplies(const client::LogHandle& handle, WriterItem what,
+                    std::list<AwaitedAgent>* agents) {
   while (std::ranges::any_of(*agents, &AwaitedAgent::waiting)) {
     client::Backoff(kAgentLookEvery, kAgentLookEvery).Wait(client::Deadline::Never());
     for (AwaitedAgent& agent : *agents) {
       if (!agent.waiting) continue;
-      ASSIGN_OR_RETURN(agent.items, agent.reader.Read(context.deadline()));
-      TakeReply(context, what, &agent);
+      ASSIGN_OR_RETURN(agent.items, agent.reader.Read(handle.deadline()));
+      TakeReply(handle, what, &agent);
     }
   }
   return {};
@@ -100,24 +101,24 @@ void ExpectReply(uint64_t order, AwaitedAgent* agent) {
   agent->give_up = client::Deadline::After(kAgentAnswerWait);
 }
 
-Status FlushAgents(Context* context, std::list<AwaitedAgent>* agents) {
+Status FlushAgents(const client::LogHandle& handle, std::list<AwaitedAgent>* agents) {
   for (AwaitedAgent& agent : *agents) {
     // An agent that has stopped records nothing more. It was waited for before that.
     if (!agent.result.why_not.empty()) continue;
     if (agent.items.IsStopped()) {
       const WriterItems& items = agent.items;
       if (items.flush_index == 0 || items.reply.flush < items.flush_index || items.reply.left > 0) {
-        agent.result.why_not = "its agent was stopped before it had caught up";
+        agent.result.why_not = Msg("its agent was stopped before it had caught up");
       }
       continue;
     }
-    Note("Waiting until the agent on {} has recorded the rest of {}.",
-         {agent.result.host, agent.result.source});
-    ASSIGN_OR_RETURN(const uint64_t order, GiveOrder(context, agent.result.source,
+    handle.audience()->Note(Msg("Waiting until the agent on {} has recorded the rest of {}.",
+                                {agent.result.host, agent.result.source}));
+    ASSIGN_OR_RETURN(const uint64_t order, GiveOrder(handle, agent.result.source,
                                                      WriterItem::kFlush, {agent.items.id()}));
     ExpectReply(order, &agent);
   }
-  return AwaitReplies(*context, WriterItem::kFlush, agents);
+  return AwaitReplies(handle, WriterItem::kFlush, agents);
 }
 
 std::vector<AwaitedSource> ResultsOf(const std::list<AwaitedAgent>& agents) {
@@ -129,52 +130,53 @@ std::vector<AwaitedSource> ResultsOf(const std::list<AwaitedAgent>& agents) {
 
 }  // namespace
 
-Result<std::vector<AwaitedSource>> AwaitSources(Context* context) {
-  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(context));
-  RETURN_IF_ERROR(FlushAgents(context, &agents));
+Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
+  RETURN_IF_ERROR(FlushAgents(handle, &agents));
   return ResultsOf(agents);
 }
 
-Result<std::vector<AwaitedSource>> StopSources(Context* context, bool wait) {
-  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(context));
-  if (wait) RETURN_IF_ERROR(FlushAgents(context, &agents));
+Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, bool wait) {
+  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
+  if (wait) RETURN_IF_ERROR(FlushAgents(handle, &agents));
   for (AwaitedAgent& agent : agents) {
     uint64_t order = agent.items.stop_index;
     if (!agent.items.IsStopped()) {
       ASSIGN_OR_RETURN(
-          order, GiveOrder(context, agent.result.source, WriterItem::kStop, {agent.items.id()}));
+          order, GiveOrder(handle, agent.result.source, WriterItem::kStop, {agent.items.id()}));
     }
     if (!agent.result.why_not.empty()) continue;
     if (wait) {
       ExpectReply(order, &agent);
     } else {
-      agent.result.why_not = "its agent does not answer";
+      agent.result.why_not = Msg("its agent does not answer");
     }
   }
-  RETURN_IF_ERROR(AwaitReplies(*context, WriterItem::kStop, &agents));
+  RETURN_IF_ERROR(AwaitReplies(handle, WriterItem::kStop, &agents));
   return ResultsOf(agents);
 }
 
-Status MoveSource(Context* context, const std::string& source, const std::string& host) {
-  ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(context, source));
-  return GiveOrder(context, source, WriterItem::kMove, {items.id(), host}).status();
+Status MoveSource(const client::LogHandle& handle, const std::string& source,
+                  const std::string& host) {
+  ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
+  return GiveOrder(handle, source, WriterItem::kMove, {items.id(), host}).status();
 }
 
-Status ResumeSource(Context* context, const std::string& source) {
+Status ResumeSource(const client::LogHandle& handle, const std::string& source) {
   for (const WriterItem what : {WriterItem::kMove, WriterItem::kStop}) {
-    RETURN_IF_ERROR(context
-                        ->Append(client::MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage,
-                                                   WriterItemName(source, what), {}))
+    RETURN_IF_ERROR(handle
+                        .Append(client::MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage,
+                                                  WriterItemName(source, what), {}))
                         .status());
   }
   return {};
 }
 
-Result<SourceWriter> WriterOf(Context* context, const std::string& source) {
-  ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(context, source));
+Result<SourceWriter> WriterOf(const client::LogHandle& handle, const std::string& source) {
+  ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
   const Seat seat = items.claim.value_or(Claim()).seat;
   return SourceWriter{items.id(), seat.host, seat.place, items.IsStopped(),
                       items.IsMoving(WallUs())};
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,33 +10,34 @@
 #include <string>
 #include <vector>
 
-#include "tools/kembarctl/context.h"
+#include "tools/client/log_handle.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 struct AwaitedSource {
   std::string source;  // "postgres/epns_prod"
   std::string host;    // where its agent runs; empty: not known
-  // Empty: the log has all that the source had accepted when the wait began. Otherwise an English
-  // text that Translate knows, such as "its agent does not answer".
-  std::string why_not;
+  // Empty: the log has all that the source had accepted when the wait began. Otherwise a reason,
+  // such as "its agent does not answer".
+  Msg why_not;
 };
 
 // Waits until the agent of each source that is not retired has recorded its last row and file. It
 // gives up on an agent that is silent for ten seconds, or makes no progress for --timeout.
-Result<std::vector<AwaitedSource>> AwaitSources(Context* context);
+Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle);
 
 // The same, and then each agent stops recording until MoveSource or ResumeSource. An agent that is
 // down stays stopped when it starts again. With `wait` false, it only gives the order: for a site
 // that is lost.
-Result<std::vector<AwaitedSource>> StopSources(Context* context, bool wait = true);
+Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, bool wait = true);
 
 // Lets the next other agent that comes under this name take the source. `host` is the name of the
 // only machine whose agent may do that (HostName); empty: any.
-Status MoveSource(Context* context, const std::string& source, const std::string& host = "");
+Status MoveSource(const client::LogHandle& handle, const std::string& source,
+                  const std::string& host = "");
 
 // Takes back StopSources and MoveSource, unless another agent has taken the source.
-Status ResumeSource(Context* context, const std::string& source);
+Status ResumeSource(const client::LogHandle& handle, const std::string& source);
 
 struct SourceWriter {
   std::string id;     // it changes when another agent takes the source; empty: no agent has said it
@@ -45,6 +46,6 @@ struct SourceWriter {
   bool stopped = false;
   bool moving = false;  // the next agent may take it
 };
-Result<SourceWriter> WriterOf(Context* context, const std::string& source);
+Result<SourceWriter> WriterOf(const client::LogHandle& handle, const std::string& source);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

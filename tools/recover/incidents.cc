@@ -10,7 +10,7 @@
 #include "tools/incidents/inquiry.h"
 #include "tools/read/log_reader.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // The node that is read, and the last record that it has committed.
@@ -19,50 +19,50 @@ struct IncidentsNode {
   uint64_t newest = 0;
 };
 
-Result<IncidentsNode> FindIncidentsNode(Context* context) {
-  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->Reader());
-  IncidentsNode found{.inquiry = {node, context->log()}};
-  for (const client::NodeView& view : context->cluster()->nodes()) {
+Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
+  IncidentsNode found{.inquiry = {node, handle.log()}};
+  for (const client::NodeView& view : handle.cluster()->nodes()) {
     if (view.address != node->address) continue;
-    const client::NodeView now = context->cluster()->Ask(view.name);
+    const client::NodeView now = handle.cluster()->Ask(view.name);
     RETURN_IF_ERROR(now.error);
-    if (const v1::LogStatus* const log = now.Log(context->log()))
-      found.newest = log->commit_index();
+    if (const v1::LogStatus* const log = now.Log(handle.log())) found.newest = log->commit_index();
   }
   return found;
 }
 
 }  // namespace
 
-Result<std::vector<Incident>> AllIncidents(Context* context) {
-  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(context));
+Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
   if (at.newest == 0) return std::vector<Incident>();
   ASSIGN_OR_RETURN(
       const IncidentBook book,
-      client::ReadIncidentBook(at.inquiry.node.get(), context->log(), restore::AtIndex(at.newest)));
+      client::ReadIncidentBook(at.inquiry.node.get(), handle.log(), restore::AtIndex(at.newest)));
   std::vector<Incident> all = book.All();
   const Result<std::vector<Incident>> unwritten = at.inquiry.FindUnwritten(book, at.newest);
   if (unwritten.ok()) {
     all.insert(all.end(), unwritten->begin(), unwritten->end());
   } else {  // one damaged record must not prevent every restore
-    Note("warning: the newest records cannot be checked for an incident: " +
-         unwritten.status().message());
+    handle.audience()->Note(Msg("warning: the newest records cannot be checked for an incident: {}",
+                                {unwritten.status().what()}));
   }
   return all;
 }
 
-Result<std::vector<Incident>> OpenIncidents(Context* context) {
-  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(context));
+Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
   std::erase_if(all, [](const Incident& incident) { return incident.end.has_value(); });
   return all;
 }
 
 // Incidents that were open at the same time are one accident, also after they have ended.
-Result<uint64_t> FindLastGood(Context* context) {
-  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(context));
+Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
   if (all.empty()) {
-    return Status(Code::kNotFound, "this log has had no incident, so it has no last good moment",
-                  "for the newest state, leave --as-of out");
+    return Status(Code::kNotFound,
+                  Msg("this log has had no incident, so it has no last good moment"),
+                  Msg("for the newest state, leave --as-of out"));
   }
   const auto ended = [](const Incident& incident) {
     return incident.end ? incident.end->index : UINT64_MAX;
@@ -75,9 +75,9 @@ Result<uint64_t> FindLastGood(Context* context) {
   return LastGoodIndex(all);
 }
 
-Result<std::string> DescribeChoices(Context* context, const std::vector<Incident>& open) {
+Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open) {
   const Incident& first = *EarliestIncident(open);
-  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->Reader());
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
   uint64_t rows = 0, files = 0;
   std::set<std::string> packages;
   const auto count = [&](const restore::Version& version) {
@@ -89,62 +89,61 @@ Result<std::string> DescribeChoices(Context* context, const std::vector<Incident
     if (version.package != kNoPackage) packages.insert(version.package);
     return Status::Ok();
   };
-  restore::LogReader log(node, context->log());
+  restore::LogReader log(node, handle.log());
   for (const char* prefix : {kRowPrefix, kDocumentPrefix}) {
     RETURN_IF_ERROR(log.List({.item_prefix = prefix}, count));
   }
-  std::string text;
+  Msg text;
   for (const Incident& incident : open) {
-    text += Printable(AlarmText(IncidentAlarm(incident), ReaderLanguage())) + "\n";
+    text += AlarmMsg(IncidentAlarm(incident)) + "\n";
   }
-  text += Say("--as-of last-good gives the state of {}.", {FormatMoment(first.last_good_time_us)});
+  text += Msg("--as-of last-good gives the state of {}.", {MomentMsg(first.last_good_time_us)});
   text +=
-      "\n  " + Say("It leaves out {} rows and {} files that were written later, in {} packages.",
-                   {FormatCount(rows), FormatCount(files), FormatCount(packages.size())});
-  text += "\n" + Say("--as-of newest gives everything that was recorded.");
-  return text + "\n  " + Say("It leaves out what was deleted or overwritten.") + "\n";
+      "\n  " + Msg("It leaves out {} rows and {} files that were written later, in {} packages.",
+                   {CountMsg(rows), CountMsg(files), CountMsg(packages.size())});
+  text += "\n" + Msg("--as-of newest gives everything that was recorded.");
+  return text + "\n  " + Msg("It leaves out what was deleted or overwritten.");
 }
 
-Status RequireChoice(Context* context) {
-  if (!context->selected.as_of.empty()) return {};
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(context));
+Status RequireChoice(const client::LogHandle& handle, const std::string& as_of) {
+  if (!as_of.empty()) return {};
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
   if (open.empty()) return {};
-  const Result<std::string> choices = DescribeChoices(context, open);
-  Note(choices.ok() ? choices->substr(0, choices->size() - 1)
-                    : "warning: " + choices.status().message());
+  const Result<Msg> choices = DescribeChoices(handle, open);
+  handle.audience()->Note(choices.ok() ? *choices : Msg("warning: {}", {choices.status().what()}));
   return {Code::kPrecondition,
-          "incident " + open.front().id + " is open, so the newest state may be damaged",
-          "choose with --as-of last-good or --as-of newest"};
+          Msg("incident {} is open, so the newest state may be damaged", {open.front().id}),
+          Msg("choose with --as-of last-good or --as-of newest")};
 }
 
-Status CheckPromotion(Context* context) {
-  const std::string& as_of = context->selected.as_of;
-  if (as_of.empty()) return RequireChoice(context);
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(context));
+Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of) {
+  if (as_of.empty()) return RequireChoice(handle, as_of);
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
   const bool held = std::ranges::any_of(open, [](const Incident& one) { return one.index != 0; });
   if (held == (as_of == kLastGood)) return {};
   if (held) {
     return {Code::kPrecondition,
-            "the warm copies stay at the last good moment while an incident is open",
-            "kembarctl incident close " + open.front().id + " --reason TEXT"};
+            Msg("the warm copies stay at the last good moment while an incident is open"),
+            Msg("kembarctl incident close {} --reason TEXT", {open.front().id})};
   }
-  return {Code::kPrecondition, "no incident holds the warm copies at a last good moment",
-          "restore into a new database and directory with --as-of last-good"};
+  return {Code::kPrecondition, Msg("no incident holds the warm copies at a last good moment"),
+          Msg("restore into a new database and directory with --as-of last-good")};
 }
 
-Status EndIncident(Context* context, const Incident& incident, const std::string& reason) {
+Status EndIncident(const client::LogHandle& handle, const Incident& incident,
+                   const std::string& reason) {
   if (incident.index == 0) {
     RETURN_IF_ERROR(
-        context->Put(kNoPackage, IncidentItem(incident), EncodeIncident(incident)).status());
+        handle.Put(kNoPackage, IncidentItem(incident), EncodeIncident(incident)).status());
   }
-  const std::string end = EncodeIncidentEnd({.by = Context::Actor(), .reason = reason});
-  return context->Put(kNoPackage, IncidentEndItem(incident), end).status();
+  const std::string end = EncodeIncidentEnd({.by = client::Actor(), .reason = reason});
+  return handle.Put(kNoPackage, IncidentEndItem(incident), end).status();
 }
 
-Status EndIncidents(Context* context, const std::string& reason) {
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(context));
-  for (const Incident& incident : open) RETURN_IF_ERROR(EndIncident(context, incident, reason));
+Status EndIncidents(const client::LogHandle& handle, const std::string& reason) {
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  for (const Incident& incident : open) RETURN_IF_ERROR(EndIncident(handle, incident, reason));
   return {};
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -2,39 +2,40 @@
 // incidents.h — what commands need to know of incidents (docs/incidents.md): which are open, what
 // `--as-of last-good` means, and that a restore must not take a damaged state unasked.
 //
-// Thread-safety: none; kembarctl runs one command on one thread.
+// Thread-safety: none.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "replicator/schema/incident.h"
-#include "tools/kembarctl/context.h"
+#include "tools/client/log_handle.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 inline constexpr char kLastGood[] = "last-good";
 inline constexpr char kNewest[] = "newest";
 
 // Returns the incidents of the log, the oldest first. It includes a loss at the end of the log that
 // the agent has not written an incident for; the `index` of that one is 0.
-Result<std::vector<Incident>> AllIncidents(Context* context);
-Result<std::vector<Incident>> OpenIncidents(Context* context);
+Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle);
+Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
 
 // Returns the last good record of the open incidents. If none is open, returns that of the
 // incident that ended last. kNotFound: the log never had an incident.
-Result<uint64_t> FindLastGood(Context* context);
+Result<uint64_t> FindLastGood(const client::LogHandle& handle);
 
-// Says in the reader's language what was lost, and what each of the two choices leaves out. Each
-// line ends with a line break. `open` must not be empty.
-Result<std::string> DescribeChoices(Context* context, const std::vector<Incident>& open);
+// Says in some lines what was lost, and what each of the two choices leaves out.
+// `open` must not be empty.
+Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open);
 // kPrecondition: an incident is open, and --as-of does not say which state is wanted.
-Status RequireChoice(Context* context);
+Status RequireChoice(const client::LogHandle& handle, const std::string& as_of);
 // The same for warm copies. They can only be promoted at the moment at which they are held.
-Status CheckPromotion(Context* context);
+Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of);
 
 // Closes incidents in the operator's name. Both need a primary.
-Status EndIncident(Context* context, const Incident& incident, const std::string& reason);
-Status EndIncidents(Context* context, const std::string& reason);
+Status EndIncident(const client::LogHandle& handle, const Incident& incident,
+                   const std::string& reason);
+Status EndIncidents(const client::LogHandle& handle, const std::string& reason);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

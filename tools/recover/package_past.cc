@@ -18,9 +18,9 @@
 #include "tools/restore/deletion.h"
 #include "tools/restore/dependents.h"
 #include "tools/restore/sql.h"
-#include "tools/site/application.h"
+#include "tools/settings/application.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using restore::AtIndex, restore::Version;
@@ -35,13 +35,6 @@ const Version* NewestPut(const Versions& versions, const v1::AsOf& as_of) {
   const auto found = std::ranges::find_if(
       versions, [&as_of](const Version& one) { return !one.deleted && IsAtOrBefore(one, as_of); });
   return found == versions.end() ? nullptr : &*found;
-}
-
-// The name of a row or a document for people.
-std::string ShownItem(const std::string& item) {
-  const ItemName name = ParseItem(item);
-  if (name.kind == ItemKind::kRow) return name.table.Display() + " " + name.key;
-  return DecodePath(name.key).value_or(name.key);
 }
 
 // Reads the history of one package, and of what it needs outside.
@@ -319,7 +312,7 @@ class WantedFinder {
     if (!numbers_.emplace(table, number).second) return {};
     ASSIGN_OR_RETURN(const auto rows, past_->LastRowsOf(table, number, moment));
     if (rows.empty()) {
-      wanted_.lost.push_back({package_, table + " " + number, "the log never had it"});
+      wanted_.lost.push_back({package_, table + " " + number, Msg("the log never had it")});
     }
     for (const auto& found : rows) {
       const Attachment& row = found.second;
@@ -390,7 +383,7 @@ class WantedFinder {
       best_rank = rank;
     }
     if (!best) {
-      wanted_.lost.push_back({package_, ShownItem(item), "the log never had it"});
+      wanted_.lost.push_back({package_, ShownItem(item), Msg("the log never had it")});
     } else if (const std::string& by = best->document.source;
                by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
       wanted_.documents.push_back(*std::move(best));
@@ -424,7 +417,7 @@ std::vector<std::string> MeantPaths(const std::string& typed, const std::string&
 }
 
 // Finds the file, or the files below the folder. Deleted ones count only if no other is left.
-Result<std::vector<documents::PlacedDocument>> DocumentsAtPath(PastReader* past,
+Result<std::vector<documents::PlacedDocument>> DocumentsAtPath(PastReader* past, Audience* audience,
                                                                const std::string& path,
                                                                const v1::AsOf& as_of) {
   const std::string name = DocumentItem(EncodePath(path));
@@ -441,35 +434,28 @@ Result<std::vector<documents::PlacedDocument>> DocumentsAtPath(PastReader* past,
   }
   if (deleted.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) return living;
   if (living.empty()) {
-    Note(Say("{} was deleted at {}. This is its last version.", {path, FormatMoment(deleted_us)}));
+    audience->Note(
+        Msg("{} was deleted at {}. This is its last version.", {path, MomentMsg(deleted_us)}));
     return deleted;
   }
-  Note(Say("Deleted files below {} are left out: {}. Name them, or use --as-of.",
-           {path, FormatCount(deleted.size())}));
+  audience->Note(Msg("Deleted files below {} are left out: {}. Name them, or use --as-of.",
+                     {path, CountMsg(deleted.size())}));
   return living;
 }
 
 }  // namespace
 
-Result<std::vector<v1::Package>> DeletedPackages(Context* context, const v1::AsOf& as_of) {
-  ASSIGN_OR_RETURN(const auto node, context->Reader());
-  auto request = client::RequestFor<v1::ListPackagesRequest>(context->log());
-  *request.mutable_as_of() = as_of;
-  request.set_with_deleted(true);
-  std::vector<v1::Package> deleted;
-  const auto take = [&deleted](const v1::ListPackagesResponse& answer) {
-    std::ranges::copy_if(answer.packages(), std::back_inserter(deleted), [](const auto& package) {
-      return package.items() == 0 && package.documents() == 0;
-    });
-    return true;
-  };
-  RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ListPackages, request, take));
-  return deleted;
+// The name of a row or a document for people.
+std::string ShownItem(const std::string& item) {
+  const ItemName name = ParseItem(item);
+  if (name.kind == ItemKind::kRow) return name.table.Display() + " " + name.key;
+  return DecodePath(name.key).value_or(name.key);
 }
 
-Result<Json> DeletionJson(Context* context, const std::string& package, const v1::AsOf& as_of) {
-  ASSIGN_OR_RETURN(auto node, context->Reader());
-  PastReader past(std::move(node), context->log(), package);
+Result<Json> DeletionJson(const client::LogHandle& handle, const std::string& package,
+                          const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(auto node, handle.Reader());
+  PastReader past(std::move(node), handle.log(), package);
   ASSIGN_OR_RETURN(const auto items, past.List(package, "", as_of, false));
   ASSIGN_OR_RETURN(const auto own, past.OwnDeletion(items, as_of));
   ASSIGN_OR_RETURN(const auto needed, past.NeededDeletions(as_of));
@@ -487,11 +473,11 @@ Result<Json> DeletionJson(Context* context, const std::string& package, const v1
   const restore::ItemChange& first = deletion.items.front();
   std::string command = ApplicationCommand("restore package " + ShellWord(package));
   // While an incident is open, a restore must be told its moment.
-  ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(context));
+  ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(handle));
   if (!deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) {
     command += " --as-of " + std::to_string(first.index - 1) + " --keep-newer";
   }
-  if (!context->globals.log.empty()) command += " --log " + ShellWord(context->log());
+  if (!handle.options().log.empty()) command += " --log " + ShellWord(handle.log());
   return Json{{"time", JsonTime(deletion.whole ? own->items.front().time_us : first.time_us)},
               {"as_of", first.index - 1},
               {"whole", deletion.whole},
@@ -500,69 +486,34 @@ Result<Json> DeletionJson(Context* context, const std::string& package, const v1
               {"command", command}};
 }
 
-std::string DeletionText(const Json& deleted) {
-  constexpr size_t kNamed = 3;
-  if (deleted.is_null()) return {};
-  if (deleted["whole"] == true) return Line("This package was deleted at {time:time}.")(deleted);
-  const auto items = deleted["items"].get<std::vector<std::string>>();
-  std::string names =
-      restore::CommaList(std::span(items).first(std::min(kNamed, items.size())), ShownItem);
-  if (items.size() > kNamed) {
-    names = Say("{} and {} others", {names, FormatCount(items.size() - kNamed)});
-  }
-  return Line("A part of this package was deleted at {time:time}: {names}.")(
-      Json{{"time", deleted["time"]}, {"names", names}});
-}
-
-std::string DeletionAdvice(const Json& deleted) {
-  if (deleted.is_null()) return {};
-  const std::string command = deleted["command"];
-  if (deleted["standing"] == true) {
-    return Say("If that was a mistake, this command brings it back.") + "\n" + NextText(command);
-  }
-  return Say("The work on the package went on after that. To bring it back all the same, type:") +
-         "\n  " + command + "\n";
-}
-
-void NoteDeletions(Context* context) {
-  if (!context->selected.as_of.empty()) return;
-  for (const std::string& package : context->selected.packages) {
-    if (package == kNoPackage) continue;
-    const Result<Json> deleted = DeletionJson(context, package, {});
-    Note(deleted.ok() ? DeletionText(*deleted) + DeletionAdvice(*deleted)
-                      : "warning: " + deleted.status().message());
-  }
-}
-
-Result<WantedPackage> FindWantedPackage(Context* context, const std::string& package,
-                                        const v1::AsOf& as_of,
+Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,
+                                        const v1::AsOf& as_of, const std::string& source,
+                                        bool with_deleted,
                                         const std::vector<postgres::ForeignKey>& keys) {
-  ASSIGN_OR_RETURN(auto node, context->Reader());
-  PastReader past(std::move(node), context->log(), package);
-  return WantedFinder(&past, package, as_of)
-      .Run(context->selected.source, context->selected.as_of.empty(), keys);
+  ASSIGN_OR_RETURN(auto node, handle.Reader());
+  PastReader past(std::move(node), handle.log(), package);
+  return WantedFinder(&past, package, as_of).Run(source, with_deleted, keys);
 }
 
-Result<DocumentsOfMoment> ListDocumentsAtPaths(Context* context,
+Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,
                                                const std::vector<std::string>& paths,
-                                               const std::string& dir) {
-  DocumentsOfMoment found;
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
-  ASSIGN_OR_RETURN(found.node, context->Reader());
-  PastReader past(found.node, context->log(), kNoPackage);
+                                               const std::string& dir, const v1::AsOf& as_of) {
+  DocumentsOfMoment found{.as_of = as_of};
+  ASSIGN_OR_RETURN(found.node, handle.Reader());
+  PastReader past(found.node, handle.log(), kNoPackage);
   std::set<uint64_t> taken;
   for (const std::string& typed : paths) {
     std::vector<documents::PlacedDocument> here;
     for (const std::string& path : MeantPaths(typed, dir)) {
       if (!here.empty()) break;
-      ASSIGN_OR_RETURN(here, DocumentsAtPath(&past, path, as_of));
+      ASSIGN_OR_RETURN(here, DocumentsAtPath(&past, handle.audience(), path, as_of));
     }
     if (here.empty()) {
       const bool then = as_of.at_case() != v1::AsOf::AT_NOT_SET;
-      return Status(
-          Code::kNotFound,
-          Say(then ? "the log has no file {} at that moment" : "the log has no file {}", {typed}),
-          Say("give the path below the uploads folder, such as 2026/07/bid.pdf"));
+      return Status(Code::kNotFound,
+                    (then ? Msg("the log has no file {} at that moment", {typed})
+                          : Msg("the log has no file {}", {typed})),
+                    Msg("give the path below the uploads folder, such as 2026/07/bid.pdf"));
     }
     for (documents::PlacedDocument& placed : here) {
       if (taken.insert(placed.index).second) found.documents.push_back(std::move(placed));
@@ -571,4 +522,4 @@ Result<DocumentsOfMoment> ListDocumentsAtPaths(Context* context,
   return found;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

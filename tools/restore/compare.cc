@@ -74,8 +74,8 @@ class Comparer {
     for (const std::string& package : only_) {
       // A misspelt package must not be reported as identical.
       if (packages_.contains(package)) continue;
-      return Status(Code::kNotFound,
-                    "package " + package + " is neither in the log nor in " + connection_->where());
+      return Status(Code::kNotFound, Msg("package {} is neither in the log nor in {}",
+                                         {package, connection_->where()}));
     }
     if (suspects) RETURN_IF_ERROR(AddTitles());
     Finish();
@@ -128,7 +128,7 @@ class Comparer {
       RETURN_IF_ERROR(
           ReadRows(connection_, *table.shape, table.columns, "",
                    [&each, of = &table](FoundRow row) { return each(of, std::move(row)); })
-              .Prepend("table " + name.Display()));
+              .Prepend(Msg("table {}", {name.Display()})));
     }
     return {};
   }
@@ -403,7 +403,7 @@ Status Nudge(const std::string& dsn) {
   constexpr char kWrite[] =
       "INSERT INTO kembar.canary (source, at) VALUES ('audit', clock_timestamp())"
       " ON CONFLICT (source) DO UPDATE SET at = excluded.at";
-  if (canary) return connection->Execute(kWrite).Prepend("write the canary");
+  if (canary) return connection->Execute(kWrite).Prepend(Msg("write the canary"));
   // Some versions of pgoutput ignore this message. Then the source's own writes must advance the
   // log.
   return connection->Execute("SELECT pg_logical_emit_message(true, 'kembar', 'audit')");
@@ -424,8 +424,8 @@ Result<capture::Lsn> TakeSnapshot(postgres::Connection* connection, const std::s
         connection->Execute("SET TRANSACTION SNAPSHOT " + QuoteLiteral(slot->snapshot)));
     return slot->consistent_point;
   }
-  return Status(Code::kTimeout, "the server did not come to a consistent point",
-                "a transaction there has been open for a long time: see pg_stat_activity");
+  return Status(Code::kTimeout, Msg("the server did not come to a consistent point"),
+                Msg("a transaction there has been open for a long time: see pg_stat_activity"));
 }
 
 // Locks all tables, so that nobody can truncate or rewrite them. False: that has already happened
@@ -438,7 +438,7 @@ Result<bool> LockWhole(postgres::Connection* connection) {
       CommaList(tables, [](const auto& table) { return "ONLY " + QuoteTable(table.shape.name); });
   const Status locked = connection->Execute("LOCK TABLE " + list + " IN ACCESS SHARE MODE");
   if (connection->sqlstate() == "42P01") return false;  // a table was dropped since
-  RETURN_IF_ERROR(locked.Prepend("lock the tables"));
+  RETURN_IF_ERROR(locked.Prepend(Msg("lock the tables")));
   ASSIGN_OR_RETURN(const std::set<uint32_t> rewritten, postgres::ListRewritten(connection));
   return std::ranges::none_of(tables,
                               [&](const auto& table) { return rewritten.contains(table.oid); });
@@ -452,10 +452,9 @@ Status WaitForLog(LogReader* log, const std::string& source, capture::Lsn lsn,
     if (newest.marker.lsn >= lsn) return {};
     if (backoff.Wait(deadline)) continue;
     return Status(Code::kTimeout,
-                  "the log of source " + source + " is at " +
-                      capture::FormatLsn(newest.marker.lsn) +
-                      " and did not get past the snapshot at " + capture::FormatLsn(lsn),
-                  "is kembar-agent running? a busy source needs a longer --timeout");
+                  Msg("the log of source {} is at {} and did not get past the snapshot at {}",
+                      {source, capture::FormatLsn(newest.marker.lsn), capture::FormatLsn(lsn)}),
+                  Msg("is kembar-agent running? a busy source needs a longer --timeout"));
   }
 }
 
@@ -557,8 +556,8 @@ Result<Audit> AuditSource(LogReader* log, const std::string& dsn, const std::str
     ASSIGN_OR_RETURN(auto report, CompareDatabase(connection.get(), log, boundary, {}, progress));
     return Audit{lsn, std::move(report)};
   }
-  return Status(Code::kUnavailable, "tables are truncated or rewritten all the time",
-                "run it again when the source is quieter");
+  return Status(Code::kUnavailable, Msg("tables are truncated or rewritten all the time"),
+                Msg("run it again when the source is quieter"));
 }
 
 }  // namespace kembar::restore

@@ -51,29 +51,30 @@ bool IsKnown(const std::string& kind) {
 Status Check(const Statement& statement) {
   const std::vector<std::string>& words = statement.words;
   const std::string kind = KindOf(words);
-  if (!IsKnown(kind)) return {Code::kDenied, kind + " is not allowed in a schema from a log"};
+  if (!IsKnown(kind))
+    return {Code::kDenied, Msg("{} is not allowed in a schema from a log", {kind})};
   // OFF would change how the server reads what follows.
   if (kind == "SET STANDARD_CONFORMING_STRINGS" && words.back() != "ON") {
-    return {Code::kDenied, kind + " has a value that pg_dump never writes"};
+    return {Code::kDenied, Msg("{} has a value that pg_dump never writes", {kind})};
   }
   if (kind == "ALTER DATABASE" || kind == "ALTER ROLE") {
     const bool sets = words.size() > 4 && words[3] == "SET" &&
                       (kind == "ALTER ROLE" || statement.sql.starts_with(kAlterDatabase)) &&
                       postgres::kCapturedSettings.find(" " + words[4] + " ") != std::string::npos;
-    if (!sets) return {Code::kDenied, kind + " may only change settings that are captured"};
+    if (!sets) return {Code::kDenied, Msg("{} may only change settings that are captured", {kind})};
   }
   if (kind == "CREATE ROLE" && (words.size() > 4 || (words.size() == 4 && words[3] != "LOGIN"))) {
-    return {Code::kDenied, "a role of a log gets no rights but LOGIN"};
+    return {Code::kDenied, Msg("a role of a log gets no rights but LOGIN")};
   }
   if (kind.starts_with("GRANT PG_")) {
-    return {Code::kDenied, "a log may not grant the server's own roles"};
+    return {Code::kDenied, Msg("a log may not grant the server's own roles")};
   }
   if (kind != "CREATE FUNCTION" && kind != "CREATE PROCEDURE") return {};
   // A parameter may be called language, too.
   const std::vector<std::string>& outer = statement.outer_words;
   for (size_t i = 0; i + 1 < outer.size(); ++i) {
     if (outer[i] == "LANGUAGE" && !Contains({"SQL", "PLPGSQL", "INTERNAL"}, outer[i + 1])) {
-      return {Code::kDenied, "functions of a log may be written in SQL and PL/pgSQL only"};
+      return {Code::kDenied, Msg("functions of a log may be written in SQL and PL/pgSQL only")};
     }
   }
   return {};
@@ -153,10 +154,10 @@ Status CheckRole(postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const postgres::Value may, connection->QueryValue(kPowerful));
   if (may == "f") return {};
   return {Code::kDenied,
-          connection->where() +
-              ": the role is a superuser, or can reach the server's programs or files; "
-              "functions in the log could do the same",
-          "use a plain role that owns the database; kembarctl also has --trust-schema"};
+          Msg("{}: the role is a superuser, or can reach the server's programs or files; functions "
+              "in the log could do the same",
+              {connection->where()}),
+          Msg("use a plain role that owns the database; kembarctl also has --trust-schema")};
 }
 
 SchemaText SplitSchema(std::string_view dump) {

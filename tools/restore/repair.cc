@@ -138,7 +138,7 @@ class Repairer {
   Result<PlannedRow> Decode(const Version& logged) const {
     const TableName name = ParseItem(logged.item).table;
     if (!captured_.tables.contains(name)) {
-      return Status(Code::kCorrupt, "the log does not describe table " + name.Display());
+      return Status(Code::kCorrupt, Msg("the log does not describe table {}", {name.Display()}));
     }
     Version put = logged;
     RETURN_IF_ERROR(floats_.Rewrite({&put, 1}));
@@ -164,8 +164,9 @@ class Repairer {
       ASSIGN_OR_RETURN(logged.emplace_back(), Decode(history.put).Prepend(history.put.Which()));
       logged.back().deleted = history.deleted();
       if (!exists) {
-        return Status(Code::kNotFound, connection_->where() + " has no table " + table.Display(),
-                      "bring its schema to the state of the log first");
+        return Status(Code::kNotFound,
+                      Msg("{} has no table {}", {connection_->where(), table.Display()}),
+                      Msg("bring its schema to the state of the log first"));
       }
       if (rules_.dry_run || !locked.insert(table).second) continue;
       RETURN_IF_ERROR(connection_->Execute("LOCK TABLE ONLY " + QuoteTable(table) +
@@ -346,7 +347,7 @@ class Repairer {
   }
 
   Status DeleteRow(const PlannedRow& row) {
-    return DeleteRows(connection_, *row.table, {&row.key, 1}).Prepend(row.item);
+    return DeleteRows(connection_, *row.table, {&row.key, 1}).Prepend(Msg::Plain(row.item));
   }
 
   // Inserts the row. If it has columns that differ, updates these.
@@ -366,7 +367,7 @@ class Repairer {
              CommaList(row.columns, set);
     }
     const std::vector<capture::ValueView> values(row.row.values.begin(), row.row.values.end());
-    return connection_->Execute(sql, values).Prepend(row.item);
+    return connection_->Execute(sql, values).Prepend(Msg::Plain(row.item));
   }
 
   Status PutRows(const std::vector<PlannedRow*>& rows) {
@@ -419,8 +420,9 @@ class Repairer {
       const std::string& there = found.at(row.item);
       const bool right = row.deleted ? there.empty() : capture::StoredDigest(there) == row.sha256;
       if (right || row.key.empty()) continue;
-      return Status(Code::kDiverged, row.item + " is not as the log has it after writing it",
-                    "a rule or a generated value of that table changes what is written");
+      return Status(Code::kDiverged,
+                    Msg("{} is not as the log has it after writing it", {row.item}),
+                    Msg("a rule or a generated value of that table changes what is written"));
     }
     return {};
   }
@@ -474,8 +476,9 @@ Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairO
   for (const std::string& package : options.packages) {
     ASSIGN_OR_RETURN(const bool found, AddHistories(log, index, {package}, nullptr, &rows));
     if (found) continue;
-    return Status(Code::kNotFound, "package " + package + " has no rows in the log at that moment",
-                  "see kembarctl package list");
+    return Status(Code::kNotFound,
+                  Msg("package {} has no rows in the log at that moment", {package}),
+                  Msg("see kembarctl package list"));
   }
   if (!options.packages.empty()) {
     RETURN_IF_ERROR(AddNeededRows(log, index, options.packages, &rows));
@@ -485,8 +488,8 @@ Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairO
                      AddHistories(log, index, {.item_prefix = RowPrefix(table)}, nullptr, &rows));
     if (found) continue;
     return Status(Code::kNotFound,
-                  "table " + table.Display() + " has no rows in the log at that moment",
-                  "name it as SCHEMA.TABLE; of a partitioned table, name the partitions");
+                  Msg("table {} has no rows in the log at that moment", {table.Display()}),
+                  Msg("name it as SCHEMA.TABLE; of a partitioned table, name the partitions"));
   }
   return rows;
 }
@@ -516,7 +519,7 @@ Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log
   if (written && rules.before_commit) {
     if (const Status done = rules.before_commit(); !done.ok()) return RolledBack(done);
   }
-  RETURN_IF_ERROR(connection->Execute(written ? "COMMIT" : "ROLLBACK").Prepend("commit"));
+  RETURN_IF_ERROR(connection->Execute(written ? "COMMIT" : "ROLLBACK").Prepend(Msg("commit")));
   return report;
 }
 

@@ -53,8 +53,9 @@ Status CheckEmpty(postgres::Connection* connection, const Captured& captured) {
   std::vector<std::string> names;
   for (const auto& row : there) names.push_back(Text(row[0]));
   if (names.empty()) return {};
-  return Status(Code::kExists, connection->where() + " is not empty, it holds " + NamesText(names),
-                "restore into a new database, or repair packages with --package");
+  return Status(Code::kExists,
+                Msg("{} is not empty, it holds {}", {connection->where(), NamesText(names)}),
+                Msg("restore into a new database, or repair packages with --package"));
 }
 
 Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
@@ -62,8 +63,8 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
                               const OnProgress& progress) {
   if (captured.pre_data.empty() || captured.post_data.empty()) {
     const std::string missing = captured.pre_data.empty() ? kPreDataItem : kPostDataItem;
-    return Status(Code::kNotFound, "the log holds no " + missing + " at that moment",
-                  "it was not captured by kembar-agent, or the first copy is not finished");
+    return Status(Code::kNotFound, Msg("the log holds no {} at that moment", {missing}),
+                  Msg("it was not captured by kembar-agent, or the first copy is not finished"));
   }
   const auto make = [&](const std::vector<SchemaObject>& objects) {
     return MakeObjects(connection, objects, options.on_refused);
@@ -112,12 +113,15 @@ Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
   RETURN_IF_ERROR(connection->Execute("BEGIN"));
   Result<Restored> filled = FillDatabase(connection.get(), log, captured, options, progress);
   if (!filled.ok()) return RolledBack(filled.status());
-  RETURN_IF_ERROR(connection->Execute("COMMIT").Prepend("commit").WithHint(
-      "check whether the database holds the tables: all or none of them are there"));
+  RETURN_IF_ERROR(
+      connection->Execute("COMMIT")
+          .Prepend(Msg("commit"))
+          .WithHint(
+              Msg("check whether the database holds the tables: all or none of them are there")));
   if (options.roles) {
     RETURN_IF_ERROR(GiveLargeObjects(connection.get(), log, captured.boundary, options.made_roles,
                                      options.on_refused)
-                        .Prepend("all is restored but the owners of the large objects"));
+                        .Prepend(Msg("all is restored but the owners of the large objects")));
   }
   return filled;
 }

@@ -90,7 +90,8 @@ Status RowWriter::StartCopy(const TableName& name, Table* table) {
 
 // If the server refuses the rows, tries each half separately, until it finds the wrong row.
 Status RowWriter::Write(const TableName& name, const std::string& copy, std::string_view rows) {
-  std::optional<RefusedPart> refused = RefusedPart{.reason = "the table could not be created"};
+  std::optional<RefusedPart> refused =
+      RefusedPart{.reason = Msg("the table could not be created").English()};
   if (counts_.tables.contains(name)) {
     ASSIGN_OR_RETURN(refused, Try(connection_, [&] { return connection_->CopyIn(copy, rows); }));
     if (!refused) return {};

@@ -51,7 +51,8 @@ class Sink::Applier {
         captured_(std::move(captured)),
         writer_(connection, tables, captured_, [this](const RefusedPart& refused) {
           refused_ = refused.sqlstate;
-          return Status(Code::kInvalid, "rows of " + refused.object.name + ": " + refused.reason);
+          return Status(Code::kInvalid,
+                        Msg("rows of {}: {}", {refused.object.name, refused.reason}));
         }) {
     for (const postgres::TableInfo& table : tables) made_.emplace(table.shape.name, table.shape);
   }
@@ -182,7 +183,7 @@ class Sink::Applier {
     if (!key && row.payload.empty()) {
       ASSIGN_OR_RETURN(const auto before,
                        log_->Get(record.package, record.item, AtIndex(record.index - 1)));
-      if (!before) return {Code::kCorrupt, "the log does not have the row that it deletes"};
+      if (!before) return {Code::kCorrupt, Msg("the log does not have the row that it deletes")};
       row.payload = before->payload;
     }
     if (keyless) {
@@ -221,9 +222,8 @@ class Sink::Applier {
                            " LIMIT " + std::to_string(count) + ")) RETURNING 1"));
     if (std::ssize(deleted) == count) return {};
     refused_ = kRowNotFound;
-    return {Code::kDiverged, "table " + table.Display() + " has only " +
-                                 std::to_string(deleted.size()) + " of " + std::to_string(count) +
-                                 " rows that the log deletes"};
+    return {Code::kDiverged, Msg("table {} has only {} of {} rows that the log deletes",
+                                 {table.Display(), deleted.size(), count})};
   }
 
   postgres::Connection* const connection_;
@@ -301,15 +301,16 @@ class Sink::Session {
     ASSIGN_OR_RETURN(const postgres::Value level, connection_->QueryValue("SHOW wal_level"));
     if (level != "logical") {
       return Incurable({Code::kPrecondition,
-                        connection_->where() + ": wal_level is not logical, so nothing could "
-                                               "capture this database after a failover",
-                        "set wal_level = logical there now, and restart the server"});
+                        Msg("{}: wal_level is not logical, so nothing could capture this database "
+                            "after a failover",
+                            {connection_->where()}),
+                        Msg("set wal_level = logical there now, and restart the server")});
     }
     ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
     const Status empty = CheckEmpty(connection_.get(), captured);
     if (empty.code() == Code::kExists) {
       return Incurable(
-          empty.WithHint("the sink needs a database of its own that is empty: createdb"));
+          empty.WithHint(Msg("the sink needs a database of its own that is empty: createdb")));
     }
     return empty.ok() ? Fill(captured, nullptr) : empty;
   }
@@ -326,11 +327,10 @@ class Sink::Session {
   Status Resume(const Boundary& newest) {
     if (facts_.newest_index < position_.index) {
       return Status(Code::kUnavailable,
-                    "the database is at index " + std::to_string(position_.index) +
-                        ", but this node holds the log only up to " +
-                        std::to_string(facts_.newest_index),
-                    "it may have to catch up; after a failover with accepted loss the database "
-                    "holds more than the log");
+                    Msg("the database is at index {}, but this node holds the log only up to {}",
+                        {position_.index, facts_.newest_index}),
+                    Msg("it may have to catch up; after a failover with accepted loss the database "
+                        "holds more than the log"));
     }
     ASSIGN_OR_RETURN(const std::optional<Boundary> here, FindPosition());
     ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), here.value_or(newest)));
@@ -403,7 +403,7 @@ class Sink::Session {
     };
     const RestoreOptions options{.roles = true, .on_refused = note, .standby = true};
     const auto filled = FillDatabase(connection_.get(), log_.get(), captured, options, {});
-    RETURN_IF_ERROR(filled.status().Prepend("fill the standby database"));
+    RETURN_IF_ERROR(filled.status().Prepend(Msg("fill the standby database")));
     RETURN_IF_ERROR(MakeSinkTables(connection_.get(), left_out));
     ASSIGN_OR_RETURN(const auto extra,
                      FindExtraLargeObjects(connection_.get(), log_.get(), captured.boundary));
@@ -468,7 +468,7 @@ class Sink::Session {
     const Result<bool> changed = applier_->Apply(record, name);
     if (!changed.ok()) return Judge(changed.status(), record);
     if (!*changed) return {};
-    change_ = Change{.index = record.index, .sql_to_come = true, .why = record.Which()};
+    change_ = Change{.index = record.index, .sql_to_come = true, .why = record.Which().English()};
     return {};
   }
 
@@ -485,7 +485,7 @@ class Sink::Session {
     change_ = Change{.index = record.index,
                      .sql_to_come = unknown,
                      .lacks_rows = lacks_rows,
-                     .why = "at " + record.Which() + ": " + error.message()};
+                     .why = "at " + record.Which().English() + ": " + error.message()};
     return {};
   }
 

@@ -12,8 +12,8 @@
 namespace kembar::restore {
 
 Status RolledBack(const Status& why) {
-  return Status(why.code(), why.message() + "; nothing was written to the database",
-                why.hint().empty() ? "the same restore can be run again" : why.hint());
+  return Status(why.code(), Msg("{}; nothing was written to the database", {why.what()}),
+                why.hint().empty() ? Msg("the same restore can be run again") : why.advice());
 }
 
 std::string NamesText(const std::vector<std::string>& names) {
@@ -84,7 +84,7 @@ Status ReadRows(postgres::Connection* connection, const capture::TableShape& tab
   return connection->CopyOut(
       "COPY " + what + " TO STDOUT", [&](std::span<const capture::ValueView> values) -> Status {
         if (values.size() != columns.size()) {
-          return {Code::kCorrupt, "a row has " + std::to_string(values.size()) + " values"};
+          return {Code::kCorrupt, Msg("a row has {} values", {values.size()})};
         }
         FoundRow row{.item = {}, .payload = capture::EncodeRow(columns, values), .values = values};
         row.sha256 = capture::StoredDigest(row.payload);
@@ -108,7 +108,8 @@ Result<RowKey> KeyOf(const capture::Row& row, const std::vector<std::string>& co
   RowKey values;
   for (const std::string& column : columns) {
     const capture::ValueView value = row.Text(column);
-    if (!value) return Status(Code::kCorrupt, "the row has no value in its key column " + column);
+    if (!value)
+      return Status(Code::kCorrupt, Msg("the row has no value in its key column {}", {column}));
     values.emplace_back(*value);
   }
   return values;
@@ -119,7 +120,7 @@ Status WriteLargeObject(postgres::Connection* connection, const Version& part) {
   const std::string oid = key.substr(0, key.find('/'));
   uint64_t number = 0;
   if (!ReadNumber(key.substr(key.find('/') + 1), &number)) {
-    return Status(Code::kCorrupt, "no such part of a large object: " + part.item);
+    return Status(Code::kCorrupt, Msg("no such part of a large object: {}", {part.item}));
   }
   if (part.deleted && number == 0) {
     return connection->Execute(
@@ -155,7 +156,7 @@ Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, LogReader* 
   RETURN_IF_ERROR(log->List(query, [&](const Version& part) -> Status {
     if (ParseItem(part.item).kind != ItemKind::kLargeObject) return {};
     made.insert(part.item.substr(0, part.item.rfind('/')));
-    return WriteLargeObject(connection, part).Prepend(part.item);
+    return WriteLargeObject(connection, part).Prepend(Msg::Plain(part.item));
   }));
   return made.size();
 }

@@ -41,8 +41,8 @@ Status DropSchema(postgres::Connection* connection, const std::string& schema) {
 Result<uint64_t> StandbyIndex(postgres::Connection* connection, const std::string& source) {
   ASSIGN_OR_RETURN(const SinkPosition position, ReadPosition(connection, source));
   if (position.index > 0) return position.index;
-  return Status(Code::kNotFound, connection->where() + " is not a standby of " + source,
-                "a sink of kembar-agent must have filled it; was it promoted already?");
+  return Status(Code::kNotFound, Msg("{} is not a standby of {}", {connection->where(), source}),
+                Msg("a sink of kembar-agent must have filled it; was it promoted already?"));
 }
 
 Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest, bool held,
@@ -56,15 +56,15 @@ Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest,
   if (held && index > newest.index) {
     return Status(
         Code::kPrecondition,
-        connection->where() + " is at record " + std::to_string(index) +
-            ", after the last good one, " + std::to_string(newest.index),
-        "is the sink running? Otherwise restore into a new database with --as-of last-good");
+        Msg("{} is at record {}, after the last good one, {}",
+            {connection->where(), index, newest.index}),
+        Msg("is the sink running? Otherwise restore into a new database with --as-of last-good"));
   }
   if (index >= newest.index || options.accept_behind) return {};
   return Status(Code::kPrecondition,
-                connection->where() + " is at record " + std::to_string(index) +
-                    ", and the log has transactions up to " + std::to_string(newest.index),
-                "is the sink running? --accept-behind promotes it without the missing data");
+                Msg("{} is at record {}, and the log has transactions up to {}",
+                    {connection->where(), index, newest.index}),
+                Msg("is the sink running? --accept-behind promotes it without the missing data"));
 }
 
 }  // namespace
@@ -73,9 +73,9 @@ Status TakeSinkRole(postgres::Connection* connection) {
   RETURN_IF_ERROR(CheckRole(connection));
   const Status role = connection->Execute("SET session_replication_role = replica");
   if (role.ok()) return {};
-  return {Code::kUnavailable, role.message(),
-          "GRANT SET ON PARAMETER session_replication_role TO the sink's user; "
-          "this needs PostgreSQL 15"};
+  return {Code::kUnavailable, role.what(),
+          Msg("GRANT SET ON PARAMETER session_replication_role TO the sink's user; this needs "
+              "PostgreSQL 15")};
 }
 
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn) {
@@ -83,7 +83,7 @@ Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& 
                    postgres::Connection::Open({.dsn = dsn, .application_name = "kembar-sink"}));
   ASSIGN_OR_RETURN(const postgres::Value locked, connection->QueryValue(kLock));
   if (locked != "t") {
-    return Status(Code::kUnavailable, connection->where() + ": another sink works on it");
+    return Status(Code::kUnavailable, Msg("{}: another sink works on it", {connection->where()}));
   }
   RETURN_IF_ERROR(TakeSinkRole(connection.get()));
   // If the server crashes, it loses changes and position together, so they are applied again.
@@ -114,9 +114,10 @@ Status BeginAt(postgres::Connection* connection, const std::string& source,
   if (!held.ok() && !Contains({"42P01", "3F000"}, connection->sqlstate())) return held.status();
   if (held.ok() && held->size() == 1) return {};
   return Status(Code::kPrecondition,
-                connection->where() + ": kembar.sink_position no longer says that the database " +
-                    "is at index " + index + ": it was taken away from the sink",
-                "stop this sink; a new standby begins with an empty database");
+                Msg("{}: kembar.sink_position no longer says that the database is at index {}: it "
+                    "was taken away from the sink",
+                    {connection->where(), index}),
+                Msg("stop this sink; a new standby begins with an empty database"));
 }
 
 Status CommitAt(postgres::Connection* connection, const Boundary& boundary) {
@@ -127,7 +128,7 @@ Status CommitAt(postgres::Connection* connection, const Boundary& boundary) {
       " committed = excluded.committed, applied = excluded.applied",
       {boundary.source, std::to_string(boundary.index), capture::FormatLsn(boundary.marker.lsn),
        std::to_string(boundary.time_us)}));
-  return connection->Execute("COMMIT").Prepend("commit");
+  return connection->Execute("COMMIT").Prepend(Msg("commit"));
 }
 
 Status MakeSinkTables(postgres::Connection* connection, const std::vector<RefusedPart>& left_out) {
@@ -232,10 +233,10 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   RETURN_IF_ERROR(MakeObjects(connection.get(), before.forced, options.on_refused));
   RETURN_IF_ERROR(
       GivePrivileges(connection.get(), captured, options.made_roles, options.on_refused));
-  RETURN_IF_ERROR(connection->Execute("COMMIT").Prepend("commit"));
+  RETURN_IF_ERROR(connection->Execute("COMMIT").Prepend(Msg("commit")));
   RETURN_IF_ERROR(GiveLargeObjects(connection.get(), log, captured.boundary, options.made_roles,
                                    options.on_refused)
-                      .Prepend("all is promoted but the owners of the large objects"));
+                      .Prepend(Msg("all is promoted but the owners of the large objects")));
   return promoted;
 }
 

@@ -13,11 +13,11 @@ namespace {
 
 Status CheckDate(const std::string& text) {
   if (IsDate(text)) return {};
-  return {Code::kInvalid, Quoted(text) + " is not a date", "write e.g. 2025-04-30"};
+  return {Code::kInvalid, Msg("{} is not a date", {Quoted(text)}), Msg("write e.g. 2025-04-30")};
 }
 Status CheckDecimal(const std::string& text) {
   if (IsDecimal(text)) return {};
-  return {Code::kInvalid, Quoted(text) + " is not a decimal number"};
+  return {Code::kInvalid, Msg("{} is not a decimal number", {Quoted(text)})};
 }
 
 }  // namespace
@@ -38,12 +38,12 @@ Result<Thresholds> Thresholds::Parse(std::string_view text, const std::string& n
   const ConfigSection categories = file.One("category");
   for (const auto& [category, kind] : categories.Texts()) {
     if (!thresholds.limits_.contains(kind)) {
-      return categories.Error(category, "is not the kind of any [[threshold]]");
+      return categories.Error(category, Msg("is not the kind of any [[threshold]]"));
     }
     thresholds.kinds_[absl::AsciiStrToLower(category)] = kind;
   }
   if (thresholds.kinds_.empty()) {
-    return Status(Code::kInvalid, name + ": has no [[threshold]] or no [category]");
+    return Status(Code::kInvalid, Msg("{}: has no [[threshold]] or no [category]", {name}));
   }
   return thresholds;
 }

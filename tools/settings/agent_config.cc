@@ -45,18 +45,18 @@ std::string SlotFor(const std::string& name) {
 Status CheckSlot(const std::string& text) {
   if (text.size() <= kSlotBytesMax && std::all_of(text.begin(), text.end(), FitsSlot)) return {};
   return {Code::kInvalid,
-          Quoted(text) + " is not a slot name: use lower-case letters, digits and '_'"};
+          Msg("{} is not a slot name: use lower-case letters, digits and '_'", {Quoted(text)})};
 }
 
 Status CheckSource(const std::string& text, std::string_view kind, const std::string& what) {
   if (text.starts_with(kind) && text.size() > kind.size()) return {};
-  return {Code::kInvalid, Quoted(text) + " is not a source of " + what,
-          "write e.g. source = \"" + std::string(kind) + "epns_prod\""};
+  return {Code::kInvalid, Msg("{} is not a source of {}", {Quoted(text), what}),
+          Msg("write e.g. source = \"{}epns_prod\"", {kind})};
 }
 
 Status CheckDirectory(const std::string& text) {
   if (text.starts_with('/')) return {};
-  return {Code::kInvalid, Quoted(text) + " does not begin with /"};
+  return {Code::kInvalid, Msg("{} does not begin with /", {Quoted(text)})};
 }
 
 constinit const ConfigRange kDsn{.text = "a connection string of libpq", .show = SafeDsn};
@@ -213,7 +213,7 @@ std::vector<ConfigKey> DocumentsSinkKeys(DocumentsSinkConfig* c) {
 
 Status CheckLags(const ConfigSection& section, const auto& config) {
   if (config.lag_critical_s >= config.lag_warn_s) return {};
-  return section.Error("lag_critical_s", "is less than lag_warn_s");
+  return section.Error("lag_critical_s", Msg("is less than lag_warn_s"));
 }
 
 // Sets the defaults that depend on other keys, and checks related keys against each other.
@@ -222,7 +222,7 @@ Status CompletePostgres(const ConfigSection& section, const std::string& file, P
   if (c->application_name.empty()) c->application_name = c->name;
   c->mapping_file = BesideFile(c->mapping_file, file);
   if (c->retained_wal_critical_bytes < c->retained_wal_warn_bytes) {
-    return section.Error("retained_wal_critical", "is less than retained_wal_warn");
+    return section.Error("retained_wal_critical", Msg("is less than retained_wal_warn"));
   }
   return CheckLags(section, *c);
 }
@@ -269,8 +269,9 @@ Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file) 
     RETURN_IF_ERROR(CheckLags(toml.One("documents_sink"), *c));
   }
   if (config.sections() == 0) {
-    return Status(Code::kInvalid, file + ": there is nothing to capture and nothing to fill",
-                  "write a section [postgres], [documents], [sink] or [documents_sink]");
+    return Status(Code::kInvalid,
+                  Msg("{}: there is nothing to capture and nothing to fill", {file}),
+                  Msg("write a section [postgres], [documents], [sink] or [documents_sink]"));
   }
   return config;
 }

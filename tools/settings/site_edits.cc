@@ -11,7 +11,7 @@
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using TomlLines = std::vector<std::string>;
@@ -161,4 +161,4 @@ std::string WithAuthorities(std::string pem, const std::string& more,
   return pem;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

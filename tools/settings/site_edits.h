@@ -11,7 +11,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // kembard.toml with this [[peer]]. One of that name gets the new address and institution.
 std::string WithPeer(const std::string& text, const std::string& name, const std::string& address,
@@ -35,4 +35,4 @@ std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string
 std::string WithAuthorities(std::string pem, const std::string& more,
                             const std::string& institution);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -11,7 +11,7 @@
 #include "proto/wire/identity.h"
 #include "tools/site/this_server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // A person's certificate is valid as long as those of machines, so all are renewed on the same day.
@@ -27,7 +27,7 @@ bool NameIsTaken(const std::string& path) {
 Status GiveToService(const std::string& path) {
   const std::optional<SystemUser> service = ServiceUser();
   if (!service || ::chown(path.c_str(), service->user, service->group) == 0) return {};
-  return SystemError("cannot give " + path + " to user kembar");
+  return SystemError(Msg("cannot give {} to user kembar", {path}));
 }
 
 Status Certificates::SetAside(const std::string& name) {
@@ -36,7 +36,8 @@ Status Certificates::SetAside(const std::string& name) {
   int number = 1;
   while (NameIsTaken(path + ".before-" + std::to_string(number))) ++number;
   const std::string aside = path + ".before-" + std::to_string(number);
-  if (std::rename(path.c_str(), aside.c_str()) != 0) return SystemError("set " + path + " aside");
+  if (std::rename(path.c_str(), aside.c_str()) != 0)
+    return SystemError(Msg("set {} aside", {path}));
   kept_.push_back(aside);
   return SyncDirectory(dir_);
 }
@@ -85,4 +86,4 @@ Result<std::string> Certificates::MakeForPage(const std::string& host) {
   return fingerprint.substr(0, fingerprint.find('\n'));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -12,7 +12,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 class Certificates {
  public:
@@ -42,4 +42,4 @@ class Certificates {
 // Gives a file or a folder to the user of the services, if this process is root.
 Status GiveToService(const std::string& path);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

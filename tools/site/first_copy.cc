@@ -12,15 +12,16 @@
 #include <optional>
 #include <vector>
 
-#include "tools/kembarctl/context.h"
+#include "node/service/clock.h"
+#include "replicator/text/texts.h"
+#include "tools/client/log_handle.h"
 #include "tools/site/this_server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr client::Millis kCopyLookEvery{500};
 constexpr client::Millis kCopyStuckAfter{60'000};
-constexpr int64_t kCopyLineEveryMs = 30'000;  // where a line cannot be drawn again
 
 // Returns the value of each metric, without its labels.
 std::map<std::string, double> MetricValues(const std::string& page) {
@@ -64,7 +65,7 @@ CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
 Result<CopyState> AskAgent(const std::string& http) {
   ASSIGN_OR_RETURN(const std::string metrics, FetchPage(http, "/metrics"));
   if (metrics.find("kembar_agent_build_info") == metrics.npos) {
-    return Status(Code::kUnavailable, http + " does not answer as an agent");
+    return Status(Code::kUnavailable, Msg("{} does not answer as an agent", {http}));
   }
   ASSIGN_OR_RETURN(const std::string health, FetchPage(http, "/healthz"));
   return ReadCopyState(metrics, health);
@@ -82,28 +83,27 @@ double ShareCopied(const CopyAmount& amount, const CopyState& state) {
   return std::min(weight * rows + (1 - weight) * files, 0.99);
 }
 
-std::string CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
-                             int64_t elapsed_ms) {
+Msg CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
+                     int64_t elapsed_ms) {
   const double share = ShareCopied(amount, state);
-  std::string text = Say("First copy: {} %", {std::to_string(static_cast<int>(share * 100))});
+  Msg text = Msg("First copy: {} %", {static_cast<int>(share * 100)});
   if (amount.rows > 0) {
-    text +=
-        ", " + (state.rows_finished ? Say("all rows") : Say("{} rows", {FormatCount(state.rows)}));
+    text += ", " + (state.rows_finished ? Msg("all rows") : Msg("{} rows", {CountMsg(state.rows)}));
   }
   if (amount.files > 0) {
-    text += ", " + Say("{} of {} files", {FormatCount(state.files),
-                                          FormatCount(std::max(amount.files, state.files))});
+    text += ", " + Msg("{} of {} files",
+                       {CountMsg(state.files), CountMsg(std::max(amount.files, state.files))});
   }
   if (state.finished() || share <= first_share) return text;
   const double left_ms = static_cast<double>(elapsed_ms) * (1 - share) / (share - first_share);
   const auto at_most_ms = static_cast<int64_t>(std::min(left_ms, 1e12));
-  return text + ", " + Say("about {} left", {DurationText(at_most_ms + 999, ReaderLanguage())});
+  return text + ", " + Msg("about {} left", {DurationMsg(at_most_ms + 999)});
 }
 
-Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amount) {
-  const bool terminal = ::isatty(STDERR_FILENO) == 1;
+Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amount,
+                                 Audience* audience) {
   const int64_t begun_ms = MonoMs();
-  int64_t next_line_ms = begun_ms;
+
   std::optional<double> first_share;
   uint64_t reached = 0;
   auto stuck = client::Deadline::After(kCopyStuckAfter);
@@ -115,23 +115,19 @@ Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amou
         stuck = client::Deadline::After(kCopyStuckAfter);
       }
       if (!first_share) first_share = ShareCopied(amount, *state);
-      const std::string line = CopyProgressText(amount, *state, *first_share, MonoMs() - begun_ms);
-      if (terminal) {
-        std::fprintf(stderr, "\r%s\x1b[K", line.c_str());  // \x1b[K deletes the rest of the line
-      } else if (MonoMs() >= next_line_ms) {
-        Note("{}", {line});
-        next_line_ms += kCopyLineEveryMs;
-      }
+      audience->Update(CopyProgressText(amount, *state, *first_share, MonoMs() - begun_ms));
     }
     const bool finished = state.ok() && state->finished();
     if (finished || stuck.expired()) {
-      if (terminal) std::fputs("\n", stderr);
+      audience->Update({});
       if (finished) return state;
-      if (state.ok()) return Status(Code::kPrecondition, state->alarm, state->advice);
-      return state.status().Prepend("the agent").WithHint("journalctl -u kembar-agent");
+      if (state.ok())
+        return Status(Code::kPrecondition, Msg::Finished(state->alarm),
+                      Msg::Finished(state->advice));
+      return state.status().Prepend(Msg("the agent")).WithHint(Msg("journalctl -u kembar-agent"));
     }
     client::WaitUnlessStopped({}, client::Deadline::After(kCopyLookEvery).when());
   }
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

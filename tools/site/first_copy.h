@@ -8,8 +8,9 @@
 #include <string>
 
 #include "replicator/base/status.h"
+#include "tools/client/audience.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // What there is to copy. The numbers of the database are estimates.
 struct CopyAmount {
@@ -37,11 +38,12 @@ Result<CopyState> AskAgent(const std::string& http);
 // The part of the work that is done, from 0 to 1. It is 1 only when the copy is finished.
 double ShareCopied(const CopyAmount& amount, const CopyState& state);
 // One line with the progress and the time left. `elapsed_ms` ago, the share was `first_share`.
-std::string CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
-                             int64_t elapsed_ms);
+Msg CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
+                     int64_t elapsed_ms);
 
-// Shows the progress on standard error until the copy is finished. It fails if the agent is gone,
+// Shows the progress until the copy is finished. It fails if the agent is gone,
 // or if it has a critical alarm and gets no further.
-Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amount);
+Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amount,
+                                 Audience* audience);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

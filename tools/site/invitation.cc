@@ -5,8 +5,13 @@
 
 #include "tools/site/running_site.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
+
+const v1::LogStatus* HeldLog(const v1::StatusResponse& here, const std::string& log) {
+  const auto found = std::ranges::find(here.logs(), log, &v1::LogStatus::log);
+  return found == here.logs().end() ? nullptr : &*found;
+}
 
 bool HearsSite(const v1::StatusResponse& here, const std::string& name) {
   return std::ranges::any_of(here.logs(), [&name](const v1::LogStatus& log) {
@@ -22,8 +27,8 @@ bool HearsSite(const v1::StatusResponse& here, const std::string& name) {
 
 Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited& invited) {
   if (client::IsSame(invited.name, here.node())) {
-    return Status(Code::kInvalid, Say("{} is this site", {invited.name}),
-                  Say("name the site that is to join"));
+    return Status(Code::kInvalid, Msg("{} is this site", {invited.name}),
+                  Msg("name the site that is to join"));
   }
   Invitation known{v1::Welcome::KIND_REPLACEMENT, invited.name};
   std::vector<std::string> offered;
@@ -41,43 +46,67 @@ Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited&
     return Invitation{v1::Welcome::KIND_OFFICE, invited.name};
   }
   if (offered.empty()) {
-    return Status(Code::kNotFound, Say("this site does not hold the log {}", {invited.log}),
-                  "kembarctl log list");
+    return Status(Code::kNotFound, Msg("this site does not hold the log {}", {invited.log}),
+                  Msg("kembarctl log list"));
   }
   if (offered.size() == 1 && (here.logs_size() == 1 || !invited.log.empty())) {
     return Invitation{v1::Welcome::KIND_FURTHER_SITE, invited.name, offered};
   }
-  return Status(Code::kInvalid, Say("this site holds several logs"),
-                Say("for a new office add --office; for a mirror of one log add --log"));
+  return Status(Code::kInvalid, Msg("this site holds several logs"),
+                Msg("for a new office add --office; for a mirror of one log add --log"));
 }
 
-// These errors travel to the other site, which translates them for its own reader.
 Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation plan,
                                     const std::string& name, const v1::Candidacy& candidacy) {
   if (name != plan.name) {
-    return Status(Code::kPrecondition, "the invitation is for " + plan.name + ", not for " + name,
-                  "at the new site, type the command again with --site " + plan.name);
+    return Status(Code::kPrecondition,
+                  Msg("the invitation is for {}, not for {}", {plan.name, name}),
+                  Msg("at the new site, type the command again with --site {}", {plan.name}));
   }
   if (plan.kind == v1::Welcome::KIND_REPLACEMENT) {
     if (candidacy.set_up()) plan.kind = v1::Welcome::KIND_KNOWN_SITE;
     if (candidacy.set_up() || !HearsSite(here, name)) return plan;
-    return Status(Code::kPrecondition, "the old server of " + name + " still answers",
-                  "stop kembard there first");
+    return Status(Code::kPrecondition, Msg("the old server of {} still answers", {name}),
+                  Msg("stop kembard there first"));
   }
   if (plan.kind == v1::Welcome::KIND_FURTHER_SITE && candidacy.new_log().empty()) return plan;
   std::string log = candidacy.new_log().empty() ? name : candidacy.new_log();
   if (candidacy.set_up() && candidacy.logs_size() != 1) {
-    return Status(Code::kPrecondition, "the new site must be the primary site of exactly one log",
-                  "choose one with --log");
+    return Status(Code::kPrecondition,
+                  Msg("the new site must be the primary site of exactly one log"),
+                  Msg("choose one with --log"));
   }
   if (candidacy.set_up()) log = candidacy.logs(0);
   // The office would get the rights on the other office's log.
   for (const v1::LogStatus& held : here.logs()) {
     if (!client::IsSame(held.log(), log)) continue;
-    return Status(Code::kExists, "another office has a log called " + log + " at " + here.node(),
-                  "choose another name with --id");
+    return Status(Code::kExists,
+                  Msg("another office has a log called {} at {}", {log, here.node()}),
+                  Msg("choose another name with --id"));
   }
   return Invitation{v1::Welcome::KIND_OFFICE, name, {log}};
 }
 
-}  // namespace kembar::ctl
+std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,
+                                      const std::string& newcomer) {
+  const v1::LogStatus* const held = HeldLog(here, log);
+  std::vector<std::string> sites = held == nullptr ? std::vector<std::string>() : SitesOf(*held);
+  std::erase(sites, here.node());
+  std::erase(sites, newcomer);
+  return sites;
+}
+
+Status CheckWelcome(const v1::StatusResponse& here, const v1::Candidacy& offered,
+                    const Joined& joined) {
+  const v1::LogStatus* const held = HeldLog(here, joined.log);
+  const bool office = joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
+  const bool fits =
+      office ? std::ranges::count(offered.logs(), joined.log) != 0
+             : held == nullptr || std::ranges::count(SitesOf(*held), joined.site.name()) != 0;
+  if (fits && joined.welcome.kind() != v1::Welcome::KIND_UNSPECIFIED) return {};
+  return {Code::kPrecondition,
+          Msg("{} is no site of the log {} that this site holds", {joined.site.name(), joined.log}),
+          Msg("nothing was changed here; call that site")};
+}
+
+}  // namespace kembar::admin

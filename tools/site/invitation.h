@@ -10,8 +10,9 @@
 #include "kembar/v1/admin.pb.h"
 #include "kembar/v1/join.pb.h"
 #include "replicator/base/status.h"
+#include "tools/site/join.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // What a person has typed.
 struct Invited {
@@ -35,4 +36,12 @@ Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited&
 Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation plan,
                                     const std::string& name, const v1::Candidacy& candidacy);
 
-}  // namespace kembar::ctl
+// The sites of the log, apart from this one and the newcomer.
+std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,
+                                      const std::string& newcomer);
+// For a site that joins: the inviting site must not get rights on a log that it has nothing to do
+// with.
+Status CheckWelcome(const v1::StatusResponse& here, const v1::Candidacy& offered,
+                    const Joined& joined);
+
+}  // namespace kembar::admin

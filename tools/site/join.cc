@@ -11,14 +11,15 @@
 #include <future>
 #include <mutex>
 
+#include "node/service/clock.h"
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/check.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
-#include "tools/kembarctl/context.h"
+#include "tools/client/log_handle.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // Without 0, 1, I and O, which people confuse.
@@ -89,19 +90,18 @@ class Service final : public v1::Join::Service {
         (has_more && !Same(request.candidacy_proof(),
                            ProofOfMore(key_, request.proof(), request.candidacy()))) ||
         !candidacy.ParseFromString(request.candidacy())) {
-      return {Code::kDenied, "this is not the code that is shown there"};
+      return {Code::kDenied, Msg("this is not the code that is shown there")};
     }
     if (std::abs(other.wall_us() - WallUs()) > kClocksApartUs) {
-      return {Code::kPrecondition, "the clock of " + other.name() + " says " +
-                                       FormatTime(other.wall_us()) + ", and in " + name +
-                                       " it is " + FormatTime(WallUs()) +
-                                       ": sudo timedatectl set-ntp true"};
+      return {Code::kPrecondition,
+              Msg("the clock of {} says {}, and in {} it is {}: sudo timedatectl set-ntp true",
+                  {other.name(), FormatTime(other.wall_us()), name, FormatTime(WallUs())})};
     }
     if (client::IsSame(other.name(), name)) {
       return {Code::kPrecondition,
-              "both sites are called " + name + ": choose another name here with --site"};
+              Msg("both sites are called {}: choose another name here with --site", {name})};
     }
-    if (joined_) return {Code::kExists, "another site has joined already"};
+    if (joined_) return {Code::kExists, Msg("another site has joined already")};
     v1::Welcome welcome;
     ASSIGN_OR_RETURN(const std::string log, host_.admit(other, candidacy, &welcome));
     joined_ = true;
@@ -127,7 +127,8 @@ class Service final : public v1::Join::Service {
 Result<v1::JoinResponse> ExchangeAt(const std::string& address, const v1::JoinRequest& request) {
   const auto join =
       v1::Join::NewStub(grpc::CreateChannel(address, grpc::InsecureChannelCredentials()));
-  return Call(join.get(), &v1::Join::Stub::Exchange, request, kJoinAnswerWait, address);
+  return client::Call(join.get(), &v1::Join::Stub::Exchange, request, kJoinAnswerWait,
+                      Msg::Plain(address));
 }
 
 }  // namespace
@@ -148,8 +149,8 @@ Result<std::string> ParseJoinCode(std::string_view typed) {
     valid = valid && kLetters.find(code.back()) != std::string_view::npos;
   }
   if (valid && code.size() == kCodeLetters + kCodeLetters / kGroupLetters - 1) return code;
-  return Status(Code::kInvalid, "this is not a code for joining",
-                "type the 12 letters that the other site shows, such as 7KQP-2MXD-9RTE");
+  return Status(Code::kInvalid, Msg("this is not a code for joining"),
+                Msg("type the 12 letters that the other site shows, such as 7KQP-2MXD-9RTE"));
 }
 
 Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, client::Millis wait) {
@@ -162,15 +163,15 @@ Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, cl
   builder.RegisterService(&service);
   const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
   if (server == nullptr || port == 0) {
-    return Status(Code::kIo, Say("cannot listen on {}", {listen}),
-                  Say("is kembard running already?"));
+    return Status(Code::kIo, Msg("cannot listen on {}", {listen}),
+                  Msg("is kembard running already?"));
   }
   host.on_listening();
   const bool joined = site.wait_for(wait) == std::future_status::ready;
   server->Shutdown(std::chrono::system_clock::now() + kJoinAnswerWait);  // the answer is sent first
   if (joined) return site.get();
-  return Status(Code::kTimeout, Say("no other site has joined"),
-                Say("type the same command again"));
+  return Status(Code::kTimeout, Msg("no other site has joined"),
+                Msg("type the same command again"));
 }
 
 Result<Joined> JoinSite(const std::string& address, const std::string& code, const v1::Site& self,
@@ -194,8 +195,8 @@ Result<Joined> JoinSite(const std::string& address, const std::string& code, con
     }
     if (nobody_waits(response.status()) || response.status().code() == Code::kTimeout) {
       return first.WithHint(
-          Say("the other site must wait in `kembarctl init` or `kembarctl invite`, and "
-              "the port that it shows must be open"));
+          Msg("the other site must wait in `kembarctl init` or `kembarctl invite`, and the port "
+              "that it shows must be open"));
     }
   }
   RETURN_IF_ERROR(response.status());
@@ -206,10 +207,10 @@ Result<Joined> JoinSite(const std::string& address, const std::string& code, con
   if (!Same(response->proof(), proof) ||
       (invited && !Same(response->welcome_proof(), ProofOfMore(key, proof, response->welcome()))) ||
       !joined.welcome.ParseFromString(response->welcome())) {
-    return Status(Code::kInvalid, Say("the answer of {} does not match this code", {address}),
-                  Say("somebody may be intercepting the connection: call the other site"));
+    return Status(Code::kInvalid, Msg("the answer of {} does not match this code", {address}),
+                  Msg("somebody may be intercepting the connection: call the other site"));
   }
   return joined;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

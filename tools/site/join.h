@@ -15,7 +15,7 @@
 #include "replicator/base/status.h"
 #include "tools/client/deadline.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // Returns a random code such as "7KQP-2MXD-9RTE".
 std::string NewJoinCode();
@@ -46,4 +46,4 @@ struct Joined {
 Result<Joined> JoinSite(const std::string& address, const std::string& code, const v1::Site& self,
                         const v1::Candidacy& candidacy = {});
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

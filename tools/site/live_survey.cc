@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "replicator/base/msg.h"
 #include "tools/documents/tree.h"
 #include "tools/documents/weak_hashes.h"
 #include "tools/postgres/catalog.h"
@@ -14,7 +15,7 @@
 #include "tools/read/captured.h"
 #include "tools/restore/sql.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using propose::SurveyedTable, propose::ValueKind;
@@ -75,9 +76,9 @@ class LiveSurvey final : public propose::Survey {
       if (only && std::ranges::count(*only, table.name) == 0) continue;
       const Status read = ReadSample(&table);
       if (!read.ok() && connection_->sqlstate() != "42501") {
-        return read.Prepend("read " + table.name.Display());
+        return read.Prepend(Msg("read {}", {table.name.Display()}));
       }
-      if (!read.ok()) table.unread = "this role may not read it";
+      if (!read.ok()) table.unread = Msg("this role may not read it").English();
     }
     return {};
   }
@@ -94,7 +95,7 @@ class LiveSurvey final : public propose::Survey {
     };
     const std::string select = "SELECT " + restore::QuoteColumns(columns) + From(table);
     return connection_->CopyOut("COPY (" + select + ") TO STDOUT", take)
-        .Prepend("read " + table.Display());
+        .Prepend(Msg("read {}", {table.Display()}));
   }
 
   Result<std::vector<std::string>> ListFiles() override {
@@ -103,8 +104,8 @@ class LiveSurvey final : public propose::Survey {
     documents::TreeScan scan = tree_->Scan("", {.skip = documents::IsOwnFile});
     std::erase(scan.unreadable, "lost+found");
     if (!scan.unreadable.empty()) {
-      return Status(Code::kDenied, Say("{} in the uploads cannot be read", {scan.unreadable[0]}),
-                    Say("run the command with sudo"));
+      return Status(Code::kDenied, Msg("{} in the uploads cannot be read", {scan.unreadable[0]}),
+                    Msg("run the command with sudo"));
     }
     paths.reserve(scan.files.size());
     for (const auto& file : scan.files) paths.push_back(file.first);
@@ -224,4 +225,4 @@ Result<std::unique_ptr<propose::Survey>> OpenSurvey(
   return std::unique_ptr<propose::Survey>(std::move(survey));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "tools/propose/survey.h"
-#include "tools/site/application.h"
+#include "tools/settings/application.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // Without a directory there are no files. If `only` is set, the other tables get no sample.
 Result<std::unique_ptr<propose::Survey>> OpenSurvey(
     const Application& application, const std::optional<std::vector<TableName>>& only = {});
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

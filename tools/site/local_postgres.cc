@@ -15,11 +15,11 @@
 #include "node/service/files.h"
 #include "replicator/base/check.h"
 #include "tools/client/deadline.h"
-#include "tools/kembarctl/context.h"
+#include "tools/client/log_handle.h"
 #include "tools/postgres/connection.h"
 #include "tools/site/site_files.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using AdminConnection = std::unique_ptr<postgres::Connection>;
@@ -34,7 +34,8 @@ constexpr char kOfficeRelations[] =
 
 Status AsPostgresUser(const std::function<Status()>& work) {
   const std::optional<SystemUser> user = FindUser("postgres");
-  return user ? AsUser(*user, work) : Status(Code::kNotFound, "this server has no user postgres");
+  return user ? AsUser(*user, work)
+              : Status(Code::kNotFound, Msg("this server has no user postgres"));
 }
 
 Result<std::vector<std::string>> FirstColumn(postgres::Connection* connection,
@@ -89,7 +90,8 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
   facts->service = ServiceOfServer(data_dir);
   std::error_code error;
   facts->free_bytes = std::filesystem::space(data_dir + "/pg_wal", error).available;
-  return error ? Status(Code::kIo, data_dir + "/pg_wal: " + error.message()) : Status();
+  return error ? Status(Code::kIo, Msg("{}/pg_wal: {}", {data_dir, ErrnoMsg(error.value())}))
+               : Status();
 }
 
 Status ReadTableFacts(postgres::Connection* connection, PostgresFacts* facts) {
@@ -115,24 +117,25 @@ Status ReadTableFacts(postgres::Connection* connection, PostgresFacts* facts) {
   return {};
 }
 
-Status RestartPostgres(const FoundDatabase& database, const std::string& service) {
+Status RestartPostgres(const FoundDatabase& database, const std::string& service,
+                       Audience* audience) {
   if (service.empty()) {
-    return {Code::kPrecondition, "the new settings of PostgreSQL count only after a restart",
-            "restart it as you usually do, then type kembarctl protect"};
+    return {Code::kPrecondition, Msg("the new settings of PostgreSQL count only after a restart"),
+            Msg("restart it as you usually do, then type kembarctl protect")};
   }
-  Note("Restarting PostgreSQL.");
-  const std::string look = "SPSE may be down; see systemctl status " + service;
+  audience->Note(Msg("Restarting PostgreSQL."));
+  const Msg look = Msg("SPSE may be down; see systemctl status {}", {service});
   RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", service}).WithHint(look));
   const auto deadline = client::Deadline::After(std::chrono::minutes(5));
   client::Backoff backoff;
   Result<PostgresFacts> facts = ReadPostgresFacts(database);
   while (!facts.ok() && backoff.Wait(deadline)) facts = ReadPostgresFacts(database);
   RETURN_IF_ERROR(facts.status().WithHint(look));
-  Note("PostgreSQL runs again.");
+  audience->Note(Msg("PostgreSQL runs again."));
   ASSIGN_OR_RETURN(const PostgresPlan rest, PlanPostgres(*facts));
   if (!rest.restart) return {};
-  return {Code::kPrecondition, "PostgreSQL has ignored " + rest.settings.front(),
-          "its command line may have this setting; see systemctl cat " + service};
+  return {Code::kPrecondition, Msg("PostgreSQL has ignored {}", {rest.settings.front()}),
+          Msg("its command line may have this setting; see systemctl cat {}", {service})};
 }
 
 }  // namespace
@@ -146,10 +149,10 @@ Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
     ASSIGN_OR_RETURN(connection, postgres::Connection::Open({dsn, "kembarctl"}));
     return {};
   });
-  if (opened.message().find("password") != std::string::npos) {
+  if (opened.cause() == Cause::kPasswordWanted) {
     return opened.WithHint(
-        "give the password of the role postgres: read -s PGPASSWORD; export PGPASSWORD; "
-        "kembarctl protect");
+        Msg("give the password of the role postgres: read -s PGPASSWORD; export PGPASSWORD; "
+            "kembarctl protect"));
   }
   RETURN_IF_ERROR(opened);
   RETURN_IF_ERROR(connection->Execute("SET lock_timeout = '1s'; SET synchronous_commit = local"));
@@ -196,7 +199,7 @@ Status AddHbaLine(const std::string& file, const std::string& line) {
   return AsPostgresUser([&]() -> Status {
     std::error_code error;
     const std::string path = std::filesystem::canonical(file, error);
-    if (error) return {Code::kIo, "cannot find " + file};
+    if (error) return {Code::kIo, Msg("cannot find {}", {file})};
     ASSIGN_OR_RETURN(const NewFile before, LikeFile(path));
     ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
     return WriteFile(path, line + "  # added by Kembar\n" + text, {.mode = before.mode});
@@ -241,7 +244,7 @@ Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database) {
 }
 
 Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
-                  const PostgresPlan& plan) {
+                  const PostgresPlan& plan, Audience* audience) {
   if (plan.empty()) return {};
   ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal(database));
   // The statements of one text are one transaction.
@@ -252,7 +255,7 @@ Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
   if (!plan.restart) return {};
   // What the server writes now, it need not write while the application waits.
   RETURN_IF_ERROR(connection->Execute("CHECKPOINT"));
-  return RestartPostgres(database, facts.service);
+  return RestartPostgres(database, facts.service, audience);
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -12,10 +12,11 @@
 #include <vector>
 
 #include "replicator/base/status.h"
+#include "tools/client/audience.h"
 #include "tools/postgres/connection.h"
 #include "tools/site/postgres_plan.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // The ports of the servers that have a socket in the usual folder.
 std::vector<std::string> LocalPostgresPorts();
@@ -30,6 +31,6 @@ Status AddHbaLine(const std::string& file, const std::string& line);
 // Makes the changes, and returns when the server runs with them. If it is interrupted, a new plan
 // has the rest.
 Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
-                  const PostgresPlan& plan);
+                  const PostgresPlan& plan, Audience* audience);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,7 +10,7 @@
 #include "tools/postgres/connection.h"
 #include "tools/site/site_files.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr int kFirstVersionWithWalLimit = 130'000;
@@ -42,21 +42,23 @@ std::vector<std::string> MissingRights(const PostgresFacts& facts) {
 }
 
 // What a person should know beside the changes.
-std::string PlanRemarks(const PostgresFacts& facts) {
-  std::string text = "The agent adds a publication, a replication slot and the schema kembar.\n";
-  if (facts.keyless_tables > 0) {
-    text += "It sets REPLICA IDENTITY FULL on each table without a key (" +
-            std::to_string(facts.keyless_tables) + " of them).\n";
-  }
+Msg PlanRemarks(const PostgresFacts& facts) {
+  Msg text = Msg("The agent adds a publication, a replication slot and the schema kembar.") + "\n";
+  if (facts.keyless_tables > 0)
+    text += Msg("It sets REPLICA IDENTITY FULL on each table without a key ({} of them).",
+                {facts.keyless_tables}) +
+            "\n";
   if (facts.version < kFirstVersionWithWalLimit) {
     text +=
-        "This version of PostgreSQL has no limit for the WAL that it keeps for the agent.\n"
-        "Kembar gives up its slot before the disk is full, and copies again later.\n";
+        Msg("This version of PostgreSQL has no limit for the WAL that it keeps for the agent.") +
+        "\n" + Msg("Kembar gives up its slot before the disk is full, and copies again later.") +
+        "\n";
   }
   if (!facts.superuser_tables.empty()) {
-    text += "Warning: a table that belongs to a superuser cannot be recorded (" +
-            std::to_string(facts.superuser_tables.size()) + " of them, such as " +
-            facts.superuser_tables.front() + ").\nkembarctl doctor says what to type.\n";
+    text += Msg("Warning: a table that belongs to a superuser cannot be recorded ({} of them, such "
+                "as {}).",
+                {facts.superuser_tables.size(), facts.superuser_tables.front()}) +
+            "\n" + Msg("kembarctl doctor says what to type.") + "\n";
   }
   return text;
 }
@@ -65,8 +67,8 @@ std::string PlanRemarks(const PostgresFacts& facts) {
 
 Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts) {
   if (facts.standby) {
-    return Status(Code::kPrecondition, "the PostgreSQL of this server is a standby",
-                  "record the database at its primary server");
+    return Status(Code::kPrecondition, Msg("the PostgreSQL of this server is a standby"),
+                  Msg("record the database at its primary server"));
   }
   PostgresPlan plan;
   plan.rights = MissingRights(facts);
@@ -84,33 +86,36 @@ Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts) {
   if (facts.wal_unlimited) set("max_slot_wal_keep_size", WalLimitFor(facts.free_bytes));
   if (!facts.hba_admits) {
     if (facts.database.find_first_of("\r\n") != std::string::npos) {
-      return Status(Code::kInvalid, "pg_hba.conf cannot name a database with a line break");
+      return Status(Code::kInvalid, Msg("pg_hba.conf cannot name a database with a line break"));
     }
     plan.hba_line =
         "local " + postgres::QuoteIdent(facts.database) + " " + kServiceUserName + " peer";
   }
   if (!facts.broken_file.empty() && (!plan.settings.empty() || !plan.hba_line.empty())) {
     return Status(Code::kPrecondition,
-                  facts.broken_file + " has an error, so PostgreSQL would not start again",
-                  "correct that line, then type kembarctl protect");
+                  Msg("{} has an error, so PostgreSQL would not start again", {facts.broken_file}),
+                  Msg("correct that line, then type kembarctl protect"));
   }
   return plan;
 }
 
-std::string PlanText(const PostgresFacts& facts, const PostgresPlan& plan) {
+Msg PlanText(const PostgresFacts& facts, const PostgresPlan& plan) {
   const std::string server = "PostgreSQL " + std::to_string(facts.version / 10'000);
-  std::string text = plan.empty() ? server + " needs no change.\n"
-                                  : "Kembar must change this in " + server + ":\n";
-  for (const std::string& statement : plan.rights) text += "  " + statement + ";\n";
-  for (const std::string& statement : plan.settings) text += "  " + statement + ";\n";
-  if (!plan.hba_line.empty()) {
-    text += "  A new first line in " + facts.hba_file + ": " + plan.hba_line + "\n";
-  }
+  Msg text = (plan.empty() ? Msg("{} needs no change.", {server})
+                           : Msg("Kembar must change this in {}:", {server})) +
+             "\n";
+  for (const std::string& statement : plan.rights) text += "  " + Msg::Plain(statement) + ";\n";
+  for (const std::string& statement : plan.settings) text += "  " + Msg::Plain(statement) + ";\n";
+  if (!plan.hba_line.empty())
+    text += "  " + Msg("A new first line in {}: {}", {facts.hba_file, plan.hba_line}) + "\n";
   if (plan.restart && facts.service.empty()) {
-    text += "Then you must restart PostgreSQL yourself, because it is not a service of systemd.\n";
+    text +=
+        Msg("Then you must restart PostgreSQL yourself, because it is not a service of systemd.") +
+        "\n";
   } else if (plan.restart) {
-    text += "  systemctl restart " + facts.service +
-            "\nWarning: SPSE has no database during this restart, usually for some seconds.\n";
+    text += "  " + Msg::Plain("systemctl restart " + facts.service) + "\n" +
+            Msg("Warning: SPSE has no database during this restart, usually for some seconds.") +
+            "\n";
   }
   return text + PlanRemarks(facts);
 }
@@ -139,12 +144,12 @@ Result<FoundDatabase> ChooseDatabase(const std::vector<FoundDatabase>& found,
   }
   if (ports.size() == 1) return FoundDatabase{name, ports.front()};
   if (ports.empty()) {
-    return Status(
-        Code::kNotFound, "this server has no database " + name,
-        names.empty() ? "is PostgreSQL running?" : "it has " + absl::StrJoin(names, ", "));
+    return Status(Code::kNotFound, Msg("this server has no database {}", {name}),
+                  names.empty() ? Msg("is PostgreSQL running?")
+                                : Msg("it has {}", {absl::StrJoin(names, ", ")}));
   }
-  return Status(Code::kInvalid, "more than one PostgreSQL has a database " + name,
-                "kembarctl protect --port " + absl::StrJoin(ports, ", or --port "));
+  return Status(Code::kInvalid, Msg("more than one PostgreSQL has a database {}", {name}),
+                Msg("kembarctl protect --port {}", {absl::StrJoin(ports, ", or --port ")}));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -11,7 +11,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 struct PostgresFacts {
   std::string database;
@@ -51,7 +51,7 @@ struct PostgresPlan {
 // kPrecondition: the server cannot be prepared, or a restart would leave it down.
 Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts);
 // Describes the plan, and what the agent will do in the database, for the person who must agree.
-std::string PlanText(const PostgresFacts& facts, const PostgresPlan& plan);
+Msg PlanText(const PostgresFacts& facts, const PostgresPlan& plan);
 
 // Returns the service that the text of /proc/PID/cgroup names; empty: none.
 std::string ServiceInCgroups(const std::string& text);
@@ -67,4 +67,4 @@ std::string ProposedDatabase(const std::vector<FoundDatabase>& found);
 Result<FoundDatabase> ChooseDatabase(const std::vector<FoundDatabase>& found,
                                      const std::string& name);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,6 +10,7 @@
 #include <csignal>
 #include <filesystem>
 
+#include "node/config/config.h"
 #include "node/service/config_file.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
@@ -17,11 +18,11 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
-#include "tools/kembarctl/commands.h"
+#include "tools/client/log_handle.h"
 #include "tools/settings/site_edits.h"
 #include "tools/site/this_server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr char kNodeFile[] = "kembard.toml";
@@ -63,13 +64,13 @@ std::string WithSeed(std::string text, const std::string& address) {
   return text.insert(end, "," + address);
 }
 
-Status TryPutMember(Context* context, const v1::Site& site) {
-  RETURN_IF_ERROR(context->Open());
-  client::Cluster* const cluster = context->cluster();
+Status TryPutMember(const client::LogHandle& handle, const v1::Site& site) {
+  RETURN_IF_ERROR(handle.Open());
+  client::Cluster* const cluster = handle.cluster();
   ASSIGN_OR_RETURN(const client::NodeView* primary,
-                   cluster->WaitForPrimary(context->log(), context->deadline()));
+                   cluster->WaitForPrimary(handle.log(), handle.deadline()));
   Config config;
-  RETURN_IF_ERROR(FromProto(primary->Log(context->log())->control().config(), &config));
+  RETURN_IF_ERROR(FromProto(primary->Log(handle.log())->control().config(), &config));
   const Config before = config;
   // The primary makes a new site a member as soon as that site holds all records.
   if (config.Find(site.name()) == nullptr) config.left_out.push_back({site.name(), ""});
@@ -78,12 +79,12 @@ Status TryPutMember(Context* context, const v1::Site& site) {
     if (found != members->end()) found->address = site.address();
   }
   if (config == before) return {};
-  auto request = client::RequestFor<v1::ConfigRequest>(context->log());
+  auto request = client::RequestFor<v1::ConfigRequest>(handle.log());
   ToProto(config, request.mutable_config());
-  request.set_actor(Context::Actor());
+  request.set_actor(client::Actor());
   request.set_reason(site.name() + " has joined");
-  return Call(cluster->Stubs(primary->address)->admin.get(), &v1::Admin::Stub::ChangeConfig,
-              request, context->timeout(), "change log " + context->log())
+  return client::Call(cluster->Stubs(primary->address)->admin.get(), &v1::Admin::Stub::ChangeConfig,
+                      request, handle.timeout(), Msg("change log {}", {handle.log()}))
       .status();
 }
 
@@ -110,51 +111,47 @@ Status SiteFiles::CheckNewcomer(const v1::Site& other, const std::string& allowe
   if (its == allowed || its == expected) return {};
   if (!expected.empty()) {
     return {Code::kPrecondition,
-            "site " + other.name() + " belongs to the institution " + expected + ", not to " + its,
-            "at the new site, type the command again with --institution " + expected};
+            Msg("site {} belongs to the institution {}, not to {}", {other.name(), expected, its}),
+            Msg("at the new site, type the command again with --institution {}", {expected})};
   }
   const bool brings_one =
       WithAuthorities(authorities, other.authority(), its) != WithAuthorities(authorities, "", its);
   if (!brings_one || AuthoritiesOf(authorities, its).empty()) return {};
   return {Code::kPrecondition,
-          "the institution " + its + " is known at " + name + " with another authority",
-          "if " + other.name() + " really belongs to it, add at " + name +
-              " the option --allow-institution " + its};
+          Msg("the institution {} is known at {} with another authority", {its, name}),
+          Msg("if {} really belongs to it, add at {} the option --allow-institution {}",
+              {other.name(), name, its})};
 }
 
-Result<SiteFiles> ReadSiteFiles() {
-  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(kNodeFile));
-  ASSIGN_OR_RETURN(const ConfigFile file,
-                   ConfigFile::Parse(text, kNodeFile, {"[node]", "[[peer]]", "[tls]", kTopOfFile}));
-  std::map<std::string, std::string> node = file.One("node").Texts();
-  std::map<std::string, std::string> tls = file.One("tls").Texts();
-  SiteFiles site;
-  site.name = node["name"];
-  site.listen = node["listen"];
-  site.address = node["address"].empty() ? site.listen : node["address"];
-  site.authorities_file = tls["authorities"];
-  site.access_file = tls["access"];
-  if (tls["certificate"].empty() || site.access_file.empty()) {
+Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
+  const std::string file = dir + "/" + kNodeFile;
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
+  ASSIGN_OR_RETURN(const NodeConfig node, ParseConfig(text, file));
+  if (node.tls.certificate.empty() || node.access.empty()) {
     return Status(Code::kPrecondition,
-                  Say("kembard.toml must name a certificate and an access file in [tls]"),
-                  Say("see {}", {"docs/security.md"}));
+                  Msg("kembard.toml must name a certificate and an access file in [tls]"),
+                  Msg("see {}", {"docs/security.md"}));
   }
+  SiteFiles site;
+  site.name = node.name;
+  site.listen = node.listen;
+  site.address = node.address;
+  site.authorities_file = node.tls.authorities;
+  site.access_file = node.access;
   ASSIGN_OR_RETURN(site.authorities, ReadConfigFile(site.authorities_file));
-  ASSIGN_OR_RETURN(const std::string certificate, ReadConfigFile(tls["certificate"]));
+  ASSIGN_OR_RETURN(const std::string certificate, ReadConfigFile(node.tls.certificate));
   ASSIGN_OR_RETURN(const Identity self, kembar::Identify(certificate, site.authorities));
   site.institution = self.institution;
-  for (const ConfigSection& section : file.All("peer")) {
-    std::map<std::string, std::string> peer = section.Texts();
-    site.peers[peer["name"]] = {peer["address"], peer["institution"]};
-  }
+  for (const PeerConfig& peer : node.peers)
+    site.peers[peer.name] = {peer.address, peer.institution};
   return site;
 }
 
-Status TrustSite(const v1::Site& other, const Sharing& sharing) {
-  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles());
+Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& sharing) {
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
   if (!IsPlainName(sharing.log, kLogIdBytesMax)) {
-    return {Code::kInvalid, "no log can have the name " + Quoted(sharing.log)};
+    return {Code::kInvalid, Msg("no log can have the name {}", {Quoted(sharing.log)})};
   }
   const std::string old_address = site.Describe(other.name()).address();
   const auto moved = [&](std::string text) {
@@ -169,56 +166,53 @@ Status TrustSite(const v1::Site& other, const Sharing& sharing) {
   RETURN_IF_ERROR(changes.Edit(site.authorities_file, [&](std::string pem) {
     return WithAuthorities(std::move(pem), other.authority(), institution);
   }));
-  RETURN_IF_ERROR(changes.Edit("kembarctl.toml", [&](const std::string& text) {
+  RETURN_IF_ERROR(changes.Edit(dir + "/" + kSavedSitesFile, [&](const std::string& text) {
     return sharing.ask_it ? WithSeed(moved(text), other.address()) : moved(text);
   }));
-  RETURN_IF_ERROR(changes.Edit("agent.toml", moved));
+  RETURN_IF_ERROR(changes.Edit(dir + "/agent.toml", moved));
   for (const char* file : {"notify.toml", "notify.draft.toml"}) {
-    RETURN_IF_ERROR(changes.Edit(file, [&](const std::string& text) {
+    RETURN_IF_ERROR(changes.Edit(dir + "/" + file, [&](const std::string& text) {
       return WithListValue(moved(text), "logs", sharing.log);
     }));
   }
-  RETURN_IF_ERROR(changes.Edit(kNodeFile, [&](const std::string& text) {
+  RETURN_IF_ERROR(changes.Edit(dir + "/" + kNodeFile, [&](const std::string& text) {
     return WithListValue(WithPeer(text, other.name(), other.address(), institution), "accept_logs",
                          sharing.log);
   }));
   return changes.Write();
 }
 
-Status ReloadNode() {
-  if (const int process = DaemonProcess("kembard", kNodeFile); process != 0) {
+Status ReloadNode(const std::string& dir) {
+  if (const int process = DaemonProcess("kembard", dir + "/" + kNodeFile); process != 0) {
     if (::kill(process, SIGHUP) == 0) return {};
   } else if (HasSystemd()) {
     return RunToEnd({"systemctl", "reload", "kembard"});
   }
-  return {Code::kIo, Say("kembard cannot be told to read its configuration again"),
-          "sudo systemctl reload kembard"};
+  return {Code::kIo, Msg("kembard cannot be told to read its configuration again"),
+          Msg("sudo systemctl reload kembard")};
 }
 
-Result<v1::StatusResponse> OpenSite(Context* context, const std::string& dir) {
+Result<client::LogHandle> OpenSite(const client::LogHandle& handle, const std::string& dir) {
   std::error_code error;
-  std::filesystem::current_path(dir, error);
-  if (error || !std::filesystem::exists(kNodeFile, error)) {
-    return Status(Code::kNotFound, Say("this server is not set up"), "sudo kembarctl init");
+  if (!std::filesystem::exists(dir + "/" + kNodeFile, error)) {
+    return Status(Code::kNotFound, Msg("this server is not set up"), Msg("sudo kembarctl init"));
   }
-  if (::access(".", W_OK) != 0) {
-    return Status(Code::kDenied, Say("{} cannot be changed", {dir}),
-                  Say("type the command with sudo"));
+  if (::access(dir.c_str(), W_OK) != 0) {
+    return Status(Code::kDenied, Msg("{} cannot be changed", {dir}),
+                  Msg("type the command with sudo"));
   }
-  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles());
-  Globals saved;
-  RETURN_IF_ERROR(UseSavedSites("kembarctl.toml", &saved));
-  if (dir != kConfigDir && !saved.tls.certificate.empty()) RETURN_IF_ERROR(UseTls(saved.tls));
-  context->globals.node = site.address;
-  return AskOwnNode(*context);
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
+  ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
+  if (dir != kConfigDir) RETURN_IF_ERROR(UseTls({saved.certificate, "", saved.authorities}));
+  return handle.OfNodes(site.address);
 }
 
-Result<v1::StatusResponse> AskOwnNode(const Context& context) {
+Result<v1::StatusResponse> AskOwnNode(const client::LogHandle& handle) {
   client::ChannelPool channels;
   Result<v1::StatusResponse> status =
-      Call(channels.Get(context.globals.node)->admin.get(), &v1::Admin::Stub::Status,
-           v1::StatusRequest(), context.timeout(), context.globals.node);
-  return status.ok() ? status : status.status().WithHint("sudo kembarctl doctor");
+      client::Call(channels.Get(handle.options().nodes)->admin.get(), &v1::Admin::Stub::Status,
+                   v1::StatusRequest(), handle.timeout(), Msg::Plain(handle.options().nodes));
+  return status.ok() ? status : status.status().WithHint(Msg("sudo kembarctl doctor"));
 }
 
 std::vector<std::string> SitesOf(const v1::LogStatus& log) {
@@ -230,17 +224,38 @@ std::vector<std::string> SitesOf(const v1::LogStatus& log) {
   return names;
 }
 
-Status PutMember(Context* context, const std::string& log, const v1::Site& site) {
-  context->globals.log = log;
+Status PutMember(const client::LogHandle& handle, const std::string& log, const v1::Site& site) {
+  const client::LogHandle of_log = handle.OfLog(log);
   const client::Deadline deadline = client::Deadline::After(kMemberWait);
   client::Backoff backoff(client::Millis(500), client::Millis(2'000));
   while (true) {
-    const Status put = TryPutMember(context, site);
+    const Status put = TryPutMember(of_log, site);
     const bool lasts = put.code() == Code::kDenied || put.code() == Code::kInvalid;
     if (put.ok() || lasts || !backoff.Wait(deadline)) {
-      return put.WithHint(Say("the sites trust each other now; type both commands again"));
+      return put.WithHint(Msg("the sites trust each other now; type both commands again"));
     }
   }
 }
 
-}  // namespace kembar::ctl
+Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
+                          const std::string& allowed, const Invitation& plan, const v1::Site& other,
+                          const v1::Candidacy& candidacy, v1::Welcome* welcome) {
+  ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
+  ASSIGN_OR_RETURN(const Invitation settled, SettleInvitation(here, plan, other.name(), candidacy));
+  RETURN_IF_ERROR(site.CheckNewcomer(other, allowed));
+  const bool hub = settled.kind == v1::Welcome::KIND_OFFICE || here.logs_size() > 1;
+  for (const std::string& log : settled.logs) {
+    RETURN_IF_ERROR(TrustSite(dir, other, {.log = log, .ask_it = !hub}));
+  }
+  RETURN_IF_ERROR(ReloadNode(dir));
+  welcome->set_kind(settled.kind);
+  welcome->set_hub(hub);
+  for (const std::string& name : OtherSitesOf(here, settled.logs.front(), other.name())) {
+    const v1::Site third = site.Describe(name);
+    if (!third.authority().empty() && !third.address().empty()) *welcome->add_others() = third;
+  }
+  return settled;
+}
+
+}  // namespace kembar::admin

@@ -2,7 +2,7 @@
 // running_site.h — a site that is set up, and that takes another site in: by `invite`, or by
 // `init --join` on a server that has a node already.
 //
-// Thread-safety: none. The site's files are in the current directory.
+// Thread-safety: none.
 #pragma once
 
 #include <map>
@@ -10,9 +10,10 @@
 #include <vector>
 
 #include "kembar/v1/join.pb.h"
-#include "tools/kembarctl/context.h"
+#include "tools/client/log_handle.h"
+#include "tools/site/invitation.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // What kembard.toml and the files that it names say.
 struct SiteFiles {
@@ -32,7 +33,7 @@ struct SiteFiles {
   // `allowed` that institution.
   Status CheckNewcomer(const v1::Site& other, const std::string& allowed) const;
 };
-Result<SiteFiles> ReadSiteFiles();
+Result<SiteFiles> ReadSiteFiles(const std::string& dir);
 
 struct Sharing {
   std::string log;
@@ -40,16 +41,22 @@ struct Sharing {
   bool ask_it = true;      // kembarctl asks that site, too. A hub does not ask all its offices.
 };
 // Writes into the files that this site trusts `other`, and shares a log with it.
-Status TrustSite(const v1::Site& other, const Sharing& sharing);
+Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& sharing);
 // Tells the running node to read its files again.
-Status ReloadNode();
+Status ReloadNode(const std::string& dir);
 
-// Enters `dir`, lets `context` use its kembarctl.toml, and asks the node of this site.
-Result<v1::StatusResponse> OpenSite(Context* context, const std::string& dir);
-Result<v1::StatusResponse> AskOwnNode(const Context& context);
+// Returns a handle for the node that is set up in `dir`, with the certificate that is saved there.
+Result<client::LogHandle> OpenSite(const client::LogHandle& handle, const std::string& dir);
+Result<v1::StatusResponse> AskOwnNode(const client::LogHandle& handle);
 // The sites of a log, also those that are left out.
 std::vector<std::string> SitesOf(const v1::LogStatus& log);
 // Adds a site to the log, or gives it its new address. It waits for up to two minutes.
-Status PutMember(Context* context, const std::string& log, const v1::Site& site);
+Status PutMember(const client::LogHandle& handle, const std::string& log, const v1::Site& site);
 
-}  // namespace kembar::ctl
+// Changes the files of the site that `own` asks, before the `other` gets its answer. `allowed` is
+// as for CheckNewcomer.
+Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
+                          const std::string& allowed, const Invitation& plan, const v1::Site& other,
+                          const v1::Candidacy& candidacy, v1::Welcome* welcome);
+
+}  // namespace kembar::admin

@@ -8,38 +8,55 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "node/config/config.h"
 #include "node/service/config_file.h"
 #include "node/service/data_mount.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "node/service/language.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "replicator/text/texts.h"
-#include "tools/kembarctl/page.h"
+#include "tools/client/log_handle.h"
 #include "tools/postgres/connection.h"
 #include "tools/settings/site_edits.h"
 #include "tools/site/certificates.h"
-#include "tools/terminal/format.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 namespace fs = std::filesystem;
 
 constexpr char kMapping[] = "spse-mapping.toml";
 
-void TellOfKept(const Certificates& certificates) {
-  for (const std::string& path : certificates.kept())
-    Note("A file was in the way, and is kept as {}.", {path});
+constexpr uint16_t kPagePortAfterNode = 42;
+
+// Where the page of a new site listens: beside the node's `address`. Port 7401 gives 7443.
+std::string PageListenOf(const std::string& address) {
+  const HostPort node = *ParseHostPort(address);
+  const bool room = node.port <= UINT16_MAX - kPagePortAfterNode;
+  const int port = room ? node.port + kPagePortAfterNode : node.port - kPagePortAfterNode;
+  return JoinHostPort(node.host, static_cast<uint16_t>(port));
 }
 
-Status MakePageCertificate(const NewSite& site) {
+// The services must be able to read it, whatever the umask is.
+Status WriteSiteFile(const std::string& dir, const char* name, const std::string& text) {
+  return WriteFile(dir + "/" + name, text, {.mode = 0644});
+}
+
+void TellOfKept(const Certificates& certificates, Audience* audience) {
+  for (const std::string& path : certificates.kept())
+    audience->Note(Msg("A file was in the way, and is kept as {}.", {path}));
+}
+
+Status MakePageCertificate(const NewSite& site, Audience* audience) {
   ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(site.address));
   Certificates certificates(site.dir, site.institution);
   const Result<std::string> fingerprint = certificates.MakeForPage(at.host);
-  TellOfKept(certificates);
+  TellOfKept(certificates, audience);
   RETURN_IF_ERROR(fingerprint.status());
-  Note(Say("The SHA-256 fingerprint of the page's certificate:") + "\n  " + *fingerprint);
+  audience->Note(
+      Msg("{}\n  {}", {Msg("The SHA-256 fingerprint of the page's certificate:"), *fingerprint}));
   return {};
 }
 
@@ -54,23 +71,23 @@ Status WriteAccess(const NewSite& site, const std::string& institution) {
       {site.institution});
   if (institution != site.institution)
     text += AccessEntries(institution, site.log, !site.joins_hub);
-  return WriteFile("access.toml", text);
+  return WriteSiteFile(site.dir, "access.toml", text);
 }
 
 Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& institution) {
   const std::string peer =
       other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
   const std::string logs = site.log.empty() ? "" : Quoted(site.log);
-  return WriteFile("kembard.toml",
-                   "# Written by kembarctl init. Every key: docs/configuration.md\n"
-                   "[node]\nname = " +
-                       Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
-                       "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
-                       "\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" + logs +
-                       "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
-                       "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
-                       Quoted("node-" + site.site + ".pem") +
-                       "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
+  return WriteSiteFile(site.dir, "kembard.toml",
+                       "# Written by kembarctl init. Every key: docs/configuration.md\n"
+                       "[node]\nname = " +
+                           Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
+                           "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
+                           "\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" +
+                           logs + "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
+                           "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
+                           Quoted("node-" + site.site + ".pem") +
+                           "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
 }
 
 std::string AddressesOf(const NewSite& site, const v1::Site& other) {
@@ -82,7 +99,8 @@ Status PrepareDataFolder(const std::string& data) {
   if (!IsOnEmptyMountPoint(data)) return {};
   std::error_code error;
   fs::create_directories(data, error);
-  if (error) return {Code::kIo, Say("cannot use {}", {data}) + ": " + error.message()};
+  if (error)
+    return {Code::kIo, Msg("{}: {}", {Msg("cannot use {}", {data}), ErrnoMsg(error.value())})};
   RETURN_IF_ERROR(GiveToService(data));
   RETURN_IF_ERROR(WriteFile(data + "/README", "Kembar's data. Never change or delete a file.\n"));
   return GiveToService(data + "/README");
@@ -90,8 +108,8 @@ Status PrepareDataFolder(const std::string& data) {
 
 // Everything but the receivers is filled in. The file counts only when it is called notify.toml.
 Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
-  return WriteFile(
-      "notify.draft.toml",
+  return WriteSiteFile(
+      site.dir, "notify.draft.toml",
       Fill("# Whom Kembar tells that something is wrong: docs/notify.md\n"
            "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
            "# Enter your own addresses and your mail server.\n"
@@ -117,32 +135,24 @@ std::string SourceNameOf(std::string name) {
 
 std::string AgentSections(const std::string& here, const std::string& there,
                           const std::string& log) {
-  return "# Written by kembarctl init. Every key: docs/agent.md\n[agent]\nname = \"spse\"\n"
-         "nodes = [" +
-         Quoted(here) + ", " + Quoted(there) + "]\nlog = " + Quoted(log) +
-         "\nhttp = \"127.0.0.1:7490\"\n\n[tls]\ncertificate = \"agent-spse.pem\"\n"
-         "authorities = \"authorities.pem\"\n";
+  return AgentFileText(
+      "init",
+      {"spse", log, kUsualAgentHttp, {here, there}, {"agent-spse.pem", "", "authorities.pem"}, {}});
 }
 
-Status WriteAgent(const std::string& first_sections, const Recorded& recorded) {
+Status WriteAgent(const std::string& dir, const std::string& first_sections,
+                  const Recorded& recorded) {
   std::error_code error;
-  if (!recorded.database.empty()) {
-    fs::copy_file(InstalledFile(kMapping), kMapping, fs::copy_options::skip_existing, error);
-  }
-  return WriteFile("agent.toml",
-                   first_sections + SourceSections(recorded, fs::exists(kMapping, error)));
+  const std::string mapping = dir + "/" + kMapping;
+  const std::string sample = ContentOrNothing(InstalledFile(kMapping));
+  if (!recorded.database.empty() && !sample.empty() && !fs::exists(mapping, error))
+    RETURN_IF_ERROR(WriteSiteFile(dir, kMapping, sample));
+  return WriteSiteFile(dir, "agent.toml",
+                       first_sections + SourceSections(recorded, fs::exists(mapping, error)));
 }
 
 size_t WhereSourcesBegin(const std::string& text) {
   return std::min({text.find("\n[postgres]"), text.find("\n[documents]"), text.size()});
-}
-
-// The first sections of agent.toml for a server that has only the files of a node.
-Result<std::string> AgentSectionsOfThisSite() {
-  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile("kembarctl.toml"));
-  ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(text, "kembarctl.toml", {"[sites]"}));
-  const std::string nodes = file.One("sites").Texts()["node"];
-  return AgentSections(nodes.substr(0, nodes.find(',')), nodes.substr(nodes.rfind(',') + 1), "");
 }
 
 }  // namespace
@@ -152,7 +162,7 @@ std::string PersonName() {
   return name == nullptr ? "admin" : name;
 }
 
-Status MakeCertificates(const NewSite& site) {
+Status MakeCertificates(const NewSite& site, Audience* audience) {
   Certificates certificates(site.dir, site.institution);
   Status made = certificates.MakeAuthority();
   if (made.ok()) made = certificates.MakeForService("node", site.site);
@@ -160,36 +170,32 @@ Status MakeCertificates(const NewSite& site) {
   if (made.ok()) made = certificates.MakeForService("agent", "drill");
   // A takeover needs this one, and authority.key will be offline on that day.
   if (made.ok()) made = certificates.MakeForService("agent", "spse");
-  TellOfKept(certificates);
+  TellOfKept(certificates, audience);
   return made;
 }
 
-Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other) {
+Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other,
+                          Audience* audience) {
   ASSIGN_OR_RETURN(const std::string institution,
                    InstitutionOf((other.name().empty() ? self : other).authority()));
-  RETURN_IF_ERROR(WriteFile("authorities.pem",
-                            WithAuthorities(self.authority(), other.authority(), institution)));
+  RETURN_IF_ERROR(WriteSiteFile(site.dir, "authorities.pem",
+                                WithAuthorities(self.authority(), other.authority(), institution)));
   RETURN_IF_ERROR(PrepareDataFolder(site.data));
   if (!site.recorded.empty()) {
-    RETURN_IF_ERROR(
-        WriteAgent(AgentSections(site.address, other.address(), site.log), site.recorded));
+    RETURN_IF_ERROR(WriteAgent(site.dir, AgentSections(site.address, other.address(), site.log),
+                               site.recorded));
   }
   RETURN_IF_ERROR(WriteNotifyDraft(site, other));
   RETURN_IF_ERROR(WriteAccess(site, institution));
-  RETURN_IF_ERROR(MakePageCertificate(site));
-  RETURN_IF_ERROR(WriteFile(
-      "kembarctl.toml",
-      "# Written by kembarctl init: what kembarctl uses when no option says otherwise.\n[sites]\n"
-      "node = " +
-          Quoted(AddressesOf(site, other)) + "\nhere = " + Quoted(site.site) +
-          "\ntls-cert = " + Quoted(site.dir + "/person-" + PersonName() + ".pem") +
-          "\ndrill-cert = " + Quoted(site.dir + "/agent-drill.pem") +
-          "\ntls-ca = " + Quoted(site.dir + "/authorities.pem") + "\n"));
+  RETURN_IF_ERROR(MakePageCertificate(site, audience));
+  RETURN_IF_ERROR(WriteSavedSites(
+      site.dir, {AddressesOf(site, other), site.site, site.dir + "/person-" + PersonName() + ".pem",
+                 site.dir + "/agent-drill.pem", site.dir + "/authorities.pem"}));
   return WriteNode(site, other, institution);  // last: with this file the server counts as set up
 }
 
 std::string SourceSections(const Recorded& recorded, bool with_mapping) {
-  std::string text;
+  std::vector<AgentSource> sources;
   if (!recorded.database.empty()) {
     const std::string name = SourceNameOf(recorded.database);
     std::string dsn = std::string("host=") + kSocketDir;
@@ -199,20 +205,23 @@ std::string SourceSections(const Recorded& recorded, bool with_mapping) {
     } else {
       postgres::AppendOption("dbname", recorded.database, &dsn);
     }
-    text += "\n[postgres]\nname = " + Quoted(name) + "\ndsn = " + Quoted(dsn) +
-            "\nset_replica_identity = true\n" +
-            (with_mapping ? "mapping = " + Quoted(kMapping) + "\n" : "");
+    sources.push_back({std::string(kDatabaseSources) + name,
+                       dsn,
+                       with_mapping ? kMapping : "",
+                       {{"set_replica_identity", "true"}}});
   }
   if (!recorded.documents.empty()) {
     const fs::path folder = (fs::path(recorded.documents) / "").parent_path();
-    text += "\n[documents]\nname = " + Quoted(SourceNameOf(folder.filename().string())) +
-            "\ndir = " + Quoted(recorded.documents) + "\n";
+    sources.push_back({std::string(kDocumentsSources) + SourceNameOf(folder.filename().string()),
+                       recorded.documents,
+                       "",
+                       {}});
   }
-  return text;
+  return SourceSections(sources);
 }
 
 std::optional<Recorded> RecordedIfUnedited(const AgentFile& file) {
-  std::map<std::string, std::string> dsn = KeywordsOf(file.dsn);
+  std::map<std::string, std::string> dsn = postgres::KeywordsOf(file.dsn);
   dsn.emplace("port", kUsualPostgresPort);
   const Recorded recorded{dsn["dbname"], file.documents, dsn["port"]};
   const std::string sections = file.text.substr(WhereSourcesBegin(file.text));
@@ -221,21 +230,33 @@ std::optional<Recorded> RecordedIfUnedited(const AgentFile& file) {
   return unedited && !recorded.empty() ? std::optional(recorded) : std::nullopt;
 }
 
-Status ChangeRecorded(const Recorded& recorded) {
+Status ChangeRecorded(const std::string& dir, const Recorded& recorded) {
   std::error_code error;
-  if (fs::exists("agent.toml", error)) {
-    ASSIGN_OR_RETURN(const std::string text, ReadConfigFile("agent.toml"));
-    return WriteAgent(text.substr(0, WhereSourcesBegin(text)), recorded);
+  if (fs::exists(dir + "/agent.toml", error)) {
+    ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(dir + "/agent.toml"));
+    return WriteAgent(dir, file.text.substr(0, WhereSourcesBegin(file.text)), recorded);
   }
-  ASSIGN_OR_RETURN(const std::string sections, AgentSectionsOfThisSite());
-  if (!fs::exists("agent-spse.pem", error)) {
-    ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile("authority.pem"));
+  ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
+  if (!fs::exists(dir + "/agent-spse.pem", error)) {
+    ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile(dir + "/authority.pem"));
     ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(authority));
-    RETURN_IF_ERROR(Certificates(".", institution)
+    RETURN_IF_ERROR(Certificates(dir, institution)
                         .MakeForService("agent", "spse")
-                        .WithHint("put authority.key back into /etc/kembar, and try again"));
+                        .WithHint(Msg("put authority.key back into /etc/kembar, and try again")));
   }
-  return WriteAgent(sections, recorded);
+  const std::string& nodes = saved.nodes;
+  return WriteAgent(
+      dir, AgentSections(nodes.substr(0, nodes.find(',')), nodes.substr(nodes.rfind(',') + 1), ""),
+      recorded);
 }
 
-}  // namespace kembar::ctl
+std::string PageAddressIn(const std::string& dir) {
+  const std::string file = dir + "/kembard.toml";
+  const Result<NodeConfig> node = ParseConfig(ContentOrNothing(file), file);
+  const Result<HostPort> at = node.ok() ? ParseHostPort(node->page.listen) : node.status();
+  if (!at.ok()) return {};
+  return "https://" + JoinHostPort(IsWildcard(at->host) ? client::HostName() : at->host, at->port) +
+         "/";
+}
+
+}  // namespace kembar::admin

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // site_files.h — writes the certificates and the configuration of a new site.
 //
-// Thread-safety: none. All files are written into the current directory, which is `NewSite::dir`.
+// Thread-safety: none.
 #pragma once
 
 #include <optional>
@@ -9,9 +9,10 @@
 
 #include "kembar/v1/join.pb.h"
 #include "replicator/base/status.h"
+#include "tools/client/audience.h"
 #include "tools/site/this_server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 inline constexpr char kSocketDir[] = "/var/run/postgresql";
 inline constexpr char kUsualPostgresPort[] = "5432";
@@ -40,10 +41,11 @@ struct NewSite {
 std::string PersonName();
 
 // Creates the institution's authority, and certificates for the node, the agents and this person.
-Status MakeCertificates(const NewSite& site);
+Status MakeCertificates(const NewSite& site, Audience* audience);
 // Writes all files of the configuration. The server then counts as set up. A new hub has an
 // empty `other`, and no log.
-Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other);
+Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other,
+                          Audience* audience);
 
 // The sections of agent.toml that say what is recorded. Pure.
 std::string SourceSections(const Recorded& recorded, bool with_mapping);
@@ -51,6 +53,9 @@ std::string SourceSections(const Recorded& recorded, bool with_mapping);
 std::optional<Recorded> RecordedIfUnedited(const AgentFile& file);
 // Writes agent.toml on a server that is set up, and the agent's certificate if it has none. The
 // sections before those of the sources stay as they are.
-Status ChangeRecorded(const Recorded& recorded);
+Status ChangeRecorded(const std::string& dir, const Recorded& recorded);
 
-}  // namespace kembar::ctl
+// The address of the page that the kembard.toml in `dir` sets up. Empty: none, or not known.
+std::string PageAddressIn(const std::string& dir);
+
+}  // namespace kembar::admin

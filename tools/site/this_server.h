@@ -14,10 +14,10 @@
 #include "node/service/program.h"
 #include "node/service/users.h"
 #include "replicator/base/status.h"
+#include "tools/settings/agent_file.h"
+#include "tools/settings/saved_sites.h"
 
-namespace kembar::ctl {
-
-inline constexpr char kConfigDir[] = "/etc/kembar";
+namespace kembar::admin {
 
 // Runs a program to its end, and returns its output. If it fails, the last line that it wrote is
 // the error.
@@ -37,20 +37,7 @@ inline bool DaemonRuns(const std::string& program, const std::string& config) {
   return DaemonProcess(program, config) != 0;
 }
 
-// The keywords of a connection string of libpq, with their values. Empty: it is not well-formed.
-std::map<std::string, std::string> KeywordsOf(const std::string& dsn);
-
-// What the commands need to know of agent.toml. An empty value is not configured.
-struct AgentFile {
-  std::string text;
-  std::string http;
-  std::string dsn;
-  std::string documents;
-  std::string mapping = {}, documents_mapping = {};
-};
-Result<AgentFile> ReadAgentFile(const std::string& file);
-
 // Asks a daemon of this server for a page such as "/metrics". kUnavailable: it does not answer.
 Result<std::string> FetchPage(const std::string& address, const std::string& path);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

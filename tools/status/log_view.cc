@@ -12,7 +12,7 @@
 #include "replicator/log/epoch_history.h"
 #include "tools/status/verdict_facts.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr int64_t kSilenceMs = 5'000;  // after this time without contact, nodes count as not linked
@@ -132,7 +132,7 @@ NodeRole RoleOf(const NodeRow& row, const NodeReport* own, const LogView& view) 
 
 NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, const LogView& view) {
   NodeRow row{.name = node.label(), .address = node.address, .reachable = node.reachable};
-  row.misfit = !node.reachable && IsMisfit(node.error);
+  row.misfit = !node.reachable && node.error.cause() == Cause::kMisfit;
   row.version = node.status.version();
   row.versions_differ = VersionsIn(node.error.message());
   row.counts = Contains(view.config.members(), row.name);
@@ -148,7 +148,8 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   if (node.reachable) row.release = ReleaseOf(node.status);
   row.role = RoleOf(row, own, view);
   SetReported(own, peer, &row);
-  if (!row.reachable) AddTrouble(row.versions_differ.value_or("does not answer"), &row);
+  if (!row.reachable)
+    AddTrouble(row.versions_differ.value_or(Msg("does not answer").English()), &row);
   SetContact(reports, &row);
   SetLag(view, own, peer, &row);
   return row;
@@ -465,4 +466,4 @@ Json StatusJson(const LogView& view) {
   return json;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

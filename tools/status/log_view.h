@@ -6,7 +6,7 @@
 // which nodes do not answer, and how far the nodes are apart. A value that no node has reported
 // stays unset and is shown as unknown.
 //
-// Pure, except that the texts use the reader's language and the clock (format.h).
+// Pure.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +18,9 @@
 #include "replicator/health/verdict.h"
 #include "replicator/schema/protocols.h"
 #include "tools/client/cluster.h"
-#include "tools/terminal/layout.h"
+#include "tools/json/json.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // The role of a node in a log. kRemoved: it still holds the log but is no longer a member.
 enum class NodeRole : uint8_t { kUnknown, kPrimary, kMirror, kLeftOut, kRemoved };
@@ -115,13 +115,4 @@ Severity WorstOf(const LogView& view);
 Json StatusJson(const LogView& view);
 Json SourcesJson(const LogView& view);
 
-// ---- As people and monitoring systems read it (status_text.cc) ---------------------------------
-
-// Returns the text for people: the verdict in one sentence, what is safe, the sites, and what to do
-// next. It says only what the nodes have answered, and it uses no terms of the protocol.
-std::string StatusText(const LogView& view);
-// Returns the line of a monitoring plugin: "KEMBAR CRITICAL - text | figures".
-std::string PluginLine(Severity severity, std::string text, const std::string& figures);
-std::string CheckLine(const LogView& view, const Limits& limits);
-
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

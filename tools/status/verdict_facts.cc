@@ -10,7 +10,7 @@
 #include "replicator/log/epoch_history.h"
 #include "tools/status/log_view.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // The alarms of the node itself and of this log, as far as this version knows them.
@@ -158,4 +158,4 @@ Json VerdictJson(const LogVerdict& verdict) {
           {"evidence", evidence}};
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,9 +10,9 @@
 
 #include "replicator/health/verdict.h"
 #include "tools/client/cluster.h"
-#include "tools/terminal/layout.h"
+#include "tools/json/json.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // Returns all facts but the alarms. Those of `nodes` that do not hold the log are ignored.
 VerdictFacts ProofOfNodes(const std::vector<const client::NodeView*>& nodes,
@@ -23,4 +23,4 @@ LogVerdict VerdictAtNode(const client::NodeView& node, const std::string& log);
 // {"safe","safe_until","evidence"}
 Json VerdictJson(const LogVerdict& verdict);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

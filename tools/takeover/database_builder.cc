@@ -9,7 +9,7 @@
 #include "replicator/base/bytes.h"
 #include "tools/restore/standby.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using postgres::QuoteIdent, postgres::QuoteLiteral;
@@ -71,7 +71,7 @@ Status DatabaseBuilder::Begin() {
 Status DatabaseBuilder::MakeWorker() {
   std::string random(24, '\0');
   if (RAND_bytes(reinterpret_cast<unsigned char*>(random.data()), 24) != 1) {
-    return {Code::kIo, "the system gives no random numbers"};
+    return {Code::kIo, Msg("the system gives no random numbers")};
   }
   password_ = ToHex(random);
   std::string sql = (local_.contains(work_) ? "ALTER ROLE " : "CREATE ROLE ") + work_ +
@@ -238,7 +238,7 @@ Status DatabaseBuilder::TryAsApplication(const std::string& database) {
           "SELECT bool_and(NOT has_table_privilege(c.oid, 'INSERT') AND relowner <> session_user::"
           "regrole AND NOT rolsuper) FROM pg_class c JOIN pg_roles r ON r.oid = relowner"
           " WHERE relkind = 'r' AND c.oid >= 16384"));
-  if (has_none == "t") return {Code::kDenied, Say("it may write to no table")};
+  if (has_none == "t") return {Code::kDenied, Msg("it may write to no table")};
   return connection->Execute(
       "BEGIN; CREATE TEMPORARY TABLE kembar_trial (n int); INSERT INTO kembar_trial VALUES (1);"
       " ROLLBACK");
@@ -263,4 +263,4 @@ Status DatabaseBuilder::Finish(const std::string& database) {
   return server_->admin()->Execute("ALTER ROLE " + work_ + " NOLOGIN NOSUPERUSER PASSWORD NULL");
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

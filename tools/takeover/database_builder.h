@@ -18,7 +18,7 @@
 #include "tools/restore/restore.h"
 #include "tools/takeover/server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // The name of the worker, and of the database while it is built.
 std::string WorkName(const std::string& log);
@@ -72,4 +72,4 @@ class DatabaseBuilder {
   std::map<std::string, std::string> dsns_;  // by database
 };
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -12,8 +12,9 @@
 
 #include "node/service/files.h"
 #include "replicator/base/check.h"
+#include "tools/json/json.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using documents::Arrangement, documents::FileFacts, documents::ParentOf, documents::Tree;
@@ -57,7 +58,7 @@ Status WriteTrialFile(const Tree& tree, const std::string& directory) {
   const Fd file(::openat(parent.get(), kTrialFile,
                          O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   const bool written = file.ok() && ::write(file.get(), "1", 1) == 1;
-  Status status = written ? Status() : SystemError("write a file");
+  Status status = written ? Status() : SystemError(Msg("write a file"));
   ::unlinkat(parent.get(), kTrialFile, 0);
   return status;
 }
@@ -74,7 +75,7 @@ Status MoveAside(const Tree& from, const Tree& to, const std::string& path) {
     free_name = name + "." + std::to_string(n);
   }
   if (::renameat(source.get(), name.c_str(), target.get(), free_name.c_str()) == 0) return {};
-  return SystemError("set " + JsonPath(path) + " aside");
+  return SystemError(Msg("set {} aside", {JsonPath(path)}));
 }
 
 }  // namespace
@@ -101,7 +102,7 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
   };
   documents::TreeScan scan = tree.ok() ? tree->Scan("", {.skip = skip}) : documents::TreeScan();
   if (!scan.unreadable.empty()) {
-    return Status(Code::kIo, Say("{} cannot be read", {dir + "/" + scan.unreadable.front()}));
+    return Status(Code::kIo, Msg("{} cannot be read", {dir + "/" + scan.unreadable.front()}));
   }
   DirectoryState state;
   std::set<std::string> needed = {""};
@@ -161,7 +162,7 @@ Result<std::string> SetFilesAside(const DirectoryState& state, const std::string
       RETURN_IF_ERROR(moved);
       break;
     }
-    if (!state.other.empty() && aside == inside) return SystemError("create " + aside);
+    if (!state.other.empty() && aside == inside) return SystemError(Msg("create {}", {aside}));
   }
   // A directory that still holds something, such as a symbolic link, stays.
   for (const std::string& path : state.surplus) {
@@ -177,13 +178,14 @@ Result<std::string> SetFilesAside(const DirectoryState& state, const std::string
 Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
                                                       const FilesCopy& copy,
                                                       const Arrangement& arrangement,
-                                                      const std::string& dir, bool sync) {
+                                                      const std::string& dir, bool sync,
+                                                      Audience* audience) {
   const documents::RestoreRules rules{.overwrite = true,
                                       .sync = sync,
                                       .owner_takes_all = true,
                                       .whole = true,
                                       .arrangement = &arrangement};
-  const ProgressFn show = ShowProgress(Say("Files, in MB"));
+  const ProgressFn show = audience->Progress(Msg("Files, in MB"));
   const auto progress = [&show](uint64_t done, uint64_t total) {
     show(done / 1'000'000, total / 1'000'000 + 1);
   };
@@ -216,9 +218,9 @@ bool CanReach(const documents::Owner& user, const std::string& dir) {
                      [&dir] {
                        struct stat facts {};
                        const bool closed = ::stat(dir.c_str(), &facts) != 0 && errno == EACCES;
-                       return closed ? Status(Code::kDenied, dir) : Status();
+                       return closed ? Status(Code::kDenied, Msg::Plain(dir)) : Status();
                      })
       .ok();
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,9 +10,10 @@
 #include <string>
 #include <vector>
 
+#include "tools/client/audience.h"
 #include "tools/takeover/office_copy.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // Decides who gets the files. `given` gets all of them. Otherwise the log decides, and what it
 // gives to root or to an unknown user goes to the usual owner, or else to `fallback`.
@@ -43,7 +44,8 @@ Result<std::string> SetFilesAside(const DirectoryState& state, const std::string
 Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
                                                       const FilesCopy& copy,
                                                       const documents::Arrangement& arrangement,
-                                                      const std::string& dir, bool sync);
+                                                      const std::string& dir, bool sync,
+                                                      Audience* audience);
 
 // Reads a file and writes one beside it, as the application's user.
 Status TryFilesAsApplication(const FilesCopy& copy, const documents::Arrangement& arrangement,
@@ -51,4 +53,4 @@ Status TryFilesAsApplication(const FilesCopy& copy, const documents::Arrangement
 // Whether that user may enter all directories above `dir`.
 bool CanReach(const documents::Owner& user, const std::string& dir);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

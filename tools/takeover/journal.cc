@@ -6,10 +6,10 @@
 
 #include "node/service/config_file.h"
 #include "node/service/files.h"
-#include "tools/terminal/format.h"
-#include "tools/terminal/layout.h"
+#include "node/service/language.h"
+#include "tools/json/json.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 std::string JournalPath(const std::string& config_dir) { return config_dir + "/takeover.state"; }
@@ -50,8 +50,8 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
     ForEachJournalField(&journal,
                         [&json](const char* name, auto& field) { json.at(name).get_to(field); });
   } catch (const Json::exception&) {
-    return Status(Code::kCorrupt, Say("{} cannot be read", {path}),
-                  Say("delete it, and type the command again"));
+    return Status(Code::kCorrupt, Msg("{} cannot be read", {path}),
+                  Msg("delete it, and type the command again"));
   }
   return journal;
 }
@@ -78,4 +78,4 @@ bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, Write
   });
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -16,7 +16,7 @@
 #include "replicator/base/status.h"
 #include "replicator/schema/writer.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 struct TakeoverJournal {
   std::string log, site;  // empty: there is no journal
@@ -31,7 +31,8 @@ struct TakeoverJournal {
   // For each source, the id and the run of its writer when it was stopped.
   std::map<std::string, std::pair<std::string, std::string>> writers;
   std::map<std::string, std::string> results;  // of the steps that have ended
-  std::vector<std::string> remarks, logins;
+  std::vector<Msg> remarks;
+  std::vector<std::string> logins;
   std::vector<std::string> standbys;  // the names of the warm copies in the log
   std::string left_out;               // why the result is not complete; empty: it is
   bool finished = false;
@@ -46,4 +47,4 @@ Status RemoveJournal(const std::string& config_dir);
 bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, WriterItems>& writers,
                const std::string& host);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

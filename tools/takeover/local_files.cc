@@ -10,57 +10,42 @@
 
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "node/service/language.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "tools/capture/mapping.h"
+#include "tools/postgres/connection.h"
 #include "tools/site/certificates.h"
 #include "tools/site/this_server.h"
-#include "tools/terminal/format.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr char kAgentCertificate[] = "agent-spse.pem";
 constexpr char kKeptSuffix[] = ".before-takeover";
 
-bool IsOfDatabase(const AgentSource& source) { return source.source.starts_with(kDatabaseSources); }
-
-std::string MappingFileOf(const AgentSource& source) {
-  return IsOfDatabase(source) ? "spse-mapping.toml" : "documents-mapping.toml";
-}
-
-Status CheckAbsolute(const std::string& path) {
-  if (path.starts_with('/')) return {};
-  return {Code::kInvalid, Quoted(path) + " does not begin with /"};
-}
-
 void TakeAgentFile(const std::filesystem::path& path, const std::string& log, LocalAgent* local) {
-  const Result<std::string> text = ReadConfigFile(path);
-  const Result<ConfigFile> file =
-      !text.ok() ? text.status()
-                 : ConfigFile::Parse(*text, path,
-                                     {"[agent]", "[tls]", "[postgres]", "[documents]", "[sink]",
-                                      "[documents_sink]", kTopOfFile});
-  if (!file.ok() || !file->Has("agent")) return;  // it is another file, or no agent runs with it
-  std::map<std::string, std::string> agent = file->One("agent").Texts();
-  const bool other_log = !agent["log"].empty() && agent["log"] != log;
+  const Result<AgentFile> file = ReadAgentFile(path);
+  if (!file.ok()) return;  // it is another file, or no agent runs with it
+  const agent::AgentConfig& config = file->config;
+  const bool other_log = !config.log.empty() && config.log != log;
   if (path.filename() == "agent.toml") {
-    local->agent = agent;
-    local->tls = file->One("tls").Texts();
+    local->name = config.name;
+    local->http = config.http;
+    local->tls = config.tls;
     local->other_log = other_log;
-    for (const std::string section : {"postgres", "documents"}) {
-      if (file->Has(section))
-        local->sources.push_back(section + "/" + file->One(section).Texts()["name"]);
-    }
-    if (!other_log) local->dir = file->One("documents").Texts()["dir"];
+    if (config.postgres) local->sources.push_back(config.postgres->Source());
+    if (config.documents)
+      local->sources.push_back(std::string(kDocumentsSources) + config.documents->options.name);
+    if (!other_log) local->dir = file->documents;
   }
   if (other_log) return;
   const std::string institution = OwnIdentity() == nullptr ? "" : OwnIdentity()->institution + "/";
-  const std::string standby = kStandbyPrefix + institution + agent["name"];
-  if (file->Has("sink")) local->standbys.push_back(standby + "/database");
-  if (!file->Has("documents_sink")) return;
+  const std::string standby = kStandbyPrefix + institution + config.name;
+  if (config.sink) local->standbys.push_back(standby + "/database");
+  if (!config.documents_sink) return;
   local->standbys.push_back(standby + "/documents");
-  local->warm_dir = file->One("documents_sink").Texts()["dir"];
+  local->warm_dir = config.documents_sink->options.dir;
 }
 
 Status WriteAndKeep(const std::string& path, const std::string& text, bool secret) {
@@ -86,24 +71,6 @@ Result<bool> AgentAccepts(const std::string& config_dir, const std::string& text
 
 }  // namespace
 
-Result<TakeoverConfig> ReadTakeoverConfig(const std::string& config_dir) {
-  TakeoverConfig config;
-  const std::string path = config_dir + "/" + kTakeoverFile;
-  std::error_code error;
-  config.exists = std::filesystem::exists(path, error);
-  if (!config.exists) return config;
-  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
-  ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(text, path, {"[takeover]"}));
-  const ConfigRange absolute{.text = "an absolute path", .check = CheckAbsolute};
-  RETURN_IF_ERROR(file.One("takeover")
-                      .Read({{"log", &config.log, kAnyText, "as --log"},
-                             {"database", &config.database, kAnyText, "as --database"},
-                             {"port", &config.port, kAnyText, "of the PostgreSQL of this server"},
-                             {"dir", &config.dir, absolute, "as --dir"},
-                             {"owner", &config.owner, kAnyText, "as --owner"}}));
-  return config;
-}
-
 LocalAgent ReadLocalAgent(const std::string& config_dir, const std::string& log) {
   LocalAgent local;
   std::error_code error;
@@ -118,20 +85,18 @@ Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const Local
   if (OwnIdentity() == nullptr) return TlsFiles();
   std::error_code error;
   const std::string authorities = std::filesystem::absolute(own.authorities, error);
-  std::map<std::string, std::string> tls = local.tls;
-  const std::string beside = config_dir + "/agent.toml";
+
   const TlsFiles usual{config_dir + "/" + kAgentCertificate, "", authorities};
-  const TlsFiles configured{BesideFile(tls["certificate"], beside), BesideFile(tls["key"], beside),
-                            BesideFile(tls["authorities"], beside)};
+
   const TlsFiles with_authorities{BesideFile(kAgentCertificate, authorities), "", authorities};
-  for (const TlsFiles& files : {configured, usual, with_authorities}) {
+  for (const TlsFiles& files : {local.tls, usual, with_authorities}) {
     const Result<std::string> text = ReadConfigFile(files.certificate);
     if (text.ok() && SecondsValid(*text).ok()) return files;
   }
   if (!std::filesystem::exists(config_dir + "/authority.key", error)) {
     return Status(Code::kNotFound,
-                  Say("there is no valid certificate for the agent: {}", {usual.certificate}),
-                  Say("put authority.key back into {}, and type the command again", {config_dir}));
+                  Msg("there is no valid certificate for the agent: {}", {usual.certificate}),
+                  Msg("put authority.key back into {}, and type the command again", {config_dir}));
   }
   if (make)
     RETURN_IF_ERROR(
@@ -139,57 +104,33 @@ Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const Local
   return usual;
 }
 
-std::string AgentFileText(const NewAgent& agent) {
-  const auto line = [](const std::string& key, const std::string& value) {
-    return value.empty() ? "" : key + " = " + Quoted(value) + "\n";
-  };
-  const auto quote = [](std::string* list, const std::string& node) { *list += Quoted(node); };
-  std::string text = "# Written by kembarctl takeover. Every key: docs/agent.md\n[agent]\n" +
-                     line("name", agent.name) + "nodes = [" +
-                     absl::StrJoin(agent.nodes, ", ", quote) + "]\n" + line("log", agent.log) +
-                     line("http", agent.http);
-  if (!agent.tls.certificate.empty()) {
-    text += "\n[tls]\n" + line("certificate", agent.tls.certificate) + line("key", agent.tls.key) +
-            line("authorities", agent.tls.authorities);
-  }
-  for (const AgentSource& source : agent.sources) {
-    const bool database = IsOfDatabase(source);
-    text += database ? "\n[postgres]\n" : "\n[documents]\n";
-    text += line("name", source.source.substr(source.source.find('/') + 1));
-    text += line(database ? "dsn" : "dir", source.place);
-    if (!source.mapping.empty()) text += line("mapping", MappingFileOf(source));
-    for (const auto& [key, value] : source.keys)
-      text.append(key).append(" = ").append(value) += "\n";
-  }
-  return text;
-}
-
-Result<std::vector<std::string>> WriteAgentFiles(const std::string& config_dir, NewAgent agent) {
-  std::vector<std::string> remarks;
+Result<std::vector<Msg>> WriteAgentFiles(const std::string& config_dir, NewAgent agent) {
+  std::vector<Msg> remarks;
   bool secret = false;
   for (AgentSource& source : agent.sources) {
-    secret = secret || (IsOfDatabase(source) && KeywordsOf(source.place).contains("password"));
+    secret =
+        secret || (source.is_database() && postgres::KeywordsOf(source.place).contains("password"));
     if (source.mapping.empty()) continue;
-    const std::string file = MappingFileOf(source);
+    const std::string file = source.MappingFile();
     if (capture::Mapping::Parse(source.mapping, file).ok()) {
       RETURN_IF_ERROR(WriteAndKeep((config_dir + "/").append(file), source.mapping, false));
     } else {
       source.mapping.clear();
-      remarks.push_back(Say("The mapping in the log cannot be read, so the agent has none."));
+      remarks.push_back(Msg("The mapping in the log cannot be read, so the agent has none."));
     }
   }
-  ASSIGN_OR_RETURN(const bool accepted, AgentAccepts(config_dir, AgentFileText(agent)));
+  ASSIGN_OR_RETURN(const bool accepted, AgentAccepts(config_dir, AgentFileText("takeover", agent)));
   if (!accepted) {
     for (AgentSource& source : agent.sources) {
       source.keys.clear();
-      if (IsOfDatabase(source)) source.keys["set_replica_identity"] = "true";
+      if (source.is_database()) source.keys["set_replica_identity"] = "true";
     }
-    remarks.push_back(Say("The agent refuses the settings in the log, so it has the usual ones."));
+    remarks.push_back(Msg("The agent refuses the settings in the log, so it has the usual ones."));
   }
   const std::string path = config_dir + "/agent.toml";
-  RETURN_IF_ERROR(WriteAndKeep(path, AgentFileText(agent), secret));
+  RETURN_IF_ERROR(WriteAndKeep(path, AgentFileText("takeover", agent), secret));
 
   return remarks;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

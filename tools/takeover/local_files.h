@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// local_files.h — the files of this server that a takeover reads and writes: takeover.toml, the
-// agent's configuration, and the agent's certificate. Every path comes from here or from the
+// local_files.h — the files of this server that a takeover reads and writes: the
+// agent's configuration and certificate. Every path comes from here or from the
 // command line, and none from the log.
 //
 // Thread-safety: none.
@@ -12,26 +12,20 @@
 
 #include "proto/wire/credentials.h"
 #include "tools/capture/office.h"
+#include "tools/settings/agent_file.h"
+#include "tools/settings/takeover_file.h"
 
-namespace kembar::ctl {
-
-inline constexpr char kTakeoverFile[] = "takeover.toml";
-
-// The file takeover.toml. If it exists, this site was set up to take over.
-struct TakeoverConfig {
-  bool exists = false;
-  std::string log, database, port, dir, owner;
-};
-Result<TakeoverConfig> ReadTakeoverConfig(const std::string& config_dir);
+namespace kembar::admin {
 
 // What the configurations of agents in a directory say about one log.
 struct LocalAgent {
-  std::map<std::string, std::string> agent, tls;  // these sections of agent.toml
-  std::vector<std::string> sources;               // that agent.toml records
-  std::string dir;                                // that it records
-  bool other_log = false;                         // it is about another log
-  std::string warm_dir;                           // of any file
-  std::vector<std::string> standbys;              // their names in the log
+  std::string name, http;  // of agent.toml
+  TlsFiles tls;
+  std::vector<std::string> sources;   // that agent.toml records
+  std::string dir;                    // that it records
+  bool other_log = false;             // it is about another log
+  std::string warm_dir;               // of any file
+  std::vector<std::string> standbys;  // their names in the log
 };
 LocalAgent ReadLocalAgent(const std::string& config_dir, const std::string& log);
 
@@ -40,22 +34,8 @@ LocalAgent ReadLocalAgent(const std::string& config_dir, const std::string& log)
 Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const LocalAgent& local,
                                       const TlsFiles& own, bool make);
 
-struct AgentSource {
-  std::string source;  // "postgres/NAME" or "documents/NAME"
-  std::string place;   // the DSN or the directory
-  std::string mapping;
-  capture::CarriedKeys keys;
-};
-struct NewAgent {
-  std::string name, log, http;
-  std::vector<std::string> nodes;
-  TlsFiles tls;
-  std::vector<AgentSource> sources;
-};
-// Pure.
-std::string AgentFileText(const NewAgent& agent);
 // Writes agent.toml and the mappings, and keeps the earlier ones beside them. Returns a remark for
 // each part that the agent would refuse, and that was left out.
-Result<std::vector<std::string>> WriteAgentFiles(const std::string& config_dir, NewAgent agent);
+Result<std::vector<Msg>> WriteAgentFiles(const std::string& config_dir, NewAgent agent);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <map>
 
+#include "node/service/clock.h"
 #include "replicator/log/record.h"
+#include "tools/recover/moment.h"
 #include "tools/restore/owners.h"
 #include "tools/status/log_view.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr int64_t kRereadingMaxUs = int64_t{3'600} * 1'000'000;
@@ -68,11 +70,11 @@ std::vector<std::string> MostFrequentFirst(const std::map<std::string, uint64_t>
   return keys;
 }
 
-Result<FilesCopy> ReadFilesCopy(Context* context, restore::LogReader* log, const LogView& view,
-                                uint64_t index) {
+Result<FilesCopy> ReadFilesCopy(const client::LogHandle& handle, restore::LogReader* log,
+                                const LogView& view, uint64_t index) {
   FilesCopy copy;
-  ASSIGN_OR_RETURN(copy.found, ListDocumentsOfMoment(context));
-  ASSIGN_OR_RETURN(copy.places, documents::ListPlaces(copy.found.node.get(), context->log(),
+  ASSIGN_OR_RETURN(copy.found, ListDocumentsOfMoment(handle, {}, restore::AtIndex(index)));
+  ASSIGN_OR_RETURN(copy.places, documents::ListPlaces(copy.found.node.get(), handle.log(),
                                                       restore::AtIndex(index)));
   std::map<std::string, uint64_t> sources, owners;
   for (const auto& [path, place] : copy.places) owners.emplace(place.owner, 0);
@@ -113,13 +115,12 @@ Result<restore::Version> IncompleteSince(restore::LogReader* log, const TableNam
 
 }  // namespace
 
-Result<uint64_t> ChosenMoment(Context* context) {
-  const Result<std::string> zone = CheckAsOf(context->selected.as_of, WallUs());
-  if (!zone.ok()) return context->WrongUsage(zone.status().message(), zone.status().hint());
-  Note(*zone);
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf(context));
+Result<uint64_t> ChosenMoment(const client::LogHandle& handle, const std::string& text) {
+  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(text, WallUs()));
+  handle.audience()->Note(zone);
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, ChooseMoment(handle, text, ""));
   if (!as_of.has_time_us()) return as_of.index();
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
   const Result<restore::Boundary> boundary = restore::FindBoundary(log.get(), as_of, "");
   if (boundary.status().code() != Code::kNotFound) RETURN_IF_ERROR(boundary.status());
   ASSIGN_OR_RETURN(
@@ -128,10 +129,9 @@ Result<uint64_t> ChosenMoment(Context* context) {
   return index != 0 ? Result<uint64_t>(index) : boundary.status();
 }
 
-Result<OfficeCopy> ReadOfficeCopy(Context* context, uint64_t index) {
-  context->selected.as_of = std::to_string(index);
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  const LogView view = MakeLogView(context->cluster()->nodes(), context->log());
+Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
   OfficeCopy copy{.index = index};
   const Result<restore::Boundary> boundary =
       restore::FindBoundary(log.get(), restore::AtIndex(index), "");
@@ -144,7 +144,7 @@ Result<OfficeCopy> ReadOfficeCopy(Context* context, uint64_t index) {
       ASSIGN_OR_RETURN(copy.database, ReadDatabaseCopy(log.get(), *boundary));
     }
   }
-  ASSIGN_OR_RETURN(copy.files, ReadFilesCopy(context, log.get(), view, index));
+  ASSIGN_OR_RETURN(copy.files, ReadFilesCopy(handle, log.get(), view, index));
   return copy;
 }
 
@@ -169,4 +169,4 @@ Result<std::optional<restore::Boundary>> MomentBeforeMigration(restore::LogReade
   return none;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

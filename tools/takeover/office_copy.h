@@ -2,7 +2,7 @@
 // office_copy.h — reads everything that a log holds of an office at one moment. A takeover and a
 // drill rebuild the office from this.
 //
-// Thread-safety: none; kembarctl runs one command on one thread.
+// Thread-safety: none.
 #pragma once
 
 #include <optional>
@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "tools/capture/office.h"
-#include "tools/recover/cut.h"
+#include "tools/recover/moment_documents.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // The system identifier of a PostgreSQL server, and the name of a database there.
 using DatabasePlace = std::pair<std::string, std::string>;
@@ -46,10 +46,9 @@ struct OfficeCopy {
 };
 
 // Returns the record that --as-of means; 0: the newest state.
-Result<uint64_t> ChosenMoment(Context* context);
+Result<uint64_t> ChosenMoment(const client::LogHandle& handle, const std::string& text);
 
-// Reads at the node that --at names. Sets --as-of to `index`.
-Result<OfficeCopy> ReadOfficeCopy(Context* context, uint64_t index);
+Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index);
 
 // After a migration the agent reads the changed tables again. Until then they are incomplete. If
 // that is the case in `captured`, this returns the newest earlier moment with complete tables.
@@ -57,4 +56,4 @@ Result<OfficeCopy> ReadOfficeCopy(Context* context, uint64_t index);
 Result<std::optional<restore::Boundary>> MomentBeforeMigration(restore::LogReader* log,
                                                                restore::Captured captured);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // plan.h — decides whether a takeover would work on this server, and what it would do.
 //
-// Pure, except that the texts are in the reader's language.
+// Pure.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "node/service/finding.h"
 #include "replicator/base/status.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // What this server has under the name, or at the place, that the office needs.
 enum class Occupant : uint8_t {
@@ -71,20 +73,15 @@ struct TakeoverFacts {
   Status foreign_agent = {};             // agent.toml belongs to another office
 };
 
-struct Lack {
-  Status what;
-  bool blocks = true;  // false: a dry run fails, but on the day a takeover still tries
-};
-
 struct PlannedStep {
   std::string name;  // for programs
-  std::string text;  // empty: there is nothing to do
+  Msg text;          // empty: there is nothing to do
 };
 
 struct TakeoverPlan {
   std::vector<PlannedStep> steps;
-  std::vector<Lack> lacks;
-  std::vector<std::string> warnings;
+  std::vector<Check> lacks;
+  std::vector<Msg> warnings;
 };
 
 // The names of the steps, in their order.
@@ -95,4 +92,9 @@ inline constexpr char kFailoverStep[] = "failover", kDatabaseStep[] = "database"
 
 TakeoverPlan PlanTakeover(const TakeoverFacts& facts);
 
-}  // namespace kembar::ctl
+// The numbered steps and the warnings of a plan, for people. `done` names steps that have ended.
+Msg TakeoverPlanText(const TakeoverPlan& plan, const std::map<std::string, std::string>& done);
+// Each lack with its hint.
+Msg LacksText(const std::vector<Check>& lacks);
+
+}  // namespace kembar::admin

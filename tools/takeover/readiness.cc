@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// readiness.cc — see takeover.h: whether a takeover would work here, and what prepares it.
+#include "tools/takeover/readiness.h"
+
 #include <unistd.h>
 
 #include <filesystem>
 
+#include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "replicator/base/config_text.h"
@@ -11,29 +13,18 @@
 #include "tools/recover/incidents.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/this_server.h"
-#include "tools/takeover/takeover.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
-constexpr char kTakeoverFileText[] =
-    R"(# This site was set up to take over the office. Each night it checks whether it could, and
-# both sites warn if not. Every key: docs/takeover.md
-# If this site only keeps copies, delete this file, and type: kembarctl takeover --dry-run
-[takeover]
-log = {}
-# dir = "/home/file/file_prod"
-# owner = "appserv"
-)";
-
 // A restart would disturb the users of a server that has databases.
-Status PrepareUnusedPostgres() {
+Status PrepareUnusedPostgres(Audience* audience) {
   const std::vector<std::string> ports = LocalPostgresPorts();
   if (ports.size() != 1) return {};
   ASSIGN_OR_RETURN(const std::vector<FoundDatabase> databases, ListDatabases(ports));
   if (!databases.empty()) return {};
   ASSIGN_OR_RETURN(TargetServer server, TargetServer::Open("", ports.front()));
-  return server.PrepareSettings();
+  return server.PrepareSettings(audience);
 }
 
 Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_until_us) {
@@ -41,8 +32,8 @@ Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_unt
   const auto step_json = [](const PlannedStep& step) -> Json {
     return {{"name", step.name}, {"result", step.text.empty() ? "skipped" : "planned"}};
   };
-  const auto lack_json = [](const Lack& lack) -> Json {
-    return {{"what", lack.what.message()}, {"hint", lack.what.hint()}};
+  const auto lack_json = [](const Check& lack) -> Json {
+    return {{"what", lack.result.what()}, {"hint", lack.result.advice()}};
   };
   return {{"primary", facts.site},
           {"database", facts.database ? Json(facts.database->name) : Json()},
@@ -56,113 +47,82 @@ Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_unt
 
 }  // namespace
 
-std::string TakeoverPlanText(const TakeoverPlan& plan,
-                             const std::map<std::string, std::string>& done) {
-  std::string text;
-  int number = 0;
-  for (const PlannedStep& step : plan.steps) {
-    if (step.text.empty()) continue;
-    text += std::to_string(++number) + ". " + Printable(step.text);
-    text += done.contains(step.name) ? " " + Say("This is done.") + "\n" : "\n";
-  }
-  for (const std::string& warning : plan.warnings) text += Say("Note: {}", {warning}) + "\n";
-  return text;
-}
-
-std::string LacksText(const std::vector<Lack>& lacks) {
-  std::string text;
-  for (const Lack& lack : lacks) {
-    text += "- " + Printable(Translate(lack.what.message(), ReaderLanguage())) + "\n";
-    if (lack.what.hint().empty()) continue;
-    text += Say("hint: ") + Printable(Translate(lack.what.hint(), ReaderLanguage())) + "\n";
-  }
-  return text;
-}
-
-Result<uint64_t> NewestIndexAt(Context* context, const std::string& site) {
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->Site(site));
-  const v1::LogStatus* const log = node->Log(context->log());
-  if (log != nullptr && log->commit_index() > 0) return log->commit_index();
-  return Status(Code::kUnavailable, Say("{} does not hold this log yet", {SiteName(site)}),
-                "kembarctl status");
-}
-
-Status RecordReadiness(Context* context, const std::string& site,
+Status RecordReadiness(const client::LogHandle& handle, const std::string& site,
                        const std::vector<std::string>& lacks) {
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
   const std::string item = kReadinessPrefix + site;
   ASSIGN_OR_RETURN(const auto recorded, log->Get(kNoPackage, item, {}));
   if (recorded ? DecodeReadiness(recorded->payload) == lacks : lacks.empty()) return {};
-  return context->Put(kNoPackage, item, EncodeReadiness(lacks)).status();
+  return handle.Put(kNoPackage, item, EncodeReadiness(lacks)).status();
 }
 
-Result<Answer> RunTakeoverDryRun(Context* context, const TakeoverOptions& options) {
+Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverOptions& options) {
   const int64_t start_ns = MonoNs();
   std::error_code error;
   if (options.due && !std::filesystem::exists(options.config_dir + "/" + kTakeoverFile, error)) {
-    return Answer{};
+    return Readiness{};
   }
-  ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(context, options));
+  ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(given, options));
+  const client::LogHandle& handle = setting.handle;
   const std::string& site = setting.options.to;
-  ASSIGN_OR_RETURN(const uint64_t index, ChosenMoment(context));
-  ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(context, site));
-  ASSIGN_OR_RETURN(const Survey survey,
-                   MakeSurvey(context, setting, index == 0 ? newest : index, false));
-  const LogView view = MakeLogView(context->cluster()->nodes(), context->log());
+  ASSIGN_OR_RETURN(const uint64_t index, ChosenMoment(handle, options.as_of));
+  ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle, site));
+  ASSIGN_OR_RETURN(const Survey survey, MakeSurvey(setting, index == 0 ? newest : index, false));
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
   TakeoverPlan plan = survey.runs_here ? TakeoverPlan() : PlanTakeover(survey.facts);
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(context));
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
   if (!open.empty()) {
-    ASSIGN_OR_RETURN(const std::string choices, DescribeChoices(context, open));
-    plan.warnings.push_back(choices.substr(0, choices.size() - 1));
+    ASSIGN_OR_RETURN(plan.warnings.emplace_back(), DescribeChoices(handle, open));
   }
   std::vector<std::string> lacks;
   lacks.reserve(plan.lacks.size());
-  for (const Lack& lack : plan.lacks) lacks.push_back(lack.what.message());
+  for (const Check& lack : plan.lacks) lacks.push_back(lack.result.message());
   // Another place, or another user, says nothing about the takeover that this site was set up for.
   const bool counts = options.dir.empty() && options.database.empty() && options.owner.empty() &&
                       (!options.dsn.empty() || ::geteuid() == 0);
   const bool is_set_up = setting.config.exists;
   if (view.primary_reachable && (counts || setting.options.config_dir != kConfigDir)) {
     const Status told =
-        RecordReadiness(context, site, is_set_up ? lacks : std::vector<std::string>());
+        RecordReadiness(handle, site, is_set_up ? lacks : std::vector<std::string>());
     if (!told.ok())
-      Note(Say("Note: {}", {Say("the other site was not told: {}", {told.message()})}));
+      handle.audience()->Note(
+          Msg("Note: {}", {Msg("the other site was not told: {}", {told.what()})}));
   }
   Json json = DryRunJson(survey, plan, view.verdict.UntilAt(site));
   json["seconds"] = SecondsSince(start_ns);
   const std::string name = SiteName(site);
-  std::string text = TakeoverPlanText(plan, {});
+  Msg text = TakeoverPlanText(plan, {});
   if (survey.runs_here) {
-    text = Say("SPSE is recorded on this server already.") + "\n";
+    text = Msg("SPSE is recorded on this server already.") + "\n";
   } else if (lacks.empty()) {
-    text += Say("{} could take over. Nothing was changed.", {name}) + "\n";
+    text += Msg("{} could take over. Nothing was changed.", {name}) + "\n";
   } else {
-    text += Say("{} could not take over:", {name}) + "\n" + LacksText(plan.lacks);
+    text += Msg("{} could not take over:", {name}) + "\n" + LacksText(plan.lacks);
   }
-  return Answer{std::move(json), Fixed(text), lacks.empty() ? kExitOk : kExitFailed};
+  return Readiness{std::move(json), text, lacks.empty()};
 }
 
-void CheckReadinessIfSetUp(const Context& context) {
-  if (::geteuid() != 0 || context.globals.here.empty()) return;
-  Context own;
-  own.globals = context.globals;
+void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
+                           const TlsFiles& tls) {
+  if (::geteuid() != 0 || here.empty()) return;
   TakeoverOptions options;
   options.config_dir = kConfigDir;
+  options.here = here;
+  options.tls = tls;
   options.dry_run = options.due = true;
-  const Result<Answer> answer = RunTakeoverDryRun(&own, options);
-  if (!answer.ok()) return PrintError(answer.status());
-  if (answer->code != kExitOk) Note(answer->layout(answer->json));
+  const Result<Readiness> found = CheckReadiness(handle, options);
+  if (!found.ok()) return handle.audience()->Warn(found.status());
+  if (!found->ready) handle.audience()->Note(found->text);
 }
 
-void PrepareTakeover(const std::string& config_dir, const std::string& log) {
+void PrepareTakeover(const std::string& config_dir, const std::string& log, Audience* audience) {
   if (config_dir != kConfigDir || ::geteuid() != 0 || !HasSystemd() ||
       !InstalledProgram("kembar-agent").starts_with('/')) {
     return;
   }
-  Status prepared =
-      WriteFile(config_dir + "/" + kTakeoverFile, Fill(kTakeoverFileText, {Quoted(log)}));
-  if (prepared.ok()) prepared = PrepareUnusedPostgres();
-  if (!prepared.ok()) PrintError(prepared.WithHint("kembarctl takeover --dry-run"));
+  Status prepared = WriteTakeoverConfig(config_dir, log);
+  if (prepared.ok()) prepared = PrepareUnusedPostgres(audience);
+  if (!prepared.ok()) audience->Warn(prepared.WithHint(Msg("kembarctl takeover --dry-run")));
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

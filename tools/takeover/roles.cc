@@ -3,10 +3,10 @@
 
 #include <algorithm>
 
+#include "node/service/language.h"
 #include "tools/restore/owners.h"
-#include "tools/terminal/format.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using postgres::QuoteIdent;
@@ -101,7 +101,7 @@ Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::Dat
   }
   if (!plan.usable.contains(plan.owner)) {
     return Status(Code::kPrecondition,
-                  Say("the role {} has special rights, so it may not own the data", {plan.owner}));
+                  Msg("the role {} has special rights, so it may not own the data", {plan.owner}));
   }
   if (plan.application.empty()) plan.application = plan.owner;
   for (const restore::SchemaObject& object : schema.roles) {
@@ -133,4 +133,4 @@ std::vector<std::string> HarmlessExtensions(const restore::Captured& captured) {
   return statements;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

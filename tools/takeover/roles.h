@@ -17,7 +17,7 @@
 #include "tools/read/captured.h"
 #include "tools/restore/objects.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 // The roles of this server. True: the role has special rights, or is a member of such a role.
 using LocalRoles = std::map<std::string, bool>;
@@ -43,4 +43,4 @@ std::set<std::string> ExtensionsOf(const restore::Captured& captured);
 // PostgreSQL lets no plain role do that.
 std::vector<std::string> HarmlessExtensions(const restore::Captured& captured);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -7,10 +7,11 @@
 #include <algorithm>
 
 #include "node/service/host.h"
+#include "tools/postgres/connection.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/site_files.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using postgres::QuoteIdent;
@@ -26,16 +27,16 @@ Result<std::string> ChooseLocalPort(const std::string& wanted) {
   if (std::ranges::count(ports, port) != 0) return port;
   if (!ports.empty()) {
     return Status(Code::kInvalid,
-                  Say("PostgreSQL runs here at the ports {}", {absl::StrJoin(ports, ", ")}),
-                  Say("choose one with the key port in takeover.toml"));
+                  Msg("PostgreSQL runs here at the ports {}", {absl::StrJoin(ports, ", ")}),
+                  Msg("choose one with the key port in takeover.toml"));
   }
   const HostSystem host;
   if (host.PostgresFolder("initdb").empty()) {
-    return Status(Code::kNotFound, Say("no PostgreSQL server is installed here"),
-                  host.InstallPostgresServer());
+    return Status(Code::kNotFound, Msg("no PostgreSQL server is installed here"),
+                  Msg::Plain(host.InstallPostgresServer()));
   }
-  return Status(Code::kUnavailable, Say("PostgreSQL does not run here"),
-                "systemctl start " + host.PostgresService());
+  return Status(Code::kUnavailable, Msg("PostgreSQL does not run here"),
+                Msg("systemctl start {}", {host.PostgresService()}));
 }
 
 // Returns the position that a sink has written into this database; 0: none. COPY calls no function
@@ -62,8 +63,8 @@ Result<TargetServer> TargetServer::Open(const std::string& dsn, const std::strin
   server.dsn_ = dsn;
   if (dsn.empty()) {
     if (::geteuid() != 0) {
-      return Status(Code::kDenied, Say("only root can use the PostgreSQL of this server"),
-                    Say("type the command with sudo"));
+      return Status(Code::kDenied, Msg("only root can use the PostgreSQL of this server"),
+                    Msg("type the command with sudo"));
     }
     ASSIGN_OR_RETURN(server.port_, ChooseLocalPort(port));
   }
@@ -91,7 +92,7 @@ Result<std::unique_ptr<postgres::Connection>> TargetServer::Connect(
 
 std::string TargetServer::DsnWith(const std::string& role, const std::string& password,
                                   const std::string& database) const {
-  std::map<std::string, std::string> keywords = KeywordsOf(dsn_);
+  std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn_);
   if (local()) keywords = {{"host", kSocketDir}, {"port", port_}};
   if (!role.empty()) {
     keywords["user"] = role;
@@ -111,7 +112,8 @@ Result<std::string> TargetServer::WayIn(const std::string& role, const std::stri
   Status refused = postgres::Connection::Open({direct}).status();
   if (refused.ok()) return direct;
   // Most systems let a role in through the socket only if a user of the system has its name.
-  if (const std::string host = KeywordsOf(direct)["host"]; host.empty() || host.starts_with('/')) {
+  if (const std::string host = postgres::KeywordsOf(direct)["host"];
+      host.empty() || host.starts_with('/')) {
     const std::string loopback = direct + " host=127.0.0.1";
     if (postgres::Connection::Open({loopback}).ok()) return loopback;
   }
@@ -193,17 +195,17 @@ Result<std::pair<PostgresFacts, PostgresPlan>> TargetServer::PlanSettings() cons
   return std::pair(std::move(facts), std::move(plan));
 }
 
-Status TargetServer::PrepareSettings() {
+Status TargetServer::PrepareSettings(Audience* audience) {
   ASSIGN_OR_RETURN(const auto planned, PlanSettings());
-  RETURN_IF_ERROR(FollowPlan({"postgres", port_}, planned.first, planned.second));
+  RETURN_IF_ERROR(FollowPlan({"postgres", port_}, planned.first, planned.second, audience));
   return planned.second.restart ? Reconnect() : Status();
 }
 
-Status TargetServer::AdmitAgent(const std::string& database) const {
+Status TargetServer::AdmitAgent(const std::string& database, Audience* audience) const {
   if (local()) {
     ASSIGN_OR_RETURN(const PostgresFacts facts, ReadPostgresFacts({database, port_}));
     ASSIGN_OR_RETURN(const PostgresPlan plan, PlanPostgres(facts));
-    return FollowPlan({database, port_}, facts, plan);
+    return FollowPlan({database, port_}, facts, plan, audience);
   }
   ASSIGN_OR_RETURN(const auto connection, Connect(database));
   PostgresFacts facts;
@@ -241,8 +243,8 @@ Result<bool> TargetServer::Rename(const std::string& database, const std::string
     backoff.Wait(client::Deadline::Never());
     renamed = attempt();
   }
-  RETURN_IF_ERROR(renamed.WithHint(Say("stop SPSE on this server, and type the command again")));
+  RETURN_IF_ERROR(renamed.WithHint(Msg("stop SPSE on this server, and type the command again")));
   return taken;
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

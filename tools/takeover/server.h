@@ -11,11 +11,12 @@
 #include <optional>
 #include <string>
 
+#include "tools/client/audience.h"
 #include "tools/site/postgres_plan.h"
 #include "tools/takeover/office_copy.h"
 #include "tools/takeover/roles.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 class TargetServer {
  public:
@@ -54,9 +55,9 @@ class TargetServer {
   // What a local server lacks so that an agent can record any of its databases.
   Result<std::pair<PostgresFacts, PostgresPlan>> PlanSettings() const;
   // Follows that plan.
-  Status PrepareSettings();
+  Status PrepareSettings(Audience* audience);
   // Gives the agent's role what it needs in this database.
-  Status AdmitAgent(const std::string& database) const;
+  Status AdmitAgent(const std::string& database, Audience* audience) const;
 
   // Gives `database` the name `name`. A database that has this name gets the name `aside`, and
   // loses Kembar's replication slots. Returns whether there was one.
@@ -72,4 +73,4 @@ class TargetServer {
   std::unique_ptr<postgres::Connection> admin_;
 };
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -3,22 +3,21 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 
+#include "node/service/clock.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "tools/documents/directory_sink.h"
 #include "tools/recover/handover.h"
 #include "tools/recover/incidents.h"
+#include "tools/restore/left_out.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/this_server.h"
 #include "tools/takeover/directory_builder.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
-constexpr char kTakeoverReason[] = "takeover";
-constexpr char kUsualAgentHttp[] = "127.0.0.1:7490";
 constexpr size_t kRemarksMax = 50;
 
 std::string AsideSuffix(const char* format) { return FormatTime(WallUs(), format); }
@@ -27,7 +26,7 @@ std::string AsideSuffix(const char* format) { return FormatTime(WallUs(), format
 
 Status TakeoverSteps::Run(const std::string& step) {
   if (!log_) {
-    ASSIGN_OR_RETURN(log_, OpenLog(context_));
+    ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
   }
   if (step == kDatabaseStep) return MakeDatabase();
   if (step == kFilesStep) return MakeFiles();
@@ -36,21 +35,21 @@ Status TakeoverSteps::Run(const std::string& step) {
   return step == kSourcesStep ? MoveSources() : StartAgent();
 }
 
-void TakeoverSteps::Remark(std::string text) {
-  std::vector<std::string>& remarks = journal_->remarks;
+void TakeoverSteps::Remark(Msg text) {
+  std::vector<Msg>& remarks = journal_->remarks;
   if (remarks.size() < kRemarksMax && std::ranges::count(remarks, text) == 0) {
     remarks.push_back(std::move(text));
   }
 }
 
 // The new agent makes the log equal to what it finds. So a loss must be accepted before it starts.
-Status TakeoverSteps::Doubt(const std::string& what) {
+Status TakeoverSteps::Doubt(const Msg& what) {
   if (what.empty()) return {};
   if (!setting_.options.accept_loss) {
     return {Code::kDiverged, what,
-            Say("remove the cause and type the command again, or add --accept-loss")};
+            Msg("remove the cause and type the command again, or add --accept-loss")};
   }
-  Remark(Say("This loss was accepted: {}.", {what}));
+  Remark(Msg("This loss was accepted: {}.", {what}));
   return {};
 }
 
@@ -66,30 +65,25 @@ Result<DatabaseBuilder*> TakeoverSteps::Builder() {
     refused_.push_back(part);
     return Status::Ok();
   };
-  builder_.emplace(&*survey_->server, log_.get(), &*survey_->copy.database,
-                   WorkName(context_->log()), setting_.options.trust_schema, on_refused);
+  builder_.emplace(&*survey_->server, log_.get(), &*survey_->copy.database, WorkName(handle_.log()),
+                   setting_.options.trust_schema, on_refused);
   RETURN_IF_ERROR(builder_->Begin());
   journal_->logins.assign(builder_->roles().logins.begin(), builder_->roles().logins.end());
   return &*builder_;
 }
 
 Status TakeoverSteps::KeepRefused() {
-  const std::string path = setting_.options.config_dir + "/kembar-left-out.sql";
-  std::string sql;
+  restore::LeftOutFile file(setting_.options.config_dir + "/" + restore::kLeftOutFile,
+                            /*continues=*/true);
   for (const restore::RefusedPart& part : std::exchange(refused_, {})) {
     if (part.not_valid) {
-      Remark(Say("Rows violate {}, so it is NOT VALID.", {Printable(part.object.name)}));
+      Remark(Msg("Rows violate {}, so it is NOT VALID.", {part.object.name}));
       continue;
     }
-    sql += SqlComment(part.What()) + "\n" + SqlComment(part.reason) + "\n" + part.object.sql + "\n";
+    file.Add(part);
     if (journal_->left_out.empty()) journal_->left_out = part.What() + ": " + part.reason;
   }
-  if (sql.empty()) return {};
-  std::ofstream file(path, std::ios::app);
-  std::error_code error;  // it may hold rows
-  std::filesystem::permissions(path, static_cast<std::filesystem::perms>(0600), error);
-  file << sql << std::flush;
-  return file && !error ? Status() : Status(Code::kIo, Say("no file can be written in {}", {path}));
+  return file.Finish();
 }
 
 // False: there is no standby at the right moment, so the database must be restored.
@@ -100,20 +94,21 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
   ASSIGN_OR_RETURN(auto standby, server.FindStandby(log_.get(), copy.source()));
   // An earlier run has promoted it, and was killed before it could note that.
   if (!standby) return journal_->warm_database ? server.Has(journal_->built) : Result<bool>(false);
-  ProgressFn progress = ShowProgress(Say("The warm standby catches up"));
-  client::Deadline patience = context_->deadline();
+  ProgressFn progress = handle_.audience()->Progress(Msg("The warm standby catches up"));
+  client::Deadline patience = handle_.deadline();
   client::Backoff backoff(client::Millis(200), client::Millis(1'000));
   while (standby && standby->index < wanted && backoff.Wait(patience)) {
     const uint64_t before = standby->index;
     progress(before, wanted);
     ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
-    if (standby && standby->index > before) patience = context_->deadline();
+    if (standby && standby->index > before) patience = handle_.deadline();
   }
   progress = nullptr;  // this removes its line
   RETURN_IF_ERROR(StopAgent());
   ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
   if (!standby || standby->index != wanted) {
-    Note(Say("The warm standby is not at that moment, so the database is restored from the log."));
+    handle_.audience()->Note(
+        Msg("The warm standby is not at that moment, so the database is restored from the log."));
     return false;
   }
   journal_->warm_database = true;
@@ -124,17 +119,19 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
 }
 
 Status TakeoverSteps::MakeDatabase() {
-  if (survey_->server->local()) RETURN_IF_ERROR(survey_->server->PrepareSettings());
+  if (survey_->server->local())
+    RETURN_IF_ERROR(survey_->server->PrepareSettings(handle_.audience()));
   // During an incident the warm copies stand still.
   if (journal_->newest) {
-    RETURN_IF_ERROR(EndIncidents(context_, context_->ReasonOr(kTakeoverReason)));
+    RETURN_IF_ERROR(EndIncidents(handle_, setting_.Reason()));
   }
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
   ASSIGN_OR_RETURN(journal_->warm_database, PromoteStandby(builder));
   if (journal_->warm_database) return KeepRefused();
-  journal_->built = WorkName(context_->log());
+  journal_->built = WorkName(handle_.log());
   RETURN_IF_ERROR(Save());
-  RETURN_IF_ERROR(builder->Create(ShowProgress(Say("Database, in records"))).status());
+  RETURN_IF_ERROR(
+      builder->Create(handle_.audience()->Progress(Msg("Database, in records"))).status());
   return KeepRefused();
 }
 
@@ -142,7 +139,7 @@ Status TakeoverSteps::MakeDatabase() {
 
 // The sink need not have caught up, because each file is checked and completed afterwards.
 Status TakeoverSteps::TakeWarmDirectory() {
-  const client::Deadline deadline = context_->deadline();
+  const client::Deadline deadline = handle_.deadline();
   client::Backoff backoff;
   Status taken;
   do {
@@ -157,7 +154,7 @@ Status TakeoverSteps::MakeFiles() {
   if (const std::string& user = survey_->facts.directory->missing_user; !user.empty()) {
     RETURN_IF_ERROR(RunToEnd({"useradd", "--system", "--user-group", "--no-create-home", "--shell",
                               "/bin/false", "--", user}));
-    Remark(Say("The user {} was added. Let SPSE run as this user.", {user}));
+    Remark(Msg("The user {} was added. Let SPSE run as this user.", {user}));
   }
   RETURN_IF_ERROR(StopAgent());
   RETURN_IF_ERROR(TakeWarmDirectory());
@@ -165,68 +162,69 @@ Status TakeoverSteps::MakeFiles() {
   ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(files, arrangement, dir));
   ASSIGN_OR_RETURN(const std::string aside,
                    SetFilesAside(state, dir, AsideSuffix(".before-%Y-%m-%d")));
-  if (!aside.empty()) Remark(Say("Files that the log does not have are in {}.", {aside}));
-  documents::Fetcher fetcher(context_->log(), NodesOf(context_, files.found));
-  ASSIGN_OR_RETURN(const std::vector<documents::Trouble> troubles,
-                   FillDirectory(&fetcher, files, arrangement, dir, /*sync=*/true));
+  if (!aside.empty()) Remark(Msg("Files that the log does not have are in {}.", {aside}));
+  documents::Fetcher fetcher(handle_.log(), NodesOf(handle_, files.found));
+  ASSIGN_OR_RETURN(
+      const std::vector<documents::Trouble> troubles,
+      FillDirectory(&fetcher, files, arrangement, dir, /*sync=*/true, handle_.audience()));
   if (const size_t dangling = files.found.referenced.dangling.size(); dangling > 0) {
-    Remark(Say("Rows name {} files that never reached the log. See kembarctl package list.",
-               {FormatCount(dangling)}));
+    Remark(Msg("Rows name {} files that never reached the log. See kembarctl package list.",
+               {CountMsg(dangling)}));
   }
   if (troubles.empty()) return {};
-  return Doubt(Say("{} files could not be restored, such as {} ({})",
-                   {FormatCount(troubles.size()), JsonPath(troubles[0].path), troubles[0].why}));
+  return Doubt(Msg("{} files could not be restored, such as {} ({})",
+                   {CountMsg(troubles.size()), JsonPath(troubles[0].path), troubles[0].why}));
 }
 
 // ---- The comparison -----------------------------------------------------------------------------
 
 // Both return what differs; empty: nothing.
-Result<std::string> TakeoverSteps::CompareRows() {
+Result<Msg> TakeoverSteps::CompareRows() {
   const std::set<TableName>& incomplete = survey_->copy.database->captured.incomplete;
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
   const Result<restore::CompareReport> report =
-      builder->Compare(journal_->built, ShowProgress(Say("Comparison, in rows")));
-  if (report.status().code() == Code::kInvalid) return report.status().message();
+      builder->Compare(journal_->built, handle_.audience()->Progress(Msg("Comparison, in rows")));
+  if (report.status().code() == Code::kInvalid) return report.status().what();
   RETURN_IF_ERROR(report.status());
   for (const TableName& table : incomplete) {
-    Remark(Say("Rows may be missing in {}: the agent had not read these tables completely.",
-               {Printable(table.Display())}));
+    Remark(Msg("Rows may be missing in {}: the agent had not read these tables completely.",
+               {table.Display()}));
   }
   for (const restore::TableFinding& table : report->tables) {
     if (table.Equal() || incomplete.contains(table.name)) continue;
-    const std::string what = Say("the table {} is not as in the log", {table.name.Display()});
-    return journal_->left_out.empty() ? what : what + "; " + journal_->left_out;
+    const Msg what = Msg("the table {} is not as in the log", {table.name.Display()});
+    return journal_->left_out.empty() ? what : what + "; " + Msg::Plain(journal_->left_out);
   }
   const Status tried = builder->TryAsApplication(journal_->built);
   if (tried.code() == Code::kUnavailable) return tried;
   if (!tried.ok()) {
-    Remark(Say("The role {} cannot use the database: {}",
-               {builder->roles().application, Printable(tried.message())}));
+    Remark(Msg("The role {} cannot use the database: {}",
+               {builder->roles().application, tried.what()}));
   }
-  return std::string();
+  return Msg();
 }
 
 // The step before has read or written each byte, and checked its hash.
-Result<std::string> TakeoverSteps::CompareFiles() {
+Result<Msg> TakeoverSteps::CompareFiles() {
   const FilesCopy& files = survey_->copy.files;
   const std::string& dir = journal_->dir;
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(files, arrangement, dir));
   if (!state.wrong_owner.empty()) {
-    Remark(Say("The owner or the mode of {} could not be set.", {JsonPath(state.wrong_owner)}));
+    Remark(Msg("The owner or the mode of {} could not be set.", {JsonPath(state.wrong_owner)}));
   }
   if (const Status tried = TryFilesAsApplication(files, arrangement, dir); !tried.ok()) {
-    Remark(Say("SPSE's user cannot use the files: {}", {Printable(tried.message())}));
+    Remark(Msg("SPSE's user cannot use the files: {}", {tried.what()}));
   }
   if (arrangement.others && !CanReach(*arrangement.others, dir)) {
-    Remark(Say("{} may not enter a directory above {}.", {arrangement.others->Text(), dir}));
+    Remark(Msg("{} may not enter a directory above {}.", {arrangement.others->Text(), dir}));
   }
-  if (state.lacking_files == 0) return std::string();
-  return Say("{} files are not as in the log", {FormatCount(state.lacking_files)});
+  if (state.lacking_files == 0) return Msg();
+  return Msg("{} files are not as in the log", {CountMsg(state.lacking_files)});
 }
 
 Status TakeoverSteps::Compare() {
-  std::string rows, files;
+  Msg rows, files;
   if (survey_->copy.database) {
     ASSIGN_OR_RETURN(rows, CompareRows());
   }
@@ -264,29 +262,28 @@ Status TakeoverSteps::Configure() {
     const std::string stem = journal_->database.size() > kNameBytes ? "spse" : journal_->database;
     const std::string aside = stem + AsideSuffix("_before_%Y%m%d_%H%M%S");
     ASSIGN_OR_RETURN(const bool moved, server.Rename(journal_->built, journal_->database, aside));
-    if (moved) Remark(Say("The old database of this server is now called {}.", {aside}));
+    if (moved) Remark(Msg("The old database of this server is now called {}.", {aside}));
     RETURN_IF_ERROR(Save());
   }
-  RETURN_IF_ERROR(server.AdmitAgent(journal_->database));
+  RETURN_IF_ERROR(server.AdmitAgent(journal_->database, handle_.audience()));
   return WriteAgent();
 }
 
 Status TakeoverSteps::WriteAgent() {
   const std::string& config_dir = setting_.options.config_dir;
-  std::map<std::string, std::string> before = setting_.local.agent;
+  const LocalAgent& before = setting_.local;
   NewAgent agent;
-  agent.name = before["name"].empty() ? "spse" : before["name"];
-  agent.log = context_->log();
-  agent.http =
-      before["http"].empty() && config_dir == kConfigDir ? kUsualAgentHttp : before["http"];
-  for (const client::NodeView& node : context_->cluster()->nodes()) {
+  agent.name = before.name.empty() ? "spse" : before.name;
+  agent.log = handle_.log();
+  agent.http = before.http.empty() && config_dir == kConfigDir ? kUsualAgentHttp : before.http;
+  for (const client::NodeView& node : handle_.cluster()->nodes()) {
     agent.nodes.insert(node.name == journal_->site ? agent.nodes.begin() : agent.nodes.end(),
                        node.address);
   }
   const Result<TlsFiles> tls =
-      FindAgentCertificate(config_dir, setting_.local, context_->globals.tls, /*make=*/true);
+      FindAgentCertificate(config_dir, setting_.local, setting_.options.tls, /*make=*/true);
   if (!tls.ok() && !setting_.options.no_start) return tls.status();
-  agent.tls = tls.ok() ? *tls : TlsFiles{"agent-spse.pem", "", context_->globals.tls.authorities};
+  agent.tls = tls.ok() ? *tls : TlsFiles{"agent-spse.pem", "", setting_.options.tls.authorities};
   if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
     capture::CarriedKeys keys = database->office.keys;
     if (database->office.version == 0) keys["set_replica_identity"] = "true";
@@ -298,17 +295,17 @@ Status TakeoverSteps::WriteAgent() {
     agent.sources.push_back(
         {files.sources.front(), journal_->dir, files.office.mapping, files.office.keys});
   }
-  ASSIGN_OR_RETURN(std::vector<std::string> remarks, WriteAgentFiles(config_dir, std::move(agent)));
-  for (std::string& remark : remarks) Remark(std::move(remark));
+  ASSIGN_OR_RETURN(std::vector<Msg> remarks, WriteAgentFiles(config_dir, std::move(agent)));
+  for (Msg& remark : remarks) Remark(std::move(remark));
   return {};
 }
 
 Status TakeoverSteps::MoveSources() {
-  RETURN_IF_ERROR(EndIncidents(context_, context_->ReasonOr(kTakeoverReason)));
+  RETURN_IF_ERROR(EndIncidents(handle_, setting_.Reason()));
   for (const std::string& standby : journal_->standbys) {
     ASSIGN_OR_RETURN(const auto reported, log_->Get(kNoPackage, standby, {}));
     if (!reported) continue;
-    RETURN_IF_ERROR(context_->Put(kNoPackage, kRetiredPrefix + standby, "").status());
+    RETURN_IF_ERROR(handle_.Put(kNoPackage, kRetiredPrefix + standby, "").status());
   }
   // The old agent of this server was refused until now. One that still is says so again.
   std::vector<std::string> refusals;
@@ -319,25 +316,27 @@ Status TakeoverSteps::MoveSources() {
                              }));
   for (const std::string& item : refusals) {
     RETURN_IF_ERROR(
-        context_->Append(client::MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage, item, {})).status());
+        handle_.Append(client::MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage, item, {})).status());
   }
   if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
-    RETURN_IF_ERROR(MoveSource(context_, database->source(), HostName()));
+    RETURN_IF_ERROR(MoveSource(handle_, database->source(), client::HostName()));
   }
   if (journal_->dir.empty()) return {};
-  return MoveSource(context_, survey_->copy.files.sources.front(), HostName());
+  return MoveSource(handle_, survey_->copy.files.sources.front(), client::HostName());
 }
 
 Status TakeoverSteps::StartAgent() {
   RETURN_IF_ERROR(RunToEnd({"systemctl", "enable", "kembar-agent"}));
   // A restart would interrupt a copy that is running.
-  RETURN_IF_ERROR(RunToEnd({"systemctl", "start", "kembar-agent"}).WithHint("kembarctl doctor"));
-  Note(Say("The agent compares the log with this server. SPSE may be started meanwhile."));
+  RETURN_IF_ERROR(
+      RunToEnd({"systemctl", "start", "kembar-agent"}).WithHint(Msg("kembarctl doctor")));
+  handle_.audience()->Note(
+      Msg("The agent compares the log with this server. SPSE may be started meanwhile."));
   CopyAmount amount;
   if (survey_->facts.directory) amount.files = survey_->facts.directory->files;
   ASSIGN_OR_RETURN(const AgentFile file,
                    ReadAgentFile(setting_.options.config_dir + "/agent.toml"));
-  return WatchFirstCopy(file.http, amount).status();
+  return WatchFirstCopy(file.http, amount, handle_.audience()).status();
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -14,14 +14,13 @@
 #include "tools/takeover/journal.h"
 #include "tools/takeover/survey.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 class TakeoverSteps {
  public:
   // All arguments must outlive this object. The survey is that of the journal's moment.
-  TakeoverSteps(Context* context, const TakeoverSetting& setting, Survey* survey,
-                TakeoverJournal* journal)
-      : context_(context), setting_(setting), survey_(survey), journal_(journal) {}
+  TakeoverSteps(const TakeoverSetting& setting, Survey* survey, TakeoverJournal* journal)
+      : handle_(setting.handle), setting_(setting), survey_(survey), journal_(journal) {}
 
   // Runs the step of this name (plan.h).
   Status Run(const std::string& step);
@@ -32,8 +31,8 @@ class TakeoverSteps {
   Status MakeFiles();
   Status TakeWarmDirectory();
   Status Compare();
-  Result<std::string> CompareRows();
-  Result<std::string> CompareFiles();
+  Result<Msg> CompareRows();
+  Result<Msg> CompareFiles();
   Status Configure();
   Status WriteAgent();
   Status MoveSources();
@@ -42,11 +41,11 @@ class TakeoverSteps {
   Result<DatabaseBuilder*> Builder();
   Status StopAgent() const;
   Status KeepRefused();
-  Status Doubt(const std::string& what);
-  void Remark(std::string text);
+  Status Doubt(const Msg& what);
+  void Remark(Msg text);
   Status Save() const { return WriteJournal(setting_.options.config_dir, *journal_); }
 
-  Context* const context_;
+  const client::LogHandle handle_;
   const TakeoverSetting& setting_;
   Survey* const survey_;
   TakeoverJournal* const journal_;
@@ -55,4 +54,4 @@ class TakeoverSteps {
   std::vector<restore::RefusedPart> refused_;  // not yet written to the file
 };
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -12,7 +12,7 @@
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr char kUsualApplicationUser[] = "appserv";
@@ -58,15 +58,15 @@ Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* fa
                    admin->Query("SELECT current_setting('is_superuser'), pg_is_in_recovery()"));
   if (who.at(0)[0] != "on" || who.at(0)[1] != "f") {
     return Status(Code::kPrecondition,
-                  Say("{} is a standby, or its role is no superuser", {admin->where()}),
-                  Say("name a primary server and its superuser with --dsn"));
+                  Msg("{} is a standby, or its role is no superuser", {admin->where()}),
+                  Msg("name a primary server and its superuser with --dsn"));
   }
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,
       admin->Query(
           "SELECT (pg_control_system()).system_identifier, current_setting('wal_level') ="
           " 'logical' AND current_setting('max_replication_slots')::int - (SELECT count(*)"
-          " FROM pg_replication_slots WHERE slot_name !~ '^kembar') >= 2 AND"
+          " FROM pg_replication_slots WHERE slot_name !~ '^kembar_') >= 2 AND"
           " current_setting('max_wal_senders')::int >= 2, current_setting('data_directory')"));
   const std::vector<postgres::Value>& row = rows.at(0);
   facts->version = admin->server_version();
@@ -191,8 +191,8 @@ DirectoryFacts SurveyDirectory(const TakeoverSetting& setting, const FilesCopy& 
   while (there.has_relative_path() && !std::filesystem::exists(there, error))
     there = there.parent_path();
   if (!std::filesystem::is_directory(there, error) || ::access(there.c_str(), W_OK) != 0) {
-    facts.trouble = {Code::kDenied, Say("no file can be written in {}", {there}),
-                     Say("choose another directory with --dir")};
+    facts.trouble = {Code::kDenied, Msg("no file can be written in {}", {there}),
+                     Msg("choose another directory with --dir")};
   }
   if (!state.ok()) return facts;
   facts.files = state->equal + state->lacking_files;
@@ -205,24 +205,24 @@ DirectoryFacts SurveyDirectory(const TakeoverSetting& setting, const FilesCopy& 
   return facts;
 }
 
-void SurveyAgent(const Context& context, const TakeoverSetting& setting,
-                 const std::map<std::string, WriterItems>& writers, TakeoverFacts* facts) {
+void SurveyAgent(const TakeoverSetting& setting, const std::map<std::string, WriterItems>& writers,
+                 TakeoverFacts* facts) {
   const std::string& config_dir = setting.options.config_dir;
   if (!InstalledProgram("kembar-agent").starts_with('/')) {
     facts->agent_lacks.emplace_back(Code::kNotFound,
-                                    Say("the package kembar-agent is not installed"),
-                                    Say("install it as docs/install.md says"));
+                                    Msg("the package kembar-agent is not installed"),
+                                    Msg("install it as docs/install.md says"));
   }
   const Result<TlsFiles> tls =
-      FindAgentCertificate(config_dir, setting.local, context.globals.tls, /*make=*/false);
+      FindAgentCertificate(config_dir, setting.local, setting.options.tls, /*make=*/false);
   if (!tls.ok()) facts->agent_lacks.push_back(tls.status());
   const auto is_foreign = [&writers](const std::string& source) {
     return !writers.contains(source);
   };
   if (setting.local.other_log || std::ranges::any_of(setting.local.sources, is_foreign)) {
-    facts->foreign_agent = {Code::kExists,
-                            Say("{} belongs to another office", {config_dir + "/agent.toml"}),
-                            Say("choose another directory with --config-dir")};
+    facts->foreign_agent = {
+        Code::kExists, Msg("{} belongs to another office", {Msg("{}/agent.toml", {config_dir})}),
+        Msg("choose another directory with --config-dir")};
   }
 }
 
@@ -242,14 +242,14 @@ void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFa
   facts->accept_loss = options.accept_loss;
 }
 
-Status ChooseOwnerOfFiles(Context* context, TakeoverSetting* setting) {
+Status ChooseOwnerOfFiles(TakeoverSetting* setting) {
   const std::string& typed = setting->options.owner;
   if (typed.empty()) return {};
   const Result<documents::Owner> owner = documents::ParseOwner(typed);
-  if (!owner.ok()) return context->WrongUsage("--owner: " + owner.status().message(), "useradd");
+  if (!owner.ok()) return WrongUsage(Msg("--owner: {}", {owner.status().what()}), Msg("useradd"));
   if (::geteuid() != 0 && owner->user != ::geteuid()) {
-    return context->WrongUsage(Say("only root can give files to another user"),
-                               Say("type the command with sudo"));
+    return WrongUsage(Msg("only root can give files to another user"),
+                      Msg("type the command with sudo"));
   }
   setting->owner = *owner;
   return {};
@@ -257,7 +257,7 @@ Status ChooseOwnerOfFiles(Context* context, TakeoverSetting* setting) {
 
 }  // namespace
 
-Result<TakeoverSetting> CompleteOptions(Context* context, TakeoverOptions options) {
+Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, TakeoverOptions options) {
   std::error_code error;
   const auto absolute = [&error](const std::string& path) -> std::string {
     return (std::filesystem::absolute(path, error) / "").lexically_normal().parent_path();
@@ -267,41 +267,42 @@ Result<TakeoverSetting> CompleteOptions(Context* context, TakeoverOptions option
   TakeoverSetting setting{.options = std::move(options)};
   TakeoverOptions& o = setting.options;
   ASSIGN_OR_RETURN(setting.config, ReadTakeoverConfig(o.config_dir));
-  if (context->globals.log.empty()) context->globals.log = setting.config.log;
+  const client::LogHandle handle =
+      given.options().log.empty() ? given.OfLog(setting.config.log) : given;
   if (o.database.empty()) o.database = setting.config.database;
   if (o.owner.empty()) o.owner = setting.config.owner;
   if (o.dir.empty()) o.dir = setting.config.dir;
   if (!o.dir.empty()) o.dir = absolute(o.dir);
   if (!o.database.empty() && !capture::IsPlainSqlName(o.database)) {
-    return context->WrongUsage(Say("--database is not the name of a database"), "");
+    return WrongUsage(Msg("--database is not the name of a database"), Msg());
   }
-  const std::string& here = context->globals.here;
+  const std::string& here = o.here;
   if (o.to.empty() && o.dry_run) o.to = here;
-  if (o.to.empty())
-    return context->WrongUsage(Say("--to is missing"), Say("name this site with --to"));
-  RETURN_IF_ERROR(ChooseOwnerOfFiles(context, &setting));
-  ASSIGN_OR_RETURN(const client::NodeView* const node, context->Site(o.to));
-  o.to = context->selected.at = node->name;
-  if (node->Log(context->log()) == nullptr) {
-    return Status(Code::kNotFound, Say("{} does not hold this log yet", {SiteName(o.to)}),
-                  "kembarctl status");
+  if (o.to.empty()) return WrongUsage(Msg("--to is missing"), Msg("name this site with --to"));
+  RETURN_IF_ERROR(ChooseOwnerOfFiles(&setting));
+  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(o.to));
+  o.to = node->name;
+  setting.handle = handle.At(o.to);
+  if (node->Log(handle.log()) == nullptr) {
+    return Status(Code::kNotFound, Msg("{} does not hold this log yet", {SiteName(o.to)}),
+                  Msg("kembarctl status"));
   }
   if (installed && !here.empty() && !client::IsSame(here, o.to)) {
-    return context->WrongUsage(Say("this server is {}, not {}", {SiteName(here), SiteName(o.to)}),
-                               Say("type the command on the server that takes over"));
+    return WrongUsage(Msg("this server is {}, not {}", {SiteName(here), SiteName(o.to)}),
+                      Msg("type the command on the server that takes over"));
   }
-  for (std::string& site : o.without) site = context->cluster()->NameOf(site);
-  setting.local = ReadLocalAgent(o.config_dir, context->log());
+  for (std::string& site : o.without) site = handle.cluster()->NameOf(site);
+  setting.local = ReadLocalAgent(o.config_dir, handle.log());
   // The service reads only the usual file.
   setting.starts_agent = installed && !o.no_start && HasSystemd() && ::geteuid() == 0;
   return setting;
 }
 
-Result<std::map<std::string, WriterItems>> ReadWriters(Context* context) {
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
+Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
   std::map<std::string, WriterItems> writers;
   for (const v1::SourceStatus& source :
-       MakeLogView(context->cluster()->nodes(), context->log()).sources) {
+       MakeLogView(handle.cluster()->nodes(), handle.log()).sources) {
     if (source.retired()) continue;
     WriterItems& items = writers[source.source()];
     const restore::ListQuery query{.package = kNoPackage,
@@ -315,8 +316,16 @@ Result<std::map<std::string, WriterItems>> ReadWriters(Context* context) {
   return writers;
 }
 
-Status ReadCopyAgain(Context* context, uint64_t index, Survey* survey) {
-  ASSIGN_OR_RETURN(survey->copy, ReadOfficeCopy(context, index));
+Result<uint64_t> NewestIndexAt(const client::LogHandle& handle, const std::string& site) {
+  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(site));
+  const v1::LogStatus* const log = node->Log(handle.log());
+  if (log != nullptr && log->commit_index() > 0) return log->commit_index();
+  return Status(Code::kUnavailable, Msg("{} does not hold this log yet", {SiteName(site)}),
+                Msg("kembarctl status"));
+}
+
+Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* survey) {
+  ASSIGN_OR_RETURN(survey->copy, ReadOfficeCopy(handle, index));
   std::erase_if(survey->copy.files.found.documents, [](const documents::PlacedDocument& placed) {
     return !placed.document.source.empty() &&
            !placed.document.source.starts_with(kDocumentsSources);
@@ -326,15 +335,15 @@ Status ReadCopyAgain(Context* context, uint64_t index, Survey* survey) {
   return {};
 }
 
-Result<Survey> MakeSurvey(Context* context, const TakeoverSetting& setting, uint64_t index,
-                          bool resumed) {
+Result<Survey> MakeSurvey(const TakeoverSetting& setting, uint64_t index, bool resumed) {
+  const client::LogHandle& handle = setting.handle;
   Survey survey;
-  RETURN_IF_ERROR(ReadCopyAgain(context, index, &survey));
-  ASSIGN_OR_RETURN(const auto log, OpenLog(context));
-  ASSIGN_OR_RETURN(const auto writers, ReadWriters(context));
+  RETURN_IF_ERROR(ReadCopyAgain(handle, index, &survey));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
   TakeoverFacts& facts = survey.facts;
-  SurveySites(setting, MakeLogView(context->cluster()->nodes(), context->log()), &facts);
-  SurveyAgent(*context, setting, writers, &facts);
+  SurveySites(setting, MakeLogView(handle.cluster()->nodes(), handle.log()), &facts);
+  SurveyAgent(setting, writers, &facts);
   const FilesCopy& files = survey.copy.files;
   if (!files.sources.empty()) facts.directory = SurveyDirectory(setting, files, resumed);
   if (survey.copy.database) {
@@ -349,7 +358,7 @@ Result<Survey> MakeSurvey(Context* context, const TakeoverSetting& setting, uint
     // A clone has the same system identifier, and two sites may have the same paths.
     const Seat& seat = items.claim->seat;
     const bool same_place = is_database || (facts.directory && seat.place == facts.directory->dir);
-    survey.runs_here = survey.runs_here && seat.host == HostName() && same_place;
+    survey.runs_here = survey.runs_here && seat.host == client::HostName() && same_place;
   }
   return survey;
 }
@@ -365,4 +374,4 @@ documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const Fil
   return ArrangementOf(files, setting.owner, fallback);
 }
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

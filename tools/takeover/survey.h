@@ -15,12 +15,15 @@
 #include "tools/takeover/plan.h"
 #include "tools/takeover/server.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 
 struct TakeoverOptions {
   std::string to;
   std::vector<std::string> without;
   std::string dsn, database, dir, owner, config_dir;
+  std::string as_of, reason;
+  std::string here;  // the node of this server; empty: not known
+  TlsFiles tls;      // of this program
   bool dry_run = false, due = false, no_start = false;
   bool trust_schema = false, accept_loss = false, emergency = false;
 };
@@ -28,16 +31,22 @@ struct TakeoverOptions {
 // The command line, completed by the files of this server.
 struct TakeoverSetting {
   TakeoverOptions options;
+  client::LogHandle handle = {};  // it reads at the site that takes over
   TakeoverConfig config = {};
   LocalAgent local = {};
   std::optional<documents::Owner> owner = {};  // of --owner
   bool starts_agent = false;
+
+  std::string Reason() const { return options.reason.empty() ? "takeover" : options.reason; }
 };
-// Connects, and spells the sites as they do themselves. From then on the log is read at this site.
-Result<TakeoverSetting> CompleteOptions(Context* context, TakeoverOptions options);
+// Connects, and spells the sites as they do themselves.
+Result<TakeoverSetting> CompleteOptions(const client::LogHandle& handle, TakeoverOptions options);
 
 // The writer of each source that is not retired. It needs no primary.
-Result<std::map<std::string, WriterItems>> ReadWriters(Context* context);
+Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& handle);
+
+// The last record that the site has.
+Result<uint64_t> NewestIndexAt(const client::LogHandle& handle, const std::string& site);
 
 struct Survey {
   OfficeCopy copy = {};  // without the attachments of imports
@@ -47,13 +56,12 @@ struct Survey {
 };
 // Looks at the log as of `index`, and at this server. `resumed`: an earlier run has chosen the
 // database and the directory, and what is there now is its work.
-Result<Survey> MakeSurvey(Context* context, const TakeoverSetting& setting, uint64_t index,
-                          bool resumed);
+Result<Survey> MakeSurvey(const TakeoverSetting& setting, uint64_t index, bool resumed);
 // Reads the log again, as of another moment.
-Status ReadCopyAgain(Context* context, uint64_t index, Survey* survey);
+Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* survey);
 
 // Who gets the files of the directory `dir`.
 documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const FilesCopy& files,
                                        const std::string& dir);
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

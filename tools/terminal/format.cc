@@ -101,46 +101,13 @@ struct ProgressLine {
 
 }  // namespace
 
-Language ReaderLanguage() {
-  for (const char* name : {"KEMBAR_LANG", "LC_ALL", "LC_MESSAGES", "LANG"}) {
-    const char* value = std::getenv(name);
-    if (value == nullptr || *value == '\0') continue;
-    return std::string_view(value).starts_with("id") ? Language::kIndonesian : Language::kEnglish;
-  }
-  return Language::kEnglish;
-}
-
-std::string Say(std::string_view english, const std::vector<std::string>& values) {
-  return Fill(Translate(english, ReaderLanguage()), values);
-}
+std::string Say(const Msg& message) { return TextIn(ReaderLanguage(), message, Printable); }
 
 std::string FormatRupiah(std::string_view decimal) {
   return decimal.empty() ? "-" : RupiahText(Printable(decimal), ReaderLanguage());
 }
 
-std::string FormatCount(uint64_t count) {
-  return GroupDigits(std::to_string(count), ReaderLanguage());
-}
-
-std::string PlainNumber(std::string_view text) {
-  if (text.starts_with("Rp")) text.remove_prefix(text.starts_with("Rp ") ? 3 : 2);
-  const size_t first = std::min(text.find_first_of(".,"), text.size());
-  const size_t last = text.find_last_of(".,");
-  std::string sen;
-  const bool only_groups = last != text.npos && first <= 3 && text[first] == text[last] &&
-                           text.size() - last == 4;  // a separator and three digits
-  if (last != text.npos && !only_groups) {
-    sen = "." + std::string(text.substr(last + 1));
-    text = text.substr(0, last);
-  }
-  std::string digits(text);
-  if (first < text.size()) {
-    const Language language = text[first] == ',' ? Language::kEnglish : Language::kIndonesian;
-    std::erase(digits, text[first]);
-    if (GroupDigits(digits, language) != text) return {};
-  }
-  return IsDecimal(digits + sen) ? digits + sen : std::string();
-}
+std::string FormatCount(uint64_t count) { return Say(CountMsg(count)); }
 
 std::string FormatTenths(double value) { return fmt::format("{:.1f}", value); }
 
@@ -229,10 +196,10 @@ std::string ProgressText(const std::string& label, uint64_t done, uint64_t total
   done = std::min(done, total);
   const double share = static_cast<double>(done) / static_cast<double>(total);
   std::string line = fmt::format("{}  {} %  {}", Printable(label), static_cast<int>(share * 100),
-                                 Say("{} of {}", {FormatCount(done), FormatCount(total)}));
+                                 Say("{} of {}", {CountMsg(done), CountMsg(total)}));
   if (done == 0 || done == total) return line;
   const auto left_ms = static_cast<int64_t>(static_cast<double>(elapsed_ms) * (1 - share) / share);
-  return line + "  " + Say("{} left", {DurationText(left_ms + 999, ReaderLanguage())});
+  return line + "  " + Say("{} left", {DurationMsg(left_ms + 999)});
 }
 
 ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms) {
@@ -249,8 +216,8 @@ ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_
   };
 }
 
-ProgressFn ShowProgress(const std::string& label) {
-  return DrawProgress(label, isatty(STDOUT_FILENO) != 0 ? stderr : nullptr, 2'000);
+ProgressFn ShowProgress(const Msg& label) {
+  return DrawProgress(Say(label), isatty(STDOUT_FILENO) != 0 ? stderr : nullptr, 2'000);
 }
 
 }  // namespace kembar

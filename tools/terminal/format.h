@@ -17,24 +17,27 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/text/texts.h"
+#include "node/service/language.h"
+#include "tools/client/audience.h"
 
 namespace kembar {
 
-// Returns Indonesian if KEMBAR_LANG, LC_ALL, LC_MESSAGES or LANG begins with "id"; else English.
-Language ReaderLanguage();
-// Translates the text and fills in the values: Say("{} of {}", {"1", "2"}).
-std::string Say(std::string_view english, const std::vector<std::string>& values = {});
+// A message in the reader's language. Its values go through Printable.
+std::string Say(const Msg& message);
+// The same for Say("{} of {}", {1, 2}). The pattern must be a literal.
+inline std::string Say(const char* pattern, std::initializer_list<Msg::Value> values = {}) {
+  return Say(Msg(pattern, values));
+}
 // Returns the last line of an answer, which says what to do or to type next.
-inline std::string NextText(const std::string& what) { return Say("Next: {}", {what}) + "\n"; }
+inline std::string NextText(const std::string& what) {
+  return Fill(PatternIn(ReaderLanguage(), Words("Next: {}")), {what}) + "\n";
+}
 
 // "1234567890" → "Rp 1,234,567,890"; "" → "-". Fractions (sen) are shown, and never rounded. Text
 // that is not a decimal is returned as by Printable.
 std::string FormatRupiah(std::string_view decimal);
 // 6436 → "6,436".
 std::string FormatCount(uint64_t count);
-// The reverse: "1,285,340.50" and "Rp 1.285.340,50" → "1285340.50". Empty: it is not a number.
-std::string PlainNumber(std::string_view text);
 // 14.34 → "14.3", in every language.
 std::string FormatTenths(double value);
 // Returns "17 Dec 2026 13:56:04 WIB", or only "13:56:04 WIB" for a time of today.
@@ -69,9 +72,8 @@ std::string ProgressText(const std::string& label, uint64_t done, uint64_t total
 // Returns a function that draws the progress on `out`, at most ten times a second, after
 // `delay_ms`. The line is erased when the last copy of the function is destroyed. If `out` is null,
 // nothing is drawn.
-using ProgressFn = std::function<void(uint64_t done, uint64_t total)>;
 ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms);
 // The same on standard error after 2 s, but only if standard output is a terminal.
-ProgressFn ShowProgress(const std::string& label);
+ProgressFn ShowProgress(const Msg& label);
 
 }  // namespace kembar

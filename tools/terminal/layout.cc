@@ -1,18 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/terminal/layout.h"
 
-#include <absl/strings/escaping.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "proto/wire/convert.h"
 #include "replicator/base/check.h"
-#include "replicator/base/utf8.h"
-#include "replicator/log/epoch_history.h"
 #include "tools/terminal/format.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 // The part of `json` at `path`; null if there is none. A format after the path is ignored.
@@ -33,11 +28,12 @@ const Json& At(const Json& json, std::string_view path) {
 std::string AgoText(const Json& value) {
   if (!value.is_number()) return Say("never");
   const auto ms = static_cast<int64_t>(std::max(0.0, value.get<double>()) * 1000);
-  return Say("{} ago", {DurationText(ms, ReaderLanguage())});
+  return Say("{} ago", {DurationMsg(ms)});
 }
 
 std::string PlainText(const Json& value) {
-  if (value.is_boolean()) return Say(value.get<bool>() ? "yes" : "NO");
+  if (value.is_binary()) return Printable(Say(MsgOf(value)));
+  if (value.is_boolean()) return Say(value.get<bool>() ? Msg("yes") : Msg("NO"));
   if (value.is_string()) return Printable(value.get<std::string>());
   if (value.is_number_unsigned()) return FormatCount(value.get<uint64_t>());
   if (value.is_number_float()) return FormatTenths(value.get<double>());
@@ -56,10 +52,15 @@ std::string Text(const Json& json, std::string_view part) {
   if (part.ends_with(":bytes") && value.is_number_unsigned()) {
     return BytesText(value.get<uint64_t>(), ReaderLanguage());
   }
+  if (part.ends_with(":word") && value.is_array()) {
+    std::string words;
+    for (const Json& element : value) words += (words.empty() ? "" : ", ") + Text(element, ":word");
+    return words;
+  }
   if (!value.is_string()) return PlainText(value);
   const std::string text = value.get<std::string>();
   if (part.ends_with(":rupiah")) return FormatRupiah(text);
-  if (part.ends_with(":word")) return Printable(Translate(text, ReaderLanguage()));
+  if (part.ends_with(":word")) return Say(Msg::Finished(text));
   if (!part.ends_with(":time")) return Printable(text);
   const Result<int64_t> time = ParseTime(text);
   return time.ok() ? FormatMoment(*time) : Printable(text);
@@ -73,53 +74,17 @@ bool IsNothing(const Json& value) {
 
 }  // namespace
 
-std::string Dump(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
-
-void SetPayload(const std::string& payload, Json* json) {
-  const bool is_text = IsUtf8(payload);
-  (*json)[is_text ? "payload" : "payload_base64"] = is_text ? payload : absl::Base64Escape(payload);
-}
-
-Json RecordJson(const v1::Record& record) {
-  Json json{{"index", record.index()},
-            {"epoch", EpochNumber(record.epoch())},
-            {"restarts", EpochCount(record.epoch())},
-            {"time", JsonTime(record.time_us())},
-            {"time_us", record.time_us()},
-            {"kind", KindText(record.kind())},
-            {"source", record.source()},
-            {"position", record.position()},
-            {"package", record.package()},
-            {"item", record.item()},
-            {"title", record.title()},
-            {"value", record.value()},
-            {"unit", record.unit()}};
-  if (record.clock_us() != 0) json["clock"] = JsonTime(record.clock_us());
-  for (const std::string& document : record.documents()) json["documents"].push_back(document);
-  SetPayload(record.payload(), &json);
-  json["batch_end"] = record.batch_end();
-  return json;
-}
-
-Layout Line(std::string english) {
-  return [english = std::move(english)](const Json& json) {
-    const std::string text = Translate(english, ReaderLanguage());
-    std::string line;
-    size_t at = 0;
-    for (size_t open = text.find('{'); open != text.npos; open = text.find('{', at)) {
-      const size_t close = text.find('}', open);
-      CHECK(close != text.npos);
-      line += text.substr(at, open - at) + Text(json, text.substr(open + 1, close - open - 1));
-      at = close + 1;
-    }
-    return line + text.substr(at) + "\n";
+Layout Line(const char* pattern) {
+  return [pattern](const Json& json) {
+    return Fill(PatternIn(ReaderLanguage(), pattern), {},
+                [&json](std::string_view part) { return Text(json, part); }) +
+           "\n";
   };
 }
 
-Layout Rows(std::string path, std::string columns) {
-  return [path = std::move(path), columns = std::move(columns)](const Json& json) -> std::string {
+Layout Rows(std::string path, const char* english) {
+  return [path = std::move(path), english](const Json& json) -> std::string {
+    const std::string columns(PatternIn(ReaderLanguage(), english));
     const Json& list = At(json, path);
     if (!list.is_array() || list.empty()) return "";
     std::vector<Cells> rows(list.size() + 1);  // the first one has the headers
@@ -134,7 +99,7 @@ Layout Rows(std::string path, std::string columns) {
         if (amount || At(list[i], part).is_number()) numbers.insert(rows[0].size());
         rows[i + 1].push_back(Text(list[i], part));
       }
-      rows[0].push_back(Say(columns.substr(at, open - at)));
+      rows[0].push_back(columns.substr(at, open - at));
       at = close + std::string_view("} | ").size();
     }
     return TableText(std::move(rows), TerminalWidth(), numbers);
@@ -170,4 +135,6 @@ Layout Fixed(std::string text) {
   return [text = std::move(text)](const Json&) { return text; };
 }
 
-}  // namespace kembar::ctl
+Layout Fixed(const Msg& lines) { return Fixed(Say(lines)); }
+
+}  // namespace kembar::admin

@@ -15,62 +15,33 @@
 //   size:bytes    "14.9 kB"
 //   index:plain   a number without separators, to be copied
 //   list:size     how many elements a list has
-//   state:word    a word of the JSON in the reader's language
+//   state:word    English words that Kembar has stored or sent, in the reader's language
 //
-// Texts and headers are written in English. Those that replicator/text/texts.cc has are shown in
-// the reader's language. All values go through Printable. Tables are cut to the width of the
-// terminal. On a terminal with colours, the verdict at the beginning of a line ("Critical: …") and
-// the commands after "Next:" are marked (format.h, Coloured).
+// Patterns and columns are literals in English, and replicator/text/id.po translates them. So does
+// a message within the value. "{one|many}" follows a number, as in replicator/base/msg.h. All
+// values go through Printable. Tables are cut to the width of the terminal. On a terminal with
+// colours, the verdict at the beginning of a line ("Critical: …") and the commands after "Next:"
+// are marked (format.h, Coloured).
 #pragma once
 
 #include <functional>
-#include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "kembar/v1/record.pb.h"
 #include "replicator/base/status.h"
-#include "replicator/base/time.h"
+#include "tools/json/json.h"
 
-namespace kembar::ctl {
-
-// Keys keep the order in which they were set.
-using Json = nlohmann::ordered_json;
-
-// Returns the JSON text on one line, without a line break. Invalid UTF-8 becomes U+FFFD.
-std::string Dump(const Json& json);
-
-template <class T>
-Json OrNull(const std::optional<T>& value) {
-  return value ? Json(*value) : Json(nullptr);
-}
-
-// Returns a JSON array with the result of `make` for each element.
-template <class Range, class Make>
-Json ListOf(const Range& range, const Make& make) {
-  Json list = Json::array();
-  for (const auto& element : range) list.push_back(std::invoke(make, element));
-  return list;
-}
-
-// Returns `value`, or null if it is not `known`.
-inline Json OrNull(bool known, Json value) { return known ? std::move(value) : Json(); }
-inline Json TimeOrNull(int64_t time_us) { return OrNull(time_us != 0, JsonTime(time_us)); }
-
-// Sets json["payload"] if the bytes are UTF-8 text, otherwise json["payload_base64"].
-void SetPayload(const std::string& payload, Json* json);
-Json RecordJson(const v1::Record& record);
+namespace kembar::admin {
 
 using Layout = std::function<std::string(const Json&)>;
 
 // Prints a line of text, in which "{PATH}" is replaced by that part of the value.
-Layout Line(std::string text);
+Layout Line(const char* pattern);
 
 // Prints a table with a row for each element of the list at `path`, or nothing if it is empty.
 // `columns` gives the header and the path of each column: "SITE {name} | SIZE {bytes:bytes}".
-Layout Rows(std::string path, std::string columns);
-inline Layout Rows(std::string columns) { return Rows("", std::move(columns)); }
+Layout Rows(std::string path, const char* columns);
+inline Layout Rows(const char* columns) { return Rows("", columns); }
 // Applies `layout` to each element of the list at `path`.
 Layout Each(std::string path, Layout layout);
 // Applies `layout` to the whole value, unless the part at `path` is null, false, 0 or empty.
@@ -79,6 +50,8 @@ Layout If(std::string path, Layout layout);
 Layout Stack(std::vector<Layout> layouts);
 // Prints `text` as it is. The caller has translated it and made it printable.
 Layout Fixed(std::string text);
+// The same for a message, whose lines each end with a line break.
+Layout Fixed(const Msg& lines);
 
 // The result of a command. It is printed as JSON or by its layout. A null value is not printed.
 struct Answer {
@@ -88,4 +61,4 @@ struct Answer {
   Status trouble;  // if not OK: printed after the value, and the exit code is 1
 };
 
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -25,9 +25,9 @@
 namespace kembar {
 namespace {
 
-using ctl::Both;
-using ctl::kNow;
-using ctl::LogOf;
+using admin::Both;
+using admin::kNow;
+using admin::LogOf;
 using ::testing::HasSubstr;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
@@ -228,10 +228,10 @@ void ExpectOnPage(const ConditionInfo& info, Alarm alarm,
 }
 
 // `status` begins with the severity, in both languages.
-void ExpectForPeople(const ConditionInfo& info, const ctl::LogView& view) {
+void ExpectForPeople(const ConditionInfo& info, const admin::LogView& view) {
   for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
     setenv("KEMBAR_LANG", language == Language::kEnglish ? "en" : "id", 1);
-    EXPECT_THAT(ctl::StatusText(view), StartsWith(SeverityWord(info.severity, language) + ": "));
+    EXPECT_THAT(admin::StatusText(view), StartsWith(SeverityWord(info.severity, language) + ": "));
   }
 }
 
@@ -239,13 +239,13 @@ void ExpectForPeople(const ConditionInfo& info, const ctl::LogView& view) {
 void ExpectAtKembarctl(const ConditionInfo& info, const Alarm& alarm) {
   std::vector<client::NodeView> nodes = Both();
   ToProto(alarm, "tebo", nodes[1].status.add_alarms());
-  const ctl::LogView view = ctl::MakeLogView(nodes, kLogId);
-  const ctl::Json alarms = ctl::StatusJson(view)["alarms"];
+  const admin::LogView view = admin::MakeLogView(nodes, kLogId);
+  const admin::Json alarms = admin::StatusJson(view)["alarms"];
   ASSERT_THAT(alarms, SizeIs(1));
   EXPECT_EQ(alarms[0]["id"], info.id);
   EXPECT_EQ(alarms[0]["severity"], SeverityName(info.severity));
-  EXPECT_EQ(ctl::WorstOf(view), info.severity);
-  EXPECT_THAT(ctl::CheckLine(view, {}), HasSubstr("tebo: " + AlarmText(alarm)));
+  EXPECT_EQ(admin::WorstOf(view), info.severity);
+  EXPECT_THAT(admin::CheckLine(view, {}), HasSubstr("tebo: " + AlarmText(alarm)));
   ExpectForPeople(info, view);
 }
 
@@ -321,9 +321,9 @@ void ExpectGap(const ConditionInfo& info) {
     LogOf(&view)->clear_proof();
     ToProto(proof, LogOf(&view)->mutable_proof());
   }
-  const ctl::LogView view = ctl::MakeLogView(nodes, kLogId);
-  EXPECT_EQ(ctl::WorstOf(view), info.severity);
-  EXPECT_THAT(ctl::CheckLine(view, {}), HasSubstr(AlarmText(verdict.reasons[0])));
+  const admin::LogView view = admin::MakeLogView(nodes, kLogId);
+  EXPECT_EQ(admin::WorstOf(view), info.severity);
+  EXPECT_THAT(admin::CheckLine(view, {}), HasSubstr(AlarmText(verdict.reasons[0])));
   ExpectForPeople(info, view);
 }
 
@@ -338,7 +338,7 @@ void SetLag(NodeViews* nodes, int64_t ms) {
 }
 
 void LoseMirror(NodeViews* nodes, v1::Mode mode) {
-  nodes->at(0) = ctl::Silent("jambi");
+  nodes->at(0) = admin::Silent("jambi");
   LogOf(&nodes->at(1))->mutable_peers(0)->set_connected(false);
   LogOf(&nodes->at(1))->mutable_control()->mutable_config()->set_mode(mode);
 }
@@ -356,7 +356,7 @@ const std::map<Condition, std::function<void(NodeViews*)>>& CausesAmongNodes() {
        }},
       {Condition::kCertificateRefused,
        [](NodeViews* nodes) {  // the primary's, while its link with the mirror lives on
-         nodes->at(1) = ctl::Silent("tebo");
+         nodes->at(1) = admin::Silent("tebo");
          nodes->at(1).error = Status(Code::kUnavailable, "the certificates do not fit");
        }},
       {Condition::kNeededNodeSilent,
@@ -379,16 +379,16 @@ const std::map<Condition, std::function<void(NodeViews*)>>& CausesAmongNodes() {
 }
 
 void ExpectAmongNodes(const ConditionInfo& info, const std::function<void(NodeViews*)>& cause,
-                      const ctl::Limits& limits = {}) {
+                      const admin::Limits& limits = {}) {
   NodeViews nodes = Both();
-  ASSERT_EQ(ctl::WorstOf(ctl::MakeLogView(nodes, kLogId)), Severity::kOk);
+  ASSERT_EQ(admin::WorstOf(admin::MakeLogView(nodes, kLogId)), Severity::kOk);
   cause(&nodes);
-  const ctl::LogView view = ctl::MakeLogView(nodes, kLogId, limits);
-  EXPECT_EQ(ctl::WorstOf(view), info.severity);
+  const admin::LogView view = admin::MakeLogView(nodes, kLogId, limits);
+  EXPECT_EQ(admin::WorstOf(view), info.severity);
   ExpectForPeople(info, view);
   const std::string sentence(info.sentence.english);
   const std::string words = sentence.substr(sentence.rfind('}') + 1);  // after the last value
-  EXPECT_THAT(ctl::CheckLine(view, {}), HasSubstr(words));
+  EXPECT_THAT(admin::CheckLine(view, {}), HasSubstr(words));
 }
 
 // ---- What an agent sees ------------------------------------------------------------------------

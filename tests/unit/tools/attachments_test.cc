@@ -42,7 +42,7 @@ class Attachments : public ::testing::Test {
                      std::string(kContractsHeader) + "paket/1,J,U,5,PL,CV,027/SPK,2019-08-05,,\"" +
                          attachments + "\"\n");
     file.path = folder_ + "/csv/m.csv";
-    ctl::DescribeAttachments(&file);
+    admin::DescribeAttachments(&file);
     return file;
   }
 
@@ -53,7 +53,7 @@ TEST_F(Attachments, StandBesideTheFileOrBelow) {
   for (const char* name : {"ba.pdf", "./ba.pdf", "scan/spk.pdf", "scan//spk.pdf"}) {
     const ImportFile file = Described(name);
     ASSERT_EQ(file.drafts.size(), 1U) << name;
-    const ctl::Json attachment = ctl::Json::parse(file.drafts[0].payload)["attachments"][0];
+    const admin::Json attachment = admin::Json::parse(file.drafts[0].payload)["attachments"][0];
     EXPECT_EQ(attachment["name"], name);
     EXPECT_THAT(attachment["path"].get<std::string>(),
                 ::testing::StartsWith("manual/paket/1/027%252FSPK/"));

@@ -5,7 +5,7 @@
 
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using ::testing::ElementsAre;
@@ -57,4 +57,4 @@ TEST(Audit, WhatCannotBeReadIsATrouble) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

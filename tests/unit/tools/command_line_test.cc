@@ -8,7 +8,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/recover/cut.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using ::testing::HasSubstr;
@@ -191,4 +191,4 @@ TEST(JsonText, PayloadsKeepEveryByte) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

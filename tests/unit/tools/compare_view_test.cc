@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using restore::CompareReport;
@@ -95,4 +95,4 @@ TEST(CompareViewTest, TablesThatTheLogDoesNotHaveAreNamed) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

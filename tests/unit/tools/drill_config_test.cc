@@ -8,7 +8,7 @@
 
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using ::testing::HasSubstr;
@@ -34,4 +34,4 @@ TEST(DrillConfig, AQuestionWithoutSqlIsRefusedWithItsLine) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using ::testing::ElementsAre;
@@ -60,4 +60,4 @@ TEST(ImportSource, IsTheSameForTheSameFile) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -9,7 +9,7 @@
 
 #include "node/service/listener.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr char kCode[] = "7KQP-2MXD-9RTE";
@@ -48,4 +48,4 @@ TEST(Join, RefusesASecondSiteOfTheSameNameAndWaitsOn) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -8,7 +8,7 @@
 
 #include "tools/terminal/format.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 const Json kValue = Json::parse(R"({
@@ -61,4 +61,4 @@ TEST(Layout, PartsThatAreNothingAreLeftOut) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

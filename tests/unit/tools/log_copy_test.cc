@@ -13,7 +13,7 @@
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 namespace fs = std::filesystem;
@@ -203,4 +203,4 @@ TEST_F(LogCopyTest, DamageIsFound) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

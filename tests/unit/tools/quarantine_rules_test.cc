@@ -7,7 +7,7 @@
 
 #include "replicator/base/digest.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 constexpr uint64_t kPartedAt = 10;
@@ -82,4 +82,4 @@ TEST(Quarantine, ACaptureThatWentOnHasSaidEverything) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -8,7 +8,7 @@
 #include "tools/site/postgres_plan.h"
 #include "tools/site/site_files.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using ::testing::ElementsAre;
@@ -180,4 +180,4 @@ TEST(SupportFilter, KeepsOnlyHarmlessValuesOfAConfiguration) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,7 +10,7 @@
 #include "proto/wire/convert.h"
 #include "tests/unit/tools/node_views.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using ::testing::HasSubstr;
@@ -167,4 +167,4 @@ TEST_F(StatusTextTest, AnotherAlarmIsTheVerdictWithItsAdvice) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

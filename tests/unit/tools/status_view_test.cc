@@ -8,7 +8,7 @@
 #include "proto/wire/convert.h"
 #include "tests/unit/tools/node_views.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using ::testing::HasSubstr;
@@ -265,4 +265,4 @@ TEST(LogView, ShowsPackagesByState) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -10,7 +10,7 @@
 #include "tools/takeover/plan.h"
 #include "tools/takeover/roles.h"
 
-namespace kembar::ctl {
+namespace kembar::admin {
 namespace {
 
 using ::testing::ElementsAre, ::testing::HasSubstr, ::testing::IsEmpty;
@@ -139,4 +139,4 @@ TEST(TakeoverJournal, CountsUntilTheSourceMovesOn) {
 }
 
 }  // namespace
-}  // namespace kembar::ctl
+}  // namespace kembar::admin

@@ -52,7 +52,7 @@ std::vector<capture::ValueView> ValuesOf(const postgres::Tuple& row) {
 }
 
 // Only Capturer::OnChange sees this error.
-Status Unusable() { return {Code::kCorrupt, "the change cannot be recorded"}; }
+Status Unusable() { return {Code::kCorrupt, Msg("the change cannot be recorded")}; }
 
 }  // namespace
 
@@ -146,7 +146,8 @@ Status Capturer::Handle(const postgres::PgMessage& message) {
     return {};
   }
   if (std::holds_alternative<postgres::OtherMessage>(message)) return {};
-  if (!batches_->in_transaction) return {Code::kCorrupt, "a change is outside of a transaction"};
+  if (!batches_->in_transaction)
+    return {Code::kCorrupt, Msg("a change is outside of a transaction")};
   if (const auto* commit = std::get_if<postgres::CommitMessage>(&message)) return OnCommit(*commit);
   // If a batch ends in the middle of this change, its marker does not count the change. So a
   // session that resumes there makes the whole change again.
@@ -160,13 +161,13 @@ Status Capturer::Handle(const postgres::PgMessage& message) {
 Status Capturer::VerifyResent() const {
   if (!expects_resent_) return {};
   return {Code::kDiverged,
-          "the server does not have transaction " + std::to_string(batches_->ended.xid) + " at " +
-              capture::FormatLsn(batches_->ended.lsn) + ", which the log holds",
-          "was the server restored from an old copy?"};
+          Msg("the server does not have transaction {} at {}, which the log holds",
+              {batches_->ended.xid, capture::FormatLsn(batches_->ended.lsn)}),
+          Msg("was the server restored from an old copy?")};
 }
 
 Status Capturer::OnBegin(const postgres::BeginMessage& begin) {
-  if (batches_->in_transaction) return {Code::kCorrupt, "a transaction begins inside another"};
+  if (batches_->in_transaction) return {Code::kCorrupt, Msg("a transaction begins inside another")};
   batches_->in_transaction = true;
   changes_ = skip_changes_ = 0;
   // A transaction's end LSN is known only at its commit, so compare where its commit record begins.
@@ -208,7 +209,7 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   const auto found = relations_.find(id);
   if (found == relations_.end()) {
     return {Code::kCorrupt,
-            "a change of relation " + std::to_string(id) + ", which the server did not describe"};
+            Msg("a change of relation {}, which the server did not describe", {id})};
   }
   Relation& relation = found->second;
   if (!relation.captured) return {};

@@ -9,6 +9,7 @@
 
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/msg.h"
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/restore/sql.h"
@@ -39,14 +40,17 @@ std::string WhyRefused(const postgres::TableInfo& table, int version) {
   const capture::TableShape& shape = table.shape;
   for (const capture::Column& column : shape.columns) {
     const bool key = restore::Contains(shape.key, column.name);
-    if (column.generated && key) return "its key has the generated column " + column.name;
+    if (column.generated && key)
+      return Msg("its key has the generated column {}", {column.name}).English();
   }
   const bool by_key = table.replica_identity == 'd' || table.replica_identity == 'i';
   if (by_key && !shape.key.empty()) return "";
   const auto generated = std::ranges::find(shape.columns, true, &capture::Column::generated);
   if (version >= kVersionGeneratedIdentity && generated != shape.columns.end()) {
-    return "it has the generated column " + generated->name +
-           ", so REPLICA IDENTITY FULL would make its updates fail";
+    return Msg("it has the generated column {}, so REPLICA IDENTITY FULL would make its updates "
+               "fail",
+               {generated->name})
+        .English();
   }
   return table.replica_identity == 'f' ? "" : kNoIdentity;
 }
@@ -108,22 +112,22 @@ Status Database::Connect() {
       connection_->Query("SELECT current_setting('wal_level'), rolreplication OR rolsuper, "
                          "current_user, pg_catalog.pg_is_in_recovery() "
                          "FROM pg_catalog.pg_roles WHERE rolname = current_user"));
-  if (rows.empty()) return Status(Code::kInvalid, where + ": the role is not in pg_roles");
+  if (rows.empty()) return Status(Code::kInvalid, Msg("{}: the role is not in pg_roles", {where}));
   const std::vector<Value>& row = rows[0];
   if (row[3] == "t") {
-    return Status(Code::kUnavailable, where + ": the server is a standby",
-                  "capture from the primary server");
+    return Status(Code::kUnavailable, Msg("{}: the server is a standby", {where}),
+                  Msg("capture from the primary server"));
   }
   if (row[0] != "logical") {
-    return Status(Code::kInvalid, where + ": wal_level is " + Text(row[0]) + ", not logical",
-                  "sudo -u postgres psql -c \"ALTER SYSTEM SET wal_level = logical\" && "
-                  "sudo systemctl restart " +
-                      HostSystem().PostgresService(connection_->server_version() / 10000));
+    return Status(Code::kInvalid, Msg("{}: wal_level is {}, not logical", {where, Text(row[0])}),
+                  Msg("sudo -u postgres psql -c \"ALTER SYSTEM SET wal_level = logical\" && sudo "
+                      "systemctl restart {}",
+                      {HostSystem().PostgresService(connection_->server_version() / 10000)}));
   }
   if (row[1] != "t") {
-    return Status(Code::kInvalid, where + ": role " + Text(row[2]) + " may not replicate",
-                  "sudo -u postgres psql -c " +
-                      ShellWord("ALTER ROLE " + QuoteIdent(Text(row[2])) + " REPLICATION"));
+    return Status(Code::kInvalid, Msg("{}: role {} may not replicate", {where, Text(row[2])}),
+                  Msg("sudo -u postgres psql -c {}",
+                      {ShellWord("ALTER ROLE " + QuoteIdent(Text(row[2])) + " REPLICATION")}));
   }
   return {};
 }
@@ -151,10 +155,10 @@ Status Database::CheckKeys() {
   ASSIGN_OR_RETURN(const Inventory tables, ReadInventory(connection(), config_));
   if (tables.without_identity.empty()) return {};
   return {Code::kInvalid,
-          "tables without a primary key can't be captured as they are: " +
-              NamesText(tables.without_identity),
-          "set postgres.set_replica_identity = true (the agent then runs ALTER TABLE … REPLICA "
-          "IDENTITY FULL), or name them in postgres.exclude"};
+          Msg("tables without a primary key can't be captured as they are: {}",
+              {NamesText(tables.without_identity)}),
+          Msg("set postgres.set_replica_identity = true (the agent then runs ALTER TABLE … REPLICA "
+              "IDENTITY FULL), or name them in postgres.exclude")};
 }
 
 Status Database::CheckNotEmptied() {
@@ -166,9 +170,10 @@ Status Database::CheckNotEmptied() {
           "LIMIT 1",
           {config_.publication}));
   if (filled) return {};
-  return {Code::kPrecondition,
-          connection_->where() + ": the database is empty now, so the log keeps what it has",
-          "load its data, and the agent goes on; or start once with --accept-new-database"};
+  return {
+      Code::kPrecondition,
+      Msg("{}: the database is empty now, so the log keeps what it has", {connection_->where()}),
+      Msg("load its data, and the agent goes on; or start once with --accept-new-database")};
 }
 
 // Everybody may see the name of a session and its locks, but not its statement. A session holds a
@@ -186,9 +191,9 @@ Status Database::CheckNoReload() {
     for (const std::vector<Value>& row : sessions) {
       if (row[1] == "psql" && (row[2] != "t" || ++seen_busy[Text(row[0])] < 2)) continue;
       return {Code::kUnavailable,
-              connection_->where() + ": session " + Text(row[0]) + " of " + Text(row[1]) +
-                  " may be loading a dump",
-              "the agent goes on when it has ended"};
+              Msg("{}: session {} of {} may be loading a dump",
+                  {connection_->where(), Text(row[0]), Text(row[1])}),
+              Msg("the agent goes on when it has ended")};
     }
     RETURN_IF_ERROR(connection_->Execute("SELECT pg_sleep(0.1)"));
   }
@@ -255,7 +260,7 @@ Result<Inventory> Database::PrepareTables() {
   ASSIGN_OR_RETURN(const Publication publication, ReadPublication(/*ours=*/true));
   if (publication == Publication::kMissing) {
     // A reload of the database begins like this. The next session finds out.
-    return Status(Code::kUnavailable, "publication " + config_.publication + " was dropped");
+    return Status(Code::kUnavailable, Msg("publication {} was dropped", {config_.publication}));
   }
   ASSIGN_OR_RETURN(Inventory inventory, ReadInventory(connection(), config_));
   if (!inventory.without_identity.empty() && config_.set_replica_identity) {
@@ -284,9 +289,9 @@ Result<Database::Publication> Database::ReadPublication(bool ours) {
   if (!all_tables && found[0][1] == "t") return Publication::kRight;
   if (ours) return all_tables ? Publication::kAllTables : Publication::kWrongOptions;
   return Status(Code::kInvalid,
-                connection_->where() + ": publication " + config_.publication +
-                    " is not ours: it is for all tables, or leaves changes out",
-                "drop it, or set postgres.publication to another name");
+                Msg("{}: publication {} is not ours: it is for all tables, or leaves changes out",
+                    {connection_->where(), config_.publication}),
+                Msg("drop it, or set postgres.publication to another name"));
 }
 
 // After a change of the options, all tables are read again, because ReadInventory notices it.
@@ -303,7 +308,7 @@ Status Database::PreparePublication(bool ours) {
     RETURN_IF_ERROR(connection_->Execute("DROP PUBLICATION " + name));
   }
   const Status status = connection_->Execute("CREATE PUBLICATION " + name);
-  return status.Prepend("create publication " + config_.publication);
+  return status.Prepend(Msg("create publication {}", {config_.publication}));
 }
 
 Status Database::RepeatCorrection() {
@@ -398,15 +403,16 @@ Result<Value> Database::UseCanary(const std::string& sql,
             " AND NOT EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid)"
             " AND NOT EXISTS (SELECT FROM pg_statistic_ext WHERE stxrelid = c.oid)"));
     if (plain) return connection_->QueryValue(sql, parameters);
-    return Status(Code::kDenied,
-                  "somebody has changed the table kembar.canary: drop it, and restart the agent");
+    return Status(
+        Code::kDenied,
+        Msg("somebody has changed the table kembar.canary: drop it, and restart the agent"));
   };
   Result<Value> result = use();
   const std::string sqlstate = connection_->sqlstate();
   RETURN_IF_ERROR(connection_->Execute(result.ok() ? "COMMIT" : "ROLLBACK"));
-  if (sqlstate == "55P03") return Status(Code::kTimeout, result.status().message());
+  if (sqlstate == "55P03") return Status(Code::kTimeout, result.status().what());
   if (sqlstate.starts_with("42") || sqlstate == "3F000") {
-    return Status(Code::kDenied, result.status().message());
+    return Status(Code::kDenied, result.status().what());
   }
   return result;
 }
@@ -442,18 +448,21 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
   if (rows.empty()) return std::optional<SlotState>();
   const std::vector<Value>& row = rows[0];
   if (row[0] != "t") {
-    return Status(Code::kInvalid,
-                  connection_->where() + ": slot " + config_.slot + " is not ours: it belongs to " +
-                      (row[6] ? "another plugin or another database (" + *row[6] + ")"
-                              : "a physical standby"),
-                  "if nothing reads it any more: " + DropSlotCommand(config_.slot) +
-                      "; otherwise set postgres.slot to another name");
+    return Status(
+        Code::kInvalid,
+        Msg("{}: slot {} is not ours: it belongs to {}",
+            {connection_->where(), config_.slot,
+             row[6] ? Msg("another plugin or another database ({})", {*row[6]})
+                    : Msg("a physical standby")}),
+        Msg("if nothing reads it any more: {}; otherwise set postgres.slot to another name",
+            {DropSlotCommand(config_.slot)}));
   }
   SlotState state{.confirmed = LsnOf(row[2]),
                   .written = LsnOf(row[3]),
                   .synchronous = NamesStandby(Text(row[5]), config_.application_name)};
   if (row[1] == "lost" || !row[4]) {
-    state.why_lost = "the server has removed WAL that it needs (max_slot_wal_keep_size)";
+    state.why_lost =
+        Msg("the server has removed WAL that it needs (max_slot_wal_keep_size)").English();
   }
   return std::optional<SlotState>(std::move(state));
 }

@@ -23,9 +23,9 @@ using capture::Lsn;
 // From this version on, a generated column in a replica identity makes updates and deletes fail.
 inline constexpr int kVersionGeneratedIdentity = 180'000;
 // The command that lets commits return without this agent.
-inline constexpr char kReleaseCommits[] =
+inline constexpr Words kReleaseCommits(
     "sudo -u postgres psql -c \"ALTER SYSTEM SET synchronous_standby_names = ''\" -c "
-    "'SELECT pg_reload_conf()'";
+    "'SELECT pg_reload_conf()'");
 
 // Lists the tables to capture, and those that cannot be captured.
 struct Inventory {

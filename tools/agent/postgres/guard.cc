@@ -143,7 +143,7 @@ Status NoteGivenUp(Connection* connection, const PostgresConfig& config, const s
 
 Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const KembarSlot& slot,
                   ServerFacts* facts) {
-  RETURN_IF_ERROR(DropKembarSlot(connection, slot).Prepend("give up slot " + slot.name));
+  RETURN_IF_ERROR(DropKembarSlot(connection, slot).Prepend(Msg("give up slot {}", {slot.name})));
   std::erase_if(facts->slots, [&](const KembarSlot& one) { return one.name == slot.name; });
   facts->given_up = fmt::format("{} kept {} MiB of WAL at {}", slot.name, slot.retained_bytes >> 20,
                                 JsonTime(WallUs()));
@@ -304,11 +304,11 @@ Status GuardOnce(const AgentConfig& config) {
   for (const KembarSlot& slot : facts.slots) {
     if ((!slot.own && slot.active) || !FillsDisk(slot, facts, source)) continue;
     return {Code::kFull,
-            "the WAL of slot " + slot.name +
-                " fills the server's disk, but the slot stays, because " +
-                (source.guard ? "commits may wait for it" : "postgres.guard is false"),
-            "make room on that disk; or to give up the slot: " +
-                std::string(source.guard ? kReleaseCommits : "set postgres.guard = true")};
+            Msg("the WAL of slot {} fills the server's disk, but the slot stays, because {}",
+                {slot.name,
+                 source.guard ? Msg("commits may wait for it") : Msg("postgres.guard is false")}),
+            Msg("make room on that disk; or to give up the slot: {}",
+                {source.guard ? Msg(kReleaseCommits) : Msg("set postgres.guard = true")})};
   }
   return {};
 }

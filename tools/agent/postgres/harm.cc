@@ -7,6 +7,7 @@
 #include <cctype>
 #include <sstream>
 
+#include "replicator/base/msg.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -41,8 +42,9 @@ std::vector<std::string> StandbyNames(std::string_view text) {
 std::string WholeMiB(uint64_t bytes) { return std::to_string(bytes >> 20); }
 
 std::string WhyCommitsWait(const ServerFacts& facts) {
-  if (!facts.lock.empty()) return "its stream waits for a lock on " + facts.lock;
-  return facts.streams ? "it does not confirm them" : "it does not read its slot";
+  if (!facts.lock.empty()) return Msg("its stream waits for a lock on {}", {facts.lock}).English();
+  return facts.streams ? Msg("it does not confirm them").English()
+                       : Msg("it does not read its slot").English();
 }
 
 bool IsAtOrBelow(const std::string& path, const std::string& directory) {

@@ -28,17 +28,19 @@ Status CheckSameDatabase(const std::string& source, const postgres::SystemIdenti
   };
   if (text(known) != text(server)) {
     return {Code::kInvalid,
-            "the log holds another database under the name " + source + ": " + text(known) +
-                "; this is " + text(server),
-            "give this one another postgres.name; or type kembarctl source move " + source +
-                ", or start once with --accept-new-database: the log then becomes equal to this "
-                "one, and its history stays"};
+            Msg("the log holds another database under the name {}: {}; this is {}",
+                {source, text(known), text(server)}),
+            Msg("give this one another postgres.name; or type kembarctl source move {}, or start "
+                "once with --accept-new-database: the log then becomes equal to this one, and its "
+                "history stays",
+                {source})};
   }
   if (server.timeline >= known.timeline) return {};
-  return {Code::kPrecondition,
-          "this server is on timeline " + std::to_string(server.timeline) + ", and the log is on " +
-              std::to_string(known.timeline) + ": another server took over from it",
-          "point postgres.dsn at it, or keep this one: --accept-new-database"};
+  return {
+      Code::kPrecondition,
+      Msg("this server is on timeline {}, and the log is on {}: another server took over from it",
+          {server.timeline, known.timeline}),
+      Msg("point postgres.dsn at it, or keep this one: --accept-new-database")};
 }
 
 }  // namespace kembar::agent

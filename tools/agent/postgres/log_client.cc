@@ -57,9 +57,9 @@ Result<LogStanding> LogClient::Standing() {
   if (record.source() != source_ ||
       (kind != ItemKind::kTransaction && kind != ItemKind::kTransactionPart)) {
     return Status(Code::kCorrupt,
-                  "the last record of source " + source_ + ", at index " +
-                      std::to_string(last.index()) + " of log " + log() + ", is not a marker",
-                  "does something else append under this name? give the source another name");
+                  Msg("the last record of source {}, at index {} of log {}, is not a marker",
+                      {source_, last.index(), log()}),
+                  Msg("does something else append under this name? give the source another name"));
   }
   ASSIGN_OR_RETURN(standing.marker, capture::DecodeMarker(record.payload()));
   return standing;
@@ -72,7 +72,8 @@ Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool 
   while (true) {
     ASSIGN_OR_RETURN(LogStanding standing, Standing());
     if (standing.position >= seen + kSessionPositions) {
-      return Status(Code::kUnavailable, "another session of source " + source_ + " has just begun");
+      return Status(Code::kUnavailable,
+                    Msg("another session of source {} has just begun", {source_}));
     }
     if (discontinued) {
       standing.marker.xid = 0;
@@ -92,7 +93,7 @@ Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool 
     }
     // A batch of the previous session is in the log but not committed yet. Ask again.
     if (appended.status().code() != Code::kGap || !backoff.Wait(deadline)) {
-      return appended.status().Prepend("begin a session of source " + source_);
+      return appended.status().Prepend(Msg("begin a session of source {}", {source_}));
     }
   }
 }
@@ -146,9 +147,10 @@ Status LogClient::CheckOnlyDatabase() {
     const bool other = source.starts_with(kDatabaseSources) && source != source_;
     if (!other || last.second == ItemKind::kRetired) continue;
     return {Code::kInvalid,
-            "log " + log() + " already holds the database " + source + ", and a log holds one",
-            "create another log for " + source_ + " (kembarctl log create). If the capture of " +
-                source + " has ended for good: kembarctl source retire " + ShellWord(source)};
+            Msg("log {} already holds the database {}, and a log holds one", {log(), source}),
+            Msg("create another log for {} (kembarctl log create). If the capture of {} has ended "
+                "for good: kembarctl source retire {}",
+                {source_, source, ShellWord(source)})};
   }
   return {};
 }
@@ -168,7 +170,7 @@ LogWriter::LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* 
   thread_ = std::jthread([this, source = log.source_, standing](const std::stop_token& stop) {
     const Status ended = Write(stop, source, standing.position);
     const MutexLock lock(&mutex_);
-    progress_.status = ended.Prepend("write to the log");
+    progress_.status = ended.Prepend(Msg("write to the log"));
     wakeup_->Wake();
   });
 }
@@ -207,9 +209,9 @@ Status LogWriter::Write(const std::stop_token& stop, const std::string& source, 
   RETURN_IF_ERROR(appender_.Start());
   if (appender_.last_position() != position) {
     return {Code::kGap,
-            "source " + source + " is at position " + std::to_string(appender_.last_position()) +
-                ", not at " + std::to_string(position),
-            "does another agent run under the same name?"};
+            Msg("source {} is at position {}, not at {}",
+                {source, appender_.last_position(), position}),
+            Msg("does another agent run under the same name?")};
   }
   const auto has_batches = [&] {
     const MutexLock lock(&mutex_);

@@ -106,7 +106,7 @@ class TableReconciler {
     // A migration after the snapshot has dropped or renamed the table, a column or the schema.
     const std::string& sqlstate = job_.snapshot->sqlstate();
     if (sqlstate == "42P01" || sqlstate == "42703" || sqlstate == "3F000") {
-      difference_.failure = {Code::kUnavailable, "it was changed after the snapshot"};
+      difference_.failure = {Code::kUnavailable, Msg("it was changed after the snapshot")};
     }
     return job_.snapshot->Execute("ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table");
   }
@@ -116,7 +116,7 @@ class TableReconciler {
     RETURN_IF_ERROR(job_.snapshot->Execute("LOCK TABLE ONLY " + name + " IN ACCESS SHARE MODE"));
     ASSIGN_OR_RETURN(const std::set<uint32_t> rewritten, postgres::ListRewritten(job_.snapshot));
     if (!rewritten.contains(table.oid)) return {};
-    return {Code::kUnavailable, "it was rewritten after the snapshot"};
+    return {Code::kUnavailable, Msg("it was rewritten after the snapshot")};
   }
 
   // Writes the row if the log lacks it or has it differently, and removes it from known_.
@@ -214,8 +214,8 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
   std::vector<TableDifference> differences;
   for (const auto& [rank, table] : by_rank) {
     const TableName& name = table->shape.name;
-    ASSIGN_OR_RETURN(differences.emplace_back(),
-                     TableReconciler(job, name).Run(table).Prepend("reconcile " + name.Display()));
+    ASSIGN_OR_RETURN(differences.emplace_back(), TableReconciler(job, name).Run(table).Prepend(
+                                                     Msg("reconcile {}", {name.Display()})));
     const bool changed = differences.back().failure.ok() ? job.state->Record(table->shape)
                                                          : job.state->MarkPending(table->shape);
     if (changed) RETURN_IF_ERROR(job.batches->AddChange(TableDraft(job.state->tables.at(name))));

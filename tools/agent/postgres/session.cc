@@ -133,7 +133,7 @@ Status Session::Handle(const postgres::PgMessage& message) {
 Status Session::Tick() {
   RETURN_IF_ERROR(CheckStillWriter());
   RETURN_IF_ERROR(writer_->progress().status);
-  if (stop_.stop_requested()) return Status(Code::kCancelled, "stopping");
+  if (stop_.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
   return Feedback(false);
 }
 

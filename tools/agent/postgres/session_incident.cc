@@ -50,11 +50,12 @@ Result<LackingRows> FindLackingRows(const incidents::Inquiry& inquiry, const Pos
 
 Status WaitsForPerson(const Incident& incident) {
   return {Code::kPrecondition,
-          "nothing is recorded, because the database was " +
-              std::string(incident.kind == IncidentKind::kSetBack ? "set back" : "made anew") +
-              " (incident " + incident.id + ")",
-          "restore it with --as-of last-good; or keep it as it is: kembarctl incident close " +
-              incident.id + " --reason TEXT, or start once with --accept-new-database"};
+          Msg("nothing is recorded, because the database was {} (incident {})",
+              {incident.kind == IncidentKind::kSetBack ? Msg("set back") : Msg("made anew"),
+               incident.id}),
+          Msg("restore it with --as-of last-good; or keep it as it is: kembarctl incident close {} "
+              "--reason TEXT, or start once with --accept-new-database",
+              {incident.id})};
 }
 
 // What the log says about this source's incidents, and a way to add to it.
@@ -66,7 +67,7 @@ struct IncidentRecords {
     cluster.LookOnlyFor(log);
     RETURN_IF_ERROR(cluster.Refresh());
     const client::NodeView* const primary = cluster.Primary(log);
-    if (primary == nullptr) return {Code::kUnavailable, "log " + log + " has no primary"};
+    if (primary == nullptr) return {Code::kUnavailable, Msg("log {} has no primary", {log})};
     inquiry = {cluster.Stubs(primary->address), log};
     newest = primary->Log(log)->commit_index();
     ASSIGN_OR_RETURN(book, client::ReadIncidentBook(inquiry.node.get(), log, {}));

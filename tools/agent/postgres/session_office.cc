@@ -27,7 +27,7 @@ Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connect
           " coalesce(j->>'daticulocale', j->>'datlocale') END, (SELECT sum(relpages::bigint)"
           " * current_setting('block_size')::int FROM pg_class)"
           " FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()"));
-  if (rows.empty()) return Status(Code::kUnavailable, connection->where() + " was dropped");
+  if (rows.empty()) return Status(Code::kUnavailable, Msg("{} was dropped", {connection->where()}));
   const std::vector<postgres::Value>& row = rows[0];
   capture::DatabaseOffice office{.version = connection->server_version(),
                                  .name = Text(row[0]),

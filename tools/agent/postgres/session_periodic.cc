@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "node/service/clock.h"
+#include "replicator/base/msg.h"
 #include "replicator/schema/limits.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/agent/postgres/session.h"
@@ -53,8 +54,9 @@ LogWriter::Progress Session::CountAcknowledged() {
 Status Session::PollServer() {
   const int64_t now_us = WallUs();
   ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
-  const std::string lost = slot ? slot->why_lost : "it is gone";
-  if (!lost.empty()) return {Code::kUnavailable, "slot " + postgres_.slot + " is lost: " + lost};
+  const std::string lost = slot ? slot->why_lost : Msg("it is gone").English();
+  if (!lost.empty())
+    return {Code::kUnavailable, Msg("slot {} is lost: {}", {postgres_.slot, lost})};
   stats_.slot = *slot;
   stats_.server_seen_us = now_us;
   const LogWriter::Progress log = CountAcknowledged();
@@ -105,15 +107,19 @@ void Session::ListNotCaptured() {
     add(table.Display(), failure.why.message(), failure.why.code() == Code::kUnavailable);
   }
   for (const postgres::TableInfo& table : inventory_.Unpublished()) {
-    add(table.shape.name.Display(), "an open transaction keeps it out of the publication", true);
+    add(table.shape.name.Display(),
+        Msg("an open transaction keeps it out of the publication").English(), true);
   }
-  for (const TableName& table : state_.pending) add(table.Display(), "it is not copied yet", true);
+  for (const TableName& table : state_.pending)
+    add(table.Display(), Msg("it is not copied yet").English(), true);
   for (const auto& [table, why] : inventory_.refused) add(table.Display(), why, false);
   for (const auto& [sequence, table] : refused_sequences_) {
-    add(table.Display(), "no right to read sequence " + sequence.Display(), false);
+    add(table.Display(), Msg("no right to read sequence {}", {sequence.Display()}).English(),
+        false);
   }
   if (refused_objects_.empty()) return;
-  add("large objects", "no right to read " + restore::NamesText(refused_objects_), false);
+  add(Msg("large objects").English(),
+      Msg("no right to read {}", {restore::NamesText(refused_objects_)}).English(), false);
 }
 
 // Switches the canary on, or off because of the error.
@@ -316,7 +322,7 @@ Status Session::OneLargeObject(const std::string& oid, std::map<std::string, Dig
     }
     RETURN_IF_ERROR(hex.status());
     const std::optional<std::string> bytes = FromHex(Text(*hex));
-    if (!bytes) return {Code::kCorrupt, "bytea is not in hex form"};
+    if (!bytes) return {Code::kCorrupt, Msg("bytea is not in hex form")};
     if (bytes->empty() && part > 0) return {};
     const std::string item = LargeObjectItem(number, part);
     const auto before = known->extract(item);

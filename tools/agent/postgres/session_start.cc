@@ -184,7 +184,7 @@ Status Session::AwaitReload() {
   if (!filled.ok() || (publication == Database::Publication::kMissing && !*slot)) {
     Suspect(IncidentKind::kMadeAnew);
   }
-  if (!filled.ok()) RETURN_IF_ERROR(AwaitPerson().Prepend(filled.message()));
+  if (!filled.ok()) RETURN_IF_ERROR(AwaitPerson().Prepend(filled.what()));
   if (!context_->first.accept_new_database) RETURN_IF_ERROR(filled);
   RETURN_IF_ERROR(database_.CheckNoReload());
   context_->may_be_reloaded = false;
@@ -200,7 +200,7 @@ Status Session::LoadLog() {
   for (const auto& [name, shape] : state_.tables) state_.packages.Learn(shape);
   const auto note_attachment = [this](const restore::Version& version) {
     state_.attachments.NoteItem(version.item, version.sha256);
-    return stop_.stop_requested() ? Status(Code::kCancelled, "stopping") : Status::Ok();
+    return stop_.stop_requested() ? Status(Code::kCancelled, Msg("stopping")) : Status::Ok();
   };
   RETURN_IF_ERROR(
       log_.List({.package = kNoPackage, .item_prefix = kAttachmentPrefix}, note_attachment));
@@ -217,7 +217,7 @@ Status Session::LoadLog() {
       uint64_t& count = state_.keyless[name.table][key->digest];
       count = std::max(count, key->n);
     }
-    return stop_.stop_requested() ? Status(Code::kCancelled, "stopping") : Status::Ok();
+    return stop_.stop_requested() ? Status(Code::kCancelled, Msg("stopping")) : Status::Ok();
   };
   RETURN_IF_ERROR(log_.List({.item_prefix = kRowPrefix}, each));
   if (!rewrite_packages_)
@@ -277,16 +277,18 @@ Status Session::PrepareSlot(const Marker& logged) {
   const Result<std::optional<SlotState>> found = database_.ReadSlot();
   RETURN_IF_ERROR(NoteWrongSetup(found.status()));
   std::optional<SlotState> slot = *found;
-  std::string lost = context_->discontinued ? "the server does not match the end of the log" : "";
+  std::string lost =
+      context_->discontinued ? Msg("the server does not match the end of the log").English() : "";
   if (slot && !slot->why_lost.empty()) {
     lost = slot->why_lost;
-    RETURN_IF_ERROR(database_.DropSlot().Prepend("drop slot " + postgres_.slot));
+    RETURN_IF_ERROR(database_.DropSlot().Prepend(Msg("drop slot {}", {postgres_.slot})));
     slot.reset();
   } else if (slot && consistent && slot->confirmed > logged.lsn) {
-    lost = "it is at " + capture::FormatLsn(slot->confirmed) + ", beyond the log's " +
-           capture::FormatLsn(logged.lsn);
+    lost = Msg("it is at {}, beyond the log's {}",
+               {capture::FormatLsn(slot->confirmed), capture::FormatLsn(logged.lsn)})
+               .English();
   } else if (!slot && logged.lsn != 0) {
-    lost = "it is gone";
+    lost = Msg("it is gone").English();
   }
   if (!lost.empty()) {
     spdlog::error("source={} slot {} lost changes: {}; everything is copied again, history is kept",
@@ -312,7 +314,7 @@ Status Session::CreateSlot() {
     ASSIGN_OR_RETURN(const auto slot, PollSlot(stream_.get(), 200));
     if (slot) return {};
   }
-  return {Code::kCancelled, "stopping"};
+  return {Code::kCancelled, Msg("stopping")};
 }
 
 Status Session::StartStream(const LogStanding& standing) {

@@ -54,7 +54,8 @@ Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdent
 
 Status Session::CheckStillWriter() const {
   if (context_->writer->holds()) return {};
-  return {Code::kUnavailable, "this agent was told to stop, or another one has taken the source"};
+  return {Code::kUnavailable,
+          Msg("this agent was told to stop, or another one has taken the source")};
 }
 
 // A person waits for the last row. The stream lacks sequences, large objects and the schema, so

@@ -56,50 +56,50 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
 
 // Says what protects the server's disk while the slot is not read.
 Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config) {
-  Check check{.what = "room for WAL", .result = {}};
+  Check check{.what = Msg("room for WAL").English(), .result = {}};
   for (const Alarm& alarm : HarmAlarms(facts, config)) {
     if (alarm.condition != Condition::kWalFillsDisk) continue;
-    check.result = {Code::kFull, AlarmText(alarm),
-                    std::string(InfoOf(alarm.condition).advice.english)};
+    check.result = {Code::kFull, AlarmMsg(alarm), InfoOf(alarm.condition).advice};
     return check;
   }
   if (!config.wal_dir.empty() && !facts.disk) {
-    check.result = {Code::kInvalid, "postgres.wal_dir cannot be measured: " + config.wal_dir,
-                    "name a directory on the disk of pg_wal that the agent's user can reach"};
+    check.result = {Code::kInvalid,
+                    Msg("postgres.wal_dir cannot be measured: {}", {config.wal_dir}),
+                    Msg("name a directory on the disk of pg_wal that the agent's user can reach")};
   }
   if (facts.limits_wal || !check.result.ok()) return check;
   if (facts.version >= kVersionWalLimit) {
     check.result = {
         Code::kPrecondition,
-        "while this agent is down, the server keeps WAL for it until its disk is full",
-        "sudo -u postgres psql -c \"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'\" -c "
-        "'SELECT pg_reload_conf()'"};
+        Msg("while this agent is down, the server keeps WAL for it until its disk is full"),
+        Msg("sudo -u postgres psql -c \"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'\" -c "
+            "'SELECT pg_reload_conf()'")};
     return check;
   }
-  const std::string no_limit = "PostgreSQL " + std::to_string(facts.version / 10'000) +
-                               " has no limit for the WAL that it keeps for this agent";
+  const Msg no_limit = Msg("PostgreSQL {} has no limit for the WAL that it keeps for this agent",
+                           {facts.version / 10'000});
   if (!config.guard) {
-    check.result = {Code::kPrecondition, no_limit + ", and postgres.guard is false",
-                    "set postgres.guard = true"};
+    check.result = {Code::kPrecondition, Msg("{}, and postgres.guard is false", {no_limit}),
+                    Msg("set postgres.guard = true")};
     return check;
   }
-  std::string when;
-  if (facts.disk) {
-    when = "when less than " + std::to_string(FreeRoomLimit(*facts.disk, config) >> 20) +
-           " MiB are free in " + facts.disk->measured;
-  }
+  Msg when;
+  if (facts.disk)
+    when = Msg("when less than {} MiB are free in {}",
+               {FreeRoomLimit(*facts.disk, config) >> 20, facts.disk->measured});
   if (const uint64_t limit = KeptWalLimit(facts, config); limit > 0) {
-    when += (facts.disk ? ", or" : "(the free room cannot be measured from here)") +
-            (" when it keeps " + std::to_string(limit >> 20) + " MiB");
+    when = facts.disk ? Msg("{}, or when it keeps {} MiB", {when, limit >> 20})
+                      : Msg("(the free room cannot be measured from here) when it keeps {} MiB",
+                            {limit >> 20});
   }
-  std::string hint = "kembar-guard.timer must run: systemctl is-active kembar-guard.timer";
+  Msg hint = Msg("kembar-guard.timer must run: systemctl is-active kembar-guard.timer");
   if (!facts.disk || !facts.disk->certain) {
     hint +=
         "; and set postgres.wal_dir to a directory on the disk of pg_wal, or "
         "postgres.retained_wal_max to half of the free room there";
   }
-  check.warning = {Code::kPrecondition, no_limit + ", so the guard gives up the slot " + when,
-                   hint};
+  check.warning = {Code::kPrecondition,
+                   Msg("{}, so the guard gives up the slot {}", {no_limit, when}), hint};
   return check;
 }
 
@@ -107,9 +107,9 @@ Status CheckLeftBehind(const ServerFacts& facts) {
   for (const KembarSlot& slot : facts.slots) {
     if (!slot.IsLeftBehind()) continue;
     return {Code::kPrecondition,
-            "no agent reads slot " + slot.name + " of database " + slot.database +
-                ", and it keeps " + std::to_string(slot.retained_bytes >> 20) + " MiB of WAL",
-            "start its agent; or if that capture has ended: " + DropSlotCommand(slot.name)};
+            Msg("no agent reads slot {} of database {}, and it keeps {} MiB of WAL",
+                {slot.name, slot.database, slot.retained_bytes >> 20}),
+            Msg("start its agent; or if that capture has ended: {}", {DropSlotCommand(slot.name)})};
   }
   return {};
 }
@@ -118,19 +118,21 @@ Check CheckCommits(const ServerFacts& facts, const PostgresConfig& config) {
   Check check{.what = "commits", .result = {}};
   if (!NamesStandby(facts.standby_names, config.application_name)) return check;
   if (facts.confirmed == 0 || !facts.lock.empty()) {
-    check.result = {Code::kPrecondition,
-                    "commits wait for this agent, and it cannot confirm them: " +
-                        (facts.lock.empty() ? "it has no slot yet"
-                                            : "its stream waits for a lock on " + facts.lock),
-                    kReleaseCommits};
+    check.result = {
+        Code::kPrecondition,
+        Msg("commits wait for this agent, and it cannot confirm them: {}",
+            {facts.lock.empty() ? Msg("it has no slot yet")
+                                : Msg("its stream waits for a lock on {}", {facts.lock})}),
+        kReleaseCommits};
     return check;
   }
-  std::string text =
-      "commits wait for this agent, so the application stops while the agent or a site is down";
+  Msg text = Msg(
+      "commits wait for this agent, so the application stops while the agent or a site is down");
   if (facts.version < kVersionSynchronousTruncate) {
-    text += "; and before PostgreSQL 14, one TRUNCATE stops every commit until somebody helps";
+    text = Msg("{}; and before PostgreSQL 14, one TRUNCATE stops every commit until somebody helps",
+               {text});
   }
-  check.warning = {Code::kPrecondition, text, std::string("to end this: ") + kReleaseCommits};
+  check.warning = {Code::kPrecondition, text, Msg("to end this: {}", {kReleaseCommits})};
   return check;
 }
 
@@ -140,8 +142,8 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
     const std::string statement = UnpublishStatement(config, facts.failing.front());
     check.result = {
         Code::kPrecondition,
-        "the server refuses updates and deletes in " + NamesText(facts.failing),
-        "psql " + ShellWord(database->connection()->where()) + " -c " + ShellWord(statement)};
+        Msg("the server refuses updates and deletes in {}", {NamesText(facts.failing)}),
+        Msg("psql {} -c {}", {ShellWord(database->connection()->where()), ShellWord(statement)})};
     return check;
   }
   const Result<Inventory> inventory = ReadInventory(database->connection(), config);
@@ -155,10 +157,10 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
   if (left_out.empty()) return check;
   check.warning = {
       Code::kPrecondition,
-      "these tables are not captured, so that the application can still change them: " +
-          restore::NamesText(left_out),
-      "give each a primary key of ordinary columns and REPLICA IDENTITY DEFAULT, or "
-      "name it in postgres.exclude"};
+      Msg("these tables are not captured, so that the application can still change them: {}",
+          {restore::NamesText(left_out)}),
+      Msg("give each a primary key of ordinary columns and REPLICA IDENTITY DEFAULT, or name it in "
+          "postgres.exclude")};
   return check;
 }
 
@@ -171,11 +173,11 @@ std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, b
       {"pg_dump", postgres::FindPgDump(database->connection()->server_version()).status()}};
   const Result<ServerFacts> facts = ReadServerFacts(database->connection(), source);
   if (!facts.ok()) {
-    checks.push_back({"room for WAL", facts.status()});
+    checks.push_back({Msg("room for WAL").English(), facts.status()});
     return checks;
   }
   checks.push_back(CheckRoomForWal(*facts, source));
-  checks.push_back({"other slots", CheckLeftBehind(*facts)});
+  checks.push_back({Msg("other slots").English(), CheckLeftBehind(*facts)});
   checks.push_back(CheckCommits(*facts, source));
   checks.push_back(CheckStatements(*facts, source, database));
   return checks;

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+// finding.h — what one check of a server has found: for --check, doctor, a mapping and a takeover.
+//
+// Thread-safety: a value.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+
+namespace kembar {
+
+// An error says what is wrong, and its hint says what to type.
+struct Check {
+  std::string what;  // what was checked, such as "clock"
+  Status result;
+  Status warning = {};       // a risk that the operator should know; the check still passes
+  std::string program = {};  // who has checked, where the checks of several programs are listed
+  bool blocks = true;        // false: it is a fault, but on a bad day the work is still tried
+};
+
+}  // namespace kembar

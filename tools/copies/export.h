@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+// export.h — copies a log into files (node/copy/log_copy.h), and deletes it from a node after that.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "replicator/base/digest.h"
+#include "tools/client/log_handle.h"
+
+namespace kembar::admin {
+
+struct Exported {
+  std::string log, dir;
+  uint64_t records = 0, bytes = 0;
+  Digest root{};
+  bool mended = false;  // the copy's records were damaged, and were all copied again
+  std::map<uint64_t, uint64_t> gaps = {};  // the first and the last index of each
+  uint64_t missing_chunks = 0;
+  // The paths of the documents whose contents no site has given.
+  std::set<std::string> lost = {}, lost_in_quarantine = {};
+
+  bool lacks_something() const {
+    return !gaps.empty() || !lost.empty() || !lost_in_quarantine.empty();
+  }
+};
+
+// Brings the copy in `dir` up to date with the node, and verifies it by reading it again from the
+// disk.
+Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir);
+
+// The same, and then it asks, and deletes the log from the node that `handle` reads. kCorrupt: the
+// copy lacks something, and `incomplete` does not allow that.
+Result<Exported> RemoveLog(const client::LogHandle& handle, const std::string& dir,
+                           bool incomplete);
+
+}  // namespace kembar::admin

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// import_copy.h — appends what a log lacks of an exported copy.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+
+#include "tools/client/log_handle.h"
+
+namespace kembar::admin {
+
+struct ImportedCopy {
+  uint64_t read = 0, appended = 0;  // records
+  uint64_t missing_chunks = 0;      // that the copy lacks
+};
+// `name` is that of the log in the copy; empty: the same. A damaged copy needs `incomplete`. After
+// an error, the same call continues.
+Result<ImportedCopy> ImportCopy(const client::LogHandle& handle, const std::string& dir,
+                                const std::string& name, bool incomplete);
+
+}  // namespace kembar::admin

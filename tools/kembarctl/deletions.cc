@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/deletions.h"
+
+#include <algorithm>
+#include <span>
+
+#include "tools/recover/package_past.h"
+#include "tools/restore/sql.h"
+#include "tools/terminal/layout.h"
+
+namespace kembar::admin {
+
+std::string DeletionText(const Json& deleted) {
+  constexpr size_t kNamed = 3;
+  if (deleted.is_null()) return {};
+  if (deleted["whole"] == true) return Line("This package was deleted at {time:time}.")(deleted);
+  const auto items = deleted["items"].get<std::vector<std::string>>();
+  std::string names =
+      restore::CommaList(std::span(items).first(std::min(kNamed, items.size())), ShownItem);
+  if (items.size() > kNamed) {
+    names = Say("{} and {} others", {names, CountMsg(items.size() - kNamed)});
+  }
+  return Line("A part of this package was deleted at {time:time}: {names}.")(
+      Json{{"time", deleted["time"]}, {"names", names}});
+}
+
+std::string DeletionAdvice(const Json& deleted) {
+  if (deleted.is_null()) return {};
+  const std::string command = deleted["command"];
+  if (deleted["standing"] == true) {
+    return Say("If that was a mistake, this command brings it back.") + "\n" + NextText(command);
+  }
+  return Say("The work on the package went on after that. To bring it back all the same, type:") +
+         "\n  " + command + "\n";
+}
+
+void NoteDeletions(const Context& context, const std::vector<std::string>& packages) {
+  if (!context.selected.as_of.empty()) return;
+  for (const std::string& package : packages) {
+    if (package == kNoPackage) continue;
+    const Result<Json> deleted = DeletionJson(context.handle, package, {});
+    NoteText(deleted.ok() ? DeletionText(*deleted) + DeletionAdvice(*deleted)
+                          : Say("warning: {}", {deleted.status().what()}));
+  }
+}
+
+}  // namespace kembar::admin

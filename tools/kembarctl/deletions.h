@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// deletions.h — tells a person what a package has lost, and how to bring it back.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/json/json.h"
+#include "tools/kembarctl/context.h"
+
+namespace kembar::admin {
+
+// Both take the result of DeletionJson (tools/recover/package_past.h), and return nothing for null.
+// Says when it was deleted, in one line.
+std::string DeletionText(const Json& deleted);
+// The last lines of an answer: the command that brings it back.
+std::string DeletionAdvice(const Json& deleted);
+// After a restore that wrote nothing: notes what was deleted in these packages, unless --as-of has
+// chosen a moment.
+void NoteDeletions(const Context& context, const std::vector<std::string>& packages);
+
+}  // namespace kembar::admin

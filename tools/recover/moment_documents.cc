@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/recover/moment_documents.h"
+
+#include <algorithm>
+#include <set>
+
+#include "replicator/text/package_texts.h"
+#include "tools/documents/naming.h"
+#include "tools/documents/tree.h"
+
+namespace kembar::admin {
+
+Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages, Audience* audience) {
+  for (const std::string& name : packages) {
+    if (name == kNoPackage) continue;
+    auto request = client::RequestFor<v1::ShowPackageRequest>(log);
+    request.set_package(name);
+    *request.mutable_as_of() = as_of;
+    v1::Package package;
+    RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request,
+                                       [&package](const v1::ShowPackageResponse& first) {
+                                         package = first.package();
+                                         return false;
+                                       }));
+    if (package.assignment() != v1::ASSIGNMENT_NONE) continue;
+    audience->Note(Msg("Unproven: {}", {CaveatMsg(Assignment::kNone, 0)}));
+    audience->Note(Msg("Without --package, all files count."));
+    break;
+  }
+  return {};
+}
+
+Result<DocumentsOfMoment> ListDocumentsOfMoment(const client::LogHandle& handle,
+                                                const std::vector<std::string>& packages,
+                                                const v1::AsOf& as_of) {
+  DocumentsOfMoment found{.as_of = as_of};
+  ASSIGN_OR_RETURN(found.node, handle.Reader());
+  const std::string& log = handle.log();
+  ASSIGN_OR_RETURN(found.documents, documents::ListDocuments(found.node.get(), log, as_of,
+                                                             {packages}, &found.unreadable));
+  ASSIGN_OR_RETURN(found.referenced, documents::FindReferenced(found.node.get(), log, as_of,
+                                                               packages, &found.documents));
+  found.documents.insert(found.documents.end(), found.referenced.documents.begin(),
+                         found.referenced.documents.end());
+  // The log may never have had them, so this is no fault of a restore, a comparison or a drill.
+  const size_t in_vain = found.referenced.dangling.size() + found.referenced.differing.size();
+  if (in_vain > 0) {
+    handle.audience()->Note(
+        Msg("Warning: {} files that rows lead to are not in the log, or differ from their rows.",
+            {CountMsg(in_vain)}));
+  }
+  RETURN_IF_ERROR(WarnOfUnassigned(found.node.get(), log, as_of, packages, handle.audience()));
+  return found;
+}
+
+documents::Nodes NodesOf(const client::LogHandle& handle, const DocumentsOfMoment& found) {
+  return handle.cluster()->Holders(handle.log(), found.node);
+}
+
+Result<uint64_t> IndexOfDocuments(restore::LogReader* log, const v1::AsOf& as_of,
+                                  const restore::Boundary& boundary) {
+  if (as_of.at_case() == v1::AsOf::AT_NOT_SET) return uint64_t{0};
+  uint64_t index = boundary.index;
+  const restore::ListQuery query{.item_prefix = kDocumentPrefix, .as_of = as_of};
+  RETURN_IF_ERROR(log->List(query, [&index](const restore::Version& version) {
+    index = std::max(index, version.index);
+    return Status::Ok();
+  }));
+  return index;
+}
+
+Result<uint64_t> CountNewerDocuments(const client::LogHandle& handle,
+                                     const DocumentsOfMoment& found,
+                                     const std::vector<std::string>& named) {
+  const v1::AsOf& as_of = found.as_of;
+  uint64_t newer = 0;
+  if (as_of.at_case() == v1::AsOf::AT_NOT_SET) return newer;
+  std::set<uint64_t> taken;
+  for (const auto& placed : found.referenced.documents) taken.insert(placed.index);
+  const auto count = [&](const restore::Version& version) {
+    const bool later =
+        as_of.has_index() ? version.index > as_of.index() : version.time_us > as_of.time_us();
+    if (later && !taken.contains(version.index) &&
+        !documents::IsOwnFile(ParseItem(version.item).key)) {
+      ++newer;
+    }
+    return Status::Ok();
+  };
+  restore::LogReader log(found.node, handle.log());
+
+  std::set<std::string> packages(named.begin(), named.end());
+  if (packages.empty()) packages.emplace();
+  for (const std::string& package : packages) {
+    RETURN_IF_ERROR(log.List({.package = package, .item_prefix = kDocumentPrefix}, count));
+  }
+  return newer;
+}
+
+}  // namespace kembar::admin

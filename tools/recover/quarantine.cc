@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/recover/quarantine.h"
+
+#include <algorithm>
+
+#include "replicator/base/digest.h"
+
+namespace kembar::admin {
+namespace {
+
+Status ReadNode(const client::LogHandle& handle, client::NodeStubs* stubs, const std::string& name,
+                const QuarantineOptions& options, std::vector<SetAside>* asides) {
+  const std::string& log = handle.log();
+  ASSIGN_OR_RETURN(const v1::ListQuarantineResponse entries,
+                   client::Call(stubs->admin.get(), &v1::Admin::Stub::ListQuarantine,
+                                client::RequestFor<v1::ListQuarantineRequest>(log),
+                                handle.timeout(), Msg("quarantine of {}", {name})));
+  for (const v1::QuarantineEntry& entry : entries.entries()) {
+    if (options.id != 0 && options.id != entry.id()) continue;
+    SetAside& aside = asides->emplace_back(SetAside{.node = name, .entry = entry});
+    auto request = client::RequestFor<v1::ReadQuarantineRequest>(log);
+    request.set_id(entry.id());
+    const auto take = [&](const auto& part) {
+      for (const v1::Record& record : part.records()) {
+        const bool chosen = options.package.empty() || record.package() == options.package;
+        if (chosen) AddRecord(record, &aside);
+      }
+      return true;
+    };
+    RETURN_IF_ERROR(
+        client::ReadStream(stubs->admin, &v1::Admin::Stub::ReadQuarantine, request, take)
+            .Prepend(Msg("quarantine {} of {}", {entry.id(), name})));
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+void AddRecord(const v1::Record& record, SetAside* aside) {
+  if (record.kind() == v1::RECORD_KIND_PUT || record.kind() == v1::RECORD_KIND_DELETE) {
+    aside->records.push_back(record);
+  } else {
+    ++aside->control_records;
+  }
+}
+
+Result<std::vector<SetAside>> ReadAsides(const client::LogHandle& handle,
+                                         const QuarantineOptions& options) {
+  RETURN_IF_ERROR(handle.Open());
+  client::Cluster* const cluster = handle.cluster();
+  if (!options.node.empty()) RETURN_IF_ERROR(handle.Site(options.node).status());
+  const std::string only = cluster->NameOf(options.node);
+  std::vector<SetAside> asides;
+  for (const client::NodeView& view : cluster->nodes()) {
+    if (!only.empty() && view.name != only) continue;
+    if (!view.reachable) {
+      handle.audience()->Note(
+          Msg("note: node {} does not answer; its quarantine is not shown", {view.label()}));
+    }
+    if (view.Log(handle.log()) == nullptr) continue;
+    const Status read =
+        ReadNode(handle, cluster->Stubs(view.address).get(), view.name, options, &asides);
+    if (read.ok()) continue;
+    if (read.code() != Code::kDenied || !options.node.empty()) return read;
+    handle.audience()->Note(Msg("note: not allowed there, and not shown: {}", {read.what()}));
+  }
+  return asides;
+}
+
+std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides) {
+  std::map<ItemKey, Newest> items;
+  for (const SetAside& aside : asides) {
+    for (const v1::Record& record : aside.records) {
+      Newest& newest = items[{record.package(), record.item()}];
+      // The record with the higher epoch is newer, even if its index is lower.
+      const auto written = [](const v1::Record& r) { return std::pair(r.epoch(), r.index()); };
+      if (newest.record == nullptr || written(*newest.record) < written(record)) {
+        newest = {&record, aside.entry.first_index()};
+      }
+    }
+  }
+  return items;
+}
+
+Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index) {
+  if (latest == nullptr || latest->index() < newest.diverged_at) {
+    const std::string& source = newest.record->source();
+    const bool capture =
+        source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
+    const bool continued = capture && source_index >= newest.diverged_at;
+    return continued ? Standing::kSuperseded : Standing::kAbsent;
+  }
+  const bool same = latest->kind() == newest.record->kind() &&
+                    latest->payload_sha256() == AsBytes(Sha256({newest.record->payload()}));
+  return same ? Standing::kPresent : Standing::kSuperseded;
+}
+
+Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
+                                    const std::vector<SetAside>& asides, client::NodeStubs* node) {
+  NewestItems items = NewestOfItems(asides);
+  std::map<std::string, uint64_t> sources;  // source -> index of its last record
+  for (auto& [name, newest] : items) {
+    auto request = client::RequestFor<v1::GetItemRequest>(handle.log());
+    request.set_package(name.first);
+    request.set_item(name.second);
+    const auto latest = client::Call(node->tender.get(), &v1::Tender::Stub::GetItem, request,
+                                     handle.timeout(), Msg("read item {}", {name.second}));
+    if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
+    const std::string& source = newest.record->source();
+    if (!sources.contains(source)) {
+      auto of_source = client::RequestFor<v1::SourcePositionRequest>(handle.log());
+      of_source.set_source(source);
+      ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
+                       client::Call(node->log.get(), &v1::Log::Stub::SourcePosition, of_source,
+                                    handle.timeout(), Msg("position of {}", {source})));
+      sources[source] = last.index();
+    }
+    newest.standing = StandingOf(newest, latest.ok() ? &latest->item() : nullptr, sources[source]);
+  }
+  return items;
+}
+
+Standing StandingOfRecord(const v1::Record& record, const NewestItems& items) {
+  const Newest& newest = items.at({record.package(), record.item()});
+  const bool equal =
+      record.kind() == newest.record->kind() && record.payload() == newest.record->payload();
+  return equal ? newest.standing : Standing::kSuperseded;
+}
+
+Json RecordsInQuarantine(const std::vector<SetAside>& asides) {
+  Json list = Json::array();
+  for (const auto& [node, entry, records, control_records] : asides) {
+    for (const v1::Record& record : records) {
+      list.emplace_back(RecordJson(record))
+          .update({{"node", node},
+                   {"quarantine", entry.id()},
+                   {"origin", entry.origin()},
+                   {"acknowledged", record.index() <= entry.acknowledged_to()}});
+    }
+  }
+  return list;
+}
+
+std::string QuarantineLines(const std::vector<SetAside>& asides) {
+  std::string lines;
+  for (const Json& record : RecordsInQuarantine(asides)) lines += Dump(record) + "\n";
+  return lines;
+}
+
+Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options) {
+  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(handle, options));
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> primary, handle.Primary());
+  ASSIGN_OR_RETURN(const NewestItems items, JudgeQuarantine(handle, asides, primary.get()));
+  uint64_t control = 0, present = 0, superseded = 0;
+  std::vector<const v1::Record*> absent;
+  for (const SetAside& aside : asides) {
+    control += aside.control_records;
+    for (const v1::Record& record : aside.records) {
+      const Standing standing = StandingOfRecord(record, items);
+      if (standing == Standing::kSuperseded) {
+        ++superseded;
+      } else if (standing == Standing::kAbsent &&
+                 items.at({record.package(), record.item()}).record == &record) {
+        absent.push_back(&record);
+      } else {
+        ++present;  // in the log, or a copy from another node's quarantine
+      }
+    }
+  }
+  std::ranges::sort(absent, {}, [](const v1::Record* record) {
+    return std::pair(record->epoch(), record->index());
+  });
+  for (const v1::Record* record : absent) {
+    RETURN_IF_ERROR(handle.Append(client::MakeDraft(*record))
+                        .status()
+                        .Prepend(Msg("resubmit record {}", {record->index()}))
+                        .WithHint(Msg("run it again: nothing is appended twice")));
+  }
+  return Resubmitted{absent.size(), present, superseded, control};
+}
+
+}  // namespace kembar::admin

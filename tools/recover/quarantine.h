@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// quarantine.h — records that a failover has left behind, and which of them may be appended again.
+//
+// Captures and imports repeat unacknowledged records by themselves. An operator appends the other
+// records again, unless there is newer data for the item:
+//   - quarantine holds a later version;
+//   - the log got a version after the two histories separated;
+//   - the same capture has appended anything since: a running capture keeps the log equal to its
+//     database or directory.
+// In these cases, the old record would undo newer data.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/client/log_handle.h"
+#include "tools/json/json.h"
+
+namespace kembar::admin {
+
+// Chooses records in quarantine.
+struct QuarantineOptions {
+  std::string node;     // empty: all nodes
+  uint64_t id = 0;      // 0: all quarantines
+  std::string package;  // empty: all packages
+  std::string file;     // where `export` writes; empty: standard output
+};
+
+// The records that one node moved to quarantine at one time.
+struct SetAside {
+  std::string node;
+  v1::QuarantineEntry entry;
+  std::vector<v1::Record> records;  // puts and deletions
+  uint64_t control_records = 0;     // other records, which concern only the log itself
+};
+void AddRecord(const v1::Record& record, SetAside* aside);
+// Reads the quarantines of all nodes that answer and allow it.
+Result<std::vector<SetAside>> ReadAsides(const client::LogHandle& handle,
+                                         const QuarantineOptions& options);
+// Returns the output of `quarantine export`.
+std::string QuarantineLines(const std::vector<SetAside>& asides);
+
+using ItemKey = std::pair<std::string, std::string>;  // package and item
+// Whether the log lacks a record that is in quarantine, has it, or has newer data.
+enum class Standing : uint8_t { kAbsent, kPresent, kSuperseded };
+struct Newest {
+  const v1::Record* record = nullptr;
+  uint64_t diverged_at = 0;  // the first index at which the histories differ
+  Standing standing = Standing::kAbsent;
+};
+// Finds the newest record of each item, but not yet its standing. `asides` must outlive the result.
+std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
+
+// Judges an item's newest record in quarantine. `latest` is the item's latest version in the log
+// (null: none). `source_index` is the index of the same source's last record in the log (0: none).
+Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index);
+
+using NewestItems = std::map<ItemKey, Newest>;
+// The newest record of each item in quarantine, with its standing in the log as `node` holds it.
+Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
+                                    const std::vector<SetAside>& asides, client::NodeStubs* node);
+// A record that equals its item's newest record has the same standing. Any other is superseded.
+Standing StandingOfRecord(const v1::Record& record, const NewestItems& items);
+Json RecordsInQuarantine(const std::vector<SetAside>& asides);
+
+// How many records were appended, were in the log already, stay, and concern only the log itself.
+struct Resubmitted {
+  uint64_t appended = 0, present = 0, superseded = 0, control = 0;
+};
+Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options);
+
+}  // namespace kembar::admin

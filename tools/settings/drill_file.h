@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// drill_file.h — drill.toml: the questions and limits of a site's drills (docs/drill.md).
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+
+namespace kembar::admin {
+
+inline constexpr char kDrillConfig[] = "/etc/kembar/drill.toml";
+
+// A query for the restored database, and its expected result.
+struct DrillCheck {
+  std::string sql;
+  std::string expect;  // the expected result, as psql -At prints it
+  std::string log;     // the log that the check applies to; empty: every log
+};
+struct DrillConfig {
+  int64_t every_days = 30;
+  // The site's own limits; 0: no limit. A drill that exceeds one has failed.
+  int64_t seconds_max = 0;      // how long the restore and its checks may take
+  int64_t age_seconds_max = 0;  // how old the restored moment may be
+  std::vector<DrillCheck> checks;
+};
+// If `file` is empty, reads /etc/kembar/drill.toml if it exists.
+Result<DrillConfig> ReadDrillConfig(const std::string& file);
+
+}  // namespace kembar::admin

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+// daemons.h — tests the daemons that are configured on this server.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/service/finding.h"
+
+namespace kembar::admin {
+
+// The daemons of a server, each with the name of its configuration file.
+inline constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "kembard.toml"},
+                                                                   {"kembar-agent", "agent.toml"}};
+
+// Lets the daemons that are configured in `dir` test themselves, and looks whether they run.
+// kNotFound: none is configured.
+Result<std::vector<Check>> CheckDaemons(const std::string& dir);
+
+}  // namespace kembar::admin

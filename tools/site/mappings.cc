@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/site/mappings.h"
+
+#include <filesystem>
+
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "replicator/text/texts.h"
+#include "tools/postgres/local_login.h"
+#include "tools/site/live_survey.h"
+#include "tools/site/this_server.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr char kSampleName[] = "spse-mapping.toml";
+
+bool IsSampleMapping(const std::string& file) {
+  if (std::error_code error; !std::filesystem::exists(file, error)) return true;
+  const Result<std::string> text = ReadConfigFile(file);
+  const Result<std::string> sample = ReadConfigFile(InstalledFile(kSampleName));
+  return text.ok() && sample.ok() && *text == *sample;
+}
+
+Status ReplaceSample(const std::string& agent_file, Audience* audience) {
+  ASSIGN_OR_RETURN(const AgentFile agent, ReadAgentFile(agent_file));
+  const std::string& file = agent.mapping;
+  if (file.empty() || !IsSampleMapping(file)) return {};
+  ASSIGN_OR_RETURN(capture::Mapping given, ReadMappingFile(file));
+  const Application application = {agent.dsn, agent.documents};
+  ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application));
+  ASSIGN_OR_RETURN(const auto findings, propose::CheckMapping(survey.get(), given, false));
+  if (!findings.empty() || !CheckColumnNames(*survey, given).ok()) given = capture::Mapping();
+  ASSIGN_OR_RETURN(const propose::Proposal proposal, propose::ProposeMapping(survey.get(), given));
+  if (!proposal.has_packages) {
+    return {Code::kNotFound, Msg("no table looks like a table of packages")};
+  }
+  if (!proposal.rules.empty()) RETURN_IF_ERROR(WriteFile(file, proposal.text, {.mode = 0644}));
+  audience->Note(ProposalSummary(proposal));
+  audience->Note(Msg("Please read {}. The comment on each rule gives its evidence.", {file}));
+  return {};
+}
+
+}  // namespace
+
+Result<capture::Mapping> ReadMappingFile(const std::string& file) {
+  if (file.empty()) return capture::Mapping();
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
+  return capture::Mapping::Parse(text, file);
+}
+
+Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& mapping) {
+  std::vector<capture::TableShape> shapes;
+  for (const propose::SurveyedTable& table : survey.tables()) {
+    capture::TableShape& shape = shapes.emplace_back();
+    shape.name = shape.root = table.name;
+    for (const propose::SurveyedColumn& column : table.columns) {
+      shape.columns.push_back({column.name, ""});
+    }
+  }
+  std::vector<const capture::TableShape*> tables;
+  tables.reserve(shapes.size());
+  for (const capture::TableShape& shape : shapes) tables.push_back(&shape);
+  return mapping.CheckAgainst(tables);
+}
+
+Msg ProposalSummary(const propose::Proposal& proposal) {
+  return Msg(
+      "The mapping assigns {} of {} tables and {} of {} files to packages.",
+      {CountMsg(proposal.tables_in_all - proposal.tables.size()), CountMsg(proposal.tables_in_all),
+       CountMsg(proposal.files_assigned), CountMsg(proposal.files_in_all)});
+}
+
+std::vector<Check> MappingChecks(const std::string& agent_file) {
+  const Result<AgentFile> agent = ReadAgentFile(agent_file);
+  if (!agent.ok() || agent->dsn.empty() || agent->mapping.empty()) return {};
+  const std::string& file = agent->mapping;
+  const Result<capture::Mapping> mapping = ReadMappingFile(file);
+  const Application application = {agent->dsn, agent->documents};
+  if (!mapping.ok() || !postgres::OpenForOperator(application.dsn).ok()) return {};
+  const auto survey = OpenSurvey(application, propose::TablesOfMapping(*mapping));
+  // The documents may have a mapping of their own. Then this one says nothing about them.
+  const bool own_files =
+      agent->documents_mapping.empty() || agent->documents_mapping == agent->mapping;
+  const bool with_files =
+      !application.dir.empty() && (own_files || mapping->attachments().LeadToFiles());
+  const Result<std::vector<Check>> findings =
+      survey.ok() ? propose::CheckMapping(survey->get(), *mapping, with_files) : survey.status();
+  const Check passed{.what = "mapping", .result = {}, .program = "kembarctl"};
+  std::vector<Check> checks;
+  if (!findings.ok())
+    checks.emplace_back(passed).warning =
+        findings.status().Prepend(Msg("the mapping could not be tested"));
+  const auto told = [&file](const Status& found) {
+    return found.Prepend(Msg("the mapping {} does not fit", {file}))
+        .WithHint(Msg::Plain(ApplicationCommand("mapping propose")));
+  };
+  for (const Check& one : findings.ok() ? *findings : std::vector<Check>())
+    checks.push_back({passed.what, told(one.result), told(one.warning), passed.program});
+  return checks.empty() ? std::vector{passed} : checks;
+}
+
+bool OfferProposal(const std::string& agent_file, Audience* audience) {
+  const Result<AgentFile> agent = ReadAgentFile(agent_file);
+  const bool named = agent.ok() && !agent->dsn.empty();  // otherwise `protect` will write the file
+  const std::string file = named ? agent->mapping : BesideFile(kSampleName, agent_file);
+  if (file.empty() || !IsSampleMapping(file) || DaemonRuns("kembar-agent", agent_file))
+    return false;
+  audience->Note(Msg(
+      "Kembar looks for the packages and their files, and writes these rules into {}.", {file}));
+  return true;
+}
+
+void ProposeForAgent(const std::string& agent_file, Audience* audience) {
+  const Status proposed = ReplaceSample(agent_file, audience);
+  if (proposed.ok()) return;
+  audience->Note(Msg("Warning: the sample mapping stays: {}. Later, type:", {proposed.what()}));
+  audience->Note(Msg("  {}", {ApplicationCommand("mapping propose")}));
+}
+
+}  // namespace kembar::admin

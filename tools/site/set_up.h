@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// set_up.h — the work of `init` on a new server.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+
+#include "tools/client/log_handle.h"
+#include "tools/site/site_files.h"
+
+namespace kembar::admin {
+
+struct SetUp : NewSite {
+  std::string join;  // where the other site waits; empty: this one waits
+  std::string code;
+  bool hub = false;
+  bool alone = false;  // no other site and no log: both were lost, and the log comes from a copy
+};
+
+// Makes the certificates, meets the `other` site, writes the configuration, and starts the node. It
+// completes `site` by what the other has said. Returns whether this site leads the log, and so has
+// SPSE. Then the log is created, and this program has the new certificate of its person.
+Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* other);
+
+}  // namespace kembar::admin

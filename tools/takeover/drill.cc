@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/drill.h"
+
+#include <absl/strings/str_join.h>
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cmath>
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+#include <set>
+
+#include "node/service/clock.h"
+#include "node/service/config_file.h"
+#include "node/service/language.h"
+#include "replicator/log/record.h"
+#include "tools/postgres/scratch.h"
+#include "tools/recover/cut.h"
+#include "tools/settings/drill_file.h"
+#include "tools/status/log_view.h"
+#include "tools/takeover/database_builder.h"
+#include "tools/takeover/directory_builder.h"
+
+namespace kembar::admin {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr size_t kTroublesMax = 20;
+constexpr uint64_t kServerBytes = uint64_t{256} << 20;
+
+// Whether the error leaves it unknown if the log can be restored.
+bool IsInconclusive(const Status& status) {
+  const Code code = status.code();
+  return code == Code::kUnavailable || code == Code::kTimeout || code == Code::kFull ||
+         code == Code::kIo || code == Code::kCancelled;
+}
+
+// Formats the rows as psql -At prints them.
+std::string TextOf(const postgres::Rows& rows) {
+  return absl::StrJoin(rows, "\n", [](std::string* text, const auto& row) {
+    for (const postgres::Value& value : row) {
+      *text += (&value == &row.front() ? "" : "|") + postgres::Text(value);
+    }
+  });
+}
+
+// Restores the copy of the site that --at names into a temporary database and directory, compares
+// them with the log, and deletes them. It restores with the code of a takeover.
+class Driller {
+ public:
+  Driller(const client::LogHandle& handle, const DrillOptions& options)
+      : handle_(handle), options_(options) {}
+
+  // Never fails: an error becomes a part of the result.
+  Drill Run() {
+    const int64_t start_ns = MonoNs();
+    Status status = Prepare();
+    const bool prepared = status.ok();
+    if (prepared && copy_.database)
+      status = RestoreRows().Prepend(Msg::Plain(copy_.database->source()));
+    if (status.ok()) status = RestoreFiles().Prepend(Msg("documents"));
+    drill_.seconds = SecondsSince(start_ns);
+    if (prepared) CheckLimits();
+    if (status.ok()) return drill_;
+    const bool failed =
+        drill_.result == DrillResult::kFailed || (prepared && !IsInconclusive(status));
+    drill_.result = failed ? DrillResult::kFailed : DrillResult::kImpossible;
+    drill_.troubles.insert(drill_.troubles.begin(), status.ToString());
+    return drill_;
+  }
+
+ private:
+  // Prepares everything that the drill needs. A failure here says nothing about the log.
+  Status Prepare() {
+    ASSIGN_OR_RETURN(config_, ReadDrillConfig(options_.config));
+    RETURN_IF_ERROR(handle_.Open());
+    const std::string& name = handle_.log();
+    const client::NodeView* const node = handle_.cluster()->Find(drill_.site);
+    const v1::LogStatus* const status = node == nullptr ? nullptr : node->Log(name);
+    if (status == nullptr) {
+      return {Code::kUnavailable,
+              Msg("{} does not answer, or does not hold {}", {drill_.site, name})};
+    }
+    RETURN_IF_ERROR(CheckRoom(status->stored_bytes()));
+    const LogView view = MakeLogView(handle_.cluster()->nodes(), name);
+    ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
+    // Restore rows and documents as of the same index, even if new records arrive meanwhile.
+    RETURN_IF_ERROR(ReadCopy(status->commit_index()));
+    for (const NodeRow& row : view.nodes) {
+      if (row.name == drill_.site) moment_us_ = row.data_to_us.value_or(drill_.time_us);
+    }
+    std::string programs = copy_.database ? options_.programs : "";
+    if (copy_.database && programs.empty()) {
+      ASSIGN_OR_RETURN(programs, postgres::FindServerPrograms());
+    }
+    ASSIGN_OR_RETURN(scratch_, postgres::Scratch::Make(options_.directory, programs));
+    return {};
+  }
+
+  void CheckLimits() {
+    const int64_t age_ms = (drill_.time_us - moment_us_) / 1'000;
+    drill_.age_seconds = static_cast<double>(std::max<int64_t>(age_ms, 0)) / 1000;
+    const auto beyond = [](double value, int64_t allowed) {
+      return allowed != 0 && value > static_cast<double>(allowed);
+    };
+    if (beyond(drill_.seconds, config_.seconds_max))
+      AddTrouble(Msg("restoring took {} s, and {} are allowed",
+                     {static_cast<int64_t>(drill_.seconds), config_.seconds_max}));
+    if (beyond(drill_.age_seconds, config_.age_seconds_max))
+      AddTrouble(Msg("the age of the restored moment was {} s, and {} are allowed",
+                     {static_cast<int64_t>(drill_.age_seconds), config_.age_seconds_max}));
+    if (troubles_ <= kTroublesMax) return;
+    drill_.troubles.push_back(Msg("and {} more", {troubles_ - kTroublesMax}).English());
+  }
+
+  // Steps back if the agent is still reading the tables of a migration.
+  Status ReadCopy(uint64_t newest) {
+    ASSIGN_OR_RETURN(copy_, ReadOfficeCopy(handle_, newest));
+    if (copy_.database) {
+      ASSIGN_OR_RETURN(const auto earlier,
+                       MomentBeforeMigration(log_.get(), copy_.database->captured));
+      if (earlier) {
+        handle_.audience()->Note(
+            Msg("SPSE has just changed a table, so the drill takes the moment before, {}.",
+                {MomentMsg(earlier->time_us)}));
+        ASSIGN_OR_RETURN(copy_, ReadOfficeCopy(handle_, earlier->index));
+      }
+    }
+    drill_.as_of = copy_.index;
+    return {};
+  }
+
+  // The log keeps it in English.
+  void AddTrouble(const Msg& text) {
+    drill_.result = DrillResult::kFailed;
+    if (++troubles_ <= kTroublesMax) drill_.troubles.push_back(text.English());
+  }
+
+  // A full disk would also stop the node, if its data is on that disk.
+  Status CheckRoom(uint64_t stored_bytes) const {
+    std::error_code error;
+    const fs::space_info space = fs::space(options_.directory, error);
+    if (error) return {Code::kIo, Msg("{}: {}", {options_.directory, ErrnoMsg(error.value())})};
+    const uint64_t needed = 2 * stored_bytes + kServerBytes;
+    if (space.available >= needed) return {};
+    return {Code::kFull,
+            Msg("{} has {} free, and {} are needed",
+                {options_.directory, BytesMsg(space.available), BytesMsg(needed)}),
+            Msg("--dir names another directory")};
+  }
+
+  // ---- Rows ----
+
+  Status RestoreRows() {
+    const DatabaseCopy& copy = *copy_.database;
+    moment_us_ = std::min(moment_us_, copy.captured.boundary.time_us);
+    ASSIGN_OR_RETURN(
+        const TargetServer server,
+        TargetServer::Open(scratch_->Dsn(postgres::Scratch::kSuperuser, "postgres"), ""));
+    // Privileges may name this role, which every installed server has.
+    RETURN_IF_ERROR(server.admin()->Execute("CREATE ROLE postgres SUPERUSER"));
+    const auto on_refused = [this](const restore::RefusedPart& refused) {
+      AddTrouble(refused.not_valid
+                     ? Msg("rows violate {}: {}", {refused.object.name, refused.reason})
+                     : Msg::Plain(refused.What() + ": " + refused.reason));
+      return Status();
+    };
+    const std::string name = WorkName(handle_.log());
+    DatabaseBuilder builder(&server, log_.get(), &copy, name, /*trust_schema=*/false, on_refused);
+    RETURN_IF_ERROR(builder.Begin());
+    ASSIGN_OR_RETURN(const auto restored,
+                     builder.Create(handle_.audience()->Progress(Msg("Database, in records"))));
+    for (const TableName& table : restored.incomplete) {
+      AddTrouble(Msg("table {} was not captured completely at that moment", {table.Display()}));
+    }
+    ASSIGN_OR_RETURN(
+        const auto report,
+        builder.Compare(name, handle_.audience()->Progress(Msg("Comparison, in rows"))));
+    CountRows(report);
+    RETURN_IF_ERROR(
+        builder.TryAsApplication(name).Prepend(Msg("as role {}", {builder.roles().application})));
+    ASSIGN_OR_RETURN(const std::string dsn, builder.WorkerDsn(name));
+    RETURN_IF_ERROR(RunChecks(dsn));
+    return builder.Finish(name);
+  }
+
+  void CountRows(const restore::CompareReport& report) {
+    for (const restore::TableFinding& table : report.tables) {
+      drill_.rows += table.rows;
+      if (table.Equal()) continue;
+      AddTrouble(Msg("table {} is not as in the log: {} rows are missing, {} differ, {} are extra",
+                     {table.name.Display(), table.missing, table.differing, table.extra}));
+    }
+    for (const restore::LowSequence& sequence : report.sequences_behind) {
+      AddTrouble(Msg("sequence {} would give out numbers again", {sequence.name.Display()}));
+    }
+  }
+
+  Status RunChecks(const std::string& dsn) {
+    ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
+    RETURN_IF_ERROR(restore::FindNames(connection.get()));
+    for (const DrillCheck& check : config_.checks) {
+      if (!check.log.empty() && check.log != handle_.log()) continue;
+      const Result<postgres::Rows> rows = connection->Query(check.sql);
+      const std::string answer = rows.ok() ? TextOf(*rows) : rows.status().message();
+      if (rows.ok() && answer == check.expect) continue;
+      AddTrouble(Msg("{} gives {}, not {}", {check.sql, answer, check.expect}));
+    }
+    return {};
+  }
+
+  // ---- Documents ----
+
+  // Restores only from this site, because the other one may be lost.
+  Status RestoreFiles() {
+    const DocumentsOfMoment& found = copy_.files.found;
+    documents::Fetcher fetcher(handle_.log(), {found.node});
+    const std::string directory = scratch_->directory() + "/documents";
+    // The readiness says whether this server has the application's user. Any user will do here.
+    const documents::Arrangement arrangement =
+        ArrangementOf(copy_.files, std::nullopt, documents::LocalOwner("nobody"));
+    ASSIGN_OR_RETURN(const auto troubles,
+                     FillDirectory(&fetcher, copy_.files, arrangement, directory, /*sync=*/false,
+                                   handle_.audience()));
+    std::set<std::string> reported;
+    for (const documents::Trouble& trouble : troubles) {
+      AddTrouble(Msg("document {}: {}", {JsonPath(trouble.path), trouble.why}));
+      reported.insert(trouble.path);
+    }
+    if (const Status tried = TryFilesAsApplication(copy_.files, arrangement, directory);
+        !tried.ok()) {
+      AddTrouble(Msg("the application's user cannot use the documents: {}", {tried.what()}));
+    }
+    ASSIGN_OR_RETURN(
+        const auto findings,
+        documents::CompareDocuments(found.documents, directory, true,
+                                    handle_.audience()->Progress(Msg("compare documents"))));
+    for (const documents::FileFinding& file : findings) {
+      if (file.state == documents::FileState::kIdentical) {
+        ++drill_.files;
+      } else if (!reported.contains(file.path)) {
+        AddTrouble(Msg("document {} is not as in the log: {}", {JsonPath(file.path), file.what}));
+      }
+    }
+    return {};
+  }
+
+  const client::LogHandle handle_;
+  const DrillOptions& options_;
+  Drill drill_{.site = handle_.at(), .time_us = WallUs()};
+  DrillConfig config_;
+  std::unique_ptr<restore::LogReader> log_;
+  OfficeCopy copy_;
+  std::unique_ptr<postgres::Scratch> scratch_;
+  int64_t moment_us_ = 0;  // everything was restored up to this time
+  uint64_t troubles_ = 0;  // counts all troubles, also those beyond kTroublesMax
+};
+
+// Chooses the mirror with the most records, because the primary serves SPSE; otherwise any node.
+Result<std::string> SiteToTry(const client::LogHandle& handle) {
+  if (!handle.at().empty()) return handle.at();
+  RETURN_IF_ERROR(handle.Open());
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  if (const NodeRow* mirror = BestMirror(view)) return mirror->name;
+  ASSIGN_OR_RETURN(const client::NodeView* best, handle.BestNode());
+  return best->name;
+}
+
+}  // namespace
+
+Result<Drill> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options) {
+  ASSIGN_OR_RETURN(const std::string site, SiteToTry(handle));
+  Drill drill = Driller(handle.At(site), options).Run();
+  const auto recorded = handle.Put(kNoPackage, kDrillPrefix + drill.site, EncodeDrill(drill));
+  RETURN_IF_ERROR(recorded.status().Prepend(
+      Msg("the drill {}, but cannot be recorded", {Msg::Finished(DrillWord(drill.result))})));
+  return drill;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,401 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/takeover.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "node/service/clock.h"
+#include "node/service/host.h"
+#include "node/service/language.h"
+#include "replicator/base/escape.h"
+#include "tools/recover/failover.h"
+#include "tools/recover/handover.h"
+#include "tools/recover/incidents.h"
+#include "tools/restore/left_out.h"
+#include "tools/site/this_server.h"
+#include "tools/takeover/readiness.h"
+#include "tools/takeover/steps.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
+
+// The time of the last transaction, or else that of the newest file.
+int64_t TimeOfCopy(const OfficeCopy& copy) {
+  if (copy.database) return copy.database->captured.boundary.time_us;
+  int64_t time_us = 0;
+  for (const auto& placed : copy.files.found.documents) time_us = std::max(time_us, placed.time_us);
+  return time_us;
+}
+
+std::string PasswordCommand(const std::string& role) {
+  const bool plain = role.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == role.npos;
+  return "  sudo -u postgres " + HostSystem().PostgresProgram("psql") + " -c " +
+         ShellWord("\\password " + (plain ? role : postgres::QuoteIdent(role))) + "\n";
+}
+
+Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir) {
+  std::vector<Msg> tasks;
+  if (!journal.results.contains(kAgentStep) || journal.results.at(kAgentStep) != kStepDone) {
+    tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
+                    ShellWord(config_dir + "/agent.toml") + "\n");
+  }
+  if (!journal.logins.empty()) {
+    tasks.push_back(Msg("The log has no passwords. Give SPSE's roles theirs:") + "\n");
+    for (const std::string& role : journal.logins) tasks.back() += PasswordCommand(role);
+  }
+  tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
+                  "\n");
+  if (journal.site_lost || !journal.newest) {
+    tasks.push_back(Msg("Extend all deadlines by the length of the outage."));
+    if (journal.safe_until_us != 0) {
+      tasks.back() += " " + Msg("Ask the bidders to send again what they sent after {}.",
+                                {MomentMsg(journal.safe_until_us)});
+    }
+    tasks.back() += "\n";
+  }
+  tasks.push_back(Msg("Send the letter of the runbook, so that SPSE's address leads to {}.",
+                      {SiteName(journal.site)}) +
+                  "\n");
+  Msg text = Msg("Only people can do the rest:") + "\n";
+  for (size_t i = 0; i < tasks.size(); ++i) text += std::to_string(i + 1) + ". " + tasks[i];
+  return text;
+}
+
+class TakeoverRun {
+ public:
+  explicit TakeoverRun(TakeoverSetting setting)
+      : handle_(setting.handle), setting_(std::move(setting)), as_of_(options().as_of) {}
+
+  Result<TakenOver> Run() {
+    RETURN_IF_ERROR(Lock());
+    ASSIGN_OR_RETURN(const bool resumed, TakeJournal());
+    if (resumed && journal_.finished) return EndAgain();
+    if (!resumed) RETURN_IF_ERROR(ChooseMoment());
+    ASSIGN_OR_RETURN(survey_, MakeSurvey(setting_, journal_.index, resumed));
+    if (!resumed && survey_.runs_here && journal_.newest) return KeepRunningHere();
+    survey_.facts.waits = journal_.newest && !journal_.site_lost;
+    plan_ = PlanTakeover(survey_.facts);
+    if (!resumed) RETURN_IF_ERROR(PreviewSwitch());
+    RETURN_IF_ERROR(Agree(resumed));
+    const Status done = RunSteps();
+    if (done.ok()) return End();
+    return done.hint().empty() ? done.WithHint(Msg("type the same command again: it continues"))
+                               : done;
+  }
+
+ private:
+  const TakeoverOptions& options() const { return setting_.options; }
+  LogView View() const { return MakeLogView(handle_.cluster()->nodes(), handle_.log()); }
+
+  Status Lock() {
+    const std::string& dir = options().config_dir;
+    ::umask(022);  // the services must be able to read what is written
+    std::error_code error;
+    std::filesystem::create_directories(dir, error);
+    lock_ = Fd(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!lock_.ok() || ::access(dir.c_str(), W_OK) != 0) {
+      return {Code::kDenied, Msg("no file can be written in {}", {dir}),
+              Msg("type the command with sudo")};
+    }
+    if (::flock(lock_.get(), LOCK_EX | LOCK_NB) == 0) return {};
+    return {Code::kUnavailable, Msg("another takeover is running on this server")};
+  }
+
+  // Returns whether the journal is about this takeover.
+  Result<bool> TakeJournal() {
+    ASSIGN_OR_RETURN(TakeoverJournal found, ReadJournal(options().config_dir));
+    ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+    const LogView view = View();
+    const auto agrees = [](const std::string& typed, const std::string& noted) {
+      return typed.empty() || noted.empty() || typed == noted;
+    };
+    const bool same_words = (as_of_.empty() || as_of_ == found.as_of) &&
+                            (found.finished || (agrees(options().dir, found.dir) &&
+                                                agrees(options().database, found.database)));
+    const bool leaves_out =
+        found.finished && std::ranges::any_of(view.config.members(), [&](auto& one) {
+          return std::ranges::count(options().without, one.name()) != 0;
+        });
+    if (found.log != handle_.log() || found.site != options().to || view.primary != found.site ||
+        !same_words || leaves_out || !IsCurrent(found, writers, client::HostName())) {
+      return false;
+    }
+    journal_ = std::move(found);
+    setting_.options.dir = journal_.dir;
+    setting_.options.database = journal_.database;
+    return true;
+  }
+
+  Status ChooseMoment() {
+    RETURN_IF_ERROR(RequireChoice(handle_, as_of_));
+    ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle_));
+    if (!open.empty()) {
+      ASSIGN_OR_RETURN(choices_, DescribeChoices(handle_, open));
+    }
+    ASSIGN_OR_RETURN(journal_.index, ChosenMoment(handle_, as_of_));
+    journal_.newest = journal_.index == 0;
+    if (journal_.newest) {
+      ASSIGN_OR_RETURN(journal_.index, NewestIndexAt(handle_, options().to));
+    }
+    const LogView view = View();
+    journal_.log = handle_.log();
+    journal_.site = options().to;
+    journal_.as_of = as_of_;
+    journal_.safe_until_us = view.verdict.UntilAt(options().to);
+    const bool leads = view.primary == options().to;
+    journal_.site_lost = !options().without.empty() || (leads && view.config.left_out_size() > 0);
+    if (!journal_.site_lost && !leads && !view.primary.empty()) {
+      const client::NodeView* const primary = handle_.cluster()->Find(view.primary);
+      if (primary != nullptr && primary->reachable) return {};
+      return {Code::kUnavailable, Msg("{} does not answer", {SiteName(view.primary)}),
+              Msg("only if that site is lost: kembarctl takeover --to {} --without {}",
+                  {options().to, view.primary})};
+    }
+    return {};
+  }
+
+  // A loss is accepted only if the failover needs that, because a colleague must approve of it.
+  Status PreviewSwitch() {
+    if (!survey_.facts.switches) return {};
+    request_ = {.to = options().to,
+                .without = {options().without.begin(), options().without.end()},
+                .switchover = !survey_.facts.leaving.empty(),
+                .command = "takeover",
+                .reason = setting_.Reason(),
+                .actor = client::Actor()};
+    const Result<std::vector<Msg>> lossless = PreviewFailover(handle_, request_);
+    if (lossless.ok() || !options().accept_loss) return lossless.status();
+    request_.switchover = false;
+    request_.accept_loss = true;
+    request_.emergency = options().emergency;
+    Result<std::vector<Msg>> account = PreviewFailover(handle_, request_);
+    RETURN_IF_ERROR(account.status());
+    doubts_ = *std::move(account);
+    return {};
+  }
+
+  void SayWhatCanBeLost() {
+    const std::string site = SiteName(options().to);
+    if (!journal_.newest) {
+      const int64_t until_us = TimeOfCopy(survey_.copy);
+      if (journal_.safe_until_us == 0 || until_us < journal_.safe_until_us) {
+        journal_.safe_until_us = until_us;
+      }
+    }
+    if (survey_.facts.waits) {
+      handle_.audience()->Note(
+          Msg("Stop SPSE at the other site before you go on. Then nothing is lost."));
+    } else if (journal_.safe_until_us == 0) {
+      handle_.audience()->Note(Msg("It is not known up to which moment {} has all data.", {site}));
+    } else {
+      handle_.audience()->Note(
+          Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.",
+              {site, MomentMsg(journal_.safe_until_us)}));
+    }
+    if (!doubts_.empty())
+      handle_.audience()->Note(Msg("Warning: you accept that data may be lost. This is known:"));
+    for (const Msg& line : doubts_) handle_.audience()->Note(Msg("  {}", {line}));
+    handle_.audience()->Note(choices_);
+  }
+
+  Status Agree(bool resumed) {
+    const std::string site = SiteName(options().to);
+    if (std::ranges::any_of(plan_.lacks, &Check::blocks)) {
+      const Status first = std::ranges::find_if(plan_.lacks, &Check::blocks)->result;
+      if (plan_.lacks.size() > 1) handle_.audience()->Note(LacksText(plan_.lacks));
+      return first.Prepend(Msg("{} cannot take over", {site}));
+    }
+    handle_.audience()->Note(resumed ? Msg("The takeover by {} goes on:", {site})
+                                     : Msg("{} takes over:", {site}));
+    handle_.audience()->Note(TakeoverPlanText(plan_, journal_.results));
+    handle_.audience()->Note(LacksText(plan_.lacks));
+    if (!resumed) SayWhatCanBeLost();
+    return handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to);
+  }
+
+  Status Switch() {
+    if (!survey_.facts.switches) return {};
+    RETURN_IF_ERROR(FailOverAsAgreed(handle_, request_));
+    ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, handle_.Follower());
+    follower->Failed();
+    return handle_.cluster()->Refresh();
+  }
+
+  // On the way home nothing may be lost. So if anything fails, the other site records on.
+  Status HandOver() {
+    ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(handle_));
+    Status handed;
+    for (const AwaitedSource& one : sources) {
+      if (one.why_not.empty()) continue;
+      const Msg what =
+          Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not});
+      journal_.remarks.push_back(Msg("This loss was accepted: {}.", {what}));
+      if (options().accept_loss) continue;
+      handed = {Code::kUnavailable, what, Msg("start the agent there, or add --accept-loss")};
+    }
+    if (handed.ok() && !survey_.facts.leaving.empty()) handed = Switch();
+    if (handed.ok()) return {};
+    for (const AwaitedSource& one : sources) {
+      if (Status resumed = ResumeSource(handle_, one.source); !resumed.ok())
+        handle_.audience()->Warn(resumed);
+    }
+    return handed;
+  }
+
+  // Afterwards no agent adds anything to the log, and the journal has the moment.
+  Status StopAndSwitch() {
+    RETURN_IF_ERROR(RemoveJournal(options().config_dir));
+    const bool waits = survey_.facts.waits;
+    // Only a primary can take the order to stop. If there is none, the switch comes first.
+    if (!waits || survey_.facts.leaving.empty()) RETURN_IF_ERROR(Switch());
+    RETURN_IF_ERROR(waits ? HandOver() : StopSources(handle_, /*wait=*/false).status());
+    if (journal_.newest) {
+      RETURN_IF_ERROR(handle_.cluster()->Refresh());
+      ASSIGN_OR_RETURN(journal_.index, NewestIndexAt(handle_, options().to));
+      RETURN_IF_ERROR(ReadCopyAgain(handle_, journal_.index, &survey_));
+    }
+    if (waits)
+      journal_.safe_until_us =
+          std::max(journal_.safe_until_us, View().verdict.UntilAt(options().to));
+    const TakeoverFacts& facts = survey_.facts;
+    if (survey_.copy.database.has_value() != facts.database.has_value() ||
+        survey_.copy.files.sources.empty() == facts.directory.has_value()) {
+      return {Code::kUnavailable, Msg("the sources of the log have changed meanwhile")};
+    }
+    ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+    for (const auto& [source, items] : writers) {
+      journal_.writers[source] = {items.id(), items.claim ? items.claim->seat.run : ""};
+    }
+    journal_.database = facts.database ? facts.database->name : "";
+    journal_.dir = facts.directory ? facts.directory->dir : "";
+    journal_.warm_dir = facts.directory && facts.directory->warm;
+    journal_.standbys = setting_.local.standbys;
+    return {};
+  }
+
+  Status RunSteps() {
+    TakeoverSteps steps(setting_, &survey_, &journal_);
+    const auto count =
+        std::ranges::count_if(plan_.steps, [](auto& one) { return !one.text.empty(); });
+    int number = 0;
+    for (const PlannedStep& step : plan_.steps) {
+      if (!step.text.empty()) ++number;
+      if (journal_.results.contains(step.name)) continue;
+      if (!step.text.empty()) {
+        handle_.audience()->Note(Msg("[{}/{}] {}", {number, count, step.text}));
+        RETURN_IF_ERROR(step.name == kFailoverStep ? StopAndSwitch() : steps.Run(step.name));
+      }
+      journal_.results[step.name] = step.text.empty() ? kStepSkipped : kStepDone;
+      journal_.finished = &step == &plan_.steps.back();
+      if (journal_.finished) RETURN_IF_ERROR(RecordReadiness(handle_, options().to, {}));
+      RETURN_IF_ERROR(WriteJournal(options().config_dir, journal_));
+    }
+    return {};
+  }
+
+  Json ResultJson(const std::map<std::string, std::string>& results) const {
+    Json steps = Json::array();
+    for (const PlannedStep& step : PlanTakeover({.site = options().to}).steps) {
+      const auto result = results.find(step.name);
+      steps.push_back({{"name", step.name},
+                       {"result", result == results.end() ? kStepSkipped : result->second}});
+    }
+    return {{"primary", options().to},
+            {"database", OrNull(!journal_.database.empty(), journal_.database)},
+            {"dir", OrNull(!journal_.dir.empty(), journal_.dir)},
+            {"safe_until", TimeOrNull(journal_.safe_until_us)},
+            {"steps", std::move(steps)},
+            {"seconds", SecondsSince(start_ns_)},
+            {"as_of", journal_.index},
+            {"warm", {{"database", journal_.warm_database}, {"dir", journal_.warm_dir}}},
+            {"remarks", journal_.remarks}};
+  }
+
+  TakenOver End() const {
+    Msg text = Msg("{} has taken over.", {SiteName(journal_.site)}) + "\n";
+    if (!journal_.database.empty()) text += Msg("SPSE's database: {}", {journal_.database}) + "\n";
+    if (!journal_.dir.empty()) text += Msg("SPSE's uploads: {}", {journal_.dir}) + "\n";
+    for (const Msg& remark : journal_.remarks) text += Msg("Note: {}", {remark}) + "\n";
+    if (!journal_.database.empty() || !journal_.dir.empty()) {
+      text += RestForPeople(journal_, options().config_dir);
+    }
+    TakenOver answer{ResultJson(journal_.results), text};
+    if (journal_.left_out.empty()) return answer;
+    answer.trouble = {Code::kDiverged,
+                      Msg("all else is done, but parts of the database were refused, such as {}",
+                          {journal_.left_out}),
+                      Msg("read {}, and run with psql what you trust",
+                          {Msg("{}/kembar-left-out.sql", {options().config_dir})})};
+    return answer;
+  }
+
+  // Lets the agent of this server record again, if a way home was given up.
+  Status ResumeOwnSources() {
+    ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+    bool resumed = false;
+    for (const auto& [source, items] : writers) {
+      const auto before = journal_.writers.find(source);
+      const bool is_ours = before == journal_.writers.end() || before->second.first != items.id();
+      if (!is_ours || !items.IsStopped()) continue;
+      RETURN_IF_ERROR(ResumeSource(handle_, source));
+      resumed = true;
+    }
+    if (!setting_.starts_agent) return {};
+    return RunToEnd({"systemctl", resumed ? "restart" : "start", "kembar-agent"});
+  }
+
+  // SPSE may be at work by now, so neither the database nor a file is touched.
+  Result<TakenOver> EndAgain() {
+    handle_.audience()->Note(Msg("This takeover was finished before. Nothing is restored again."));
+    RETURN_IF_ERROR(ResumeOwnSources());
+    return End();
+  }
+
+  Result<TakenOver> KeepRunningHere() {
+    const TakeoverFacts& facts = survey_.facts;
+    handle_.audience()->Note(Msg("SPSE is recorded on this server already."));
+    std::map<std::string, std::string> results;
+    if (facts.switches) {
+      RETURN_IF_ERROR(PreviewSwitch());
+      handle_.audience()->Note(Msg("Make {} the primary site.", {SiteName(options().to)}));
+      for (const Msg& line : doubts_) handle_.audience()->Note(Msg("  {}", {line}));
+      RETURN_IF_ERROR(
+          handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to));
+      RETURN_IF_ERROR(Switch());
+      results[kFailoverStep] = kStepDone;
+    }
+    RETURN_IF_ERROR(ResumeOwnSources());
+    journal_.database = facts.database ? facts.database->name : "";
+    journal_.dir = facts.directory ? facts.directory->dir : "";
+    return TakenOver{ResultJson(results), Msg("{} is the primary site. Nothing had to be restored.",
+                                              {SiteName(options().to)}) +
+                                              "\n"};
+  }
+
+  const client::LogHandle handle_;
+  TakeoverSetting setting_;
+  const std::string as_of_;  // as it was typed
+  const int64_t start_ns_ = MonoNs();
+  Fd lock_;
+  TakeoverJournal journal_;
+  Survey survey_;
+  TakeoverPlan plan_;
+  failover::Request request_;
+  std::vector<Msg> doubts_;  // what is known of a failover that may lose data
+  Msg choices_;              // what the two choices of an open incident leave out
+};
+
+}  // namespace
+
+Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const TakeoverOptions& options) {
+  ASSIGN_OR_RETURN(TakeoverSetting setting, CompleteOptions(handle, options));
+  return TakeoverRun(std::move(setting)).Run();
+}
+
+}  // namespace kembar::admin
