@@ -11,7 +11,7 @@ import os
 
 from cluster import LOG, main, program, run, say, wait_for
 from documents_case import DocumentsCase
-from rejoin_test import ProxiedTest
+from proxied_case import ProxiedTest
 
 MEGABYTES = int(os.environ.get("KEMBAR_MEGABYTES", "500"))
 MBIT = float(os.environ.get("KEMBAR_MBIT", "20"))

@@ -3,30 +3,15 @@
 """Damaged documents: one `kembarctl verify` finds missing, truncated and altered chunks on a node's disk and
 names their packages. The node fetches them again from the other site.
 """
-import glob
 import os
 import shutil
 
 from cluster import main, say, wait_for
-from documents_case import DocumentsCase, read, snapshot
+from documents_case import DocumentsCase, snapshot
+from pack_damage import flip_inside, packs
 
 HARM = ("missing", "truncated", "altered")
 DOCUMENTS = {"dokumen.pdf": 2_500_000, "kecil.txt": 100}
-
-
-def packs(node):
-    return glob.glob(os.path.join(node.data, "blobs", "packs", "*", "*.pack"))
-
-
-def flip_inside(path, content):
-    """Flips one bit in the middle of `content`, which is somewhere in the file."""
-    at = read(path).find(content)
-    assert at >= 0, f"{path} does not hold it"
-    with open(path, "r+b") as file:
-        file.seek(at + len(content) // 2)
-        byte = file.read(1)[0]
-        file.seek(-1, os.SEEK_CUR)
-        file.write(bytes([byte ^ 0x10]))
 
 
 class DocumentsVerifyTest(DocumentsCase):

@@ -11,7 +11,7 @@ import subprocess
 
 from cluster import main, program, say, wait_for
 from documents_case import DocumentsAgent, DocumentsCase
-from documents_verify_test import flip_inside, packs
+from pack_damage import flip_inside, packs
 from pg_case import DATABASE, OFTEN, LogTail, PgTest
 
 FILES = 5

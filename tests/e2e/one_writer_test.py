@@ -7,14 +7,9 @@ import socket
 
 from cluster import main, wait_for
 from documents_case import DocumentsCase
+from alarm_text import alarm_text
 
 SOURCE = "documents/uji"
-
-
-def alarm_text(cluster, name):
-    """The text of an open alarm, or None."""
-    status = cluster.status() or {"alarms": []}
-    return next((alarm["text"] for alarm in status["alarms"] if alarm["id"] == name), None)
 
 
 class OneWriterTest(DocumentsCase):

@@ -5,7 +5,7 @@ psql reads the SQL file, and a shell reads the proposed commands."""
 import os
 import re
 
-import notify_test
+import notify_case
 from cluster import LOG, main, program, run, wait_for
 from pg_case import PgTest
 
@@ -30,7 +30,7 @@ def words_of(command):
 
 
 class HostileNames(PgTest):
-    serve = notify_test.NotifyTest.serve
+    serve = notify_case.NotifyCase.serve
 
     def test_every_outlet(self):
         self.server = self.start_server()
@@ -74,9 +74,9 @@ class HostileNames(PgTest):
 
     def mail_and_webhook(self):
         """They tell of the alarm that health_pages has caused."""
-        mail, chat = self.serve(notify_test.MailServer), self.serve(notify_test.Webhook)
+        mail, chat = self.serve(notify_case.MailServer), self.serve(notify_case.Webhook)
         config = self.path("notify.toml", f'site = "tebo"\nnodes = "{self.cluster.addresses}"\n'
-                           + notify_test.mail_to(mail.port) + notify_test.webhook_to(chat))
+                           + notify_case.mail_to(mail.port) + notify_case.webhook_to(chat))
         done = run(program("kembar-notify"), "--config", config, "--state", self.path("notify.json"),
                    env={"no_proxy": "*"})
         self.assertEqual(done.code, 0, str(done))

@@ -8,7 +8,7 @@ import unittest
 
 from cluster import die_with_parent, main, program, run, say, wait_for
 from pg_case import DATABASE, PUBLICATION, SLOT, CaptureTest
-from pg_versions_test import fetch
+from pg_releases import fetch
 
 PUBLISHED = "SELECT count(*) FROM pg_publication_tables WHERE tablename = '{}'"
 OPEN = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql' AND backend_xid IS NOT NULL"

@@ -10,8 +10,8 @@ import shlex
 from cluster import main, program, run
 from pg_case import DATABASE
 from pg_server import PgServer
-from pg_standby_exact_test import STANDBY, StandbyCase
-from pg_versions_test import fetch
+from standby_case import STANDBY, StandbyCase
+from pg_releases import fetch
 
 SCHEMA = """
 CREATE DOMAIN weight AS real; CREATE TYPE offer AS (price numeric, score float8);

@@ -3,7 +3,7 @@
 """A database has one writer: the agent on a clone of the server is refused until the source is moved to it.
 `switchover` waits for the last row and sequence, and names an agent that does not answer."""
 from cluster import main, run, wait_for
-from one_writer_test import alarm_text
+from alarm_text import alarm_text
 from pg_case import DATABASE, CaptureTest
 from pg_server import PgServer
 

@@ -3,8 +3,8 @@
 """The steps of pg_propose_test.py with other applications, and with PostgreSQL 10."""
 import proposal_schemas
 from cluster import main
-from pg_propose_test import ProposalCase
-from pg_versions_test import fetch
+from proposal_case import ProposalCase
+from pg_releases import fetch
 
 
 class OtherApplicationsTest(ProposalCase):

@@ -5,7 +5,7 @@ password is shown or stored, and only its owner can read a data directory."""
 import os
 import stat
 
-import pg_sink_test
+import sink_agent
 from cluster import Agent, main, payload_of, program, run, wait_for
 from pg_case import DATABASE, PgTest
 
@@ -58,7 +58,7 @@ class PgSecurityTest(PgTest):
                                     *options)
 
     def sink(self, name, dsn):
-        self.agents.append(pg_sink_test.SinkAgent(name, self.path(name)).fill(self.cluster, dsn))
+        self.agents.append(sink_agent.SinkAgent(name, self.path(name)).fill(self.cluster, dsn))
         return self.agents[-1]
 
     def check(self, agent):

@@ -9,9 +9,10 @@ import os
 import metric_names
 import pg_checksum
 from pg_server import SqlError
-from cluster import LOG, Agent, Awaited, main, say, wait_for
+from cluster import LOG, Awaited, main, say, wait_for
 from pg_case import DATABASE, HERE, SLOT, CaptureTest
 from spse_workload import Workload
+from sink_agent import SinkAgent
 
 ROUNDS = int(os.environ.get("KEMBAR_ROUNDS", "6"))
 PACKAGES = int(os.environ.get("KEMBAR_PACKAGES", "60"))  # each time the clients are started
@@ -39,27 +40,6 @@ ALTER TABLE pribadi ENABLE ROW LEVEL SECURITY; ALTER TABLE pribadi FORCE ROW LEV
 CREATE FUNCTION catat() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
 CREATE EVENT TRIGGER catat ON sql_drop EXECUTE FUNCTION catat();
 """
-FILLED = "is filled from"
-
-
-class SinkAgent(Agent):
-    """One kembar-agent with only [sink]."""
-
-    def fill(self, cluster, dsn):
-        return self.write_sections(cluster, f'[sink]\ndsn = "{dsn}"\nat = "jambi"')
-
-    def state(self):
-        for line in self.get("/metrics")[1].split("\n"):
-            if line.startswith("kembar_agent_sink_state{") and line.endswith(" 1"):
-                return line.split('state="')[1].split('"')[0]
-        return None
-
-    def sink_metric(self, name):
-        return self.metric(f"kembar_agent_sink_{name}")
-
-    def fillings(self):
-        """How many times all its processes have begun to fill the standby."""
-        return self.log_tail(1_000_000).count(FILLED)
 
 
 class SinkTest(CaptureTest):

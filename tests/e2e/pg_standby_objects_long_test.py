@@ -3,7 +3,7 @@
 """A warm standby stays equal to its source when it must delete more large objects than its server has locks."""
 from cluster import main, wait_for
 from pg_case import DATABASE
-from pg_standby_exact_test import STANDBY, StandbyCase
+from standby_case import STANDBY, StandbyCase
 
 OBJECTS = 2_400
 LARGE_OBJECTS = """SELECT count(*), md5(string_agg(oid || ':' || md5(lo_get(oid)), ',' ORDER BY oid))

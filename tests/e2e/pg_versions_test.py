@@ -9,20 +9,16 @@ say which package to install.
 """
 import os
 import re
-import shutil
-import time
 import unittest
 
 from cluster import main, run, say, wait_for
 from pg_case import DATABASE, CaptureTest
 from pg_server import bin_dir
-from pg_sink_test import SinkAgent
+from sink_agent import SinkAgent
+from pg_releases import CACHE, fetch
 
 VERSIONS = ["10.6", "11.5", "12.3", "13.23", "14.23", "16.14", "17.10", "18.6"]
-CACHE = os.environ.get("KEMBAR_PG_SERVERS", "/var/tmp/kembar-postgresql")  # whoever runs the server must get in
 
-# A slow line must not use up the time of the test: what is not here by then is skipped, and says so.
-FETCH_UNTIL = time.monotonic() + 180
 
 SCHEMA = """
 CREATE TYPE warna AS ENUM ('merah', 'biru');
@@ -43,23 +39,6 @@ ALTER TABLE paket ADD COLUMN unit text DEFAULT 'dinas'; INSERT INTO paket (nama,
 CREATE TABLE lain (id int PRIMARY KEY, t text); INSERT INTO lain SELECT n, 'z' FROM generate_series(1, 100) n;
 TRUNCATE anak; INSERT INTO anak VALUES (2, 2);
 """
-
-
-def fetch(version):
-    """Where the server's programs are; None when they cannot be fetched."""
-    home = os.path.join(CACHE, version)
-    whole = os.path.join(home, "whole")  # a fetch that was cut short is done again
-    if not os.path.exists(whole):
-        micromamba = shutil.which("micromamba")
-        if micromamba is None or time.monotonic() > FETCH_UNTIL:
-            return None
-        shutil.rmtree(home, ignore_errors=True)
-        if run("timeout", "90", micromamba, "create", "--yes", "--quiet", "--prefix", home, "--override-channels",
-               "--channel", "conda-forge", f"postgresql={version}", "tzdata", seconds=120).code != 0:
-            return None
-        with open(whole, "w", encoding="utf-8"):
-            pass
-    return os.path.join(home, "bin")
 
 
 def pg_dump_major():

@@ -6,7 +6,7 @@ import unittest
 
 from cluster import main, wait_for
 from pg_case import DATABASE
-from pg_versions_test import fetch
+from pg_releases import fetch
 from takeover_case import TakeoverCase
 
 

@@ -11,7 +11,7 @@ import time
 
 from cluster import PATIENCE, main, wait_for
 from office import OfficeTest
-from pg_versions_test import fetch
+from pg_releases import fetch
 
 DISK, DISK_MB = "/var/lib/pgsql", 500
 GUARD_ACTS_BELOW_MB = DISK_MB // 5  # the default of postgres.wal_free_min
