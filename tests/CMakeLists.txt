@@ -38,10 +38,10 @@ if(KEMBAR_SANITIZE MATCHES "address")
   target_compile_options(kembar_memory_store PRIVATE -O1)  # as for replicator/log
 endif()
 
-# unit_FOLDER: all tests of unit/FOLDER, linked with these libraries.
+# unit_FOLDER: all tests below unit/FOLDER, linked with these libraries.
 function(kembar_unit folder)
   set(name unit_${folder})
-  file(GLOB sources CONFIGURE_DEPENDS unit/${folder}/*_test.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS unit/${folder}/*_test.cc)
   add_executable(${name} ${sources})
   target_link_libraries(${name} PRIVATE ${ARGN} kembar_memory_store GTest::gmock GTest::gtest_main
     kembar_warnings)
@@ -59,8 +59,11 @@ kembar_unit(service kembar_service)
 kembar_unit(objects kembar_objects)
 kembar_unit(store kembar_store RocksDB::rocksdb-shared)
 kembar_unit(engine kembar_engine)
-kembar_unit(blob kembar_repair kembar_migrate kembar_view RocksDB::rocksdb-shared)
-kembar_unit(view kembar_watch kembar_repair kembar_config)
+kembar_unit(chunks kembar_repair kembar_migrate RocksDB::rocksdb-shared)
+kembar_unit(content kembar_repair kembar_view RocksDB::rocksdb-shared)
+kembar_unit(repair kembar_repair kembar_view RocksDB::rocksdb-shared)
+kembar_unit(view kembar_repair kembar_view)
+kembar_unit(watch kembar_watch kembar_config)
 kembar_unit(http kembar_http md4c-html)
 
 # Everything below has no threads, or needs gRPC.

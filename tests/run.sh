@@ -153,7 +153,7 @@ run_release() {
   local wanted=() targets=() tier=(-LE '^long$')
   if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
   # The tests of S3 run two programs of unit tests against a real server.
-  if wants e2e; then wanted+=(e2e); targets+=(node/all tools/all kembar-load unit_objects unit_blob); fi
+  if wants e2e; then wanted+=(e2e); targets+=(node/all tools/all kembar-load unit_objects unit_chunks); fi
   [ ${#wanted[@]} -gt 0 ] || return 0
   if $long; then
     tier=(-L '^long$')

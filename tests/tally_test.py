@@ -21,7 +21,7 @@ project(tiny NONE)
 enable_testing()
 set(Python3_EXECUTABLE "%(python)s")
 %(kembar_long)s
-foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model unit_objects unit_blob)
+foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model unit_objects unit_chunks)
   add_custom_target(${target})
 endforeach()
 add_subdirectory(node)
@@ -47,7 +47,7 @@ SKIPS = "    def test_skips(self): print('noise', flush=True); self.skipTest(\"r
 ALL_SKIP = "    @classmethod\n    def setUpClass(cls): raise unittest.SkipTest('no server')\n" + PASSES
 ROUNDS = "    def test_rounds(self): self.skipTest('rounds ' + os.environ.get('KEMBAR_ROUNDS', 'all'))\n"
 SCRIPTS = {
-    "e2e/some_test.py": PASSES + SKIPS,
+    "e2e/nodes/some_test.py": PASSES + SKIPS,
     "e2e/none_test.py": ALL_SKIP,
     "e2e/kill_primary_test.py": PASSES + ROUNDS,
     "e2e/bench_test.py": PASSES,
@@ -72,7 +72,7 @@ class Run(unittest.TestCase):
             "tools/CMakeLists.txt": "",
             "google.cc": GOOGLE,
             "deploy/install-deps.sh": "#!/bin/sh\n",
-            "tests/e2e/harness.py": "",
+            "tests/harness/harness.py": "",
             **{f"tests/{name}": f"{HEAD}{cases}unittest.main()\n" for name, cases in SCRIPTS.items()},
         }
         for name, text in files.items():

@@ -16,7 +16,7 @@ import time
 from typing import Callable
 
 sys.path.append("/usr/lib/python3/dist-packages")  # for a Python that is not Debian's
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "harness"))
 import xlsxwriter  # noqa: E402
 from cluster import Cluster, program, run  # noqa: E402
 

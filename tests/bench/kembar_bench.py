@@ -15,7 +15,7 @@ import tempfile
 BIN = os.path.dirname(os.path.abspath(sys.argv[0]))
 LOAD = os.path.join(BIN, "kembar-load")
 os.environ.setdefault("KEMBAR_BIN", BIN)
-for part in ("e2e", "peers"):
+for part in ("harness", "peers"):
     sys.path.append(os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", part))
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# End-to-end tests: real kembard processes, driven by kembarctl. Every *_test.py of the folders e2e, office and
+# End-to-end tests: real kembard processes, driven by kembarctl. Every *_test.py below the folders e2e, office and
 # formats is one ctest test of label e2e. The label `long` puts a test into the second tier (tests/run.sh --long).
 
 # These belong to the second tier, and so does every *_long_test.py.
@@ -28,13 +28,13 @@ function(kembar_e2e name script)
     set(first_port 23000)
   endif()
   set(environment KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} KEMBAR_FIRST_PORT=${first_port}
-    PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} ${ARGN})
+    PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness ${ARGN})
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${script} -v)  # -v prints why a case is skipped
   set_tests_properties(${name} PROPERTIES LABELS e2e TIMEOUT 600 RESOURCE_LOCK e2e_${lane} ENVIRONMENT "${environment}")
 endfunction()
 
 foreach(folder e2e office formats)
-  file(GLOB scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.py)
+  file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.py)
   foreach(script ${scripts})
     get_filename_component(name ${script} NAME_WE)
     if(name MATCHES "_long_test$" OR name IN_LIST long_tests)

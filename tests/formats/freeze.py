@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Makes the frozen example of a release, with that release's own programs. Run it once, when a commit is released.
 
-Usage: PYTHONPATH=tests/e2e unshare --uts sh -c 'hostname tebo && tests/formats/freeze.py COMMIT'
+Usage: PYTHONPATH=tests/harness unshare --uts sh -c 'hostname tebo && tests/formats/freeze.py COMMIT'
 
 It writes COMMIT.tar.xz and COMMIT.json beside this file. The archive has the data directories and configurations of
 both sites, the agent's files, the imported files and an export. The JSON file has what the programs said about them.

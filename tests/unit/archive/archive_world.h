@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // archive_world.h — a log and a bucket in memory, with which tests can fail each request and move
-// the clock. tests/e2e/archive_test.py does the same things with real servers.
+// the clock. tests/e2e/copies/archive_test.py does the same things with real servers.
 #pragma once
 
 #include <algorithm>

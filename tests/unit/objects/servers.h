@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// servers.h — the S3 server for the tests of buckets. tests/e2e/s3_test.py starts it, and
+// servers.h — the S3 server for the tests of buckets. tests/e2e/copies/s3_test.py starts it, and
 // names it in the environment. Without a server, these tests are not instantiated.
 #pragma once
 

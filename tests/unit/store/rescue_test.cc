@@ -15,7 +15,7 @@
 #include "node/store/damaged_files.h"
 #include "replicator/core/mender.h"
 #include "tests/memory_store.h"
-#include "tests/unit/blob/noise.h"
+#include "tests/unit/chunks/noise.h"
 #include "tests/unit/store/open_store.h"
 #include "tests/unit/store/rocks_test_util.h"
 #include "tests/unit/store/store_test_log.h"

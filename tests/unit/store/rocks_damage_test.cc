@@ -12,7 +12,7 @@
 #include "node/store/rescue.h"
 #include "node/store/rocks_database.h"
 #include "node/store/rocks_store.h"
-#include "tests/unit/blob/noise.h"
+#include "tests/unit/chunks/noise.h"
 #include "tests/unit/store/rocks_test_util.h"
 #include "tests/unit/store/store_test_log.h"
 

@@ -12,7 +12,7 @@
 #include <random>
 
 #include "node/store/rocks_store.h"
-#include "tests/unit/blob/noise.h"
+#include "tests/unit/chunks/noise.h"
 #include "tests/unit/store/crash_child.h"
 #include "tests/unit/store/rocks_test_util.h"
 #include "tests/unit/store/store_test_log.h"
