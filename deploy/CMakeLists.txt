@@ -19,19 +19,21 @@ string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version}")
 find_program(HELP2MAN help2man)
 
 # A program. Where help2man is installed, its help also becomes a manual page. With further arguments, the program
-# prints more sections of that page.
+# prints more sections of that page, and its whole help is --help-all.
 function(kembar_install_program component name file section summary)
   install(PROGRAMS ${file} DESTINATION bin RENAME ${name} COMPONENT ${component})
   if(HELP2MAN)
     set(page ${CMAKE_CURRENT_BINARY_DIR}/${name}.${section})
     install(CODE "set(ENV{KEMBAR_LANG} en)
       set(more)
+      set(help --help)
       if(NOT [[${ARGN}]] STREQUAL [[]])
+        set(help --help-all)
         execute_process(COMMAND [[${file}]] ${ARGN} OUTPUT_VARIABLE more COMMAND_ERROR_IS_FATAL ANY)
       endif()
       file(READ [[${here}/see-also.h2m]] see_also)
       file(WRITE [[${page}.h2m]] \"\${more}\${see_also}\")
-      execute_process(COMMAND ${HELP2MAN} --no-info [[--version-string=${name} ${version}]]
+      execute_process(COMMAND ${HELP2MAN} --no-info --help-option=\${help} [[--version-string=${name} ${version}]]
         [[--output=${page}]] --section=${section} [[--name=${summary}]] [[--include=${page}.h2m]] [[${file}]]
         COMMAND_ERROR_IS_FATAL ANY)" COMPONENT ${component})
     install(FILES ${page} DESTINATION share/man/man${section} COMPONENT ${component})

@@ -48,7 +48,7 @@ Status CheckCertificate(const NodeConfig& config) {
   const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());
   if (alarms.empty()) return {};
   return {Code::kPrecondition,
-          Msg("{} ends in {} days",
+          Msg("{} ends in {} {day|days}",
               {config.tls.certificate, Msg::Finished(alarms.front().values.front())}),
           Msg("kembar-certificates node {} {}", {OwnIdentity()->institution, config.name})};
 }

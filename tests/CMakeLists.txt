@@ -96,10 +96,11 @@ if(KEMBAR_GRPC)
 
   add_test(NAME structure COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py
            ${PROJECT_SOURCE_DIR})
+  add_test(NAME texts COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/texts.py ${PROJECT_SOURCE_DIR})
   foreach(name tally lint_scripts)
     add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py -v)
   endforeach()
-  set_tests_properties(structure tally lint_scripts PROPERTIES LABELS unit)
+  set_tests_properties(structure texts tally lint_scripts PROPERTIES LABELS unit)
 
   add_subdirectory(e2e)
 

@@ -65,8 +65,8 @@ uint64_t MemoryStore::LogData::LastBatchEnd() const {
 
 Result<Digest> MemoryStore::LogData::Node(uint8_t level, uint64_t offset) const {
   if (level < nodes.size() && offset < nodes[level].size()) return nodes[level][offset];
-  return Status(Code::kNotFound, "no tree node at level " + std::to_string(level) + " offset " +
-                                     std::to_string(offset));
+  return Status(Code::kNotFound,
+                Msg("no tree node at level {} offset {}", {uint32_t{level}, offset}));
 }
 
 merkle::NodeReader MemoryStore::LogData::NodeReader() const {
@@ -75,8 +75,7 @@ merkle::NodeReader MemoryStore::LogData::NodeReader() const {
 
 Status MemoryStore::LogData::CheckFrame(const std::string& log, uint64_t index) const {
   if (merkle::HashLeaf(At(index).frame) == nodes[0][index - 1]) return Status::Ok();
-  return {Code::kCorrupt,
-          "log " + log + " index " + std::to_string(index) + ": frame differs from its leaf hash"};
+  return {Code::kCorrupt, Msg("log {} index {}: frame differs from its leaf hash", {log, index})};
 }
 
 void MemoryStore::LogData::Append(const std::shared_ptr<Entry>& entry) {
@@ -252,7 +251,7 @@ Result<Recovered> MemoryStore::Recover(const std::string& log) const {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(data.At(index).frame));
     Result<ControlState> control = DecodeControl(record.payload);
     if (!control.ok()) {
-      return control.status().Prepend("log " + log + " index " + std::to_string(index));
+      return control.status().Prepend(Msg("log {} index {}", {log, index}));
     }
     out.control = *std::move(control);
     out.control_index = index;
@@ -269,9 +268,9 @@ Result<FrameBatch> MemoryStore::Read(const std::string& log, uint64_t from, uint
                                      size_t bytes_max) const {
   std::lock_guard lock(mutex_);
   const LogData& data = FindLog(log);
-  if (from == 0 || to < from) return Status(Code::kInvalid, "read of an empty range");
+  if (from == 0 || to < from) return Status(Code::kInvalid, Msg("read of an empty range"));
   if (from > data.last_index()) {
-    return Status(Code::kNotFound, "log " + log + " has no index " + std::to_string(from));
+    return Status(Code::kNotFound, Msg("log {} has no index {}", {log, from}));
   }
   ASSIGN_OR_RETURN(merkle::Frontier frontier, merkle::LoadFrontier(from - 1, data.NodeReader()));
   FrameBatch batch;
@@ -292,7 +291,8 @@ Result<FrameBatch> MemoryStore::Read(const std::string& log, uint64_t from, uint
 
 Status MemoryStore::Pick(const std::string& log, std::span<const uint64_t> indices,
                          const FrameVisitor& each) const {
-  if (!indices.empty() && indices.front() == 0) return {Code::kInvalid, "there is no record 0"};
+  if (!indices.empty() && indices.front() == 0)
+    return {Code::kInvalid, Msg("there is no record 0")};
   for (const uint64_t index : indices) {
     ASSIGN_OR_RETURN(const FrameBatch one, MemoryStore::Read(log, index, index, 1));
     if (!each(index, one.frames.front())) break;
@@ -304,7 +304,7 @@ Result<Digest> MemoryStore::RootAt(const std::string& log, uint64_t size) const 
   std::lock_guard lock(mutex_);
   const LogData& data = FindLog(log);
   if (size > data.last_index()) {
-    return Status(Code::kNotFound, "log " + log + " has no index " + std::to_string(size));
+    return Status(Code::kNotFound, Msg("log {} has no index {}", {log, size}));
   }
   return merkle::RootAt(size, data.NodeReader());
 }
@@ -322,7 +322,7 @@ Status MemoryStore::VisitStored(const std::string& log, uint64_t from, uint64_t 
     {
       std::lock_guard lock(mutex_);  // not while `each` runs, which may call the store again
       const LogData& data = FindLog(log);
-      if (index > data.last_index()) return {Code::kCorrupt, "the record is missing"};
+      if (index > data.last_index()) return {Code::kCorrupt, Msg("the record is missing")};
       frame = data.At(index).frame;
       for (uint8_t level = 0; index % (uint64_t{1} << level) == 0; ++level) {
         hashes += AsBytes(data.nodes[level][(index >> level) - 1]);
@@ -441,12 +441,11 @@ Result<std::vector<std::string>> MemoryStore::QuarantinedFrames(const std::strin
   std::lock_guard lock(mutex_);
   const LogData& data = FindLog(log);
   if (id == 0 || id > data.quarantines.size()) {
-    return Status(Code::kNotFound, "log " + log + " has no quarantine " + std::to_string(id));
+    return Status(Code::kNotFound, Msg("log {} has no quarantine {}", {log, id}));
   }
   const LogData::Quarantine& quarantine = data.quarantines[id - 1];
   if (from > quarantine.info.last_index) {
-    return Status(Code::kNotFound, "quarantine " + std::to_string(id) + " of log " + log +
-                                       " has no index " + std::to_string(from));
+    return Status(Code::kNotFound, Msg("quarantine {} of log {} has no index {}", {id, log, from}));
   }
   std::vector<std::string> frames;
   size_t bytes = 0;

@@ -18,53 +18,82 @@ LINE_CHARS_MAX = 100
 RECORDS = ["replicator/base", "replicator/schema", "replicator/log"]
 WIRE = ["proto/wire", "kembar/v1", "grpc/health"]
 
-# What every tool may use beside that: clock, configuration, logging.
-TOOL = [*RECORDS, "node/service", "node/objects", "node/copy"]
+# What every tool may use beside that: texts, clock, configuration, logging.
+TOOL = [*RECORDS, "replicator/text", "node/service"]
+# The same for a library that talks to nodes.
+CLIENT = [*TOOL, *WIRE, "replicator/health", "tools/client"]
+FLOOR = ["replicator", "node/service"]
 
-# Which directories the files of a directory may include from, besides their own.
+
+def tools(names):
+    return [f"tools/{name}" for name in names.split()]
+
+
+def nodes(names):
+    return [f"node/{name}" for name in names.split()]
+
+
+# Which directories the files of a directory may include from, besides their own. No program but kembarctl has
+# tools/kembarctl or tools/terminal, so no library prints.
 LAYERS = {
     "replicator/base": [],
     "replicator/schema": ["replicator/base"],
+    "replicator/text": ["replicator/base", "replicator/schema"],
     "replicator/log": ["replicator/base", "replicator/schema"],
     "replicator/core": ["replicator/base", "replicator/log"],
     "replicator/failover": [*RECORDS, "replicator/core"],
     "replicator/link": [*RECORDS, "replicator/core"],
     "replicator/content": [*RECORDS, "replicator/core", "replicator/link"],
-    "replicator/health": [*RECORDS, "replicator/core"],
+    "replicator/health": [*RECORDS, "replicator/core", "replicator/text"],
     "replicator/proof": RECORDS,
     "replicator/checkpoints": [*RECORDS, "replicator/core", "replicator/health"],
     # What both ends of a connection share.
     "proto/wire": ["replicator", "kembar/v1", "node/service"],
     # The floors of a node: each knows only those above it in this list.
-    "node/service": ["replicator/base"],
+    "node/service": ["replicator/base", "replicator/text"],
     "node/copy": [*RECORDS, "node/service"],
-    "node/objects": ["replicator/base", "node/service"],
+    "node/transfer": ["replicator/base", "node/service"],
+    "node/objects": ["replicator/base", *nodes("service transfer")],
+    "node/config": [*FLOOR, "node/objects", "proto/wire"],
     "node/store": [*RECORDS, "node/service"],
-    "node/engine": ["replicator", "node/service"],
-    "node/content": ["replicator", "node/service", "node/objects", "node/store", "node/engine"],
-    "node/migrate": [*RECORDS, "node/signing", "replicator/core", "node/copy", "node/service",
-                     "node/objects", "node/store", "node/content"],
-    "node/view": ["replicator", "node/service", "node/engine", "node/content"],
-    "node/signing": ["replicator", "node/service", "node/store", "node/engine"],
-    "node/rpc": ["replicator", "node/service", "node/engine", "node/content", "node/view", "node/signing", *WIRE],
-    "node/http": ["replicator", "node/service", "node/engine", "node/content", "node/view"],
+    "node/engine": FLOOR,
+    "node/chunks": [*FLOOR, *nodes("objects store")],
+    "node/content": [*FLOOR, *nodes("engine chunks")],
+    "node/repair": [*FLOOR, *nodes("store engine chunks content")],
+    "node/view": [*FLOOR, *nodes("engine content")],
+    "node/watch": [*FLOOR, *nodes("config engine view")],
+    "node/signing": [*FLOOR, *nodes("store engine")],
+    "node/migrate": [*RECORDS, "replicator/core", *nodes("service copy objects store chunks repair signing")],
+    "node/rpc": [*FLOOR, *nodes("engine content repair view signing"), *WIRE],
+    "node/http": [*FLOOR, *nodes("config engine chunks content view watch")],
     "node": ["replicator", "node", *WIRE],
-    "tools/import": [*RECORDS, "replicator/health", "node/service"],
-    "tools/client": [*RECORDS, *WIRE],
+    # The same holds for the tools.
+    "tools/json": TOOL,
+    "tools/import": TOOL,
     "tools/capture": TOOL,
-    "tools/documents": [*TOOL, "tools/client", "tools/capture", *WIRE],
+    "tools/client": [*RECORDS, "replicator/text", *WIRE],
+    "tools/archive": [*TOOL, "replicator/health", *nodes("objects copy")],
     "tools/postgres": [*TOOL, "tools/capture"],
-    "tools/propose": [*TOOL, "tools/capture", "replicator/health"],
-    "tools/restore": [*TOOL, "tools/client", "tools/capture", "tools/postgres", *WIRE],
-    "tools/incidents": [*TOOL, "replicator/health", "tools/client", "tools/capture", "tools/restore", *WIRE],
-    "tools/archive": [*TOOL, "replicator/health", "node/objects", "node/copy"],
-    "tools/agent": [*TOOL, "tools/client", "tools/capture", "tools/documents", "tools/postgres",
-                    "tools/restore", "tools/incidents", "replicator/health", *WIRE],
-    "tools/kembarctl": [*TOOL, "replicator/checkpoints",
-                        "replicator/failover", "replicator/health", "tools/client", "tools/import", "tools/capture",
-                        "tools/documents", "tools/postgres", "tools/propose", "tools/restore", "tools/incidents", *WIRE,
-                        "tools/archive", "node/objects", "replicator/proof"],
-    "tools/notify": [*TOOL, "replicator/health", "tools/client", "tools/kembarctl", *WIRE],
+    "tools/propose": [*TOOL, "tools/capture"],
+    "tools/documents": [*CLIENT, "tools/capture"],
+    "tools/read": [*CLIENT, "tools/capture"],
+    "tools/restore": [*CLIENT, *tools("capture postgres read")],
+    "tools/incidents": [*CLIENT, *tools("capture read")],
+    "tools/settings": [*TOOL, *WIRE, *tools("capture documents")],
+    "tools/status": [*CLIENT, "tools/json"],
+    "tools/site": [*CLIENT, *nodes("config transfer"),
+                   *tools("json documents postgres propose read restore settings status")],
+    "tools/recover": [*CLIENT, "replicator/failover",
+                      *tools("json capture documents incidents postgres read restore settings status")],
+    "tools/copies": [*CLIENT, "node/copy", *tools("json archive capture documents import read recover")],
+    "tools/takeover": [*CLIENT, *tools("json capture documents postgres read recover restore settings site status")],
+    "tools/terminal": [*CLIENT, "tools/json"],
+    # The programs.
+    "tools/agent": [*CLIENT, *tools("capture documents incidents postgres read restore settings")],
+    "tools/notify": [*CLIENT, "node/transfer", *tools("settings status")],
+    "tools/kembarctl": [*CLIENT, "replicator/checkpoints", "replicator/proof",
+                        *tools("json archive capture copies documents import postgres propose read recover restore "
+                               "settings site status takeover terminal")],
     "tests": ["replicator", "node", "tools", "tests", *WIRE],
 }
 
@@ -77,6 +106,7 @@ BANNED = [
     (re.compile(r"\bstd::this_thread::sleep"), "sleeping is not synchronising: wait for a condition"),
     (re.compile(r"\.detach\(\)"), "threads are joined"),
     (re.compile(r"\bassert\("), "use CHECK, which stays on in release"),
+    (re.compile(r'InstalledProgram\("kembarctl"\)'), "no program starts kembarctl: call the library"),
     (re.compile(r"\bFIXME\b|\bTODO\b|\bXXX\b"), "say it in an issue"),
 ]
 
@@ -183,7 +213,7 @@ def check_text(path, lines):
 def check_registered(root, path):
     """Each folder of tests must be built (tests/CMakeLists.txt); a test elsewhere would not run."""
     if path.endswith("_test.cc"):
-        folder = os.path.dirname(path)[len("tests/unit/"):]
+        folder = path.split("/")[2]
         with open(os.path.join(root, "tests/CMakeLists.txt"), encoding="utf-8") as cmake:
             if f"kembar_unit({folder} " not in cmake.read():
                 error(path, 1, "tests/CMakeLists.txt does not build this folder")
@@ -191,6 +221,14 @@ def check_registered(root, path):
         with open(os.path.join(root, "tests/e2e/CMakeLists.txt"), encoding="utf-8") as cmake:
             if "*_test.py" not in cmake.read():
                 error(path, 1, "no glob in tests/e2e/CMakeLists.txt covers this test")
+
+
+def check_test_imports(path, lines):
+    if re.fullmatch(r"tests/e2e/[^/]+\.py", path):
+        error(path, 1, "a test lies in the folder of its subject, and what tests share in tests/harness")
+    for number, line in enumerate(lines, 1):
+        if re.match(r"\s*(from|import) \w+_test\b", line):
+            error(path, number, "nothing imports a test: move what is shared to tests/harness")
 
 
 def check_docs(root):
@@ -220,6 +258,8 @@ def main():
             lines.pop()
         check_text(path, lines)
         check_registered(root, path)
+        if path.endswith(".py"):
+            check_test_imports(path, lines)
         if path.endswith((".h", ".cc")):
             check_includes(path, lines, graph)
             check_functions(path, lines)

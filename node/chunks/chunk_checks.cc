@@ -80,12 +80,13 @@ Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* conten
     if (ReadOld(chunk, /*listed=*/false, content).ok()) return {};
     return {Code::kCorrupt, Msg("{} is missing: {}", {ChunkName(chunk), read.status().what()})};
   }
-  ASSIGN_OR_RETURN(*content, std::move(read).Prepend(ChunkName(chunk)));
+  if (!read.ok()) return read.status().Prepend(ChunkName(chunk));
+  *content = *std::move(read);
   if (Sha256({*content}) == chunk.digest) return {};
-  const Msg what = content->size() < place.size
-                       ? Msg(" is truncated: the file ends too early: ")
-                       : Msg(" is altered: its content does not match its name, in ");
-  return {Code::kCorrupt, Msg("{}{}{}", {ChunkName(chunk), what, PackPath(pack)})};
+  const Words what = content->size() < place.size
+                         ? Words("{} is truncated: the file ends too early: {}")
+                         : Words("{} is altered: its content does not match its name, in {}");
+  return {Code::kCorrupt, Msg(what, {ChunkName(chunk), PackPath(pack)})};
 }
 
 // A blob file may have a chunk whose entry the index has lost.

@@ -77,8 +77,8 @@ Status Ledgers::Apply(const std::string& log, std::span<const RecordView> record
   MutexLock lock(&mutex_);
   const Ledger& ledger = logs_[log].ledger;
   if (ledger.missing_chunks() >= options_.chunks_max) {
-    return {Code::kUnavailable,
-            Msg("{} chunks of documents are missing already", {ledger.missing_chunks()})};
+    return {Code::kUnavailable, Msg("{} {chunk|chunks} of documents {is|are} missing already",
+                                    {ledger.missing_chunks()})};
   }
   const LedgerPosition at = ledger.position();
   lock.Unlock();

@@ -362,7 +362,7 @@ Status Engine::Join(const std::string& log, const std::string& peer, Now now) {
     }
   }
   if (count->second >= options_.logs_per_peer_max) {
-    return {Code::kFull, Msg("this node mirrors {} logs of {} already (mirror.logs_per_peer)",
+    return {Code::kFull, Msg("this node mirrors {} {log|logs} of {} already (mirror.logs_per_peer)",
                              {count->second, peer})};
   }
   RETURN_IF_ERROR(pump_.Open(log, now));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // wording.h — what the pages and the statements say to officials, in Bahasa Indonesia or English.
 //
-
 // Thread-safety: pure functions and values, except for the machine's time zone.
 #pragma once
 

@@ -92,7 +92,7 @@ Status LeaveBucket(const BucketJob& job) {
             {(bytes + job.reserve_bytes) >> 20, free >> 20, job.data}),
         Msg("enlarge the disk, or keep the bucket")};
   }
-  job.say(Msg("Fetching {} packs with {} MiB.", {packs.size(), bytes >> 20}));
+  job.say(Msg("Fetching {} {pack|packs} with {} MiB.", {packs.size(), bytes >> 20}));
   for (const PackInfo& pack : packs) {
     RETURN_IF_ERROR(
         FetchPack(hub.bucket.get(), claim->prefix() + KeyOfPack(pack.id), dir + PackPath(pack.id)));

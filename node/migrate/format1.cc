@@ -176,7 +176,8 @@ class LogComparer {
       RETURN_IF_ERROR(log_->VisitQuarantine(info, ComparerWith(read_aside)));
     }
     std::vector<Msg> lines = {
-        Msg("log {}: {} records, {} in quarantine, {} versions of documents, Merkle root {}",
+        Msg("log {}: {} {record|records}, {} in quarantine, {} {version|versions} of documents, "
+            "Merkle root {}",
             {log, records, compared_, documents_, ToHex(recovered.frontier.Root())})};
     if (lacking_ == 0) return lines;
     lines.push_back(

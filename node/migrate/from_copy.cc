@@ -110,7 +110,8 @@ Result<merkle::Frontier> HeldPart(const RestoreJob& job, const RocksStore& store
   if (fits && copied.Root() == held.frontier.Root()) return std::move(held.frontier);
   return Status(
       Code::kExists,
-      Msg("node {} has a log {} already, with {} records", {job.node, log->name, held.last_index}),
+      Msg("node {} has a log {} already, with {} {record|records}",
+          {job.node, log->name, held.last_index}),
       Msg("a restore fills only an empty node; if you do not need what it holds, rename {}, and "
           "type the command again",
           {job.data}));
@@ -143,7 +144,7 @@ Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held,
 }
 
 void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root) {
-  job.say(Msg("Log {} is restored: {} records, the last of {}.",
+  job.say(Msg("Log {} is restored: {} {record|records}, the last of {}.",
               {log.name, log.records, FormatTime(log.time_us, "%Y-%m-%d %H:%M:%S %Z")}));
   job.say(Msg("Its Merkle root is {}.", {ToHex(root)}));
   std::vector<std::string> sites;
@@ -201,7 +202,7 @@ Result<std::vector<Msg>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLo
             .Prepend(Msg("restore log {}", {log.name}))
             .WithHint(Msg("remove the cause, and type the command again: it continues")));
     if (const size_t missing = log.copy.Missing().size(); missing > 0) {
-      lacks.push_back(Msg("{} parts of documents of log {}", {missing, log.name}));
+      lacks.push_back(Msg("{} {part|parts} of documents of log {}", {missing, log.name}));
     }
     RETURN_IF_ERROR(RestoreSignatures(job, log, &lacks));
   }
@@ -241,8 +242,9 @@ Status RestoreFromCopy(const RestoreJob& job) {
   RETURN_IF_ERROR(BecomeOwnerOf(job.data));
   ASSIGN_OR_RETURN(const std::vector<Msg> lacks, RestoreLogs(job, &logs));
   if (lacks.empty()) return {};
-  return {Code::kNotFound,
-          Msg("the copy lacks {}; everything else was restored", {Msg::Join(lacks, ", ")}),
+  Msg all;
+  for (const Msg& lack : lacks) all = all.empty() ? lack : Msg("{}, and {}", {all, lack});
+  return {Code::kNotFound, Msg("the copy lacks {}; everything else was restored", {all}),
           Msg("start the node; kembarctl package list shows which packages are not complete")};
 }
 

@@ -204,8 +204,8 @@ class Bucket final : public ObjectStore {
         }
         status = {Code::kCancelled, Msg("the request was stopped")};
       }
-      const Msg what = request.key.empty() ? Msg(" ") : Msg(" {} in ", {Quoted(request.key)});
-      return status.Prepend(Msg("{}{}{}", {doing, what, where_}));
+      if (request.key.empty()) return status.Prepend(doing + " " + Msg::Plain(where_));
+      return status.Prepend(Msg("{} {} in {}", {doing, Quoted(request.key), where_}));
     }
   }
 

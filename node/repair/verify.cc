@@ -115,9 +115,9 @@ class Verifier {
     for (const merkle::Node& node : nodes_) {
       if (hashes.substr(node.level * sizeof(Digest), sizeof(Digest)) == AsBytes(node.hash))
         continue;
-      Error(
-          next_,
-          Msg("tree node {}/{}: does not match the records", {node.level, node.offset}).English());
+      Error(next_,
+            Msg("tree node {}/{}: does not match the records", {uint32_t{node.level}, node.offset})
+                .English());
     }
     ++checked_;
     ++next_;
@@ -213,7 +213,7 @@ class Verifier {
     const Result<Record> record = ReadRecord(*store_, range_.log, index);
     if (!record.ok()) return;  // Check has reported it
     const std::string place = " (record " + std::to_string(index) + "): ";
-    const std::string where = Msg(" package {} document ", {record->package}).English();
+    const std::string where = " package " + record->package + " document ";
     const Result<Document> document = DecodeDocument(record->payload);
     if (!document.ok()) return Tell(where + record->item + place + document.status().message());
     std::string first;
@@ -225,7 +225,8 @@ class Verifier {
     }
     if (bad == 0) return;
     if (bad > 1) {
-      first = Msg("{} (and {} more of its {} chunks)", {first, bad - 1, document->chunks.size()})
+      first = Msg("{} (and {} more of its {} {chunk|chunks})",
+                  {first, bad - 1, document->chunks.size()})
                   .English();
     }
     Tell(where + EncodePath(document->path) + place + first);
@@ -257,7 +258,7 @@ class Verifier {
   // Index 0: the error concerns no single record.
   void Error(uint64_t index, const std::string& text) {
     if (cut_ || (index > range_.commit_index && NoticeCut())) return;
-    Tell((index == 0 ? "" : Msg(" index {}", {index}).English()) + ": " + text);
+    Tell((index == 0 ? "" : " index " + std::to_string(index)) + ": " + text);
   }
 
   // Reports the error `what` for the log.
@@ -268,7 +269,7 @@ class Verifier {
   void Report(bool done) {
     if (done && error_count_ > kErrorsMax) {
       errors_.push_back(
-          Msg("log {}: {} more errors", {range_.log, error_count_ - kErrorsMax}).English());
+          Msg("log {}: {} more {error|errors}", {range_.log, error_count_ - kErrorsMax}).English());
     }
     stopped_ = !report_({.records = checked_,
                          .chunks = chunks_.size(),

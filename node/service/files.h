@@ -41,7 +41,7 @@ std::string ContentOrNothing(const std::string& path);
 std::string FirstLineOf(const std::string& path);
 
 struct NewFile {
-  unsigned mode = 0;                     // whatever the umask is; 0: 0666 without the umask
+  std::optional<unsigned> mode = {};     // whatever the umask is; unset: 0666 without the umask
   std::optional<SystemUser> owner = {};  // unset: the user of this process
   bool must_be_new = false;              // true: kExists if something has this name, even a link
   bool durable = true;  // false: a power cut may leave the old file, or an empty one

@@ -31,7 +31,15 @@ constexpr int kBacklog = 4'096;  // the kernel allows less where net.core.somaxc
 // The kernel holds a new connection back until the client sends data, for at most this time.
 constexpr int kSilentSeconds = 5;
 
-Status CannotListen(const std::string& listen, const Msg& why) {
+constexpr Words kListenReasons[] = {Words("address already in use"), Words("permission denied"),
+                                    Words("cannot assign requested address"),
+                                    Words("name or service not known")};
+
+Status CannotListen(const std::string& listen, const char* reason) {
+  std::string lower = reason;
+  lower.front() = static_cast<char>(std::tolower(static_cast<unsigned char>(lower.front())));
+  const Words* const known = std::ranges::find(kListenReasons, lower, &Words::english);
+  const Msg why = known == std::end(kListenReasons) ? Msg::Plain(lower) : Msg(*known);
   return {Code::kIo, Msg("cannot listen on {}: {}", {listen, why})};
 }
 
@@ -60,7 +68,7 @@ Result<ListeningSocket> ListeningSocket::Open(const std::string& listen) {
   const std::string port = std::to_string(where.port);
   if (const int error = ::getaddrinfo(where.host.c_str(), port.c_str(), &hints, &found);
       error != 0) {
-    return CannotListen(listen, Msg::Plain(::gai_strerror(error)));
+    return CannotListen(listen, ::gai_strerror(error));
   }
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, ::freeaddrinfo);
   // "localhost" has an IPv4 and an IPv6 address. Every client tries the IPv4 one.
@@ -74,7 +82,7 @@ Result<ListeningSocket> ListeningSocket::Open(const std::string& listen) {
   if (::bind(fd.get(), found->ai_addr, found->ai_addrlen) != 0 ||
       ::listen(fd.get(), kBacklog) != 0 ||
       ::getsockname(fd.get(), reinterpret_cast<sockaddr*>(&bound), &size) != 0) {
-    return CannotListen(listen, ErrnoMsg(errno));
+    return CannotListen(listen, std::strerror(errno));
   }
   const in_port_t chosen = bound.ss_family == AF_INET6
                                ? reinterpret_cast<sockaddr_in6*>(&bound)->sin6_port

@@ -136,9 +136,11 @@ merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t
   const auto scan = std::make_shared<LogScan>(view, log, /*with_frames=*/false);
   return [scan, &log, last_index, spare = std::move(spare)](uint8_t level,
                                                             uint64_t offset) -> Result<Digest> {
-    const Msg place = Msg("log {} tree node at level {} offset {}", {log, uint32_t{level}, offset});
+    const auto place = [&] {
+      return Msg("log {} tree node at level {} offset {}", {log, uint32_t{level}, offset});
+    };
     if (level > 63 || offset >= (last_index >> level)) {
-      return Status(Code::kNotFound, Msg("{}: the log ends before it", {place}));
+      return Status(Code::kNotFound, Msg("{}: the log ends before it", {place()}));
     }
     const uint64_t last_leaf = (offset + 1) << level;
     scan->Seek(last_leaf);
@@ -146,7 +148,7 @@ merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t
       const bool is_highest = level + size_t{1} == HashesOf(last_leaf);
       const std::optional<Digest> copy = is_highest ? spare(last_leaf) : std::nullopt;
       if (copy) return *copy;
-      return found.Prepend(place);
+      return found.Prepend(place());
     }
     return DigestFromBytes(scan->hashes().substr(level * sizeof(Digest), sizeof(Digest)));
   };

@@ -187,9 +187,9 @@ bool Rescue::Run() {
     }
     const bool lasts = rescued.code() == Code::kCorrupt;
     const std::string now =
-        db_->dir() + "/" + name +
-        (lasts ? Msg(" cannot be repaired: ").English() : Msg(" is not repaired yet: ").English()) +
-        rescued.message();
+        Msg(lasts ? Words("{} cannot be repaired: {}") : Words("{} is not repaired yet: {}"),
+            {db_->dir() + "/" + name, rescued.what()})
+            .English();
     if (now != why) spdlog::error("file_not_rescued why=\"{}\"", now);
     damaged_[name] = now;
   }

@@ -17,8 +17,10 @@ class RocksStore::WriteGroup {
   explicit WriteGroup(RocksStore* store) : store_(store), db_(store->db_.get()) {}
 
   Status Write(std::span<const LogWrite> writes) {
-    for (const LogWrite& write : writes)
-      RETURN_IF_ERROR(Add(write).Prepend(Msg("write log {}", {write.log})));
+    for (const LogWrite& write : writes) {
+      if (const Status added = Add(write); !added.ok())
+        return added.Prepend(Msg("write log {}", {write.log}));
+    }
     for (const std::string& log : changed_) {
       batch_.Put(db_->family(Family::kMeta), keys::EndKey(log),
                  EncodeLogEnd(store_->ends_.at(log)));

@@ -47,6 +47,12 @@ constexpr unsigned kReloadSeconds = 2;
 
 constexpr size_t kPemBytesMax = size_t{16} << 20;
 
+Result<std::string> ReadPem(const std::string& path) {
+  Result<std::string> text = ReadFile(path, kPemBytesMax);
+  if (text.ok() || text.status().code() == Code::kInvalid) return text;
+  return Status(Code::kIo, Msg("{} cannot be read", {path}));
+}
+
 std::string_view TextOf(grpc::string_ref text) { return {text.data(), text.size()}; }
 
 // Finds the identity that a certificate proves. Each call and each message of a link needs it, so
@@ -174,7 +180,7 @@ class Tls {
   }
 
   // The key and the certificate.
-  Result<std::string> Pair() const { return ReadFile(pair_.path(), kPemBytesMax); }
+  Result<std::string> Pair() const { return ReadPem(pair_.path()); }
 
   Identity self;  // it never changes after Open
   std::atomic<int64_t> valid_until_s = 0;
@@ -188,9 +194,9 @@ class Tls {
 
   Status Load() {
     const std::string& key_file = files_.key.empty() ? files_.certificate : files_.key;
-    ASSIGN_OR_RETURN(const std::string certificate, ReadFile(files_.certificate, kPemBytesMax));
-    ASSIGN_OR_RETURN(const std::string key, ReadFile(key_file, kPemBytesMax));
-    ASSIGN_OR_RETURN(const std::string authorities, ReadFile(files_.authorities, kPemBytesMax));
+    ASSIGN_OR_RETURN(const std::string certificate, ReadPem(files_.certificate));
+    ASSIGN_OR_RETURN(const std::string key, ReadPem(key_file));
+    ASSIGN_OR_RETURN(const std::string authorities, ReadPem(files_.authorities));
     const Msg which = Msg("certificate {}", {files_.certificate});
     ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities).Prepend(which));
     ASSIGN_OR_RETURN(const int64_t valid_s, SecondsValid(certificate).Prepend(which));

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "replicator/base/bytes.h"
+#include "replicator/base/utf8.h"
 
 namespace kembar {
 namespace {
@@ -113,8 +114,9 @@ std::pair<Msg, Msg> WordsOfNode(const grpc::ClientContext& context, const std::s
   const std::optional<Msg> both = sent == metadata.end()
                                       ? std::nullopt
                                       : Msg::Decode({sent->second.data(), sent->second.size()});
-  if (both && both->values().size() == 2 && both->values()[0].English() == message &&
-      both->values()[1].English() == hint) {
+  // Patterns are printed as they are, so they must not steer a terminal.
+  if (both && !HasControlCharacter(message + hint) && both->values().size() == 2 &&
+      both->values()[0].English() == message && both->values()[1].English() == hint) {
     return {both->values()[0], both->values()[1]};
   }
   return {Msg::Finished(message), Msg::Finished(hint)};

@@ -17,8 +17,6 @@ struct Msg::Rep {
 namespace {
 
 constexpr int kMsgDepthMax = 32;
-// A pattern may name one value many times, so a few bytes could stand for a huge text.
-constexpr size_t kMsgBytesMax = size_t{1} << 20;
 
 // As the C library words them.
 constexpr Words kSystemReasons[] = {Words("Operation not permitted"),

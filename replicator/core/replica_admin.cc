@@ -32,7 +32,7 @@ Status Replica::OnFence(const FenceRequest& order) {
     actions_.push_back(std::move(reply));
     return {};
   }
-  const std::string epoch = "epoch " + EpochText(order.epoch);
+  const Msg epoch("epoch {}", {EpochText(order.epoch)});
   const bool foreign = order.candidate == options_.self && !BegunBy(order.epoch, directory_);
   if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign) {
     return {Code::kInvalid, Msg("{} of {} cannot begin now", {epoch, order.candidate})};
@@ -181,7 +181,7 @@ Status Replica::CheckRemove(const RemoveLog& order, Now now) const {
   }
   if (order.records == durable_index_ && order.root == durable_root_) return {};
   return {Code::kPrecondition,
-          Msg("the copy has {} records and is not equal to log {} here, which has {}",
+          Msg("the copy has {} {record|records} and is not equal to log {} here, which has {}",
               {order.records, options_.log, durable_index_}),
           Msg("export it again, into an empty directory")};
 }

@@ -57,7 +57,7 @@ Status Replica::CheckAppend(const AppendRequest& request) const {
   }
   if (positions_.size() >= options_.sources_max && !positions_.contains(request.source)) {
     return {Code::kFull,
-            Msg("log {} has {} sources already, and takes no new one",
+            Msg("log {} has {} {source|sources} already, and takes no new one",
                 {options_.log, positions_.size()}),
             Msg("append as a source that the log knows, or raise limits.sources_per_log at {}",
                 {options_.self})};

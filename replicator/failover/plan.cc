@@ -334,8 +334,8 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   if (plan.drains && plan.outlook.guest && (request.switchover || !request.accept_loss)) {
     return Refuse(Msg("node {} copies the log, but does not count yet", {request.to}),
                   IsRefused(*old_primary, nodes)
-                      ? Msg("first end the unfinished failover: kembarctl failover --to {}",
-                            {plan.old_primary})
+                      ? Msg("first end the unfinished failover: kembarctl {} --to {}",
+                            {request.command, plan.old_primary})
                       : Msg("wait until kembarctl status shows that it is in sync"));
   }
   RETURN_IF_ERROR(CheckSwitchover(request, plan));

@@ -47,8 +47,8 @@ Status CheckCaughtUp(const std::vector<NodeFact>& nodes, const std::string& prim
     return {Code::kNotPrimary, Msg("{} is not the primary any more", {primary})};
   const uint64_t held_there = to->held.durable_index;
   if (held_there == from->last_index && from->held.durable_index == from->last_index) return {};
-  const Msg held =
-      Msg("{} holds {} records, {} {}", {candidate, held_there, primary, from->last_index});
+  const Msg held = Msg("{} holds {} {record|records}, {} {}",
+                       {candidate, held_there, primary, from->last_index});
   return Status(
       Code::kTimeout, held,
       held_there < from->last_index
@@ -135,9 +135,8 @@ Status Proposer::CheckLoss(const Completeness& proof) {
   result_.better = proof.better;
   Msg why = Msg("not provably complete: {}", {proof.doubts.front()});
   if (fenced_) {
-    why =
-        Msg("{}; the nodes are fenced, so the log has no primary until a failover completes", {why})
-            .English();
+    why = Msg("{}; the nodes are fenced, so the log has no primary until a failover completes",
+              {why});
   }
   const std::string regardless = Command() + " --accept-loss";
   Msg hint = Msg("bring a node back that holds more, or go on regardless: {}", {regardless});
@@ -338,7 +337,7 @@ Proposer::Next Proposer::FailHandBack(const Msg& why) {
       {Code::kFenced,
        Msg("another failover to {} happened at the same time, and the log has no primary now: {}",
            {candidate_, why}),
-       Msg("agree on one operator, then: kembarctl failover --to {}", {candidate_})});
+       Msg("agree on one operator, then: kembarctl {} --to {}", {request_.command, candidate_})});
 }
 
 ControlState Proposer::NextState(const NodeFact& latest, const Completeness& proof) const {

@@ -36,10 +36,11 @@ constexpr ConditionInfo kLogRows[] = {
         Words("{} holds new records, but has not signed them"),
         Words("look at the alarms of that site")),
     Row(kDataDamaged, "data-damaged", kCritical, 9,
-        Words("the disk has damaged {} records and {} documents; packages: {}"),
+        Words("the disk has damaged {} {record|records} and {} {document|documents}; packages: {}"),
         Words("keep the other site running: the data is fetched from there. Delete nothing")),
     Row(kPeerDamaged, "peer-damaged", kCritical, 9,
-        Words("the disk of {} has damaged {} records and {} documents; packages: {}"),
+        Words("the disk of {} has damaged {} {record|records} and {} {document|documents}; "
+              "packages: {}"),
         Words("keep this site running, because it may have the last good copy; call that site")),
     Row(kDiskRepaired, "disk-repaired", kWarning, 9,
         Words("the disk had damaged data, which was repaired (repairs so far: {})"),
@@ -75,7 +76,7 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kLeftOut, "left-out", kWarning, 3, Words("{} is left out: new data does not wait for it"),
         Words("start that site; it comes back by itself when it has everything")),
     Row(kPackagesIncomplete, "packages-incomplete", kWarning, 5,
-        Words("{} packages are incomplete"),
+        Words("{} {package is|packages are} incomplete"),
         Words("see which: kembarctl package list --state incomplete")),
     Row(kQuotaNear, "quota-near", kWarning, 4,
         Words("the log has used {} % of its quota of {} MiB"),
@@ -93,7 +94,7 @@ constexpr ConditionInfo kLogRows[] = {
         Words("rows of {} are recorded, but no documents"),
         Words("add [documents] to agent.toml; if there are none, use kembarctl acknowledge")),
     Row(kQuarantine, "quarantine", kWarning, 2,
-        Words("data that only one site had accepted was set aside {} times"),
+        Words("data that only one site had accepted was set aside {} {time|times}"),
         Words("see kembarctl quarantine list, then use kembarctl acknowledge")),
     Row(kEndLost, "end-lost", kCritical, 9,
         Words("this disk has lost its newest writes, and records after record {} may be missing"),
@@ -110,26 +111,27 @@ constexpr ConditionInfo kLogRows[] = {
         Words("one person alone accepted that data may be lost (epoch {})"),
         Words("a second person examines it, then uses kembarctl acknowledge")),
     Row(kFilesLost, "files-lost", kCritical, 14,
-        Words("incident {}: {} files were overwritten or deleted. It concerns {} packages worth "
-              "{}. The last good moment is {}, record {}"),
+        Words("incident {}: {} {file was|files were} overwritten or deleted. It concerns {} "
+              "{package|packages} worth {}. The last good moment is {}, record {}"),
         Words("restore with --as-of last-good; if it was intended: kembarctl incident close")),
     Row(kRowsLost, "rows-lost", kCritical, 14,
-        Words("incident {}: {} rows were deleted. It concerns {} packages worth {}. The last good "
-              "moment is {}, record {}"),
+        Words("incident {}: {} {row was|rows were} deleted. It concerns {} {package|packages} "
+              "worth {}. The last good moment is {}, record {}"),
         Words("restore with --as-of last-good; if it was intended: kembarctl incident close")),
     Row(kDirectoryHidden, "directory-hidden", kCritical, 14,
-        Words("incident {}: {} files are hidden, because a disk was mounted or is missing. It "
-              "concerns {} packages worth {}. The last good moment is {}, record {}"),
+        Words(
+            "incident {}: {} {file is|files are} hidden, because a disk was mounted or is missing. "
+            "It concerns {} {package|packages} worth {}. The last good moment is {}, record {}"),
         Words("mount the right disk; bring back what it hides with: kembarctl restore documents "
               "--as-of newest")),
     Row(kDatabaseSetBack, "database-set-back", kCritical, 14,
-        Words("incident {}: the database was set back to an older state, and lacks {} rows. It "
-              "concerns {} packages worth {}. The last good moment is {}, record {}"),
+        Words("incident {}: the database was set back to an older state, and lacks {} {row|rows}. "
+              "It concerns {} {package|packages} worth {}. The last good moment is {}, record {}"),
         Words("nothing is recorded until you restore with --as-of last-good, or keep this database "
               "with: kembarctl incident close")),
     Row(kDatabaseMadeAnew, "database-made-anew", kCritical, 14,
-        Words("incident {}: the database was made anew, and lacks {} rows. It concerns {} packages "
-              "worth {}. The last good moment is {}, record {}"),
+        Words("incident {}: the database was made anew, and lacks {} {row|rows}. It concerns {} "
+              "{package|packages} worth {}. The last good moment is {}, record {}"),
         Words("nothing is recorded until you restore with --as-of last-good, or keep this database "
               "with: kembarctl incident close")),
     Row(kPaused, "paused", kWarning, 0, Words("a switchover is under way, and new data waits"),
@@ -140,7 +142,7 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kDrillImpossible, "drill-impossible", kWarning, 10,
         Words("the last drill could not run: {}"),
         Words("remove the cause, then: kembarctl drill run")),
-    Row(kDrillLate, "drill-late", kWarning, 10, Words("restoring was not tried for {} days"),
+    Row(kDrillLate, "drill-late", kWarning, 10, Words("restoring was not tried for {} {day|days}"),
         Words("at the mirror site: kembarctl drill run; and is kembar-drill.timer enabled?")),
     Row(kNotReady, "not-ready", kWarning, 10, Words("{} could not take over: {}"),
         Words("at that site, this says what to do: sudo kembarctl takeover --dry-run")),
@@ -148,12 +150,12 @@ constexpr ConditionInfo kLogRows[] = {
         Words("the archive {} cannot be trusted: {}"),
         Words("on the server that writes it, this says what to do: sudo kembarctl archive run")),
     Row(kArchiveLocksEnd, "archive-locks-end", kCritical, 15,
-        Words("the locks of the archive {} were not renewed, and the first ends in {} days"),
+        Words("the locks of the archive {} were not renewed, and the first ends in {} {day|days}"),
         Words("on the server that writes it: sudo kembarctl archive run")),
     Row(kArchiveFails, "archive-fails", kWarning, 15, Words("the archive {} cannot be written: {}"),
         Words("remove the cause; then, on the server that writes it: sudo kembarctl archive run")),
     Row(kArchiveLate, "archive-late", kWarning, 15,
-        Words("the archive {} is overdue: no run has finished for {} hours"),
+        Words("the archive {} is overdue: no run has finished for {} {hour|hours}"),
         Words("is kembar-archive.timer enabled? If the archive has ended: kembarctl archive "
               "give-up")),
     // ---- What kembarctl sees, because it asks several nodes ------------------------------------
@@ -180,7 +182,7 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kModeUnknown, "mode-unknown", kUnknown, 0, Words("the protection mode is not known"),
         kUseSameVersion),
     Row(kOwnCertificateEnds, "own-certificate-ends", kWarning, 0,
-        Words("your own certificate ends in {} days, and then no command works any more"),
+        Words("your own certificate ends in {} {day|days}, and then no command works any more"),
         Words("renew it where your institution's authority is kept: kembar-certificates person")),
 };
 

@@ -13,7 +13,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array<std::string_view, 3> kWords = {"passed", "failed", "could-not-run"};
+constexpr std::array<Words, 3> kWords = {Words("passed"), Words("failed"), Words("could-not-run")};
 // A drill runs each month. A new log has the same time for its first drill.
 constexpr int64_t kLateDays = 40;
 
@@ -34,7 +34,9 @@ std::vector<Alarm> LastDrillAlarms(const DrillsSeen& seen, bool holds_packages, 
 
 }  // namespace
 
-std::string_view DrillWord(DrillResult result) { return kWords.at(static_cast<size_t>(result)); }
+std::string_view DrillWord(DrillResult result) {
+  return kWords.at(static_cast<size_t>(result)).english;
+}
 
 std::string EncodeDrill(const Drill& drill) {
   const Json json = {{"site", drill.site},
@@ -64,7 +66,7 @@ Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
     drill.rows = json.at("rows").get<uint64_t>();
     drill.files = json.at("files").get<uint64_t>();
     drill.troubles = json.at("troubles").get<std::vector<std::string>>();
-    const auto* const known = std::find(kWords.begin(), kWords.end(), result);
+    const auto* const known = std::ranges::find(kWords, result, &Words::english);
     if (known != kWords.end()) drill.result = static_cast<DrillResult>(known - kWords.begin());
   } catch (const Json::exception&) {
     drill.troubles = {Msg("its result cannot be read").English()};

@@ -52,7 +52,8 @@ Result<Path> HashSubtrees(const std::vector<Subtree>& subtrees, const NodeReader
 
 Result<Path> ProveInclusion(uint64_t leaf, uint64_t size, const NodeReader& read) {
   if (leaf >= size) {
-    return Status(Code::kInvalid, Msg("a tree of {} records has no record {}", {size, leaf + 1}));
+    return Status(Code::kInvalid,
+                  Msg("a tree of {} {record|records} has no record {}", {size, leaf + 1}));
   }
   return HashSubtrees(Descend(leaf, size, /*to_end=*/false).beside, read);
 }

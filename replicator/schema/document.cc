@@ -174,7 +174,7 @@ Result<Document> DecodeDocument(std::string_view payload) {
   }
   const Document& document = reader.document;
   if (document.chunks.size() != ChunkCount(document.size)) {
-    return corrupt(Msg("{} chunks for {} bytes", {document.chunks.size(), document.size}));
+    return corrupt(Msg("{} {chunk|chunks} for {} bytes", {document.chunks.size(), document.size}));
   }
   return std::move(reader.document);
 }

@@ -32,7 +32,8 @@ def main() -> None:
     lines = [f"    {{{json.dumps(english.decode(), ensure_ascii=False)}, {json.dumps(text, ensure_ascii=False)}}},\n"
              for english, text in rows]
     with open(sys.argv[2], "w", encoding="utf-8") as out:
-        out.write('#include "replicator/text/catalog.h"\n\nstd::span<const kembar::CatalogRow> kembar::CatalogRows() {\n'
+        out.write('#include "replicator/text/catalog.h"\n\n'
+                  'std::span<const kembar::CatalogRow> kembar::CatalogRows() {\n'
                   f'  static constexpr CatalogRow kRows[] = {{\n{"".join(lines)}  }};\n  return kRows;\n}}\n')
 
 

@@ -58,7 +58,7 @@ Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents) {
     return Msg("Only their paths assign the files, so a missing file cannot be noticed.");
   }
   if (unchecked_documents == 0) return {};
-  return Msg("{} files have not been compared with their hashes in SPSE yet.",
+  return Msg("{} {file has|files have} not been compared with {its hash|their hashes} in SPSE yet.",
              {CountMsg(unchecked_documents)});
 }
 

@@ -74,7 +74,7 @@ Msg BytesMsg(uint64_t bytes) {
 
 Msg DurationMsg(int64_t ms) {
   const int64_t seconds = std::max<int64_t>(ms, 0) / 1'000;
-  if (seconds >= 2 * 86'400) return Msg("{} days", {seconds / 86'400});
+  if (seconds >= 2 * 86'400) return Msg("{} {day|days}", {seconds / 86'400});
   if (seconds >= 3'600) return Msg("{} h", {seconds / 3'600});
   return seconds >= 60 ? Msg("{} min", {seconds / 60}) : Msg("{} s", {seconds});
 }

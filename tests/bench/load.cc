@@ -223,7 +223,7 @@ Result<Json> RunClients(const Options& options) {
   ASSIGN_OR_RETURN(shared.options.log, cluster.ResolveLog(options.log));
   if (!options.acked.empty()) {
     shared.acked.open(options.acked, std::ios::app);
-    if (!shared.acked) return Status(Code::kIo, "file " + options.acked + " cannot be opened");
+    if (!shared.acked) return Status(Code::kIo, Msg("file {} cannot be opened", {options.acked}));
   }
   if (options.spread) {
     ASSIGN_OR_RETURN(const auto* node,

@@ -15,7 +15,7 @@ from unittest import mock
 
 import cluster
 
-RELEASES = ("0b13305", "b027521b")
+RELEASES = ("0b13305", "b027521b", "8300af15")
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
 PROGRAMS = ("kembard", "kembarctl", "kembar-agent")
 

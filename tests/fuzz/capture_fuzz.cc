@@ -111,7 +111,7 @@ void TryFact(const Result<T>& fact, Result<T> (*decode)(std::string_view), Encod
 // Only parts that are the right ones make up a payload.
 void TryReference(std::string_view bytes) {
   const auto get = [](const std::string& item) -> Result<std::string> {
-    if (item.ends_with("/9")) return Status(Code::kCorrupt, "no such part");
+    if (item.ends_with("/9")) return Status(Code::kCorrupt, Msg("no such part"));
     return item;
   };
   CHECK(ReadParts(kPayloadPartPrefix + std::string(bytes), get).status().code() == Code::kCorrupt);

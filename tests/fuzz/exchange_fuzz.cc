@@ -28,7 +28,8 @@ Event Choose(FuzzedDataProvider* bytes, uint64_t* ensures) {
     case 6: return Looked{peer, log, {}, {digest}};
     case 7: return Loaded{peer, {log, digest}, std::make_shared<std::string>(content)};
     case 8:
-      return Saved{{log, digest}, bytes->ConsumeBool() ? Status() : Status(Code::kFull, "full")};
+      return Saved{{log, digest},
+                   bytes->ConsumeBool() ? Status() : Status(Code::kFull, Msg("full"))};
     case 9: return Received{peer, Offer{log, {digest}}};
     case 10: return Received{peer, Request{log, {digest}, number()}};
     case 11: return Received{peer, NotHeld{log, {digest}}};

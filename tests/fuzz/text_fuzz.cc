@@ -27,6 +27,9 @@ void Run(std::string_view text) {
   ParseTime(text).status().IgnoreError();
   ParseConfig(text, "fuzz").status().IgnoreError();
   AccessRules::Parse(text, "fuzz").status().IgnoreError();
+  if (const std::optional<Msg> sent = Msg::Decode(text)) {
+    CHECK(Msg::Decode(sent->Encode()) == sent);
+  }
   const std::string shown = Printable(text);
   CHECK(IsUtf8(shown) && shown.find_first_of("\x1b\a\r\n") == std::string::npos);
 }

@@ -82,7 +82,7 @@ def option_lines(command, spelling):
 
 def command_lines(command, *words):
     """The command, its options, and all commands below it, from --help. `words` run it."""
-    done = run(*words, "--help")
+    done = run(*words, "--help-all" if command == "kembarctl" else "--help")
     assert done.code == 0, str(done)
     yield f"command {command}"
     for heading, body in re.findall(r"^(\w+):\n((?: .*\n|\n(?= ))*)", done.out, re.M):

@@ -34,7 +34,7 @@ void Chaos::DisturbDisk(const std::string& name) {
     world_.After(Duration(), [&node] { node.PostDiskFull(false); });
   }
   if (random_.PerMille(faults_.write_error)) {
-    node.store().FailWrites(Status(Code::kIo, "injected: fsync failed"));
+    node.store().FailWrites(Status(Code::kIo, Msg("injected: fsync failed")));
   }
 }
 

@@ -127,7 +127,7 @@ class Documents {
     Later(site, random_.Between(kMs, 20 * kMs), [this, site, id = save.id] {
       if (!site->disk_full) site->Put(id);
       if (mutant_ == DocumentsMutant::kHeldTooEarly) return;
-      Step(site, blob::Saved{id, site->disk_full ? Status(Code::kFull, "full") : Status()});
+      Step(site, blob::Saved{id, site->disk_full ? Status(Code::kFull, Msg("full")) : Status()});
     });
   }
   void Carry(Site* /*site*/, blob::GaveUp& gave_up) { uploads_.erase(gave_up.id); }

@@ -264,8 +264,9 @@ void Operator::CarryOut(const failover::Pause& action) {
     return PauseAppends{ticket, for_ms};
   };
   AskEach({action.node}, make, kAnswerUs, [this, action](const Replies& replies) {
-    const Status status = replies.empty() ? Status(Code::kTimeout, action.node + " does not answer")
-                                          : replies.begin()->second.status;
+    const Status status = replies.empty()
+                              ? Status(Code::kTimeout, Msg("{} does not answer", {action.node}))
+                              : replies.begin()->second.status;
     if (status.ok()) Say((action.for_ms == 0 ? "resumed " : "paused ") + action.node);
     Answer(failover::Paused{status});
   });
@@ -288,7 +289,7 @@ void Operator::CarryOut(const failover::Fence& action) {
 
 Result<failover::NodeFact> Operator::Promise(const std::string& node, const failover::Fence& fence,
                                              const Reply* reply) {
-  if (reply == nullptr) return Status(Code::kTimeout, node + " does not answer");
+  if (reply == nullptr) return Status(Code::kTimeout, Msg("{} does not answer", {node}));
   if (!reply->fence) return reply->status;
   const FenceAnswer& answer = *reply->fence;
   Say((reply->status.ok() ? "fenced " : "refused by ") + node + " for epoch " +
@@ -319,7 +320,8 @@ void Operator::CarryOut(const failover::Promote& action) {
   };
   AskEach({action.node}, make, 2 * kAnswerUs, [this, action](const Replies& replies) {
     if (replies.empty()) {
-      return Answer(failover::Promoted{Status(Code::kTimeout, action.node + " does not answer")});
+      return Answer(
+          failover::Promoted{Status(Code::kTimeout, Msg("{} does not answer", {action.node}))});
     }
     const Reply& reply = replies.begin()->second;
     Answer(failover::Promoted{reply.status, reply.index});

@@ -120,7 +120,7 @@ void RotStore::Damage(uint64_t index, Rot rot) {
 
 Status RotStore::Fails(uint64_t index) const {
   met_.insert(index);
-  return {Code::kCorrupt, "record " + N(index) + " cannot be read"};
+  return {Code::kCorrupt, Msg("record {} cannot be read", {N(index)})};
 }
 
 Result<FrameBatch> RotStore::Read(const std::string& log, uint64_t from, uint64_t to,

@@ -109,7 +109,7 @@ Status CheckReadable(const std::string& dir) {
   }
   if (unreadable.empty()) return {};
   return {Code::kPrecondition,
-          Msg("{} cannot read {} files or folders in {}, such as {}",
+          Msg("{} cannot read {} {file or folder|files or folders} in {}, such as {}",
               {UserName(), unreadable.size(), dir, unreadable.front()}),
           scan.remote ? Msg(kByOwner) : Msg(kByCapability)};
 }

@@ -40,7 +40,7 @@ Result<Start> PlanStart(const std::vector<FittedEnd>& ends) {
   }
   if (ahead != 0 && start.others.empty()) {
     return Status(Code::kUnavailable,
-                  Msg("the archive has {} records, and this site has fewer", {ahead}),
+                  Msg("the archive has {} {record|records}, and this site has fewer", {ahead}),
                   Msg("wait until the site is in sync, or name another one with --at"));
   }
   SortBestFirst(&usable);

@@ -57,7 +57,8 @@ class RoundRunner {
     const std::optional<End>& last = found.start.end;
     if (found.most_records < report_->records && HasLocks()) {
       NoteDamaged({Code::kCorrupt,
-                   Msg("the bucket had {} records, and has lost some of them", {report_->records}),
+                   Msg("the bucket had {} {record|records}, and has lost {it|some of them}",
+                       {report_->records}),
                    Msg("they are sent again; find out why the server did not keep them")});
     }
     WriteOptions write = options_.write;

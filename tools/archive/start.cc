@@ -41,7 +41,8 @@ Result<std::optional<End>> LastContinued(const Shelf& shelf, Source* source,
 
 Status OtherHistory(const End& other) {
   return {Code::kDiverged,
-          Msg("the log does not continue the {} records that the archive holds", {other.records()}),
+          Msg("the log does not continue the {} {record|records} that the archive holds",
+              {other.records()}),
           Msg("if a failover with loss explains this: kembarctl archive run --new-history --reason "
               "TEXT; if not, somebody has changed the log or the archive")};
 }

@@ -111,8 +111,9 @@ std::vector<std::string> SplitAtArrows(std::string_view text) {
 Result<RowTemplate> RowTemplate::Parse(std::string_view text) {
   const std::string whole(text);
   const auto refuse = [&whole](const Msg& why) {
-    return Status(Code::kInvalid, Msg("{} {}", {Quoted(whole), why}),
-                  Msg::Plain(R"(write "column", "column->field" or "{day:%Y/%m}/{id:08}/{name}")"));
+    return Status(
+        Code::kInvalid, Msg("{} {}", {Quoted(whole), why}),
+        Msg("write {} or {}", {R"("column", "column->field")", R"("{day:%Y/%m}/{id:08}/{name}")"}));
   };
   const bool bare = text.find_first_of("{}") == std::string_view::npos;
   RowTemplate parsed;

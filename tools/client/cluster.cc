@@ -186,14 +186,14 @@ Status Cluster::Refresh() {
     }
     nodes_ = Merge(std::move(nodes_));
   }
-  std::string tried;
+  std::vector<Msg> tried;
   for (const NodeView& view : nodes_) {
     if (view.reachable) return Status::Ok();
-    tried += (tried.empty() ? "" : "; ") + view.address + ": " + view.error.message();
+    tried.push_back(Msg::Plain(view.address) + ": " + view.error.what());
   }
   RETURN_IF_ERROR(CheckVersions());
   if (nodes_.size() == 1) return nodes_.front().error.Prepend(Msg::Plain(nodes_.front().address));
-  return Status(Code::kUnavailable, Msg("no site answers: {}", {tried}),
+  return Status(Code::kUnavailable, Msg("no site answers: {}", {Msg::Join(tried, "; ")}),
                 nodes_.front().error.advice());
 }
 
@@ -227,7 +227,7 @@ Result<std::string> Cluster::ResolveLog(const std::string& wanted) const {
                   DidYouMean(wanted, {logs.begin(), logs.end()}));
   }
   if (logs.size() == 1) return *logs.begin();
-  return Status(Code::kInvalid, Msg("there are {} logs; which one?", {logs.size()}),
+  return Status(Code::kInvalid, Msg("there are {} {log|logs}; which one?", {logs.size()}),
                 Msg("--log {}, or once: export KEMBAR_LOG={}", {*logs.begin(), *logs.begin()}));
 }
 

@@ -118,8 +118,9 @@ Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
   const bool more = cluster()->Primary(connection_->log) == nullptr &&
                     status->durable_index() > status->commit_index();
   if (more && !std::exchange(connection_->told_uncommitted, true)) {
-    audience_->Note(Msg("note: {} holds {} more records, which can be read only after a failover",
-                        {node->name, CountMsg(status->durable_index() - status->commit_index())}));
+    audience_->Note(
+        Msg("note: {} holds {} more {record|records}, which can be read only after a failover",
+            {node->name, CountMsg(status->durable_index() - status->commit_index())}));
   }
   return stubs;
 }

@@ -192,16 +192,19 @@ Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& d
   ASSIGN_OR_RETURN(
       const bool mended,
       UpdateRecords(handle, node.get(), &copy).Prepend(Msg("copy the records of log {}", {log})));
+  const client::Fetcher fetcher(log, handle.cluster()->Holders(log, node));
+  const Msg copying("copy the documents of log {}", {log});
+  // The log comes first, because its quarantine may be unreadable.
+  RETURN_IF_ERROR(CopyChunks(fetcher, copy.Missing(), handle.audience(), &copy).Prepend(copying));
   ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(handle, {.node = handle.at()}));
   const std::vector<Document> set_aside = DocumentsIn(asides);
-  std::vector<Digest> wanted = copy.Missing();
+  std::vector<Digest> wanted;
   for (const Document& one : set_aside)
     wanted.insert(wanted.end(), one.chunks.begin(), one.chunks.end());
-  const client::Fetcher fetcher(log, handle.cluster()->Holders(log, node));
-  RETURN_IF_ERROR(CopyChunks(fetcher, std::move(wanted), handle.audience(), &copy)
-                      .Prepend(Msg("copy the documents of log {}", {log})));
+  RETURN_IF_ERROR(
+      CopyChunks(fetcher, std::move(wanted), handle.audience(), &copy).Prepend(copying));
   if (const std::string lines = QuarantineLines(asides); !lines.empty()) {
-    RETURN_IF_ERROR(WriteFile(dir + "/" + log + ".quarantine.jsonl", lines, kPrivateFile));
+    RETURN_IF_ERROR(WriteFile(dir + "/" + log + ".quarantine.jsonl", lines));
   }
   RETURN_IF_ERROR(copy.Sync());
   RETURN_IF_ERROR(CopyCheckpoints(handle, node.get(), dir + "/" + log + ".checkpoints"));

@@ -121,7 +121,7 @@ Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::
     return standing;
   }
   return Status(Code::kPrecondition,
-                Msg("{} is at record {} of {}, and {} files are not as in the log",
+                Msg("{} is at record {} of {}, and {} {file is|files are} not as in the log",
                     {dir, standing.index, newest, standing.waiting}),
                 Msg("is the sink running? --accept-behind promotes it without the missing data"));
 }

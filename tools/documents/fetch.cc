@@ -98,9 +98,9 @@ void NoteIfDiffers(const client::DocumentNeed& need, const Document& document, R
   for (const StatedFile& stated : need.stated) {
     const Flaw flaw = CompareWithStated(document, stated);
     if (!IsLack(flaw)) continue;
-    const std::string what = flaw == Flaw::kSizeDiffers ? "size" : "hash";
-    found->differing.push_back(
-        {need.package, document.path, Msg("its {} is not the one that its row states", {what})});
+    const Msg why = flaw == Flaw::kSizeDiffers ? Msg("its size is not the one that its row states")
+                                               : Msg("its hash is not the one that its row states");
+    found->differing.push_back({need.package, document.path, why});
     return;
   }
 }

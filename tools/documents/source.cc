@@ -497,7 +497,8 @@ class DocumentsSource::Capture {
 
   void NoteHeld(std::string why, uint64_t held) {
     if (!why.empty()) {
-      why = Msg("{}; {} deletions are held; to confirm them: {}", {why, held, HowToConfirm()})
+      why = Msg("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}",
+                {why, held, HowToConfirm()})
                 .English();
     }
     NoteChange(&facts_.held, why, "deletions are recorded again");

@@ -170,7 +170,7 @@ Msg DateStyle::Note() const {
   if (!date.ok() || !day_first.empty()) return {};
   const Msg read = Msg("{} is read as {}", {Shown(doubtful), *date});
   if (month_first.empty()) return Msg("{}, with the day first", {read});
-  return read + ", because " + Shown(month_first) + " shows that the month comes first";
+  return Msg("{}, because {} shows that the month comes first", {read, Shown(month_first)});
 }
 
 Result<std::string> ReadDate(std::string_view text, const DateStyle& style) {

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// reasons.cc — see reasons.h. The tests of tests/unit/import fail on a reason that the table lacks.
 #include "tools/import/reasons.h"
 
 #include <algorithm>

@@ -203,7 +203,7 @@ Status Table::CheckShape(const SheetRow& row, size_t needed) const {
   if (!row.broken.empty()) return Wrong(row.fields - 1, row.broken);
   const size_t least = row.ended ? needed : keys.size();
   if (separator == 0 || (row.fields >= least && row.fields <= fields)) return {};
-  const Msg counts = Msg("has {} fields, the header has {}", {row.fields, header.fields});
+  const Msg counts = Msg("has {} {field|fields}, the header has {}", {row.fields, header.fields});
   if (row.fields < least) return {Code::kInvalid, counts};
   return {Code::kInvalid,
           Msg("{}; a cell that contains the separator must stand in quotes", {counts})};
@@ -233,10 +233,9 @@ Result<Table> ReadTable(std::string_view bytes, const KnownColumn& is_known) {
   const HeaderGuess header = FindHeader(sheet, is_known);
   if (header.known == 0) {
     const std::vector<Cell>& first = sheet.rows.front().cells;
-    return Status(
-        Code::kInvalid,
-        Msg("has no header with known columns.Because(Cause::kNoHeader); it begins with {}",
-            {Shown(first.empty() ? "" : first.front().text)}));
+    return Status(Code::kInvalid, Msg("has no header with known columns; it begins with {}",
+                                      {Shown(first.empty() ? "" : first.front().text)}))
+        .Because(Cause::kNoHeader);
   }
   table.header = sheet.rows[header.place];
   table.since_1904 = sheet.since_1904;

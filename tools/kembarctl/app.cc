@@ -127,13 +127,8 @@ Result<Answer> RunCommand(const CommandLine::Run& run, const Traits& traits, Con
 Status CompleteGlobals(const Traits& traits, Globals* globals) {
   ASSIGN_OR_RETURN(const SavedSites saved,
                    traits.offline ? SavedSites() : ReadSavedSites(kConfigDir));
-  globals->here = saved.here;
-  if (globals->node.empty()) globals->node = saved.nodes;
-  TlsFiles& tls = globals->tls;
-  if (tls.certificate.empty())
-    tls.certificate = traits.unattended ? saved.UnattendedCertificate() : saved.certificate;
-  if (tls.authorities.empty()) tls.authorities = saved.authorities;
-  return UseTls(tls);
+  UseSavedSites(saved, traits.unattended, globals);
+  return UseTls(globals->tls);
 }
 
 // ---- Help and manual ---------------------------------------------------------------------------
@@ -358,7 +353,7 @@ int Main(int argc, char** argv) {
   Selection selected;
   CLI::App app(Say("Kembar's tool for operators"), "kembarctl");
   app.set_help_flag("-h,--help", Say("Show this help"));
-  app.set_help_all_flag("--help-all", Say("List every command"));
+
   app.set_version_flag("--version", std::string("kembarctl ") + KEMBAR_VERSION,
                        Say("Show the version"));
   app.footer(HelpText(kFooter));
@@ -380,6 +375,8 @@ int Main(int argc, char** argv) {
              Print(kHead + Cases(app, app, "kembarctl") + kTail);
              return Answer{};
            });
+  // Commands that are added after this would inherit the option.
+  app.set_help_all_flag("--help-all", Say("List every command"));
   // The build makes the manual page of this.
   if (argc == 2 && std::string_view(argv[1]) == "--manual") {
     Print("[commands]\n" + ManualOf(&app));

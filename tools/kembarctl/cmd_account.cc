@@ -136,16 +136,17 @@ Result<Answer> RunAccountAdd(Context* context, const AccountOptions& options) {
   RETURN_IF_ERROR(DecodeAccount(account.name, payload).status());
   RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, payload).status());
   const std::string address = PageAddressIn(kConfigDir);
-  return Answer{{{"name", account.name},
-                 {"log", context->handle.log()},
-                 {"all", account.all},
-                 {"units", account.units},
-                 {"packages", packages},
-                 {"password", OrNull(made, password)},
-                 {"page", OrNull(!address.empty(), address)}},
-                Stack({Line("{name} can log in at every site, and sees {packages} packages."),
-                       If("page", Line("The committee's page: {page}")),
-                       If("password", Line("The password, which is shown only now: {password}"))})};
+  return Answer{
+      {{"name", account.name},
+       {"log", context->handle.log()},
+       {"all", account.all},
+       {"units", account.units},
+       {"packages", packages},
+       {"password", OrNull(made, password)},
+       {"page", OrNull(!address.empty(), address)}},
+      Stack({Line("{name} can log in at every site, and sees {packages} {package|packages}."),
+             If("page", Line("The committee's page: {page}")),
+             If("password", Line("The password, which is shown only now: {password}"))})};
 }
 
 Result<Answer> RunAccountRemove(Context* context, const AccountOptions& options) {
@@ -189,7 +190,7 @@ Result<Answer> RunAccountList(Context* context) {
     }
     return Rows("ACCOUNT {name} | SEES {units} | MADE {time:time}")(accounts);
   };
-  return Answer{list, Stack({table, Line("{:size} accounts")}), kExitOk, trouble};
+  return Answer{list, Stack({table, Line("{:size} {account|accounts}")}), kExitOk, trouble};
 }
 
 // ---- page --------------------------------------------------------------------------------------

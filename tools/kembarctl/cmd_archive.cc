@@ -161,14 +161,15 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
   if (logs.size() > 1 && (options.orders.new_history || options.orders.from_step != 0)) {
     return WrongUsage(Msg("--new-history and --from-step are about one log"), Msg("--log NAME"));
   }
-  const Layout one = Stack(
-      {Line("The archive has {records} records of log {log}. This run has sent {bytes:bytes}."),
-       If("locked_until", Line("No lock ends before {locked_until:time}.")),
-       If("sampled_steps", Line("A sample was read back: {sampled_steps} of its steps.")),
-       If("unsigned_records",
-          Line("warning: no checkpoint signs the last {unsigned_records} records.")),
-       If("missing_chunks",
-          Line("warning: no site could give {missing_chunks} parts of documents."))});
+  const Layout one =
+      Stack({Line("The archive has {records} {record|records} of log {log}. This run has sent "
+                  "{bytes:bytes}."),
+             If("locked_until", Line("No lock ends before {locked_until:time}.")),
+             If("sampled_steps", Line("A sample was read back: {sampled_steps} of its steps.")),
+             If("unsigned_records",
+                Line("warning: no checkpoint signs the last {unsigned_records} {record|records}.")),
+             If("missing_chunks",
+                Line("warning: no site could give {missing_chunks} {part|parts} of documents."))});
   Answer answer{{{"archive", setup.name()}, {"logs", Json::array()}}, Each("logs", one)};
   for (const std::string& log : logs) {
     AddTroubleOfLog(
@@ -236,7 +237,7 @@ Json HistoriesJson(const archive::Shelf& shelf, const std::vector<archive::End>&
 Layout ShowHistories() {
   return Each(
       "histories",
-      Stack({Line("History {history} has {records} records, the last of "
+      Stack({Line("History {history} has {records} {record|records}, the last of "
                   "{last_record:time}. The server got it at {stored:time}."),
              If("left_because", Line("  Another history claims to replace it: {left_because}"))}));
 }
@@ -308,14 +309,15 @@ Result<Answer> RunArchiveVerify(Context* context, const ArchiveOptions& options)
   ASSIGN_OR_RETURN(const archive::Setup setup, archive::ReadSetup(options.config));
   ASSIGN_OR_RETURN(const auto store, setup.OpenStore());
   ASSIGN_OR_RETURN(const auto logs, ArchivedLogs(*context, store.get(), setup.key));
-  const Layout one = Stack(
-      {ShowHistories(),
-       If("intact", Line("All {records} records of log {log} and their documents were read, "
-                         "{bytes:bytes}. They are intact.")),
-       If("signed_records", Line("A checkpoint signs {signed_records} records.")),
-       If("locked_until", Line("No lock ends before {locked_until:time}.")),
-       If("gaps", Line("warning: it has {gaps} gaps, where records are lost.")),
-       If("missing_chunks", Line("warning: {missing_chunks} parts of documents are missing."))});
+  const Layout one =
+      Stack({ShowHistories(),
+             If("intact", Line("All {records} records of log {log} and their documents were read, "
+                               "{bytes:bytes}. They are intact.")),
+             If("signed_records", Line("A checkpoint signs {signed_records} {record|records}.")),
+             If("locked_until", Line("No lock ends before {locked_until:time}.")),
+             If("gaps", Line("warning: it has {gaps} {gap|gaps}, where records are lost.")),
+             If("missing_chunks",
+                Line("warning: {missing_chunks} {part|parts} of documents {is|are} missing."))});
   Answer answer{{{"archive", setup.name()}, {"logs", Json::array()}}, Each("logs", one)};
   for (const std::string& log : logs) {
     const auto shelf = OpenWholeShelf(store.get(), setup.key, log, options.past_damage);
@@ -341,7 +343,7 @@ Status LackOfRestore(const archive::End& end, const archive::Reading& read) {
   }
   if (read.missing_chunks == 0) return {};
   return {Code::kNotFound,
-          Msg("the last run had not sent {} parts of documents", {read.missing_chunks}),
+          Msg("the last run had not sent {} {part|parts} of documents", {read.missing_chunks}),
           Msg("everything else is restored, and kembard --restore takes it")};
 }
 
@@ -389,7 +391,7 @@ Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options
   const Layout whole =
       Stack({Line("{dir} has all {records} records of log {log} and their documents. The last "
                   "record is of {last_record:time}."),
-             If("signed_records", Line("A checkpoint signs {signed_records} records.")),
+             If("signed_records", Line("A checkpoint signs {signed_records} {record|records}.")),
              Line("Next: sudo kembard --config /etc/kembar/kembard.toml --restore {dir}")});
   const Layout part = Line("{dir} has what could be read of log {log}. It is NOT complete.");
   return Answer{json, lack.ok() ? whole : Stack({ShowHistories(), part}), kExitOk, lack};

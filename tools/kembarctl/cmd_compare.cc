@@ -78,7 +78,7 @@ Json SplitMissing(const restore::CompareReport& report, const restore::Threshold
 
 // Groups the rows of a table that differ in the same way: "jadwal 3 rows: dtj_tglakhir".
 std::string WhatOf(const Json& package) {
-  if (package["rows"].is_number()) return Line("{rows} rows")(package);
+  if (package["rows"].is_number()) return Line("{rows} {row|rows}")(package);
   Json groups = Json::object();  // "TABLE\nHOW" to the rows' keys
   for (const Json& row : package["rows"]) {
     const std::string table = row["table"].get<std::string>();
@@ -95,10 +95,10 @@ std::string WhatOf(const Json& package) {
     if (!text.empty()) text += "; ";
     if (++shown > kGroupsShown) return text + Say("and more");
     const size_t end = name.find('\n');
-    text +=
-        name.substr(0, end) + " " +
-        (keys.size() == 1 ? keys[0].get<std::string>() : Say("{} rows", {CountMsg(keys.size())})) +
-        name.substr(end + 1);
+    text += name.substr(0, end) + " " +
+            (keys.size() == 1 ? keys[0].get<std::string>()
+                              : Say("{} {row|rows}", {CountMsg(keys.size())})) +
+            name.substr(end + 1);
   }
   return text;
 }

@@ -30,7 +30,7 @@ Status CheckOwnCertificate(const Context& context) {
   if (alarms.empty()) return {};
   const Identity& self = *OwnIdentity();
   return {Code::kPrecondition,
-          Msg("{} ends in {} days, and then no command works any more",
+          Msg("{} ends in {} {day|days}, and then no command works any more",
               {context.globals.tls.certificate, Msg::Finished(alarms.front().values.front())}),
           Msg("where the authority is kept: kembar-certificates person {} {} 365",
               {self.institution, self.name})};
@@ -136,7 +136,7 @@ Answer FaultsOf(const std::vector<Check>& checks) {
   const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
   if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
   return Answer{json,
-                Stack({Line("Warning: {count} faults, {passed} checks passed."),
+                Stack({Line("Warning: {count} {fault|faults}, {passed} {check|checks} passed."),
                        Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted,
                        Line("\nNext: type the commands, then kembarctl doctor")}),
                 kExitFailed};

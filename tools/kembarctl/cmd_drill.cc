@@ -17,7 +17,7 @@ namespace {
 Layout ShowDrills() {
   return Stack({Rows("BEGAN {time:time} | SITE {site} | RESULT {result:word} | SECONDS {seconds} | "
                      "ROWS {rows} | FILES {files} | WHAT WAS WRONG {troubles:word}"),
-                Line("{:size} drills")});
+                Line("{:size} {drill|drills}")});
 }
 
 int CodeOf(const Drill& drill) {
@@ -63,8 +63,8 @@ Result<Answer> RunDrillRun(Context* context, const DrillOptions& options) {
   CheckReadinessIfSetUp(context->handle.OfLog(context->globals.log), context->globals.here,
                         context->globals.tls);
   const Layout restored = Line(
-      "From {site}, {rows} rows and {files} files were restored and compared in {seconds} s.\n"
-      "The restored moment was {age_seconds} s old.");
+      "From {site}, {rows} {row|rows} and {files} {file|files} were restored and compared in "
+      "{seconds} s.\nThe restored moment was {age_seconds} s old.");
   return Answer{DrillJson(drill),
                 Stack({Line("The drill: {result:word}."), If("as_of", restored),
                        Each("troubles", Line("- {:word}"))}),
@@ -162,15 +162,21 @@ Result<Answer> RunRecovery(Context* context) {
         list.emplace_back(),
         RecoveryOf(cluster, log, context->globals.here, config).Prepend(Msg("log {}", {log})));
   }
-  const Layout plain = Rows(
-      "LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | RESTORE "
-      "S {restore_seconds} | ROOM DAYS {room_days}");
-  const Layout with_limits = Rows(
-      "LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | RESTORE "
-      "S {restore_seconds} | ROOM DAYS {room_days} | UNPROTECTED MAX {age_seconds_max} | RESTORE "
-      "MAX {restore_seconds_max}");
+  // A limit has a column only if it is set.
+  const Layout tables[] = {
+      Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
+           "RESTORE S {restore_seconds} | ROOM DAYS {room_days}"),
+      Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
+           "RESTORE S {restore_seconds} | ROOM DAYS {room_days} | UNPROTECTED MAX "
+           "{age_seconds_max}"),
+      Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
+           "RESTORE S {restore_seconds} | ROOM DAYS {room_days} | RESTORE MAX "
+           "{restore_seconds_max}"),
+      Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
+           "RESTORE S {restore_seconds} | ROOM DAYS {room_days} | UNPROTECTED MAX "
+           "{age_seconds_max} | RESTORE MAX {restore_seconds_max}")};
   return Answer{std::move(list),
-                config.age_seconds_max > 0 || config.seconds_max > 0 ? with_limits : plain};
+                tables[(config.age_seconds_max > 0 ? 1 : 0) + (config.seconds_max > 0 ? 2 : 0)]};
 }
 
 }  // namespace

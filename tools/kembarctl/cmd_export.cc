@@ -36,8 +36,8 @@ Answer AnswerOf(const Exported& exported) {
       Stack({done,
              If("mended", Line("warning: its records were damaged, and were copied again. Do not "
                                "trust this disk.")),
-             If("missing_chunks",
-                Line("{missing_chunks} parts of documents were missing at the node too.")),
+             If("missing_chunks", Line("{missing_chunks} {part|parts} of documents {was|were} "
+                                       "missing at the node too.")),
              If("missing_in_quarantine", Line("No site has the contents of these documents in "
                                               "quarantine: {missing_in_quarantine}"))})};
 }
@@ -60,14 +60,15 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(const ImportedCopy done,
                    ImportCopy(context->handle, options.dir, options.from, options.incomplete));
   const auto [read, appended, missing] = done;
-  return Answer{{{"read", read},
-                 {"appended", appended},
-                 {"unchanged", read - appended},
-                 {"missing_chunks", missing}},
-                Stack({Line("read {read}, appended {appended}, unchanged {unchanged}"),
-                       If("missing_chunks", Line("{missing_chunks} parts of documents are missing "
-                                                 "in the copy."))}),
-                missing == 0 ? kExitOk : kExitFailed};
+  return Answer{
+      {{"read", read},
+       {"appended", appended},
+       {"unchanged", read - appended},
+       {"missing_chunks", missing}},
+      Stack({Line("read {read}, appended {appended}, unchanged {unchanged}"),
+             If("missing_chunks",
+                Line("{missing_chunks} {part|parts} of documents {is|are} missing in the copy."))}),
+      missing == 0 ? kExitOk : kExitFailed};
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ constexpr client::Millis kNoteWait{10'000};
 // The node checks all this, too. Check it here, so that errors come before the question.
 Status CheckRepair(const client::NodeView& node, const client::NodeView* primary,
                    const std::string& log) {
-  const std::string name = "node " + node.name;
+  const Msg name("node {}", {node.name});
   if (node.Log(log) == nullptr)
     return {Code::kNotFound, Msg("{} does not hold log {}", {name, log})};
   if (primary == &node) {
@@ -157,8 +157,8 @@ Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
                  {"log", log},
                  {"quarantined", done.quarantined()},
                  {"from_index", done.index()}},
-                Line("{node} follows the primary of log {log} again: {quarantined} records from "
-                     "{from_index} on are in quarantine there")};
+                Line("{node} follows the primary of log {log} again: {quarantined} "
+                     "{record|records} from {from_index} on are in quarantine there")};
 }
 
 }  // namespace

@@ -285,7 +285,7 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
     rows += file.drafts.size();
     const Status status = importer.Append(file, progress);
     if (status.ok()) continue;
-    return status.Prepend(Msg("import {}, after {} rows", {file.path, importer.appended()}))
+    return status.Prepend(Msg("import {}, after {} {row|rows}", {file.path, importer.appended()}))
         .WithHint(Msg("run the same import again: it continues where it stopped"));
   }
   progress = nullptr;  // erases its line
@@ -382,7 +382,7 @@ Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
       std::move(rows),
       Stack({Rows("PACKAGE {package} | CONTRACT {contract_number} | DATE {contract_date} | "
                   "VALUE {value:rupiah} | VENDOR {vendor} | ENTERED {entered}"),
-             Line("{:size} contracts")})};
+             Line("{:size} {contract|contracts}")})};
 }
 
 Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) {

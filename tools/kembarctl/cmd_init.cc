@@ -28,6 +28,7 @@ namespace fs = std::filesystem;
 
 constexpr uint16_t kPort = 7401;
 
+// A script at a terminal knows only the questions about the site. It must not wait for ever.
 constexpr client::Millis kAnswerWait = std::chrono::minutes(2);
 
 struct InitOptions : SetUp {
@@ -123,10 +124,7 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   std::error_code error;
   site.dir = fs::absolute(site.dir, error).string();
   fs::create_directories(site.dir, error);
-
-  if (error)
-    return Status(Code::kIo,
-                  Msg("{}: {}", {Msg("cannot use {}", {site.dir}), ErrnoMsg(error.value())}));
+  if (error) return FileError(Msg("cannot use {}", {site.dir}), error);
   if (fs::exists(site.dir + "/kembard.toml", error) && !site.join.empty()) {
     RETURN_IF_ERROR(AskCode(*context, &site));
     return JoinFromRunningSite(context, site.dir, site.join, site.code, site.allowed);

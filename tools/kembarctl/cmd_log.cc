@@ -34,7 +34,7 @@ Status Apply(const ConfigOptions& options, Config* config) {
   }
   const size_t nodes = config->members.size() + config->left_out.size();
   if (config->sync_mirrors < nodes) return Status::Ok();
-  return {Code::kInvalid, Msg("the log has {} mirrors; --sync-mirrors {} is too many",
+  return {Code::kInvalid, Msg("the log has {} {mirror|mirrors}; --sync-mirrors {} is too many",
                               {nodes - 1, config->sync_mirrors})};
 }
 
@@ -168,7 +168,7 @@ Result<Answer> RunAppend(Context* context, const RecordOptions& options) {
                  {"duplicate", answer.duplicate()},
                  {"source", source},
                  {"position", answer.position()}},
-                Stack({Line("record {index:plain}, epoch {epoch}, held at {sites} sites"),
+                Stack({Line("record {index:plain}, epoch {epoch}, held at {sites} {site|sites}"),
                        If("duplicate", Line("the log already had this record"))})};
 }
 

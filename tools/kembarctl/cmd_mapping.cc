@@ -62,7 +62,7 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   }
   const auto unread = [](const propose::SurveyedTable& table) { return !table.unread.empty(); };
   if (const auto count = std::ranges::count_if(survey->tables(), unread); count > 0) {
-    Note(Msg("Warning: this role may not read {} tables.", {count}));
+    Note(Msg("Warning: this role may not read {} {table|tables}.", {count}));
   }
   Note(ProposalSummary(proposal));
   Answer answer;

@@ -29,10 +29,10 @@ namespace {
 
 std::string PackageStateText(v1::PackageState state) {
   switch (state) {
-    case v1::PACKAGE_STATE_COMPLETE: return "complete";
-    case v1::PACKAGE_STATE_INCOMPLETE: return "incomplete";
-    case v1::PACKAGE_STATE_AT_RISK: return "at-risk";
-    case v1::PACKAGE_STATE_UNPROVEN: return "unproven";
+    case v1::PACKAGE_STATE_COMPLETE: return Msg("complete").English();
+    case v1::PACKAGE_STATE_INCOMPLETE: return Msg("incomplete").English();
+    case v1::PACKAGE_STATE_AT_RISK: return Msg("at-risk").English();
+    case v1::PACKAGE_STATE_UNPROVEN: return Msg("unproven").English();
     default: return "unknown";
   }
 }
@@ -96,7 +96,7 @@ Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter
       ListOf(packages, PackageJson),
       Stack({Rows("CODE {package} | PACKAGE {title} | UNIT {unit} | VALUE {value:rupiah} | "
                   "MISSING {missing_documents} | STATE {state:word}"),
-             Line("{:size} packages"), If("", next)})};
+             Line("{:size} {package|packages}"), If("", next)})};
 }
 
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
@@ -305,7 +305,8 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
   } else if (!caveat.empty()) {
     text += "\n" + caveat;
   }
-  text += "\n" + flaws + Line("{rows} rows of the database are stored.")(json) + title(json) +
+  text += "\n" + flaws + Line("{rows} {row|rows} of the database {is|are} stored.")(json) +
+          title(json) +
           Rows(
               "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest} | "
               "STORED IN {sites}")(files);

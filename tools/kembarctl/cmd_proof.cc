@@ -102,11 +102,12 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
        {"withheld", file.withheld.size()},
        {"unsigned", file.unsigned_records},
        {"unreadable", file.unreadable_records}},
-      Stack({Line("{file} proves {records} records of {package}. Its rows can be read in it."),
+      Stack({Line("{file} proves {records} {record|records} of {package}. Its rows can be read in "
+                  "it."),
              If("withheld", Line("It lacks {withheld} records that also concern another package; "
                                  "--with-shared includes them.")),
-             If("unsigned", Line("It lacks {unsigned} newer records that two institutions have "
-                                 "not signed.")),
+             If("unsigned", Line("It lacks {unsigned} newer {record|records} that two institutions "
+                                 "have not signed.")),
              If("unreadable", Line("It may lack records, because {made_by} has lost {unreadable} "
                                    "whose packages are not known.")),
              Fixed(NextText("kembarctl checkpoint --keys > keys.txt") + "  " + next + "\n")})};

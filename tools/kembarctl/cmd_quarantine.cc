@@ -63,7 +63,7 @@ Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& op
     Print(lines);
     return Answer{};
   }
-  const Status written = WriteFile(options.file, lines, {.mode = 0600, .must_be_new = true});
+  const Status written = WriteFile(options.file, lines, {.must_be_new = true});
   RETURN_IF_ERROR(written.code() == Code::kExists ? written.WithHint(Msg("--file needs a new file"))
                                                   : written);
   Note(Msg("{} records exported", {std::ranges::count(lines, '\n')}));
@@ -77,7 +77,7 @@ Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
        {"already_present", done.present},
        {"superseded", done.superseded},
        {"control_records", done.control}},
-      Line("{resubmitted} records resubmitted, {already_present} were in the log already, "
+      Line("{resubmitted} {record|records} resubmitted, {already_present} were in the log already, "
            "{superseded} stay in quarantine because the log has newer data")};
 }
 

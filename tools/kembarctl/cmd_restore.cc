@@ -54,7 +54,7 @@ Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | 
 class LeftOut {
  public:
   explicit LeftOut(const TargetOptions& options)
-      : file_(options.left_out, /*continues=*/false), strict_(options.strict) {}
+      : file_(options.left_out, /*continues=*/false, /*is_named=*/true), strict_(options.strict) {}
 
   Status operator()(const restore::RefusedPart& refused) {
     const std::string what = refused.object.type + " " + refused.object.name;
@@ -81,8 +81,8 @@ class LeftOut {
     if (count_ == 0) return answer;
     answer.trouble = Status(
         Code::kDiverged,
-        Msg("restore: everything else is in the database, but the server refused {} parts, such as "
-            "{}: {}",
+        Msg("restore: everything else is in the database, but the server refused {} {part|parts}, "
+            "such as {}: {}",
             {CountMsg(count_), list_[0]["name"].get<std::string>(),
              list_[0]["reason"].get<std::string>()}),
         written.ok() ? Msg("fix the causes, then run {} with psql", {file_.path()})
@@ -182,11 +182,10 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                   "{large_objects} large objects, in {seconds} s")});
   Answer answer = left_out.AddTo({WithBoundary(restored.boundary, counts), layout});
   const Layout warnings = Stack(
-      {Each("left_out_columns",
-            Line("warning: table {table} has no column {column} any more: it is left out of {rows} "
-                 "rows")),
+      {Each("left_out_columns", Line("warning: table {table} has no column {column} any more: it "
+                                     "is left out of {rows} {row|rows}")),
        Each("left_out_tables",
-            Line("warning: there is no table {name} any more: {rows} rows are left out")),
+            Line("warning: there is no table {name} any more: {rows} {row is|rows are} left out")),
        If("incomplete_tables",
           Line("warning: rows may be missing in {incomplete_tables}: the capture had not read them "
                "yet at that moment")),
@@ -253,8 +252,8 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
   const restore::RowNote& first = report.refused.front();
   const Status trouble(
       Code::kDiverged,
-      Msg("restore: {} rows are newer in the database or not ours, such as {} {} ({}); nothing was "
-          "written to the database",
+      Msg("restore: {} {row is|rows are} newer in the database or not ours, such as {} {} ({}); "
+          "nothing was written to the database",
           {report.refused.size(), first.table.Display(), first.key, first.package}),
       Msg("--overwrite takes the log's state for all of them"));
   const Layout refused =
@@ -315,7 +314,7 @@ Json WarnOfNewer(Context* context, const DocumentsOfMoment& found,
     return nullptr;
   }
   if (*newer > 0) {
-    Note(Msg("warning: {} newer documents are left out", {CountMsg(*newer)}));
+    Note(Msg("warning: {} newer {document is|documents are} left out", {CountMsg(*newer)}));
     Note(
         Msg("A file is recorded some seconds after its row. Without --as-of, you get the newest "
             "files."));

@@ -214,9 +214,9 @@ class PackageRestorer {
         nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
         : options_.dry_run
             ? Line(
-                  "Nothing was changed. Without --dry-run, {package} gets back {rows} rows and "
-                  "{files} files.")
-            : Line("Restored: {package} has got back {rows} rows and {files} files.");
+                  "Nothing was changed. Without --dry-run, {package} gets back {rows} {row|rows} "
+                  "and {files} {file|files}.")
+            : Line("Restored: {package} has got back {rows} {row|rows} and {files} {file|files}.");
     std::vector<Layout> parts = {newer, Rows("missing", "NOT IN THE LOG {path}"), summary};
     if (nothing) {
       NoteDeletions(*context_, {package_});
@@ -250,9 +250,8 @@ class PackageRestorer {
 };
 
 Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& given) {
-  const Result<Msg> zone = CheckAsOf(context->selected.as_of, WallUs());
-  if (!zone.ok()) return WrongUsage(zone.status().what(), zone.status().advice());
-  Note(*zone);
+  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(context->selected.as_of, WallUs()));
+  Note(zone);
   RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
   PackageRestoreOptions options = given;
   ASSIGN_OR_RETURN(const Application found, CompleteApplication({given.dsn, given.dir}));

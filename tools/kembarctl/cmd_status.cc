@@ -128,7 +128,7 @@ Result<Answer> RunLogList(Context* context) {
       HubJson(logs),
       Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
                   "SAFE UNTIL {safe_until:time}"),
-             Line("{:size} logs")})};
+             Line("{:size} {log|logs}")})};
 }
 
 // `status` gives the same answer if there are several logs and none is named.
@@ -281,7 +281,7 @@ Result<Answer> RunAcknowledge(Context* context, const std::string& typed) {
   WaitUntilEnded(context, node, keys);
   return Answer{{{"node", node}, {"acknowledged", std::move(alarms)}},
                 Stack({Each("acknowledged", Line("acknowledged: {text}")),
-                       Line("{acknowledged:size} alarms of {node} acknowledged")})};
+                       Line("{acknowledged:size} {alarm|alarms} of {node} acknowledged")})};
 }
 
 Result<Answer> RunSourceList(Context* context) {

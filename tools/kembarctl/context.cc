@@ -6,6 +6,15 @@
 
 namespace kembar::admin {
 
+void UseSavedSites(const SavedSites& saved, bool unattended, Globals* globals) {
+  globals->here = saved.here;
+  if (globals->node.empty()) globals->node = saved.nodes;
+  TlsFiles& tls = globals->tls;
+  if (tls.certificate.empty())
+    tls.certificate = unattended ? saved.UnattendedCertificate() : saved.certificate;
+  if (tls.authorities.empty()) tls.authorities = saved.authorities;
+}
+
 Context::Context(Globals given, Selection chosen)
     : globals(std::move(given)), selected(std::move(chosen)), terminal(globals.yes) {
   const client::Millis timeout(static_cast<int64_t>(globals.timeout_s * 1000));

@@ -13,6 +13,7 @@
 #include "proto/wire/credentials.h"
 #include "tools/client/log_handle.h"
 #include "tools/recover/moment_documents.h"
+#include "tools/settings/saved_sites.h"
 #include "tools/terminal/terminal.h"
 
 namespace kembar::admin {
@@ -31,6 +32,9 @@ struct Globals {
   double timeout_s = 30;
   TlsFiles tls;
 };
+
+// Fills what the command line leaves open.
+void UseSavedSites(const SavedSites& saved, bool unattended, Globals* globals);
 
 // The options that several commands share; see CommandLine::Shared.
 struct Selection {

@@ -18,7 +18,7 @@ std::string DeletionText(const Json& deleted) {
   std::string names =
       restore::CommaList(std::span(items).first(std::min(kNamed, items.size())), ShownItem);
   if (items.size() > kNamed) {
-    names = Say("{} and {} others", {names, CountMsg(items.size() - kNamed)});
+    names = Say("{} and {} {other|others}", {names, CountMsg(items.size() - kNamed)});
   }
   return Line("A part of this package was deleted at {time:time}: {names}.")(
       Json{{"time", deleted["time"]}, {"names", names}});

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// examples.cc — see examples.h. tests/e2e/setup/help_test.py fails for a command without an example, and
+// examples.cc — see examples.h. help_test.py fails for a command without an example, and
 // for an example that its command does not accept.
 #include "tools/kembarctl/examples.h"
 

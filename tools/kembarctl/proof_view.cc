@@ -229,7 +229,8 @@ std::string ProofLimitsText(const Json& proof) {
     add(Words("That the sites belong to two institutions. Their keys name none."));
   }
   if (proof["unsigned"] != 0) {
-    add(Words("{} newer records of this package. Two institutions had not signed them."),
+    add(Words("{} newer {record|records} of this package. Two institutions had not signed "
+              "{it|them}."),
         {FormatCount(proof["unsigned"])});
   }
   if (proof["withheld"] != 0) {
@@ -237,7 +238,8 @@ std::string ProofLimitsText(const Json& proof) {
         {FormatCount(proof["withheld"])});
   }
   if (proof["unreadable"] != 0) {
-    add(Words("{} records that the maker's disk has lost. They may belong to any package."),
+    add(Words("{} {record|records} that the maker's disk has lost. {It|They} may belong to any "
+              "package."),
         {FormatCount(proof["unreadable"])});
   }
   if (proof["after_loss"] == true)

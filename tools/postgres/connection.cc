@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstring>
 #include <utility>
 
@@ -47,7 +46,7 @@ Status CheckDsn(const std::string& dsn) {
     PQconninfoFree(options);
     return {};
   }
-  std::string why = error == nullptr ? std::strerror(ENOMEM) : OneLine(error);
+  std::string why = error == nullptr ? "out of memory" : OneLine(error);
   PQfreemem(error);
   // libpq quotes pieces of the DSN, and they may contain the password.
   const size_t from = why.find('"'), to = why.rfind('"');

@@ -15,7 +15,7 @@ Status Examine(restore::LogReader* log, const restore::Boundary& boundary, std::
   ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(boundary.index)));
   for (const v1::Package& package : packages) {
     if (package.missing_documents() > 0 && cut.example.empty()) {
-      cut.example = Msg("{}: {} documents missing",
+      cut.example = Msg("{}: {} {document|documents} missing",
                         {package.package(), CountMsg(package.missing_documents())});
     }
     cut.missing_documents += package.missing_documents();

@@ -23,7 +23,8 @@ void DescribeSite(const failover::NodeFact& node, std::vector<Msg>* lines) {
         Msg("{} last heard the primary site {} ago.", {site, DurationMsg(node.contact_ms_ago)}));
   }
   if (node.documents.missing > 0) {
-    lines->push_back(Msg("{} lacks {} documents.", {site, CountMsg(node.documents.missing)}));
+    lines->push_back(
+        Msg("{} lacks {} {document|documents}.", {site, CountMsg(node.documents.missing)}));
   }
   if (node.end_lost) lines->push_back(Msg("The disk of {} has lost its newest data.", {site}));
   if (!node.held.alarm.empty()) {

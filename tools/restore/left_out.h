@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // left_out.h — kembar-left-out.sql: the SQL of what a server has refused, to be run after the
-// causes are mended. It may hold rows, so only its owner can read it.
+// causes are mended.
 //
 // Thread-safety: none.
 #pragma once
@@ -18,7 +18,10 @@ class LeftOutFile {
  public:
   // Nothing is written before the first part comes. Unless it `continues`, that part replaces the
   // file.
-  LeftOutFile(std::string path, bool continues) : path_(std::move(path)), continues_(continues) {}
+  // `is_named`: a person has named the path, which may also be a device or a link. Otherwise only
+  // the owner can read the file.
+  LeftOutFile(std::string path, bool continues, bool is_named)
+      : path_(std::move(path)), continues_(continues), is_named_(is_named) {}
 
   // A failure is kept for Finish, because it must not stop a restore.
   void Add(const RefusedPart& part);
@@ -30,9 +33,9 @@ class LeftOutFile {
   Status Begin();
 
   const std::string path_;
-  const bool continues_;
+  const bool continues_, is_named_;
   Fd file_;
-  uint64_t bytes_ = 0;
+
   Status failed_;
 };
 

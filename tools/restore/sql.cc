@@ -84,7 +84,7 @@ Status ReadRows(postgres::Connection* connection, const capture::TableShape& tab
   return connection->CopyOut(
       "COPY " + what + " TO STDOUT", [&](std::span<const capture::ValueView> values) -> Status {
         if (values.size() != columns.size()) {
-          return {Code::kCorrupt, Msg("a row has {} values", {values.size()})};
+          return {Code::kCorrupt, Msg("a row has {} {value|values}", {values.size()})};
         }
         FoundRow row{.item = {}, .payload = capture::EncodeRow(columns, values), .values = values};
         row.sha256 = capture::StoredDigest(row.payload);

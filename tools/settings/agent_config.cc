@@ -48,7 +48,7 @@ Status CheckSlot(const std::string& text) {
           Msg("{} is not a slot name: use lower-case letters, digits and '_'", {Quoted(text)})};
 }
 
-Status CheckSource(const std::string& text, std::string_view kind, const std::string& what) {
+Status CheckSource(const std::string& text, std::string_view kind, const Msg& what) {
   if (text.starts_with(kind) && text.size() > kind.size()) return {};
   return {Code::kInvalid, Msg("{} is not a source of {}", {Quoted(text), what}),
           Msg("write e.g. source = \"{}epns_prod\"", {kind})};
@@ -68,13 +68,14 @@ constinit const ConfigRange kPaths{
     .text = "a list of patterns",
     .check = [](const std::string& text) { return capture::PathPattern::Parse(text).status(); }};
 constinit const ConfigRange kSlot{.text = "lower-case letters, digits, '_'", .check = CheckSlot};
-constinit const ConfigRange kRowSource{
-    .text = "`postgres/NAME`",
-    .check = [](const std::string& text) { return CheckSource(text, kDatabaseSources, "rows"); }};
-constinit const ConfigRange kFileSource{.text = "`documents/NAME`",
-                                        .check = [](const std::string& text) {
-                                          return CheckSource(text, kDocumentsSources, "documents");
-                                        }};
+constinit const ConfigRange kRowSource{.text = "`postgres/NAME`",
+                                       .check = [](const std::string& text) {
+                                         return CheckSource(text, kDatabaseSources, Msg("rows"));
+                                       }};
+constinit const ConfigRange kFileSource{
+    .text = "`documents/NAME`", .check = [](const std::string& text) {
+      return CheckSource(text, kDocumentsSources, Msg("documents"));
+    }};
 constexpr ConfigRange kPeriod = Between(0, kYearS);
 constexpr ConfigRange kLag = Between(1, kYearS);
 constexpr ConfigRange kBytesPerSecond = BytesBetween(0, kTiB);
@@ -243,11 +244,12 @@ bool Matches(const std::vector<std::string>& patterns, const std::string& name) 
 
 }  // namespace
 
-Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file) {
-  ASSIGN_OR_RETURN(const ConfigFile toml,
-                   ConfigFile::Parse(text, file,
-                                     {"[agent]", "[tls]", "[postgres]", "[documents]", "[sink]",
-                                      "[documents_sink]"}));
+Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file, Reading reading) {
+  const bool strict = reading == Reading::kStrict;
+  std::vector<std::string_view> sections = {"[agent]",     "[tls]",  "[postgres]",
+                                            "[documents]", "[sink]", "[documents_sink]"};
+  if (!strict) sections.push_back(kTopOfFile);
+  ASSIGN_OR_RETURN(const ConfigFile toml, ConfigFile::Parse(text, file, sections));
   AgentConfig config;
   if (toml.Has("postgres")) config.postgres.emplace();
   if (toml.Has("documents")) config.documents.emplace();
@@ -255,15 +257,21 @@ Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file) 
   if (toml.Has("documents_sink")) config.documents_sink.emplace();
   for (const ConfigTable& table : AgentTables(&config)) {
     const std::string_view name = table.name.substr(1, table.name.size() - 2);  // without brackets
-    RETURN_IF_ERROR(toml.One(name).Read(table.keys));
+    if (strict) {
+      RETURN_IF_ERROR(toml.One(name).Read(table.keys));
+      continue;
+    }
+    for (const ConfigKey& key : table.keys) toml.One(name).ReadKnown({key}).IgnoreError();
   }
   for (std::string* path : {&config.tls.certificate, &config.tls.key, &config.tls.authorities}) {
     *path = BesideFile(*path, file);
   }
   if (auto& c = config.postgres) {
-    RETURN_IF_ERROR(CompletePostgres(toml.One("postgres"), file, &*c));
+    const Status complete = CompletePostgres(toml.One("postgres"), file, &*c);
+    if (strict) RETURN_IF_ERROR(complete);
   }
   if (auto& c = config.documents) c->mapping_file = BesideFile(c->mapping_file, file);
+  if (!strict) return config;
   if (const auto& c = config.sink) RETURN_IF_ERROR(CheckLags(toml.One("sink"), *c));
   if (const auto& c = config.documents_sink) {
     RETURN_IF_ERROR(CheckLags(toml.One("documents_sink"), *c));

@@ -109,9 +109,15 @@ struct AgentConfig {
   }
 };
 
+enum class Reading : uint8_t {
+  kStrict,
+  kWhatFits,  // for a command that only looks: a key with a mistake keeps its default
+};
+
 // `text` is the content of `file`. Relative paths in it are relative to the directory of `file`.
 // Does not read the mappings; LoadConfig does.
-Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file);
+Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file,
+                                Reading reading = Reading::kStrict);
 Result<AgentConfig> LoadConfig(const std::string& file);
 
 // Describes every key of the sections that are configured. Passwords are hidden. The tables point

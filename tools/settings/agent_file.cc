@@ -17,7 +17,7 @@ std::string TomlLine(const std::string& key, const std::string& value) {
 Result<AgentFile> ReadAgentFile(const std::string& file) {
   AgentFile read;
   ASSIGN_OR_RETURN(read.text, ReadConfigFile(file));
-  ASSIGN_OR_RETURN(read.config, agent::ParseConfig(read.text, file));
+  ASSIGN_OR_RETURN(read.config, agent::ParseConfig(read.text, file, agent::Reading::kWhatFits));
   read.http = read.config.http;
   if (const auto& postgres = read.config.postgres) {
     read.dsn = postgres->dsn;
@@ -49,9 +49,9 @@ std::string SourceSections(const std::vector<AgentSource>& sources) {
     text += source.is_database() ? "\n[postgres]\n" : "\n[documents]\n";
     text += TomlLine("name", source.source.substr(source.source.find('/') + 1));
     text += TomlLine(source.is_database() ? "dsn" : "dir", source.place);
+    if (!source.mapping.empty()) text += TomlLine("mapping", source.MappingFile());
     for (const auto& [key, value] : source.keys)
       text.append(key).append(" = ").append(value) += "\n";
-    if (!source.mapping.empty()) text += TomlLine("mapping", source.MappingFile());
   }
   return text;
 }

@@ -10,10 +10,16 @@
 
 #include "tools/capture/office.h"
 #include "tools/settings/agent_config.h"
+#include "tools/settings/saved_sites.h"
 
 namespace kembar::admin {
 
 inline constexpr char kUsualAgentHttp[] = "127.0.0.1:7490";
+
+inline constexpr char kMappingFile[] = "spse-mapping.toml";
+
+// That of the installed agent.
+inline std::string AgentFilePath() { return std::string(kConfigDir) + "/agent.toml"; }
 
 struct AgentFile {
   std::string text;
@@ -21,7 +27,7 @@ struct AgentFile {
   std::string http = {}, dsn = {}, documents = {}, mapping = {}, documents_mapping = {};
   agent::AgentConfig config = {};
 };
-// It does not read the mappings.
+// A mistake in one key does not hide the others. It does not read the mappings.
 Result<AgentFile> ReadAgentFile(const std::string& file);
 
 struct AgentSource {
@@ -32,7 +38,7 @@ struct AgentSource {
 
   bool is_database() const { return source.starts_with(kDatabaseSources); }
   std::string MappingFile() const {
-    return is_database() ? "spse-mapping.toml" : "documents-mapping.toml";
+    return is_database() ? kMappingFile : "documents-mapping.toml";
   }
 };
 

@@ -10,18 +10,16 @@
 namespace kembar::admin {
 namespace {
 
-std::string InstalledAgentFile() { return std::string(kConfigDir) + "/agent.toml"; }
-
 bool HasInstalledAgent() {
   std::error_code error;
-  return std::filesystem::exists(InstalledAgentFile(), error);
+  return std::filesystem::exists(AgentFilePath(), error);
 }
 
 }  // namespace
 
 Result<Application> CompleteApplication(Application given) {
   if ((!given.dsn.empty() && !given.dir.empty()) || !HasInstalledAgent()) return given;
-  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(InstalledAgentFile()));
+  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
   if (given.dsn.empty()) given.dsn = file.dsn;
   if (given.dir.empty()) given.dir = file.documents;
   return given;

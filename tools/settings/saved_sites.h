@@ -14,7 +14,7 @@ namespace kembar::admin {
 inline constexpr char kConfigDir[] = "/etc/kembar";
 inline constexpr char kSavedSitesFile[] = "kembarctl.toml";
 
-// An empty value is not saved.
+// Empty: the file does not name it.
 struct SavedSites {
   std::string nodes = {};  // HOST:PORT[,HOST:PORT…]
   std::string here = {};   // the node of this server

@@ -88,10 +88,11 @@ Msg CopyProgressText(const CopyAmount& amount, const CopyState& state, double fi
   const double share = ShareCopied(amount, state);
   Msg text = Msg("First copy: {} %", {static_cast<int>(share * 100)});
   if (amount.rows > 0) {
-    text += ", " + (state.rows_finished ? Msg("all rows") : Msg("{} rows", {CountMsg(state.rows)}));
+    text += ", " +
+            (state.rows_finished ? Msg("all rows") : Msg("{} {row|rows}", {CountMsg(state.rows)}));
   }
   if (amount.files > 0) {
-    text += ", " + Msg("{} of {} files",
+    text += ", " + Msg("{} of {} {file|files}",
                        {CountMsg(state.files), CountMsg(std::max(amount.files, state.files))});
   }
   if (state.finished() || share <= first_share) return text;

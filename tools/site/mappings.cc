@@ -7,18 +7,17 @@
 #include "node/service/host.h"
 #include "replicator/text/texts.h"
 #include "tools/postgres/local_login.h"
+#include "tools/settings/agent_file.h"
 #include "tools/site/live_survey.h"
 #include "tools/site/this_server.h"
 
 namespace kembar::admin {
 namespace {
 
-constexpr char kSampleName[] = "spse-mapping.toml";
-
 bool IsSampleMapping(const std::string& file) {
   if (std::error_code error; !std::filesystem::exists(file, error)) return true;
   const Result<std::string> text = ReadConfigFile(file);
-  const Result<std::string> sample = ReadConfigFile(InstalledFile(kSampleName));
+  const Result<std::string> sample = ReadConfigFile(InstalledFile(kMappingFile));
   return text.ok() && sample.ok() && *text == *sample;
 }
 
@@ -66,7 +65,7 @@ Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& m
 
 Msg ProposalSummary(const propose::Proposal& proposal) {
   return Msg(
-      "The mapping assigns {} of {} tables and {} of {} files to packages.",
+      "The mapping assigns {} of {} {table|tables} and {} of {} {file|files} to packages.",
       {CountMsg(proposal.tables_in_all - proposal.tables.size()), CountMsg(proposal.tables_in_all),
        CountMsg(proposal.files_assigned), CountMsg(proposal.files_in_all)});
 }
@@ -103,7 +102,7 @@ std::vector<Check> MappingChecks(const std::string& agent_file) {
 bool OfferProposal(const std::string& agent_file, Audience* audience) {
   const Result<AgentFile> agent = ReadAgentFile(agent_file);
   const bool named = agent.ok() && !agent->dsn.empty();  // otherwise `protect` will write the file
-  const std::string file = named ? agent->mapping : BesideFile(kSampleName, agent_file);
+  const std::string file = named ? agent->mapping : BesideFile(kMappingFile, agent_file);
   if (file.empty() || !IsSampleMapping(file) || DaemonRuns("kembar-agent", agent_file))
     return false;
   audience->Note(Msg(

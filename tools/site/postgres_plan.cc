@@ -148,8 +148,11 @@ Result<FoundDatabase> ChooseDatabase(const std::vector<FoundDatabase>& found,
                   names.empty() ? Msg("is PostgreSQL running?")
                                 : Msg("it has {}", {absl::StrJoin(names, ", ")}));
   }
-  return Status(Code::kInvalid, Msg("more than one PostgreSQL has a database {}", {name}),
-                Msg("kembarctl protect --port {}", {absl::StrJoin(ports, ", or --port ")}));
+  Msg choices;
+  for (const std::string& port : ports)
+    choices = choices.empty() ? Msg::Plain("kembarctl protect --port " + port)
+                              : Msg("{}, or --port {}", {choices, port});
+  return Status(Code::kInvalid, Msg("more than one PostgreSQL has a database {}", {name}), choices);
 }
 
 }  // namespace kembar::admin

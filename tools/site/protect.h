@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tools/client/log_handle.h"
+#include "tools/settings/agent_file.h"
 #include "tools/site/postgres_plan.h"
 #include "tools/site/site_files.h"
 
@@ -16,7 +17,6 @@ namespace kembar::admin {
 
 // The answer for "no database" or "no folder".
 inline constexpr char kNothingOfIt[] = "-";
-inline std::string AgentFilePath() { return std::string(kConfigDir) + "/agent.toml"; }
 
 // What `protect` will do. A person has agreed to it.
 struct Protection {

@@ -46,7 +46,9 @@ class SiteChanges {
   Status Write() const {
     for (const auto& [file, text] : texts_) {
       ASSIGN_OR_RETURN(const NewFile as_before, LikeFile(file));  // notify.toml may hold a password
-      RETURN_IF_ERROR(WriteFile(file, text, as_before));
+      const Status written = WriteFile(file, text, as_before);
+      RETURN_IF_ERROR(::geteuid() == 0 ? written
+                                       : written.WithHint(Msg("type the command with sudo")));
     }
     return {};
   }

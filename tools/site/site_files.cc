@@ -19,6 +19,7 @@
 #include "replicator/text/texts.h"
 #include "tools/client/log_handle.h"
 #include "tools/postgres/connection.h"
+#include "tools/settings/agent_file.h"
 #include "tools/settings/site_edits.h"
 #include "tools/site/certificates.h"
 
@@ -26,8 +27,6 @@ namespace kembar::admin {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr char kMapping[] = "spse-mapping.toml";
 
 constexpr uint16_t kPagePortAfterNode = 42;
 
@@ -143,10 +142,10 @@ std::string AgentSections(const std::string& here, const std::string& there,
 Status WriteAgent(const std::string& dir, const std::string& first_sections,
                   const Recorded& recorded) {
   std::error_code error;
-  const std::string mapping = dir + "/" + kMapping;
-  const std::string sample = ContentOrNothing(InstalledFile(kMapping));
+  const std::string mapping = dir + "/" + kMappingFile;
+  const std::string sample = ContentOrNothing(InstalledFile(kMappingFile));
   if (!recorded.database.empty() && !sample.empty() && !fs::exists(mapping, error))
-    RETURN_IF_ERROR(WriteSiteFile(dir, kMapping, sample));
+    RETURN_IF_ERROR(WriteSiteFile(dir, kMappingFile, sample));
   return WriteSiteFile(dir, "agent.toml",
                        first_sections + SourceSections(recorded, fs::exists(mapping, error)));
 }
@@ -180,7 +179,7 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
                    InstitutionOf((other.name().empty() ? self : other).authority()));
   RETURN_IF_ERROR(WriteSiteFile(site.dir, "authorities.pem",
                                 WithAuthorities(self.authority(), other.authority(), institution)));
-  RETURN_IF_ERROR(PrepareDataFolder(site.data));
+  RETURN_IF_ERROR(PrepareDataFolder(BesideFile(site.data, site.dir + "/kembard.toml")));
   if (!site.recorded.empty()) {
     RETURN_IF_ERROR(WriteAgent(site.dir, AgentSections(site.address, other.address(), site.log),
                                site.recorded));
@@ -207,7 +206,7 @@ std::string SourceSections(const Recorded& recorded, bool with_mapping) {
     }
     sources.push_back({std::string(kDatabaseSources) + name,
                        dsn,
-                       with_mapping ? kMapping : "",
+                       with_mapping ? kMappingFile : "",
                        {{"set_replica_identity", "true"}}});
   }
   if (!recorded.documents.empty()) {

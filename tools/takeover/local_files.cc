@@ -50,7 +50,7 @@ void TakeAgentFile(const std::filesystem::path& path, const std::string& log, Lo
 
 Status WriteAndKeep(const std::string& path, const std::string& text, bool secret) {
   const Result<std::string> before = ReadConfigFile(path);
-  if (before.ok() && *before == text) return {};
+  if (before.ok() && *before == text) return secret ? GiveToService(path) : Status();
   if (before.ok()) {
     ASSIGN_OR_RETURN(const NewFile as_before, LikeFile(path));
     RETURN_IF_ERROR(WriteFile(path + kKeptSuffix, *before, as_before));

@@ -181,13 +181,14 @@ Msg DatabaseStepText(const DatabaseFacts& database) {
 Msg FilesStepText(const DirectoryFacts& directory) {
   Msg text =
       directory.warm
-          ? Msg("Take the warm directory {}, and check its {} files.",
+          ? Msg("Take the warm directory {}, and check its {} {file|files}.",
                 {directory.dir, CountMsg(directory.files)})
-          : Msg("Restore {} files ({}) into {}.",
+          : Msg("Restore {} {file|files} ({}) into {}.",
                 {CountMsg(directory.files), BytesMsg(directory.lacking_bytes), directory.dir});
   if (!directory.owner.empty()) text += " " + Msg("They belong to {}.", {directory.owner});
   if (directory.occupant == Occupant::kEarlier) {
-    text += " " + Msg("{} other files there are set aside.", {CountMsg(directory.other_files)});
+    text += " " + Msg("{} other {file|files} there {is|are} set aside.",
+                      {CountMsg(directory.other_files)});
   }
   return text;
 }

@@ -74,7 +74,7 @@ Result<DatabaseBuilder*> TakeoverSteps::Builder() {
 
 Status TakeoverSteps::KeepRefused() {
   restore::LeftOutFile file(setting_.options.config_dir + "/" + restore::kLeftOutFile,
-                            /*continues=*/true);
+                            /*continues=*/true, /*is_named=*/false);
   for (const restore::RefusedPart& part : std::exchange(refused_, {})) {
     if (part.not_valid) {
       Remark(Msg("Rows violate {}, so it is NOT VALID.", {part.object.name}));
@@ -172,7 +172,7 @@ Status TakeoverSteps::MakeFiles() {
                {CountMsg(dangling)}));
   }
   if (troubles.empty()) return {};
-  return Doubt(Msg("{} files could not be restored, such as {} ({})",
+  return Doubt(Msg("{} {file|files} could not be restored, such as {} ({})",
                    {CountMsg(troubles.size()), JsonPath(troubles[0].path), troubles[0].why}));
 }
 
@@ -220,7 +220,7 @@ Result<Msg> TakeoverSteps::CompareFiles() {
     Remark(Msg("{} may not enter a directory above {}.", {arrangement.others->Text(), dir}));
   }
   if (state.lacking_files == 0) return Msg();
-  return Msg("{} files are not as in the log", {CountMsg(state.lacking_files)});
+  return Msg("{} {file is|files are} not as in the log", {CountMsg(state.lacking_files)});
 }
 
 Status TakeoverSteps::Compare() {

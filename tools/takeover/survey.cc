@@ -66,7 +66,7 @@ Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* fa
       admin->Query(
           "SELECT (pg_control_system()).system_identifier, current_setting('wal_level') ="
           " 'logical' AND current_setting('max_replication_slots')::int - (SELECT count(*)"
-          " FROM pg_replication_slots WHERE slot_name !~ '^kembar_') >= 2 AND"
+          " FROM pg_replication_slots WHERE slot_name !~ '^kembar') >= 2 AND"
           " current_setting('max_wal_senders')::int >= 2, current_setting('data_directory')"));
   const std::vector<postgres::Value>& row = rows.at(0);
   facts->version = admin->server_version();

@@ -16,7 +16,7 @@ PROTOCOL = re.compile(r"\b(epoch|durable|committed|fenced?)\b", re.I)
 
 
 def help_of(*words, language="en"):
-    done = run(program("kembarctl"), *words, "--help", env={"KEMBAR_LANG": language})
+    done = run(program("kembarctl"), *words, "--help" if words else "--help-all", env={"KEMBAR_LANG": language})
     assert (done.code, done.err) == (0, ""), str(done)
     return done.out
 

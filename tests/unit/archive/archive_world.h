@@ -34,7 +34,7 @@ class BucketInMemory final : public ObjectStore {
 
   Result<std::string> Put(const std::string& key, std::string_view bytes, int64_t until) override {
     const std::lock_guard lock(mutex_);
-    if (puts_left-- <= 0) return Status(Code::kUnavailable, "the line is cut");
+    if (puts_left-- <= 0) return Status(Code::kUnavailable, Msg("the line is cut"));
     objects[key].push_back({std::to_string(++versions_), std::string(bytes), until});
     return objects[key].back().id;
   }
@@ -47,7 +47,7 @@ class BucketInMemory final : public ObjectStore {
   Status Delete(const ObjectName& name) override {
     const std::lock_guard lock(mutex_);
     ASSIGN_OR_RETURN(const Stored* const stored, Find(name));
-    if (enforces && stored->until_us > now_us) return {Code::kDenied, "locked"};
+    if (enforces && stored->until_us > now_us) return {Code::kDenied, Msg("locked")};
     std::erase_if(objects[name.key], [&name](const Stored& one) { return one.id == name.version; });
     return {};
   }
@@ -70,7 +70,7 @@ class BucketInMemory final : public ObjectStore {
   Status ExtendLock(const ObjectName& name, int64_t until_us) override {
     const std::lock_guard lock(mutex_);
     ASSIGN_OR_RETURN(Stored* const stored, Find(name));
-    if (stored->until_us > until_us) return {Code::kDenied, "locked for longer"};
+    if (stored->until_us > until_us) return {Code::kDenied, Msg("locked for longer")};
     stored->until_us = until_us;
     return {};
   }
@@ -93,7 +93,7 @@ class BucketInMemory final : public ObjectStore {
       const auto version = std::ranges::find(found->second, name.version, &Stored::id);
       if (version != found->second.end()) return &*version;
     }
-    return Status(Code::kNotFound, "no such version");
+    return Status(Code::kNotFound, Msg("no such version"));
   }
 
   std::mutex mutex_;

@@ -25,7 +25,7 @@ class PartsTest : public ::testing::Test {
   Result<std::string> Read(const std::string& reference) {
     return ReadParts(reference, [this](const std::string& item) -> Result<std::string> {
       const auto part = parts_.find(item);
-      if (part == parts_.end()) return Status(Code::kCorrupt, "there is no " + item);
+      if (part == parts_.end()) return Status(Code::kCorrupt, Msg("there is no {}", {item}));
       return part->second;
     });
   }

@@ -16,7 +16,7 @@ class PrimariesTest : public ::testing::Test {
   void SetUp() override {
     facts_.institution = "jambi.go.id";
     facts_.control_at = [this](uint64_t index) -> Result<ControlState> {
-      if (unreadable_) return Status(Code::kCorrupt, "damaged");
+      if (unreadable_) return Status(Code::kCorrupt, Msg("damaged"));
       return controls_.at(index);
     };
     facts_.institution_of = [](const std::string& node) { return node + ".go.id"; };

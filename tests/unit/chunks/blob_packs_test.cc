@@ -36,7 +36,7 @@ class FarPacks final : public PackStore {
   Status Seal(const PackId& pack) override { return local_->Seal(pack); }
   Result<std::string> Read(const PackId& pack, uint64_t at, size_t bytes, PackRead how) override {
     const bool here = std::ranges::count(ListLocal(), pack, &PackInfo::id) > 0;
-    if (faults_->away && !here) return Status(Code::kUnavailable, "away");
+    if (faults_->away && !here) return Status(Code::kUnavailable, Msg("away"));
     return local_->Read(pack, at, bytes, how);
   }
   Status Delete(const PackId& pack) override {
@@ -47,7 +47,7 @@ class FarPacks final : public PackStore {
   uint64_t LocalBytes() const override { return local_->LocalBytes(); }
   bool has_remote() const override { return true; }
   Result<std::vector<PackInfo>> ListRemote() override {
-    if (faults_->away) return Status(Code::kUnavailable, "away");
+    if (faults_->away) return Status(Code::kUnavailable, Msg("away"));
     return Those(/*sealed=*/true);
   }
   std::vector<PackId> WantedSealed() override {
@@ -238,7 +238,7 @@ TEST_F(BlobPacksTest, ACollectionWritesANewPackAlsoIfACrashInterruptsIt) {
   Crash();
   ASSERT_TRUE(store_->Tend().ok());
   EXPECT_EQ(Copies(9), "212211110");  // only the pack without a needed chunk is gone
-  faults_.remove = {Code::kUnavailable, "away"};
+  faults_.remove = {Code::kUnavailable, Msg("away")};
   EXPECT_EQ(store_->Tend().code(), Code::kUnavailable);
   faults_.remove = {};
   Crash();
@@ -343,7 +343,7 @@ TEST_F(BlobPacksTest, RemotePacksThatAreAwayAreNoDamage) {
 TEST_F(BlobPacksTest, TheStoreOfPacksMayRefuseAndMayAskForASeal) {
   far_ = true;
   Fill(1);
-  faults_.append = {Code::kFull, "no local room"};
+  faults_.append = {Code::kFull, Msg("no local room")};
   EXPECT_EQ(Put(1).message(), "no local room");
   faults_ = {.append = {}, .remove = {}, .seal_all = true};
   ASSERT_TRUE(store_->Tend().ok());

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // bucket_packs_test.cc — packs in a bucket: the suite of all stores of packs, and a store of chunks
-// whose bucket is away, emptied or shared. The bucket is a directory here; tests/e2e/copies/s3_test.py
-// runs the same tests against a real server.
+// whose bucket is away, emptied or shared. The bucket is a directory here;
+// tests/e2e/copies/s3_test.py runs the same tests against a real server.
 #include "node/chunks/bucket_packs.h"
 
 #include <gmock/gmock.h>
@@ -63,7 +63,7 @@ class SwitchedBucket final : public ObjectStore {
   std::string where() const override { return real_->where(); }
 
  private:
-  static Status Away() { return {Code::kUnavailable, "the line is cut"}; }
+  static Status Away() { return {Code::kUnavailable, Msg("the line is cut")}; }
   Visit Inside(const Visit& visit) const {
     return [this, &visit](ObjectInfo info) {
       info.name.key.erase(0, place_->top.size());

@@ -153,14 +153,14 @@ class World {
       EXPECT_EQ(Sha256({*save.chunk}), save.id.digest);
       ++node.saves;
       if (!node.disk_full) node.held[save.id.digest] = *save.chunk;
-      Do(name, Saved{save.id, node.disk_full ? Status(Code::kFull, "full") : Status()});
+      Do(name, Saved{save.id, node.disk_full ? Status(Code::kFull, Msg("full")) : Status()});
     });
   }
   void Carry(const std::string& name, Ensured& ensured) {
     nodes.at(name).ensured[ensured.id] = ensured.sites;
   }
   void Carry(const std::string& name, GaveUp& gave_up) {
-    nodes.at(name).gave_up[gave_up.id] = gave_up.lacking;
+    nodes.at(name).gave_up[gave_up.id] = gave_up.lacking.English();
   }
 
   std::multimap<int64_t, std::function<void()>> queue;

@@ -428,7 +428,7 @@ struct IndexThatFails final : MemoryStore {
       each(version);
       return Visit::kStop;
     }));
-    return {Code::kIo, "the disk has failed"};
+    return {Code::kIo, Msg("the disk has failed")};
   }
   const ItemIndex* index;
 };

@@ -206,7 +206,7 @@ class FakeNode : public v1::Admin::Service,
     const std::lock_guard lock(mutex_);
     for (const std::string& digest : request->digests()) {
       if (!chunks_.contains(DigestFromBytes(digest))) {
-        return ToGrpc({Code::kPrecondition, "a chunk is not here"}, context);
+        return ToGrpc({Code::kPrecondition, Msg("a chunk is not here")}, context);
       }
     }
     response->set_sites(2);

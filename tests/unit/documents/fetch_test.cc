@@ -114,7 +114,7 @@ TEST_F(FetchTest, ARecordThatCannotBeReadKeepsNoOtherFromIt) {
   ASSERT_THAT(unreadable, SizeIs(2));
   EXPECT_EQ(unreadable[0].package + " " + unreadable[0].path, "paket/1 b c");
   EXPECT_EQ(unreadable[1].package + " " + unreadable[1].path, "paket/2 document/../x");
-  EXPECT_EQ(unreadable[0].why, "its record cannot be read");
+  EXPECT_EQ(unreadable[0].why.English(), "its record cannot be read");
   EXPECT_TRUE(List({}).ok()) << "who does not ask need not be told";
 
   unreadable.clear();
@@ -198,7 +198,8 @@ TEST_F(FetchTest, WhatNoNodeHasIsMissing) {
   const auto report = Restore(&fetcher, {document});
   ASSERT_TRUE(report.ok()) << report.status().ToString();
   ASSERT_THAT(report->missing, SizeIs(1));
-  EXPECT_THAT(report->missing[0].why, HasSubstr("chunk 2 of 2: missing at every reachable node"));
+  EXPECT_THAT(report->missing[0].why.English(),
+              HasSubstr("chunk 2 of 2: missing at every reachable node"));
 }
 
 // A line that is cut in the middle does not make what is left of the documents look lost.

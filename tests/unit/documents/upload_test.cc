@@ -24,7 +24,7 @@ class NodeWithFaults : public fixture::FakeNode {
   }
   grpc::Status Ensure(grpc::ServerContext* context, const v1::ChunksRequest* request,
                       v1::EnsureResponse* response) override {
-    if (mirror_is_slow) return ToGrpc({Code::kTimeout, "the mirror lacks some"}, context);
+    if (mirror_is_slow) return ToGrpc({Code::kTimeout, Msg("the mirror lacks some")}, context);
     return FakeNode::Ensure(context, request, response);
   }
   std::function<kembar::Status(grpc::ServerContext*)> fault;
@@ -82,7 +82,7 @@ TEST_F(UploadTest, SaysWhenThePrimaryLacksWhatWasPut) {
 TEST_F(UploadTest, AWindowThatFailsInTheBackgroundIsSentAgain) {
   node_.AddChunk(std::string(kChunkBytesMax, 5));
   node_.fault = [this](grpc::ServerContext*) {
-    return ++puts_ == 2 ? Status(Code::kUnavailable, "not now") : Status();
+    return ++puts_ == 2 ? Status(Code::kUnavailable, Msg("not now")) : Status();
   };
   ASSERT_TRUE(AddLargeChunks(&uploader_, 22).ok());
   ASSERT_TRUE(uploader_.Ensure().ok());
@@ -105,7 +105,7 @@ TEST_F(UploadTest, WhileAMirrorIsSlowTheNextChunksAreSentButNotWaitedFor) {
   EXPECT_EQ(uploader_.totals().chunks, 6u);
   EXPECT_EQ(uploader_.totals().sent, 6u);
 
-  node_.fault = [](grpc::ServerContext*) { return Status(Code::kDenied, "no more"); };
+  node_.fault = [](grpc::ServerContext*) { return Status(Code::kDenied, Msg("no more")); };
   ASSERT_TRUE(uploader_.Add(Sha256({"now"}), "now").ok());
   node_.mirror_is_slow = true;
   EXPECT_TRUE(uploader_
@@ -117,7 +117,7 @@ TEST_F(UploadTest, WhileAMirrorIsSlowTheNextChunksAreSentButNotWaitedFor) {
 }
 
 TEST_F(UploadTest, ALastingErrorInTheBackgroundIsReported) {
-  node_.fault = [](grpc::ServerContext*) { return Status(Code::kDenied, "not you"); };
+  node_.fault = [](grpc::ServerContext*) { return Status(Code::kDenied, Msg("not you")); };
   ASSERT_TRUE(AddLargeChunks(&uploader_, 5).ok());
   EXPECT_EQ(uploader_.Ensure().message(), "send chunks: not you");
 }
@@ -127,7 +127,7 @@ TEST_F(UploadTest, TheCallerGoesOnWhileAWindowTravelsAndMayAbandonIt) {
   node_.fault = [&arrived](grpc::ServerContext* context) {
     arrived.release();
     while (!context->IsCancelled()) std::this_thread::yield();
-    return Status(Code::kCancelled, "the caller is gone");
+    return Status(Code::kCancelled, Msg("the caller is gone"));
   };
   Uploader patient(&follower_, {.timeout = std::chrono::hours(1)}, {});
   ASSERT_TRUE(AddLargeChunks(&patient, 8).ok());

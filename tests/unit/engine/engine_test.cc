@@ -133,7 +133,7 @@ TEST_F(EngineTest, StopAnswersEveryoneAndRefusesNewWork) {
 TEST_F(EngineTest, AFailedWriteClosesTheStore) {
   Create("tebo", Mode::kMaxPerformance);
   ASSERT_TRUE(tebo_.Append("tebo", MakeAppend(1)).get().status.ok());
-  tebo_.store.FailWrites(Status(Code::kIo, "fsync: input/output error"));
+  tebo_.store.FailWrites(Status(Code::kIo, Msg("fsync: input/output error")));
   const Reply reply = tebo_.Append("tebo", MakeAppend(2)).get();
   EXPECT_EQ(reply.status.code(), Code::kIo);
   EXPECT_THAT(reply.status.message(), HasSubstr("input/output error"));

@@ -7,6 +7,7 @@
 
 #include "replicator/base/bytes.h"
 #include "tests/unit/tools/node_views.h"
+#include "tools/kembarctl/status_text.h"
 #include "tools/status/log_view.h"
 
 namespace kembar {
@@ -18,14 +19,14 @@ using ::testing::Not;
 
 TEST(Releases, WorkTogetherIfTheyShareAProtocol) {
   const Release ours{"0.2.0", 1, 2};
-  EXPECT_TRUE(CheckTogether("a", ours, "b", {"0.1.0", 1, 1}).ok());
-  EXPECT_TRUE(CheckTogether("a", ours, "b", {"0.7.0", 2, 9}).ok());
-  const Status newer = CheckTogether("node a", ours, "node b", {"1.0\n", 3, 3});
+  EXPECT_TRUE(CheckTogether(Msg("a"), ours, Msg("b"), {"0.1.0", 1, 1}).ok());
+  EXPECT_TRUE(CheckTogether(Msg("a"), ours, Msg("b"), {"0.7.0", 2, 9}).ok());
+  const Status newer = CheckTogether(Msg("node a"), ours, Msg("node b"), {"1.0\n", 3, 3});
   EXPECT_EQ(
       VersionsIn(newer.message()),
       "node a has version 0.2.0 (protocols 1 to 2), and node b has version 1.0? (protocol 3)");
   EXPECT_EQ(newer.hint(), "upgrade node a");
-  EXPECT_THAT(CheckTogether("node a", ours, "node b", ReleaseOfFormat1("0.1.0")).hint(),
+  EXPECT_THAT(CheckTogether(Msg("node a"), ours, Msg("node b"), ReleaseOfFormat1("0.1.0")).hint(),
               HasSubstr("upgrade node b, and convert"));
   EXPECT_EQ(VersionsIn("a copied data directory"), std::nullopt);
 }
@@ -71,7 +72,8 @@ TEST(Releases, StatusAdvisesNoFailoverForAPrimaryOfAnotherVersion) {
   std::vector<client::NodeView> nodes = admin::Both();
   admin::LogOf(&nodes.at(0))->set_state(v1::LOG_STATE_NO_PRIMARY);
   nodes.at(1) = admin::Silent("tebo");
-  nodes.at(1).error = CheckTogether("node tebo", ReleaseOfFormat1("0.1.0"), "me", ThisRelease());
+  nodes.at(1).error =
+      CheckTogether(Msg("node tebo"), ReleaseOfFormat1("0.1.0"), Msg("me"), ThisRelease());
   const std::string text = admin::StatusText(admin::MakeLogView(nodes, "lpse"));
   EXPECT_THAT(text, HasSubstr("Critical: the versions cannot work together: node tebo has"));
   EXPECT_THAT(text, Not(HasSubstr("failover")));

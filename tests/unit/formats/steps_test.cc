@@ -76,7 +76,8 @@ TEST(FormatSteps, AFailedStepIsToldAndStaysUnderWay) {
   const TempDir dir;
   FillFormat5(dir.path());
   const auto db = OpenAt(dir.path());
-  const std::vector<FormatStep> steps = {{5, [](auto*) { return Status(Code::kFull, "no room"); }}};
+  const std::vector<FormatStep> steps = {
+      {5, [](auto*) { return Status(Code::kFull, Msg("no room")); }}};
   EXPECT_EQ(TakeSteps(db.get(), Family::kMeta, kFormatKey, steps).message(),
             "migrate from format 5: no room");
   EXPECT_EQ(ValueAt(*db, kFormatKey), "5>6");

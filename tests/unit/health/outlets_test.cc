@@ -20,6 +20,7 @@
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/stats.h"
+#include "tools/kembarctl/status_text.h"
 #include "tools/status/log_view.h"
 
 namespace kembar {
@@ -64,7 +65,7 @@ void LeaveOut(NodeFacts* /*node*/, ReplicaStatus* log) {
 
 void RefuseVersion(NodeFacts* node, ReplicaStatus* /*log*/) {
   node->refused_links["jambi"] =
-      CheckTogether("node jambi", {"0.9.0", 8, 9}, "node tebo", ThisRelease()).message();
+      CheckTogether(Msg("node jambi"), {"0.9.0", 8, 9}, Msg("node tebo"), ThisRelease()).message();
 }
 
 void AcceptLoss(NodeFacts* /*node*/, ReplicaStatus* log) {
@@ -223,7 +224,7 @@ void ExpectOnPage(const ConditionInfo& info, Alarm alarm,
     if (english) {
       EXPECT_THAT(body, HasSubstr(EscapeHtml(AlarmText(alarm))));
     }
-    EXPECT_THAT(body, HasSubstr(EscapeHtml(SiteName(info.advice.In(language)))));
+    EXPECT_THAT(body, HasSubstr(EscapeHtml(SiteName(PatternIn(language, info.advice)))));
   }
 }
 
@@ -357,7 +358,7 @@ const std::map<Condition, std::function<void(NodeViews*)>>& CausesAmongNodes() {
       {Condition::kCertificateRefused,
        [](NodeViews* nodes) {  // the primary's, while its link with the mirror lives on
          nodes->at(1) = admin::Silent("tebo");
-         nodes->at(1).error = Status(Code::kUnavailable, "the certificates do not fit");
+         nodes->at(1).error = Status(Code::kUnavailable, Msg("the certificates do not fit"));
        }},
       {Condition::kNeededNodeSilent,
        [](NodeViews* nodes) { LoseMirror(nodes, v1::MODE_MAX_PROTECTION); }},

@@ -39,7 +39,7 @@ void ExpectCostsOneRow(const std::string& broken) {
   ASSERT_EQ(file.rejected.size(), 1U);
   EXPECT_EQ(file.path, "file.json");
   EXPECT_EQ(file.rejected[0].row, 2U);
-  EXPECT_FALSE(file.rejected[0].reason.empty());
+  EXPECT_FALSE(file.rejected[0].reason.English().empty());
   ASSERT_EQ(file.drafts.size(), 3U);
   EXPECT_EQ(file.drafts[0].payload, RupRow("1"));
   EXPECT_EQ(file.drafts[1].payload, RupRow("3"));
@@ -62,7 +62,7 @@ std::string RejectReason(Format format, const std::string& row) {
       Parse(format, format == Format::kOcds ? "{\"releases\":[" + row + "]}" : "[" + row + "]");
   EXPECT_EQ(file.drafts.size(), 0U) << row;
   EXPECT_EQ(file.rejected.size(), 1U) << row;
-  return file.rejected.empty() ? "" : file.rejected[0].reason;
+  return file.rejected.empty() ? "" : file.rejected[0].reason.English();
 }
 
 // --- RUP ---
@@ -204,8 +204,9 @@ TEST(ImportBroken, ReasonsNameThePlace) {
   ImportFile file = Parse(Format::kRup, head + "{\"id\":2,\"x\":\"\xc3\x28\"}]");
   ASSERT_EQ(file.rejected.size(), 1U);
   const std::string place = " at byte " + std::to_string(head.size() + 14) + ", near ";
-  EXPECT_NE(file.rejected[0].reason.find("UTF-8"), std::string::npos);
-  EXPECT_NE(file.rejected[0].reason.find(place), std::string::npos) << file.rejected[0].reason;
+  EXPECT_NE(file.rejected[0].reason.English().find("UTF-8"), std::string::npos);
+  EXPECT_NE(file.rejected[0].reason.English().find(place), std::string::npos)
+      << file.rejected[0].reason.English();
   EXPECT_EQ(RejectReason(Format::kRup, R"({"id":2,"id":3})"), "key \"/id\" appears twice");
 }
 
@@ -293,8 +294,8 @@ TEST(ImportOcds, NamesAnAmountWithCommas) {
         Parse(Format::kOcds, "{\"releases\":[" + Release(1, amount) + "," + Release(2) + "]}");
     EXPECT_EQ(file.drafts.size(), 1U);
     ASSERT_EQ(file.rejected.size(), 1U);
-    EXPECT_NE(file.rejected[0].reason.find("221,000,"), std::string::npos)
-        << file.rejected[0].reason;
+    EXPECT_NE(file.rejected[0].reason.English().find("221,000,"), std::string::npos)
+        << file.rejected[0].reason.English();
   }
 }
 
@@ -353,7 +354,7 @@ TEST(ImportOcds, OddReleasesAreRejected) {
 
 RowDraft Isb(const std::string& fields) {
   ImportFile file = Parse(Format::kIsb, "[{\"tahun_anggaran\":2025," + fields + "}]");
-  EXPECT_EQ(file.rejected.size(), 0U) << fields << ": " << file.rejected.at(0).reason;
+  EXPECT_EQ(file.rejected.size(), 0U) << fields << ": " << file.rejected.at(0).reason.English();
   return file.drafts.empty() ? RowDraft{} : file.drafts[0];
 }
 
@@ -489,7 +490,7 @@ TEST(ImportOcds, AnotherCurrencyIsNamedAndNotReplaced) {
       Parse(Format::kOcds, R"({"ocid":"o","id":1,"tender":{"value":{"amount":7,"currency":"USD"}},)"
                            R"("planning":{"budget":{"amount":{"amount":9}}}})");
   EXPECT_EQ(file.drafts.at(0).value, "");
-  EXPECT_NE(file.notes.at(0).reason.find("\"USD\""), std::string::npos);
+  EXPECT_NE(file.notes.at(0).reason.English().find("\"USD\""), std::string::npos);
 }
 
 TEST(ImportFileForm, HasLimits) {

@@ -37,7 +37,7 @@ std::string ReasonOf(const std::string& row) {
   EXPECT_EQ(file.rejected.size(), 1U) << row;
   if (file.rejected.empty()) return "";
   EXPECT_EQ(file.rejected[0].row, 2U);
-  return file.rejected[0].reason;
+  return file.rejected[0].reason.English();
 }
 
 std::string RefusalOf(const std::string& bytes) {
@@ -155,8 +155,8 @@ TEST(Manual, Semicolons) {
   EXPECT_THAT(file.drafts[0].attachments, ElementsAre("ba.pdf", "spk.pdf"));
   EXPECT_EQ(file.drafts[1].value, "1500.5");
   ASSERT_EQ(file.rejected.size(), 2U) << "decided once, by the header";
-  EXPECT_THAT(file.rejected[0].reason, HasSubstr("must stand in quotes"));
-  EXPECT_THAT(file.rejected[1].reason, HasSubstr("has 1 fields"));
+  EXPECT_THAT(file.rejected[0].reason.English(), HasSubstr("must stand in quotes"));
+  EXPECT_THAT(file.rejected[1].reason.English(), HasSubstr("has 1 fields"));
 }
 
 TEST(Manual, TheSampleIsRead) {
@@ -182,7 +182,7 @@ TEST(Manual, AContractStandsOnce) {
   const ImportFile file = Contracts(kHeader + row + row + other);
   EXPECT_EQ(file.drafts.size(), 2U) << "a row that says the same changes nothing";
   ASSERT_EQ(file.rejected.size(), 1U);
-  EXPECT_THAT(file.rejected[0].reason, HasSubstr("row 2 has this"));
+  EXPECT_THAT(file.rejected[0].reason.English(), HasSubstr("row 2 has this"));
 }
 
 TEST(Manual, RefusesWhatIsNoSuchFile) {
@@ -249,7 +249,7 @@ TEST(Manual, AnOrdinaryFileGivesTheSameContractsAsACleanOne) {
   const ImportFile wanted = Contracts(clean);
   for (const std::string& bytes : ordinary) {
     const ImportFile file = Contracts(bytes);
-    EXPECT_TRUE(file.rejected.empty()) << bytes << file.rejected[0].reason;
+    EXPECT_TRUE(file.rejected.empty()) << bytes << file.rejected[0].reason.English();
     ASSERT_EQ(file.drafts.size(), 2U) << bytes;
     for (size_t i = 0; i < 2; ++i) {
       EXPECT_EQ(file.drafts[i].package, wanted.drafts[i].package) << bytes;
@@ -258,7 +258,7 @@ TEST(Manual, AnOrdinaryFileGivesTheSameContractsAsACleanOne) {
     }
   }
   EXPECT_EQ(Contracts(ordinary[0]).drafts[0].row, 5U) << "as the spreadsheet shows it";
-  EXPECT_EQ(Contracts(ordinary[8]).notes.at(0).reason,
+  EXPECT_EQ(Contracts(ordinary[8]).notes.at(0).reason.English(),
             "these columns are not recorded: \"No\", \"Keterangan\"");
   EXPECT_EQ(Contracts(ordinary[11]).notes.size(), 4U);
   EXPECT_TRUE(wanted.notes.empty());
@@ -276,7 +276,7 @@ TEST(Manual, ACodeMeansItsPackage) {
                                      "paket/x"};
   const auto package = [&log](const std::string& typed) {
     const ImportFile file = Contracts(kHeader + Replaced(kRow, "tender/1", typed), log);
-    return file.drafts.empty() ? file.rejected.at(0).reason : file.drafts[0].package;
+    return file.drafts.empty() ? file.rejected.at(0).reason.English() : file.drafts[0].package;
   };
   for (const char* typed : {"10000001000", "Tender/10000001000", "tender/10000001000\u00a0",
                             "10.000.001.000", "10000001000.0"}) {
@@ -288,7 +288,8 @@ TEST(Manual, ACodeMeansItsPackage) {
   const ImportFile file =
       Contracts(kHeader + Replaced(kRow, "tender/1", "1") + Replaced(kRow, "Jalan", "Lain"));
   EXPECT_EQ(file.drafts.at(0).package, "tender/1");
-  EXPECT_THAT(file.rejected.at(0).reason, HasSubstr("row 2 has this package and contract"));
+  EXPECT_THAT(file.rejected.at(0).reason.English(),
+              HasSubstr("row 2 has this package and contract"));
 }
 
 TEST(Manual, SpellingIsNoNewVersion) {
@@ -302,12 +303,15 @@ TEST(Manual, ManyRowsWithOneFaultAreSummedUp) {
   for (int i = 0; i < 2'000; ++i)
     bytes += i == 500 ? "t/1,,U,5,PL,CV,1,2019-08-05,,\n"
                       : "t/1,J,U,5,PL,CV,1,x" + std::to_string(i) + ",,\n";
-  const std::vector<ReasonLine> lines = SumUp(Contracts(bytes).rejected, 2, Language::kIndonesian);
+  const std::vector<ReasonLine> lines = SumUp(Contracts(bytes).rejected, 2);
+  const auto text = [&lines](size_t at) {
+    return TextIn(Language::kIndonesian, lines.at(at).text);
+  };
   ASSERT_EQ(lines.size(), 4U);
-  EXPECT_THAT(lines[1].text, HasSubstr("kolom \"contract_date\": \"x1\" bukan tanggal"));
+  EXPECT_THAT(text(1), HasSubstr("kolom \"contract_date\": \"x1\" bukan tanggal"));
   EXPECT_EQ(lines[2].rows, "4-501, 503-2001");
-  EXPECT_THAT(lines[2].text, HasSubstr("1.997 lagi"));
-  EXPECT_EQ(lines[3].rows + " " + lines[3].text, "502 kolom \"title\": kosong");
+  EXPECT_THAT(text(2), HasSubstr("1.997 lagi"));
+  EXPECT_EQ(lines[3].rows + " " + text(3), "502 kolom \"title\": kosong");
 }
 
 }  // namespace

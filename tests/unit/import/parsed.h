@@ -9,14 +9,16 @@
 #include <utility>
 
 #include "replicator/base/utf8.h"
+#include "replicator/text/catalog.h"
 #include "tools/import/import.h"
 #include "tools/import/reasons.h"
 
 namespace kembar::import {
 
 inline void ExpectTranslated(const Status& status) {
-  for (const std::string& text : {status.message(), status.hint()}) {
-    EXPECT_TRUE(text.empty() || IndonesianReason(text)) << "not translated: " << text;
+  for (const Msg& message : {status.what(), status.advice()}) {
+    EXPECT_TRUE(message.empty() || TextIn(Language::kIndonesian, message) != message.English())
+        << "not translated: " << message.English();
   }
 }
 

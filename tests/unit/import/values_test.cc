@@ -137,10 +137,10 @@ TEST(Dates, AreNeverGuessed) {
 TEST(Dates, OtherRowsMayProveTheOrder) {
   DateStyle style;
   style.Learn("08/05/2026");
-  EXPECT_EQ(style.Note(), "\"08/05/2026\" is read as 2026-05-08, with the day first");
+  EXPECT_EQ(style.Note().English(), "\"08/05/2026\" is read as 2026-05-08, with the day first");
   style.Learn("12/31/2026");
   EXPECT_EQ(ValueOrWhy(ReadDate("08/05/2026", style)), "2026-08-05");
-  EXPECT_THAT(style.Note(),
+  EXPECT_THAT(style.Note().English(),
               ::testing::HasSubstr("\"12/31/2026\" shows that the month comes first"));
   style.Learn("24/11/2026");
   EXPECT_FALSE(ReadDate("08/05/2026", style).ok());

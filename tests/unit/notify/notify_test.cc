@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What kembar-notify reads, remembers and writes. tests/e2e/pages/notify_test.py tries the delivery.
+// What kembar-notify reads, remembers and writes. notify_test.py tries the delivery.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -95,7 +95,7 @@ TEST_P(ObjectStoreTest, ListsByPrefixOverManyPages) {
   }
   int seen = 0;
   const auto refuse = [&seen](const ObjectInfo&) {
-    return Status(Code::kGap, std::to_string(++seen));
+    return Status(Code::kGap, Msg::Plain(std::to_string(++seen)));
   };
   EXPECT_EQ(store_->List(top_, refuse).code(), Code::kGap);
   EXPECT_EQ(seen, 1);
@@ -173,7 +173,8 @@ TEST(ObjectDirectoryTest, WhatAKilledPutLeftIsNotListedAndGoesAfterADay) {
   std::filesystem::last_write_time(old,
                                    std::filesystem::last_write_time(old) - std::chrono::days(2));
   const auto store = *OpenObjectDirectory(dir);
-  EXPECT_TRUE(store->List("", [](const ObjectInfo&) { return Status(Code::kGap, "seen"); }).ok());
+  EXPECT_TRUE(
+      store->List("", [](const ObjectInfo&) { return Status(Code::kGap, Msg("seen")); }).ok());
   EXPECT_TRUE(store->Put("a", "x", 0).ok());
   EXPECT_FALSE(std::filesystem::exists(old));
   EXPECT_TRUE(std::filesystem::exists(young));

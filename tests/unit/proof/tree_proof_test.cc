@@ -44,7 +44,7 @@ class TreeProofTest : public ::testing::Test {
   std::map<std::pair<uint8_t, uint64_t>, Digest> nodes_;
   std::map<uint64_t, Digest> roots_;
   const NodeReader read_ = [this](uint8_t level, uint64_t offset) -> Result<Digest> {
-    if (!nodes_.contains({level, offset})) return Status(Code::kCorrupt, "lost");
+    if (!nodes_.contains({level, offset})) return Status(Code::kCorrupt, Msg("lost"));
     return At(level, offset);
   };
 };

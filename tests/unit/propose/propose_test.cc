@@ -274,7 +274,8 @@ TEST_F(ProposeTest, ACheckNamesRulesThatFailForMostRows) {
     text.replace(text.find(from), from.size(), to);
     std::vector<std::string> found;
     const auto findings = CheckMapping(&survey_, *capture::Mapping::Parse(text, "m"), true);
-    for (const MappingFinding& finding : *findings) found.push_back(finding.text);
+    for (const Check& finding : *findings)
+      found.push_back((finding.result.ok() ? finding.warning : finding.result).message());
     return found;
   };
   EXPECT_THAT(faults("#", "#"), IsEmpty());

@@ -30,7 +30,7 @@ class AbsentPacks final : public PackStore {
   AbsentPacks(std::unique_ptr<PackStore> local, const std::atomic<bool>* away)
       : local_(std::move(local)), away_(away) {}
   Result<std::string> Read(const PackId& pack, uint64_t at, size_t bytes, PackRead how) override {
-    if (*away_) return Status(Code::kUnavailable, "away");
+    if (*away_) return Status(Code::kUnavailable, Msg("away"));
     return local_->Read(pack, at, bytes, how);
   }
   Status Append(const PackId& pack, uint64_t at, std::span<const std::string_view> parts) override {

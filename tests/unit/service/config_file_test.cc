@@ -64,7 +64,7 @@ TEST(ConfigFile, AnErrorNamesItsLine) {
 TEST(ConfigFile, ASectionGivesItsTexts) {
   const auto file = ConfigFile::Parse("[one]\na='x'\nb=1", "f", {"[one]", "[two]"});
   EXPECT_EQ(file->One("one").Texts(), (std::map<std::string, std::string>{{"a", "x"}, {"b", ""}}));
-  EXPECT_EQ(file->One("two").Error("c", "is wrong").message(), "f:1: two.c: is wrong");
+  EXPECT_EQ(file->One("two").Error("c", Msg("is wrong")).message(), "f:1: two.c: is wrong");
 }
 
 }  // namespace

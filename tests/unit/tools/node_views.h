@@ -77,7 +77,7 @@ inline client::NodeView View(const std::string& name, v1::Role role) {
 
 inline client::NodeView Silent(const std::string& name) {
   client::NodeView view{.name = name, .address = name + ":1"};
-  view.error = Status(Code::kUnavailable, "connection refused");
+  view.error = Status(Code::kUnavailable, Msg("connection refused"));
   return view;
 }
 

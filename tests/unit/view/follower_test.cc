@@ -141,7 +141,7 @@ TEST_F(FollowerTest, ADamagedRecordDoesNotHideTheOthers) {
 TEST_F(FollowerTest, AFoldThatFailsDoesNotHoldUpTheOthers) {
   ListFold failing;
   ListFold sound;
-  failing.Fail({Code::kIo, "no room"});
+  failing.Fail({Code::kIo, Msg("no room")});
   const auto follower = Follow({&failing, &sound});
   EXPECT_TRUE(Becomes(sound, "rewound 1 2 3 4"));
   EXPECT_TRUE(WaitUntil([&] { return !follower->status("tebo").ok(); }));
@@ -155,7 +155,7 @@ TEST_F(FollowerTest, ARemovedLogIsForgottenBeforeItMayBeginAgain) {
   ListFold fold;
   const auto follower = Follow({&fold});
   EXPECT_TRUE(Becomes(fold, "rewound 1 2 3 4"));
-  fold.Fail({Code::kIo, "no room"});
+  fold.Fail({Code::kIo, Msg("no room")});
   const Status removed = node_.Remove("tebo");
   EXPECT_TRUE(removed.ok()) << removed.ToString();
   EXPECT_TRUE(WaitUntil([&] { return !follower->status("-").ok(); }));

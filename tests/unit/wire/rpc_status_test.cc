@@ -7,6 +7,7 @@
 
 #include "kembar/v1/log.grpc.pb.h"
 #include "proto/wire/connection.h"
+#include "replicator/text/catalog.h"
 
 namespace kembar {
 namespace {
@@ -84,7 +85,7 @@ TEST_F(RpcStatusTest, AStreamedAnswerThatIsNotWholeIsAnError) {
 TEST_F(RpcStatusTest, EveryCodeArrivesAsItself) {
   EXPECT_TRUE(Call().ok());
   for (int i = 1; i <= static_cast<int>(Code::kInternal); ++i) {
-    status_ = Status(static_cast<Code>(i), "what happened", "what to do");
+    status_ = Status(static_cast<Code>(i), Msg("what happened"), Msg("what to do"));
     const Status heard = Call();
     EXPECT_EQ(heard.code(), status_.code()) << CodeName(status_.code());
     EXPECT_EQ(heard.message(), "what happened");
@@ -98,12 +99,19 @@ TEST_F(RpcStatusTest, HintAndPrimaryKeepEveryByte) {
   for (int i = 0; i < 256; ++i) all += static_cast<char>(i);
   for (const std::string& text : {std::string("run: kembarctl status"), std::string(" spaces "),
                                   std::string("50%, 100 % \n—"), std::string("%41%zz%4"), all}) {
-    status_ = Status(Code::kNotPrimary, "no", text);
+    status_ = Status(Code::kNotPrimary, Msg("no"), Msg::Plain(text));
     primary_ = {.name = text, .address = "[fe80::1%eth0]:7401"};
     EXPECT_EQ(Call().hint(), text);
     EXPECT_EQ(heard_.name, text);
     EXPECT_EQ(heard_.address, "[fe80::1%eth0]:7401");
   }
+}
+
+TEST_F(RpcStatusTest, AMessageArrivesAsAPatternWithItsValues) {
+  status_ = Status(Code::kNotFound, Msg("no site is called {}", {"no answer"}));
+  const Status heard = Call();
+  EXPECT_EQ(heard.what().text(), "no site is called {}");
+  EXPECT_EQ(TextIn(Language::kIndonesian, heard.what()), "tidak ada situs bernama no answer");
 }
 
 TEST_F(RpcStatusTest, EveryGrpcCodeHasACode) {
@@ -126,10 +134,10 @@ TEST_F(RpcStatusTest, ARefusedCertificateIsNamed) {
   };
   const Status misfit = heard("UNKNOWN: ipv4:10.1.2.3:7401: Tls handshake failed: SSL_ERROR_SSL");
   EXPECT_EQ(misfit.message(), "the certificates do not fit");
-  EXPECT_TRUE(IsMisfit(misfit));
+  EXPECT_EQ(misfit.cause(), Cause::kMisfit);
   const Status closed = heard("UNAVAILABLE: ipv4:10.1.2.3:7401: Socket closed");
   EXPECT_EQ(closed.message(), "the connection is closed at once");
-  EXPECT_FALSE(IsMisfit(closed));
+  EXPECT_EQ(closed.cause(), Cause::kNone);
 }
 
 // The codes that the .proto files promise to clients in other languages.
@@ -144,7 +152,8 @@ TEST_F(RpcStatusTest, TheDocumentedCodes) {
       {Code::kCorrupt, grpc::StatusCode::DATA_LOSS}};
   for (const auto& [code, grpc_code] : documented) {
     grpc::ServerContext context;
-    EXPECT_EQ(ToGrpc(Status(code, "text"), &context).error_code(), grpc_code) << CodeName(code);
+    EXPECT_EQ(ToGrpc(Status(code, Msg("text")), &context).error_code(), grpc_code)
+        << CodeName(code);
   }
 }
 

@@ -19,23 +19,23 @@ TEST(Status, IsOkByDefault) {
 }
 
 TEST(Status, CarriesCodeMessageAndHint) {
-  Status status(Code::kFull, "no space left on device", "free some, then restart");
+  Status status(Code::kFull, Msg("no space left on device"), Msg("free some, then restart"));
   EXPECT_FALSE(status.ok());
   EXPECT_EQ(status.code(), Code::kFull);
   EXPECT_EQ(status.message(), "no space left on device");
   EXPECT_EQ(status.hint(), "free some, then restart");
   EXPECT_EQ(status.ToString(), "no space left on device (hint: free some, then restart)");
-  EXPECT_EQ(Status(Code::kIo, "fsync failed").ToString(), "fsync failed");
+  EXPECT_EQ(Status(Code::kIo, Msg("fsync failed")).ToString(), "fsync failed");
 }
 
 TEST(Status, PrependSaysWhatWasBeingDone) {
-  Status status(Code::kFull, "no space left on device", "free some");
-  Status above = status.Prepend("write batch").Prepend("append");
+  Status status(Code::kFull, Msg("no space left on device"), Msg("free some"));
+  Status above = status.Prepend(Msg("write batch")).Prepend(Msg("append"));
   EXPECT_EQ(above.message(), "append: write batch: no space left on device");
   EXPECT_EQ(above.code(), Code::kFull);
   EXPECT_EQ(above.hint(), "free some");
   EXPECT_EQ(status.message(), "no space left on device");
-  EXPECT_TRUE(Status().Prepend("anything").ok());
+  EXPECT_TRUE(Status().Prepend(Msg("anything")).ok());
 }
 
 TEST(Status, EveryCodeHasItsOwnName) {
@@ -51,11 +51,11 @@ TEST(Status, EveryCodeHasItsOwnName) {
 }
 
 TEST(StatusDeathTest, OkIsNotAFailure) {
-  EXPECT_DEATH((void)Status(Code::kOk, "fine"), "CHECK failed");
+  EXPECT_DEATH((void)Status(Code::kOk, Msg("fine")), "CHECK failed");
 }
 
 Result<std::string> Named(bool there) {
-  if (!there) return Status(Code::kNotFound, "no such log");
+  if (!there) return Status(Code::kNotFound, Msg("no such log"));
   return std::string("tebo");
 }
 

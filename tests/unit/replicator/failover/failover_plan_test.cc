@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/log/epoch_history.h"
+#include "tests/unit/english.h"
 #include "tests/unit/replicator/failover/failover_facts.h"
 
 namespace kembar::failover {
@@ -128,7 +129,7 @@ TEST(MakePlan, RefusesEmptyNodesAndDoubtsStoppedOnes) {
   ASSERT_TRUE(plan.ok()) << plan.status().ToString();
   EXPECT_TRUE(plan->candidate_stopped);
   ASSERT_FALSE(plan->outlook.proven());
-  EXPECT_THAT(plan->outlook.doubts.front(), HasSubstr("record 7"));
+  EXPECT_THAT(plan->outlook.doubts.front().English(), HasSubstr("record 7"));
   // Nor is anything proven for a sound candidate while another node contradicts its primary.
   EXPECT_FALSE(JudgeCompleteness("tebo", {MakeNode("tebo", kTwo), stopped}).proven());
 }
@@ -223,7 +224,8 @@ TEST(JudgeCompleteness, AHigherEpochBeatsALongerLog) {
 TEST(JudgeCompleteness, TooFewPromisesProveNothing) {
   const auto result = JudgeCompleteness("padang", {MakeNode("padang", kThree)});
   ASSERT_FALSE(result.proven());
-  EXPECT_THAT(result.doubts.front(), HasSubstr("only padang of 3 nodes that count has promised"));
+  EXPECT_THAT(result.doubts.front().English(),
+              HasSubstr("only padang of 3 nodes that count has promised"));
 }
 
 TEST(JudgeCompleteness, AWipedDiskPromisesNothing) {
@@ -239,7 +241,7 @@ TEST(JudgeCompleteness, AReignThatNobodyHereHoldsIsADoubt) {
   NodeFact jambi = MakeNode("jambi", kTwo);
   jambi.held.seen_epoch = 2 * kFirstEpoch;
   const auto result = JudgeCompleteness("jambi", {jambi});
-  EXPECT_THAT(result.doubts, Contains(HasSubstr("epoch 2")));
+  EXPECT_THAT(English(result.doubts), Contains(HasSubstr("epoch 2")));
 }
 
 // Of two sites, the mirror alone proves everything, and the primary alone does not: the mirror may
@@ -261,7 +263,7 @@ TEST(JudgeCompleteness, LogsThatPartedByAWordProveNothing) {
   NodeFact jambi = MakeNode("jambi", kTwo, 110);
   jambi.held.history = EpochHistory({{kFirstEpoch, 1}, {3 * kFirstEpoch, 95}});
   const auto result = JudgeCompleteness("jambi", {tebo, jambi});
-  EXPECT_THAT(result.doubts, Contains(HasSubstr("parted after record 89")));
+  EXPECT_THAT(English(result.doubts), Contains(HasSubstr("parted after record 89")));
   EXPECT_TRUE(result.silent.empty());  // no assurance can end that
 }
 
@@ -291,10 +293,10 @@ TEST(JudgeCompleteness, MissingDocumentsAreADoubtAboutDocumentsOnly) {
   const auto alone = JudgeCompleteness("jambi", {jambi});
   EXPECT_TRUE(alone.records_proven);
   EXPECT_FALSE(alone.checking);
-  EXPECT_THAT(alone.doubts,
+  EXPECT_THAT(English(alone.doubts),
               ElementsAre("3 document(s) are missing at jambi, of tender/1, tender/2"));
   const auto both = JudgeCompleteness("jambi", {jambi, MakeNode("tebo", kTwo)});
-  EXPECT_THAT(both.doubts, ElementsAre(HasSubstr("node tebo holds all documents")));
+  EXPECT_THAT(English(both.doubts), ElementsAre(HasSubstr("node tebo holds all documents")));
   // What another node lacks is no matter.
   EXPECT_TRUE(JudgeCompleteness("tebo", {jambi, MakeNode("tebo", kTwo)}).proven());
 }
@@ -304,7 +306,7 @@ TEST(JudgeCompleteness, DocumentsThatWereNotCheckedYetAreADoubt) {
   jambi.documents.checked_to = 40;
   const auto result = JudgeCompleteness("jambi", {jambi});
   EXPECT_TRUE(result.checking);
-  EXPECT_THAT(result.doubts, ElementsAre(HasSubstr("only up to record 40 of 100")));
+  EXPECT_THAT(English(result.doubts), ElementsAre(HasSubstr("only up to record 40 of 100")));
 }
 
 TEST(JudgeCompleteness, WithoutTheCandidatesPromiseNothingIsProven) {

@@ -84,9 +84,9 @@ class Nodes {
   }
   Result<NodeFact> Promise(const std::string& name, const Fence& fence) {
     NodeFact& node = (*this)[name];
-    if (!node.reachable) return Status(Code::kTimeout, name + " does not answer");
+    if (!node.reachable) return Status(Code::kTimeout, Msg("{} does not answer", {name}));
     if (node.promised_epoch >= fence.epoch && node.promised_to != fence.candidate) {
-      return Status(Code::kFenced, name + " has promised to " + node.promised_to);
+      return Status(Code::kFenced, Msg("{} has promised to {}", {name, node.promised_to}));
     }
     node.promised_epoch = fence.epoch;
     node.promised_to = fence.candidate;
@@ -252,7 +252,7 @@ TEST(Proposer, DoesNotLeaveANewPrimaryWithoutItsMirror) {
 
 TEST(Proposer, PromotesAgainWhenTheAnswerWasLost) {
   Nodes nodes({MakeSilent("tebo"), MakeNode("jambi", kPair)});
-  nodes.promote_status_ = Status(Code::kTimeout, "no answer");
+  nodes.promote_status_ = Status(Code::kTimeout, Msg("no answer"));
   ASSERT_TRUE(nodes.Run({.to = "jambi", .without = {"tebo"}}).status.ok());
   EXPECT_THAT(nodes.actions(), ElementsAre("ask", "confirm", "fence jambi 2", "promote jambi 2",
                                            "promote jambi 2", "ask jambi"));

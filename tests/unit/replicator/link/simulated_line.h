@@ -28,7 +28,7 @@ class PlainCodec final : public Codec {
   void EndStreams() override {}
   bool Pack(std::string_view /*plain*/, std::string* /*packed*/) override { return false; }
   Result<std::string> Unpack(std::string_view /*packed*/, size_t /*size*/) override {
-    return Status(Code::kCorrupt, "nothing is compressed here");
+    return Status(Code::kCorrupt, Msg("nothing is compressed here"));
   }
 };
 

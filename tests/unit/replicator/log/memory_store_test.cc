@@ -257,7 +257,7 @@ TEST(MemoryStore, AFailedWriteClosesIt) {
   MemoryStore store("node-a");
   Writer writer;
   Fill(&store, &writer);
-  store.FailWrites(Status(Code::kIo, "fsync failed"));
+  store.FailWrites(Status(Code::kIo, Msg("fsync failed")));
   LogWrite write = writer.Append({PutAt("p", "x", 20, "v")});
   EXPECT_EQ(WriteOne(&store, write).message(), "fsync failed");
   EXPECT_EQ(WriteOne(&store, write).message(), "fsync failed");

@@ -32,7 +32,7 @@ class Tree {
   NodeReader Reader() const {
     return [this](uint8_t level, uint64_t offset) -> Result<Digest> {
       auto found = nodes_.find({level, offset});
-      if (found == nodes_.end()) return Status(Code::kNotFound, "no such node");
+      if (found == nodes_.end()) return Status(Code::kNotFound, Msg("no such node"));
       return found->second;
     };
   }

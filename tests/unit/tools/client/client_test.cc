@@ -136,7 +136,7 @@ class SwitchedNode {
                         v1::AppendResponse*) override {
       if (successor.empty()) return grpc::Status::OK;
       AddPrimary({"jambi", successor}, context);
-      return ToGrpc({Code::kNotPrimary, "not the primary"}, context);
+      return ToGrpc({Code::kNotPrimary, Msg("not the primary")}, context);
     }
     std::string successor;
   };

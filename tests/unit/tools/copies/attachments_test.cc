@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "tools/copies/attachments.h"
 #include "tools/import/import.h"
 #include "tools/kembarctl/commands.h"
 
@@ -77,9 +78,9 @@ TEST_F(Attachments, AreNothingElseOfTheMachine) {
     const ImportFile file = Described(name);
     EXPECT_TRUE(file.drafts.empty()) << name;
     ASSERT_EQ(file.rejected.size(), 1U) << name;
-    EXPECT_THAT(file.rejected[0].reason, HasSubstr("\"attachments\": "));
+    EXPECT_THAT(file.rejected[0].reason.English(), HasSubstr("\"attachments\": "));
   }
-  EXPECT_THAT(Described("link.pdf").rejected[0].reason, HasSubstr("symbolic links"));
+  EXPECT_THAT(Described("link.pdf").rejected[0].reason.English(), HasSubstr("symbolic links"));
 }
 
 // Otherwise a row that was rejected for want of its attachment would never be taken.

@@ -3,10 +3,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 
 #include "tools/kembarctl/commands.h"
 #include "tools/recover/cut.h"
+#include "tools/recover/moment.h"
+#include "tools/site/members.h"
 
 namespace kembar::admin {
 namespace {
@@ -108,22 +111,26 @@ TEST(CommandLine, CompletionKnowsCommandsAndOptions) {
 
 // The runbook lets people type KEMBAR_NODE first. What `init` has saved still counts for the rest.
 TEST(SavedSites, FillWhatIsNotGiven) {
-  const std::string file = ::testing::TempDir() + "kembarctl-saved.toml";
-  std::ofstream(file) << "[sites]\nnode = \"tebo:1\"\nhere = \"tebo\"\ntls-cert = \"siti.pem\"\n"
-                         "tls-ca = \"all.pem\"\n";
+  const std::string dir = ::testing::TempDir() + "kembarctl-saved";
+  std::filesystem::create_directories(dir);
+  std::ofstream(dir + "/" + kSavedSitesFile)
+      << "[sites]\nnode = \"tebo:1\"\nhere = \"tebo\"\ntls-cert = \"siti.pem\"\n"
+         "tls-ca = \"all.pem\"\n";
+  const Result<SavedSites> saved = ReadSavedSites(dir);
+  ASSERT_TRUE(saved.ok());
   Globals globals;
   globals.node = "jambi:1";
-  ASSERT_TRUE(UseSavedSites(file, &globals).ok());
+  UseSavedSites(*saved, /*unattended=*/false, &globals);
   EXPECT_EQ(globals.node, "jambi:1");
   EXPECT_EQ(globals.here, "tebo");
   EXPECT_EQ(globals.tls.certificate, "siti.pem");
   EXPECT_EQ(globals.tls.authorities, "all.pem");
   globals = {};
   globals.tls.certificate = "budi.pem";
-  ASSERT_TRUE(UseSavedSites(file, &globals).ok());
+  UseSavedSites(*saved, /*unattended=*/false, &globals);
   EXPECT_EQ(globals.node, "tebo:1");
   EXPECT_EQ(globals.tls.certificate, "budi.pem");
-  EXPECT_TRUE(UseSavedSites("/nowhere", &globals).ok());
+  EXPECT_TRUE(ReadSavedSites("/nowhere").ok());
 }
 
 TEST(Parse, Members) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // quarantine_rules_test.cc — which set-aside records are appended again, and which would undo
 // something newer.
-#include "tools/kembarctl/commands.h"
 
 #include <gtest/gtest.h>
 
 #include "replicator/base/digest.h"
+#include "tools/recover/quarantine.h"
 
 namespace kembar::admin {
 namespace {

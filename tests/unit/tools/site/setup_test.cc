@@ -47,7 +47,7 @@ TEST(PostgresPlan, PreparesANewServer) {
   EXPECT_THAT(plan.settings, ElementsAre("ALTER SYSTEM SET wal_level = 'logical'",
                                          "ALTER SYSTEM SET max_slot_wal_keep_size = '20GB'"));
   EXPECT_TRUE(plan.restart);
-  const std::string text = PlanText(facts, plan);
+  const std::string text = PlanText(facts, plan).English();
   for (const std::string& statement : plan.rights) EXPECT_THAT(text, HasSubstr(statement));
   for (const std::string& statement : plan.settings) EXPECT_THAT(text, HasSubstr(statement));
   EXPECT_THAT(text, HasSubstr("systemctl restart postgresql-10.service\nWarning: SPSE has no"));
@@ -57,7 +57,7 @@ TEST(PostgresPlan, SetsNoLimitThatTheVersionLacks) {
   const PostgresFacts facts = NewPostgres(100'006);
   const PostgresPlan plan = *PlanPostgres(facts);
   EXPECT_THAT(plan.settings, ElementsAre("ALTER SYSTEM SET wal_level = 'logical'"));
-  EXPECT_THAT(PlanText(facts, plan), HasSubstr("has no limit for the WAL"));
+  EXPECT_THAT(PlanText(facts, plan).English(), HasSubstr("has no limit for the WAL"));
 }
 
 TEST(PostgresPlan, RestartsOnlyForSettingsThatNeedIt) {
@@ -148,9 +148,10 @@ TEST(FirstCopy, IsFinishedOnlyWhenEachSourceHasCaughtUp) {
 TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {
   const CopyAmount amount{.rows = 100, .row_bytes = 1'000, .files = 30, .file_bytes = 3'000};
   CopyState state{.rows_finished = false, .files_finished = false};
-  EXPECT_EQ(CopyProgressText(amount, state, 0, 0), "First copy: 0 %, 0 rows, 0 of 30 files");
+  EXPECT_EQ(CopyProgressText(amount, state, 0, 0).English(),
+            "First copy: 0 %, 0 rows, 0 of 30 files");
   state.rows = 100;
-  EXPECT_EQ(CopyProgressText(amount, state, 0, 60'000),
+  EXPECT_EQ(CopyProgressText(amount, state, 0, 60'000).English(),
             "First copy: 25 %, 100 rows, 0 of 30 files, about 3 min left");
   state.files = 15;  // an earlier process of the agent has recorded them
   EXPECT_DOUBLE_EQ(ShareCopied(amount, state), 0.625);

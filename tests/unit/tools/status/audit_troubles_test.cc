@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/kembarctl/commands.h"
+#include "tools/status/audits.h"
 
 namespace kembar::admin {
 namespace {
@@ -12,7 +12,10 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
 std::vector<std::string> TroublesIn(const std::string& source, const std::string& payload) {
-  return TroublesOf(source, Json::parse(payload, nullptr, false));
+  std::vector<std::string> texts;
+  for (const Status& trouble : TroublesOf(source, Json::parse(payload, nullptr, false)))
+    texts.push_back(trouble.message());
+  return texts;
 }
 
 TEST(Audit, EqualIsNoTrouble) {

@@ -7,6 +7,7 @@
 
 #include "proto/wire/convert.h"
 #include "tests/unit/tools/node_views.h"
+#include "tools/kembarctl/status_text.h"
 
 namespace kembar::admin {
 namespace {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "tests/unit/english.h"
 #include "tools/takeover/journal.h"
 #include "tools/takeover/plan.h"
 #include "tools/takeover/roles.h"
@@ -34,7 +35,7 @@ TEST(TakeoverPlan, AReadySiteDoesEveryStep) {
   const TakeoverPlan plan = PlanTakeover(ReadySite());
   EXPECT_THAT(plan.lacks, IsEmpty());
   EXPECT_THAT(plan.warnings, IsEmpty());
-  EXPECT_EQ(std::ranges::count(plan.steps, "", &PlannedStep::text), 0);
+  EXPECT_EQ(std::ranges::count(plan.steps, Msg(), &PlannedStep::text), 0);
 }
 
 TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
@@ -53,14 +54,14 @@ TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
       {[](TakeoverFacts* f) { f->directory->free_bytes = 99; }, "the files need", true},
       {[](TakeoverFacts* f) { f->directory->missing_user = "app"; }, "no user app", true},
       {[](TakeoverFacts* f) { f->unfinished_source = "postgres/x"; }, "first copy", true},
-      {[](TakeoverFacts* f) { f->agent_lacks.emplace_back(Code::kIo, "no agent"); }, "agent",
+      {[](TakeoverFacts* f) { f->agent_lacks.emplace_back(Code::kIo, Msg("no agent")); }, "agent",
        true}};
   for (const Case& one : cases) {
     TakeoverFacts facts = ReadySite();
     one.change(&facts);
     const TakeoverPlan plan = PlanTakeover(facts);
     ASSERT_EQ(plan.lacks.size(), 1U) << one.words;
-    EXPECT_THAT(plan.lacks[0].what.message(), HasSubstr(one.words));
+    EXPECT_THAT(plan.lacks[0].result.message(), HasSubstr(one.words));
     EXPECT_EQ(plan.lacks[0].blocks, one.blocks) << one.words;
   }
 }
@@ -68,10 +69,11 @@ TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
 TEST(TakeoverPlan, WarnsOfANewerServerAndLetsTheOfficeReturnToItsOwn) {
   TakeoverFacts facts = ReadySite();
   facts.database->version = 150'000;
-  EXPECT_THAT(PlanTakeover(facts).warnings, ElementsAre(HasSubstr("on the way home")));
+  EXPECT_THAT(English(PlanTakeover(facts).warnings), ElementsAre(HasSubstr("on the way home")));
   std::swap(facts.database->version, facts.database->office_version);
   EXPECT_THAT(PlanTakeover(facts).lacks, IsEmpty());
-  EXPECT_THAT(PlanTakeover(facts).warnings, ElementsAre(HasSubstr("from PostgreSQL 15 to 13")));
+  EXPECT_THAT(English(PlanTakeover(facts).warnings),
+              ElementsAre(HasSubstr("from PostgreSQL 15 to 13")));
 }
 
 TEST(TakeoverRoles, AreWrittenAnewAndChangeNoRoleOfThisServer) {

@@ -17,13 +17,19 @@ const Json kValue = Json::parse(R"({
   "deep": {"names": ["a", "b"]}, "odd": "\u001b[31m",
   "rows": [{"name": "jambi", "n": 1}, {"name": "tebo", "n": 1234, "more": "x"}]})");
 
-std::string Shown(const std::string& text) { return Line(text)(kValue); }
+std::string Shown(const char* text) { return Line(text)(kValue); }
 
 TEST(Layout, LinesNameTheirParts) {
   EXPECT_EQ(Shown("log {log}: {count} of {deep.names}, {share}"), "log tebo: 6,436 of a, b, 1.2\n");
   EXPECT_EQ(Shown("{good} {bad} {nothing} {absent} {log.deeper}"), "yes NO ? ? ?\n");
   EXPECT_EQ(Shown("{odd}").find('\x1b'), std::string::npos);
   EXPECT_EQ(Line("{} of {:size}")(Json::array({"x", "y"})), "x, y of 2\n");
+}
+
+TEST(Layout, OneThingHasTheSingular) {
+  const Layout line = Line("{:size} {package is|packages are} whole");
+  EXPECT_EQ(line(Json::array({"x"})), "1 package is whole\n");
+  EXPECT_EQ(line(Json::array({"x", "y"})), "2 packages are whole\n");
 }
 
 TEST(Layout, FormsOfParts) {
@@ -37,7 +43,7 @@ TEST(Layout, FormsOfParts) {
 
 TEST(Layout, SpeaksTheReadersLanguage) {
   setenv("KEMBAR_LANG", "id", 1);
-  EXPECT_EQ(Shown("no site is called {log}"), "tidak ada situs bernama tebo\n");
+  EXPECT_EQ(Shown("{:size} {log|logs}"), "12 log\n");
   EXPECT_EQ(Shown("{log:word} {count} {good}"), "tebo 6.436 ya\n");
   EXPECT_EQ(NextText("kembarctl --log tebo status"), "Selanjutnya: kembarctl --log tebo status\n");
   unsetenv("KEMBAR_LANG");
