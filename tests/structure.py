@@ -68,7 +68,7 @@ LAYERS = {
     "node/http": [*FLOOR, *nodes("config engine chunks content view watch")],
     "node": ["replicator", "node", *WIRE],
     # The same holds for the tools.
-    "tools/json": TOOL,
+    "tools/json": [*TOOL, *WIRE],
     "tools/import": TOOL,
     "tools/capture": TOOL,
     "tools/client": [*RECORDS, "replicator/text", *WIRE],

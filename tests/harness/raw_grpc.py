@@ -40,7 +40,7 @@ def _read_exactly(connection, size):
 
 def printable(payload):
     """The readable part of a header block. gRPC writes the text of an error unchanged."""
-    return "".join(chr(byte) if 32 <= byte < 127 else " " for byte in payload).strip()[-300:]
+    return "".join(chr(byte) if 32 <= byte < 127 else " " for byte in payload).strip()[-2000:]
 
 
 def call(address, path, message=b"", seconds=5, tls=None):

@@ -362,11 +362,11 @@ int Main(int argc, char** argv) {
   CommandLine line(&app, &selected);
   AddGlobals(&globals, &line);
   for (AddCommands* add :
-       {AddInitCommands, AddLogCommands, AddStatusCommands, AddSourceMoveCommands,
-        AddImportCommands, AddExportCommands, AddArchiveCommands, AddPackageCommands,
-        AddRestoreCommands, AddIncidentCommands, AddCheckpointCommands, AddCompareCommands,
-        AddAuditCommands, AddDrillCommands, AddTakeoverCommand, AddFailoverCommands,
-        AddQuarantineCommands, AddMappingCommands, AddProofCommands}) {
+       {AddInitCommands,     AddLogCommands,        AddStatusCommands,   AddSourceMoveCommands,
+        AddImportCommands,   AddExportCommands,     AddArchiveCommands,  AddPackageCommands,
+        AddRestoreCommands,  AddCutCommands,        AddIncidentCommands, AddCheckpointCommands,
+        AddCompareCommands,  AddAuditCommands,      AddDrillCommands,    AddTakeoverCommand,
+        AddFailoverCommands, AddQuarantineCommands, AddMappingCommands,  AddProofCommands}) {
     add(&line);
   }
   line.Add("completion", Msg("Completion for a shell"));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_restore.cc — `restore postgres`, `restore documents`, `sink promote` and `cut list`: restore
+// cmd_restore.cc — `restore postgres`, `restore documents` and `sink promote`: restore
 // data from the log, as it was at any moment.
 #include <unistd.h>
 
@@ -506,25 +506,6 @@ Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
   return answer;
 }
 
-// ---- cut list ----------------------------------------------------------------------------------
-
-Result<Answer> RunCutList(Context* context, const uint64_t& last) {
-  ASSIGN_OR_RETURN(const std::vector<Cut> cuts,
-                   last == 0 ? FindCuts(context->handle, context->selected.source)
-                             : NewestCuts(context->handle, context->selected.source, last));
-  Json list = ListOf(cuts, [](const Cut& cut) -> Json {
-    return {{"index", cut.boundary.index},
-            {"time", JsonTime(cut.boundary.time_us)},
-            {"lsn", capture::FormatLsn(cut.boundary.marker.lsn)},
-            {"source", cut.boundary.source},
-            {"whole", cut.missing_documents == 0},
-            {"missing_documents", cut.missing_documents},
-            {"missing", cut.example}};
-  });
-  return Answer{std::move(list),
-                Rows("RECORD {index} | TIME {time:time} | WHOLE {whole} | MISSING {missing}")};
-}
-
 }  // namespace
 
 Json WithBoundary(const restore::Boundary& boundary, const Json& more) {
@@ -589,13 +570,6 @@ void AddRestoreCommands(CommandLine* line) {
       .Option("--as-of", &line->selected()->as_of,
               Msg("last-good: promote them at the last good moment of an open incident"),
               {.choices = {kLastGood, kNewest}})
-      .Shared({"--source", "--at"});
-  line->Add("cut", Msg("Moments to which rows and documents can be restored"));
-  const auto last = std::make_shared<uint64_t>();
-  line->Add("cut list", Msg("List the moments that --as-of cut checks for missing documents"),
-            RunCutList, last)
-      .Option("--last", last.get(), Msg("List so many of the newest moments instead"),
-              {.min = 1, .max = 1'000})
       .Shared({"--source", "--at"});
 }
 

@@ -90,8 +90,8 @@ class CommandLine {
 
 using AddCommands = void(CommandLine* line);
 AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommands,
-    AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCompareCommands, AddAuditCommands,
-    AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
+    AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCutCommands, AddCompareCommands,
+    AddAuditCommands, AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
 AddCommands AddIncidentCommands, AddMappingCommands, AddTakeoverCommand, AddRestorePackageCommand;
 AddCommands AddCheckpointCommands, AddProofCommands;
 

@@ -71,6 +71,7 @@ class LogRemoveTest(DocumentsCase):
         self.assertIn(self.bids[1], read(self.path("copy/tebo.chunks")))
 
     def test_nothing_is_deleted_while_the_node_reads_its_packs(self):
+        self.cluster.ctl("export", "--to", self.path("copy"))  # so that no command waits for a pack
         self.leave_jambi()
         for path in glob.glob(os.path.join(self.jambi.data, "blobs", "*")):
             if os.path.isfile(path):

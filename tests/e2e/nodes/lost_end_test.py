@@ -128,7 +128,7 @@ class LostEnd(ClusterTest):
         wait_for("a mirror that is killed before it has saved the commit", mirror_hides_a_record, 60)
         for command in (("log", "read"), ("export", "--to", self.path("copy"))):
             self.assertRegex(" ".join(self.cluster.ctl(*command).err.split()),
-                             r"jambi holds \d+ more records, which can be read only after a failover")
+                             r"jambi holds \d+ more records?, which can be read only after a failover")
         self.cluster.failover("jambi", "tebo")
         self.assertEqual(self.cluster.ctl("log", "read").err, "")
 

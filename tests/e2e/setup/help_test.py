@@ -64,6 +64,36 @@ class HelpTest(ClusterTest):
             self.assert_narrow(text)
             self.assertIn(name, section(text, "Example"))
 
+    def test_errors_are_indonesian_and_json_stays_english(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        cluster.append("a", "a")
+        cluster.wait_level()
+        wrong = self.path("wrong.toml", '[node]\nname = 7\n')
+
+        def typed(name, line, lang):
+            nodes = ["--node", cluster.addresses] if name == "kembarctl" else []
+            return run(program(name), *nodes, *line.split(),
+                       env={"KEMBAR_LANG": "", "LC_ALL": "", "LC_MESSAGES": "", "LANG": lang})
+
+        mistakes = [(name, line) for name in ("kembard", "kembar-agent", "kembar-notify")
+                    for line in (f"--config {wrong}", f"--config {wrong}.none", "--confi")]
+        mistakes += [("kembarctl", line) for line in (
+            "statsu", "--log lain status", "package show 404", "log read --from x", "--yes member remove padang",
+            "--yes log create a/b --primary x --mirror y", f"import manual {wrong}", "export --to /proc/none",
+            f"archive run --config {wrong}", f"restore documents --to {self.folder}/to --as-of kemarin",
+            f"verify-proof {wrong} --keys {wrong}", "account remove siti", "incident close 7")]
+        for name, line in mistakes:
+            with self.subTest(f"{name} {line}"):
+                english, done = typed(name, line, "C"), typed(name, line, "id_ID")
+                self.assertNotEqual(done.code, 0, str(done))
+                self.assertEqual(done.code, english.code)
+                self.assertNotEqual(done.err, english.err)
+                self.assertNotRegex(done.err, ENGLISH)
+        for line in ("package list", "package history uji/1", "verify", "quarantine list", "account list",
+                     f"verify-proof {wrong} --keys {self.path('keys', '')}", f"import manual {wrong}"):
+            with self.subTest(line):
+                self.assertEqual(*(typed("kembarctl", f"--output json {line}", lang).out for lang in ("C", "id_ID")))
+
     def test_the_runbook_in_both_languages(self):
         cluster = self.start_cluster("tebo", "jambi")
         cluster.ctl("append", "--package", "paket/10074391000", "--item", "a", "--file", self.path("a", "a"), "--value",

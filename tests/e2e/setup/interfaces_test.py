@@ -63,6 +63,30 @@ sql = "SELECT 1"
 expect = "2"
 log = "tebo"
 """
+ARCHIVE_ON_DISK = """[archive]
+directory = "."
+key_file = "archive.key"
+overdue_s = 7200
+name = "disk"
+logs = ["tebo"]
+"""
+ARCHIVE_IN_BUCKET = """[archive]
+endpoint = "http://127.0.0.1:%(webhook)s"
+bucket = "arsip"
+region = "us-east-1"
+access_key = "kunci"
+secret_key_file = "secret"
+authorities = ""
+key_file = "archive.key"
+lock_days = 30
+"""
+TAKEOVER = """[takeover]
+log = "tebo"
+database = "epns"
+port = "5432"
+dir = "/srv/uploads"
+owner = "root"
+"""
 SITES = """
 [sites]
 node = "%(nodes)s"
@@ -262,6 +286,17 @@ class Configuration(Finder):
         done = run(*private, "env", "-i", program("kembarctl"), "log", "list")
         self.assertIn("tebo", done.out.lower(), str(done))
         self.note_toml("kembarctl", SITES % values)
+
+        self.assertEqual(run(program("kembarctl"), "archive", "key", "--to", self.path("archive.key")).code, 0)
+        self.path("secret", "rahasia")
+        for text in (ARCHIVE_ON_DISK, ARCHIVE_IN_BUCKET % values):
+            done = cluster.try_ctl("archive", "verify", "--config", self.path("archive.toml", text))
+            self.assertNotIn("archive.toml", done.err, str(done))  # a mistake of the file names it
+            self.note_toml("archive", text)
+        self.path("etc/kembar/takeover.toml", TAKEOVER)
+        done = run(*private, program("kembarctl"), "takeover", "--dry-run", "--to", "jambi")
+        self.assertNotRegex(done.err, r"takeover\.toml:\d", str(done))
+        self.note_toml("takeover", TAKEOVER)
         self.compare("keys of tools")
 
 

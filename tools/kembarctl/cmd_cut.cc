@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_cut.cc — `cut list`: the moments at which rows and documents fit together.
+#include "tools/kembarctl/commands.h"
+#include "tools/recover/cut.h"
+
+namespace kembar::admin {
+namespace {
+
+Result<Answer> RunCutList(Context* context, const uint64_t& last) {
+  ASSIGN_OR_RETURN(const std::vector<Cut> cuts,
+                   last == 0 ? FindCuts(context->handle, context->selected.source)
+                             : NewestCuts(context->handle, context->selected.source, last));
+  Json list = ListOf(cuts, [](const Cut& cut) -> Json {
+    return {{"index", cut.boundary.index},
+            {"time", JsonTime(cut.boundary.time_us)},
+            {"lsn", capture::FormatLsn(cut.boundary.marker.lsn)},
+            {"source", cut.boundary.source},
+            {"whole", cut.missing_documents == 0},
+            {"missing_documents", cut.missing_documents},
+            {"missing", cut.example}};
+  });
+  return Answer{std::move(list),
+                Rows("RECORD {index} | TIME {time:time} | WHOLE {whole} | MISSING {missing}")};
+}
+
+}  // namespace
+
+void AddCutCommands(CommandLine* line) {
+  line->Add("cut", Msg("Moments to which rows and documents can be restored"));
+  const auto last = std::make_shared<uint64_t>();
+  line->Add("cut list", Msg("List the moments that --as-of cut checks for missing documents"),
+            RunCutList, last)
+      .Option("--last", last.get(), Msg("List so many of the newest moments instead"),
+              {.min = 1, .max = 1'000})
+      .Shared({"--source", "--at"});
+}
+
+}  // namespace kembar::admin
