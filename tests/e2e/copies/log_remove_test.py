@@ -96,6 +96,8 @@ class LogRemoveTest(DocumentsCase):
         self.jambi.start()
         self.cluster.failover("jambi", "tebo", options=["--accept-loss"])
         self.tebo.start()
+        # Tebo had acknowledged the upload, so it gives it up only on an order.
+        wait_for("the repair", lambda: self.cluster.try_ctl("--yes", "repair", "--node", "tebo").code == 0)
         wait_for("a quarantine", lambda: self.cluster.ctl_json("quarantine", "list"))
         self.cluster.wait_level()
         self.cluster.ctl("--yes", "member", "remove", "tebo")

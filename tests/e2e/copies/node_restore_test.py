@@ -84,7 +84,7 @@ class NodeRestoreTest(DocumentsCase):
     def test_a_damaged_copy_is_refused_and_missing_documents_are_told(self):
         self.lose(self.tebo, self.jambi)
         self.assert_one_line_error(self.restore(self.tebo, self.uploads), "holds no copy")
-        for name, words in (("tebo.records", "nothing was restored"), ("tebo.chunks", "lacks 1 parts of documents")):
+        for name, words in (("tebo.records", "nothing was restored"), ("tebo.chunks", "lacks 1 part of documents")):
             damaged = shutil.copytree(self.copy, self.path(f"damaged-{name}"))
             with open(os.path.join(damaged, name), "r+b") as file:
                 file.seek(-9, os.SEEK_END)

@@ -98,7 +98,7 @@ class ProofTest(ProofCase):
         self.assertFalse(os.path.exists(self.path("new.proof")))
         part = self.prove("test/1", "--signed-part")
         self.assertEqual([self.has(part, b"900"), self.has(part, b"850")], [True, False])
-        for limit in ("1 newer records of this package", "Their keys name none"):
+        for limit in ("1 newer record of this package", "Their keys name none"):
             self.assertIn(limit, self.try_verify(part).out)
         cluster["jambi"].start()
         cluster.wait_level()

@@ -98,7 +98,7 @@ class Rejoin(ProxiedTest):
         self.assertEqual(len(cluster.ctl_json("quarantine", "list")), held_alone)
         done = cluster.try_ctl("check")
         self.assertEqual(done.code, 1, str(done))
-        self.assertIn("tebo: data that only one site had accepted was set aside 1 times", done.out)
+        self.assertIn("tebo: data that only one site had accepted was set aside 1 time", done.out)
         seen = cluster.ctl_json("acknowledge", "tebo", "--reason", "looked at it")
         self.assertEqual([alarm["id"] for alarm in seen["acknowledged"]], ["quarantine"])
         self.assertNotIn("was set aside", cluster.try_ctl("check").out, "it ends at once")

@@ -40,7 +40,7 @@ class Rot(RotCase):
 
         def names_all(node, name):
             alarm = self.alarms(node).get(name, {"text": ""})
-            return "1 records and 1 documents; packages: paket/2, tender/3" in alarm["text"] and alarm
+            return "1 record and 1 document; packages: paket/2, tender/3" in alarm["text"] and alarm
 
         for node in self.cluster:
             for name in ("data-damaged", "peer-damaged"):

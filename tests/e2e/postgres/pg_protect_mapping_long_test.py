@@ -96,7 +96,7 @@ class ProtectMappingTest(PgTest):
         wait_for("the deletion", lambda: "package was deleted at" in self.machine.shell("kembarctl package show 1509"))
         command = self.machine.shell("kembarctl package show 1509").split("Next: ")[1].strip()
         self.assertEqual(command, "sudo kembarctl restore package paket/1509")
-        self.assertIn("got back 3 rows and 1 files", self.machine.shell(command.removeprefix("sudo ")))
+        self.assertIn("got back 3 rows and 1 file", self.machine.shell(command.removeprefix("sudo ")))
         self.assertEqual(self.machine.shell(STATE), before)
         wait_for("database and log to be equal",
                  lambda: self.machine.try_shell('kembarctl compare postgres --dsn "dbname=epns_prod"').code == 0)

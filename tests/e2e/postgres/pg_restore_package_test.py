@@ -135,7 +135,7 @@ class RestorePackageTest(AttachmentsCase):
         self.assertRegex(refused.out, r"(?s)public\.paket +3 +pkt_nama.*2026/3/harga\.rhs")
         self.assertEqual(self.state(), changed)
 
-        self.assertIn("got back 2 rows and 1 files", self.restore("3", "--as-of", moment, "--keep-newer").out)
+        self.assertIn("got back 2 rows and 1 file", self.restore("3", "--as-of", moment, "--keep-newer").out)
         self.assertEqual(self.sql("SELECT pkt_nama FROM paket WHERE pkt_id = 3"), "Baru")
         self.assertEqual(read(os.path.join(self.uploads, "2026/3/harga.rhs")), b"newer")
         self.assertEqual(self.restore("3", "--as-of", moment, "--overwrite").code, 0)

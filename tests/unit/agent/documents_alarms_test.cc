@@ -101,7 +101,7 @@ TEST(DocumentsAlarmsTest, RecordsThatCannotBeReadAreTold) {
   const std::vector<Alarm> alarms = AlarmsOf(status, options);
   ASSERT_THAT(alarms, SizeIs(1));
   EXPECT_EQ(SeverityOf(alarms[0]), Severity::kWarning);
-  EXPECT_THAT(AlarmText(alarms[0]), HasSubstr("1 records of documents could not be read"));
+  EXPECT_THAT(AlarmText(alarms[0]), HasSubstr("1 record of documents could not be read"));
 }
 
 TEST(DocumentsAlarmsTest, TheStateIsAMetric) {

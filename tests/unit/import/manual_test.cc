@@ -156,7 +156,7 @@ TEST(Manual, Semicolons) {
   EXPECT_EQ(file.drafts[1].value, "1500.5");
   ASSERT_EQ(file.rejected.size(), 2U) << "decided once, by the header";
   EXPECT_THAT(file.rejected[0].reason.English(), HasSubstr("must stand in quotes"));
-  EXPECT_THAT(file.rejected[1].reason.English(), HasSubstr("has 1 fields"));
+  EXPECT_THAT(file.rejected[1].reason.English(), HasSubstr("has 1 field,"));
 }
 
 TEST(Manual, TheSampleIsRead) {
