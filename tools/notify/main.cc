@@ -4,6 +4,7 @@
 #include <getopt.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstdio>
@@ -16,6 +17,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/language.h"
+#include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 #include "tools/notify/round.h"
 #include "tools/notify/watch.h"
@@ -52,6 +54,13 @@ struct NotifyOptions {
   bool test = false;
 };
 
+// The journal reads the number as the line's priority. A person at a terminal does not need it.
+void Complain(const Msg& text, bool error = true) {
+  const char* const priority = isatty(STDERR_FILENO) == 1 ? "" : (error ? "<3>" : "<4>");
+  const Msg line = error ? Msg("error: {}", {text}) : Msg("warning: {}", {text});
+  std::fprintf(stderr, "%s%s\n", priority, PlainLine(TextIn(ReaderLanguage(), line)).c_str());
+}
+
 // Returns the exit status if the program has nothing more to do.
 std::optional<int> ReadOptions(int argc, char** argv, NotifyOptions* options) {
   const std::array<option, 6> known = {{{"config", required_argument, nullptr, 'c'},
@@ -61,6 +70,7 @@ std::optional<int> ReadOptions(int argc, char** argv, NotifyOptions* options) {
                                         {"version", no_argument, nullptr, 'v'},
                                         {}}};
   int letter = 0;
+  opterr = 0;  // its own errors are English
   while ((letter = getopt_long(argc, argv, "h", known.data(), nullptr)) != -1 && letter != '?') {
     if (letter == 'c') options->config = optarg;
     if (letter == 's') options->state = optarg;
@@ -71,15 +81,10 @@ std::optional<int> ReadOptions(int argc, char** argv, NotifyOptions* options) {
     }
   }
   if (letter == -1 && optind == argc) return std::nullopt;
-  std::fputs(kNotifyHelp, stderr);
+  const char* const word = argv[letter == -1 ? optind : std::max(optind - 1, 1)];
+  Complain(Msg("{} is not known, or lacks its value", {Quoted(word)}) + "; " +
+           Msg("see {} --help", {"kembar-notify"}));
   return kWrongSetUp;
-}
-
-// The journal reads the number as the line's priority. A person at a terminal does not need it.
-void Complain(const Msg& text, bool error = true) {
-  const char* const priority = isatty(STDERR_FILENO) == 1 ? "" : (error ? "<3>" : "<4>");
-  const Msg line = error ? Msg("error: {}", {text}) : Msg("warning: {}", {text});
-  std::fprintf(stderr, "%s%s\n", priority, PlainLine(TextIn(ReaderLanguage(), line)).c_str());
 }
 
 // What the file leaves out is taken from where kembarctl takes it.

@@ -73,9 +73,12 @@ class LogRemoveTest(DocumentsCase):
     def test_nothing_is_deleted_while_the_node_reads_its_packs(self):
         self.cluster.ctl("export", "--to", self.path("copy"))  # so that no command waits for a pack
         self.leave_jambi()
-        for path in glob.glob(os.path.join(self.jambi.data, "blobs", "*")):
-            if os.path.isfile(path):
-                os.remove(path)  # the index of the packs
+        self.jambi.start()  # a start writes the index of the packs into tables
+        self.jambi.terminate()
+        tables = glob.glob(os.path.join(self.jambi.data, "blobs", "*.sst"))
+        self.assertTrue(tables)
+        for path in tables:
+            os.remove(path)
         self.jambi.start(env={**self.preloaded(SLOW_PACKS), "GATE": self.path("gate", "")})
         self.assert_one_line_error(self.remove(self.jambi, "--incomplete"), "still reading its documents", code=1)
         os.remove(self.path("gate"))
