@@ -66,7 +66,8 @@ class FrozenTest(PgTest):
         self.assertEqual(cluster.append("baru", "after the upgrade").json()["sites"], 2)
         self.assertEqual(cluster.ctl_json("--yes", "quarantine", "resubmit")["resubmitted"], 1)
         self.assertEqual(cluster.ctl_json("--yes", "switchover", "--to", "tebo")["lost"], "none")
-        self.assertEqual(cluster.records()[-2]["payload"], "never acknowledged")
+        # The switchover adds its own record, and one for each source that has a writer.
+        self.assertIn("never acknowledged", [record.get("payload") for record in cluster.records()[-4:]])
         for path in configurations(cluster):
             done = run(program(os.path.basename(path).removesuffix(".toml")), "--config", path, "--print-config")
             self.assertEqual(done.code, 0, str(done))
