@@ -77,7 +77,7 @@ class DocumentsSitesTest(DocumentsCase):
         self.tebo.kill9()
         refused = self.cluster.try_ctl("--yes", "failover", "--to", "jambi", "--without", "tebo")
         self.assertEqual(refused.code, 1, refused)
-        self.assertIn("1 document(s) are missing at jambi, of paket/berat", refused.err)
+        self.assertIn("1 document is missing at jambi, of paket/berat", refused.err)
         self.tebo.start()
         say("a failover to the mirror is refused: the document would be lost")
 

@@ -71,7 +71,7 @@ class Rot(RotCase):
         wait_for("the packages to be named", lambda: "tender/1, tender/4" in self.alarms(self.jambi).get(
             "data-damaged", {"text": ""})["text"])
         failover = ("--yes", "failover", "--to", "jambi", "--without", "tebo")
-        self.assert_one_line_error(self.cluster.try_ctl(*failover), "damaged", "record(s), of tender/1, tender/4")
+        self.assert_one_line_error(self.cluster.try_ctl(*failover), "damaged", "records, of tender/1, tender/4")
         self.cluster.ctl(*failover, "--accept-loss")
 
         self.tebo.start()

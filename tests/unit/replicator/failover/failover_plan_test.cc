@@ -294,7 +294,7 @@ TEST(JudgeCompleteness, MissingDocumentsAreADoubtAboutDocumentsOnly) {
   EXPECT_TRUE(alone.records_proven);
   EXPECT_FALSE(alone.checking);
   EXPECT_THAT(English(alone.doubts),
-              ElementsAre("3 document(s) are missing at jambi, of tender/1, tender/2"));
+              ElementsAre("3 documents are missing at jambi, of tender/1, tender/2"));
   const auto both = JudgeCompleteness("jambi", {jambi, MakeNode("tebo", kTwo)});
   EXPECT_THAT(English(both.doubts), ElementsAre(HasSubstr("node tebo holds all documents")));
   // What another node lacks is no matter.

@@ -327,15 +327,14 @@ TEST(Proposer, DocumentsThatAreGivenUpDoNotMarkTheRecordsAsLost) {
   nodes["jambi"].documents.packages = {"tender/7"};
   Request request{.to = "jambi", .without = {"tebo"}};
   const ProposerResult refused = nodes.Run(request);
-  EXPECT_THAT(refused.status.message(),
-              HasSubstr("2 document(s) are missing at jambi, of tender/7"));
+  EXPECT_THAT(refused.status.message(), HasSubstr("2 documents are missing at jambi, of tender/7"));
   EXPECT_THAT(refused.status.hint(), HasSubstr("wait until jambi has its documents"));
   request.accept_loss = true;
   const ProposerResult result = nodes.Run(request);
   ASSERT_TRUE(result.status.ok());
   EXPECT_FALSE(result.lossless);
   EXPECT_FALSE(nodes.promoted().lossy);
-  EXPECT_THAT(nodes.promoted().known, HasSubstr("accepted: 2 document(s)"));
+  EXPECT_THAT(nodes.promoted().known, HasSubstr("accepted: 2 documents"));
 }
 
 }  // namespace

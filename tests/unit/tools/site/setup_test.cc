@@ -71,7 +71,7 @@ TEST(PostgresPlan, RestartsOnlyForSettingsThatNeedIt) {
   EXPECT_THAT(plan.settings, ElementsAre("ALTER SYSTEM SET max_slot_wal_keep_size = '300MB'"));
   EXPECT_EQ(plan.hba_line, "local \"epns_prod\" kembar peer");
   EXPECT_FALSE(plan.restart);
-  EXPECT_THAT(PlanText(facts, plan), Not(HasSubstr("restart")));
+  EXPECT_THAT(PlanText(facts, plan).English(), Not(HasSubstr("restart")));
 
   facts = PreparedPostgres();
   facts.slots_of_others = 9;
@@ -81,7 +81,7 @@ TEST(PostgresPlan, RestartsOnlyForSettingsThatNeedIt) {
                                          "ALTER SYSTEM SET max_wal_senders = '4'"));
   EXPECT_TRUE(plan.restart);
   facts.service.clear();
-  EXPECT_THAT(PlanText(facts, plan), HasSubstr("restart PostgreSQL yourself"));
+  EXPECT_THAT(PlanText(facts, plan).English(), HasSubstr("restart PostgreSQL yourself"));
 }
 
 TEST(PostgresPlan, RefusesAStandbyAndAServerThatWouldNotStartAgain) {
