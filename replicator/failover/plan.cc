@@ -41,8 +41,8 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
 void JudgeDamage(const NodeFact& candidate, Completeness* result) {
   const DocumentsHeld& held = candidate.documents;
   if (held.damaged_records > 0) {
-    Msg doubt =
-        Msg("the disk of {} has damaged {} record(s)", {candidate.name, held.damaged_records});
+    Msg doubt = Msg("the disk of {} has damaged {} {record|records}",
+                    {candidate.name, held.damaged_records});
     if (!held.damaged_packages.empty())
       doubt += Msg(", of {}", {Join(held.damaged_packages, ", ")});
     result->doubts.push_back(std::move(doubt));

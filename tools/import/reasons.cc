@@ -11,13 +11,13 @@ namespace {
 constexpr size_t kRangesMax = 5;
 
 // The patterns of a reason without the values that it quotes. The value before another message is
-// its place, such as the name of a column, and counts.
+// its place, such as the name of a column, and counts. In "{}{}" it is a quoted value.
 std::string FaultOf(const Msg& reason) {
   std::string fault(reason.text());
   std::string place;
   for (const Msg& value : reason.values()) {
     if (value.kind() == Msg::Kind::kPlain) {
-      place = value.text();
+      if (reason.text() != "{}{}") place = value.text();
     } else if (value.kind() != Msg::Kind::kNumber) {
       fault += std::exchange(place, "") + FaultOf(value);
     }

@@ -257,7 +257,8 @@ TEST(ImportFileForm, FilesThatCannotBeReadAreNamed) {
   Result<ImportFile> none = ReadImportFile(Format::kRup, "/nonexistent/rup.json");
   ASSERT_FALSE(none.ok());
   EXPECT_EQ(none.status().code(), Code::kNotFound);
-  EXPECT_EQ(none.status().message(), "/nonexistent/rup.json: No such file or directory");
+  EXPECT_EQ(none.status().message(),
+            "cannot read /nonexistent/rup.json: No such file or directory");
   Result<ImportFile> folder = ReadImportFile(Format::kRup, "/tmp");
   ASSERT_FALSE(folder.ok());
   EXPECT_EQ(folder.status().code(), Code::kIo);

@@ -170,7 +170,7 @@ TEST(Manual, TheSampleIsRead) {
 TEST(Manual, WhatCannotBeReadIsOneError) {
   const Result<ImportFile> folder = ReadImportFile(Format::kManual, "/");
   ASSERT_FALSE(folder.ok());
-  EXPECT_EQ(folder.status().ToString(), "/: Is a directory");
+  EXPECT_EQ(folder.status().ToString(), "cannot read /: Is a directory");
   EXPECT_EQ(ReadImportFile(Format::kManual, "/nowhere/m.csv").status().code(), Code::kNotFound);
   EXPECT_EQ(*ReadInput("/dev/null", 1 << 20), "");
 }
