@@ -358,7 +358,8 @@ const std::map<Condition, std::function<void(NodeViews*)>>& CausesAmongNodes() {
       {Condition::kCertificateRefused,
        [](NodeViews* nodes) {  // the primary's, while its link with the mirror lives on
          nodes->at(1) = admin::Silent("tebo");
-         nodes->at(1).error = Status(Code::kUnavailable, Msg("the certificates do not fit"));
+         nodes->at(1).error =
+             Status(Code::kUnavailable, Msg("the certificates do not fit")).Because(Cause::kMisfit);
        }},
       {Condition::kNeededNodeSilent,
        [](NodeViews* nodes) { LoseMirror(nodes, v1::MODE_MAX_PROTECTION); }},
