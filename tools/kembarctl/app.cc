@@ -86,6 +86,8 @@ Status Explain(const CLI::App& app, const CLI::ParseError& error) {
     // Commands are English, but people may type the Indonesian word that they have read.
     if (PatternIn(Language::kIndonesian, known.back()) == word) meant = known.back();
   }
+  if (command == &app && word == PatternIn(Language::kIndonesian, Words("package")))
+    meant = "package";
   if (known.empty()) return {Code::kInvalid, Msg("{} is one word too many", {word}), help};
   return {Code::kInvalid, Msg("there is no command {}", {word}),
           DidYouMean(meant, {known.begin(), known.end()})};

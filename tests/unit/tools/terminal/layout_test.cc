@@ -43,7 +43,7 @@ TEST(Layout, FormsOfParts) {
 
 TEST(Layout, SpeaksTheReadersLanguage) {
   setenv("KEMBAR_LANG", "id", 1);
-  EXPECT_EQ(Shown("{:size} {log|logs}"), "12 log\n");
+  EXPECT_EQ(Shown("{:size} {log|logs}"), "13 log\n");
   EXPECT_EQ(Shown("{log:word} {count} {good}"), "tebo 6.436 ya\n");
   EXPECT_EQ(NextText("kembarctl --log tebo status"), "Selanjutnya: kembarctl --log tebo status\n");
   unsetenv("KEMBAR_LANG");
