@@ -269,7 +269,7 @@ Status ConfigSection::Error(std::string_view key, const Msg& what, const Msg& hi
   const uint32_t line = value == values.end() ? first_line : value->first.source().begin.line;
   return {Code::kInvalid,
           Msg("{}:{}: {}{}: {}", {file, line, name.empty() ? "" : name + ".", key, what}),
-          std::move(hint)};
+          hint};
 }
 
 std::map<std::string, std::string> ConfigSection::Texts() const {
