@@ -64,7 +64,7 @@ Result<size_t> LengthOfName(bool there) {
   return name.size();
 }
 
-Status Check(bool there, bool* reached) {
+Status CheckOne(bool there, bool* reached) {
   RETURN_IF_ERROR(Named(there).status());
   *reached = true;
   return Status::Ok();
@@ -86,9 +86,9 @@ TEST(Result, MacrosPassFailuresUp) {
   EXPECT_EQ(*LengthOfName(true), 4U);
   EXPECT_EQ(LengthOfName(false).status().message(), "no such log");
   bool reached = false;
-  EXPECT_EQ(Check(false, &reached).code(), Code::kNotFound);
+  EXPECT_EQ(CheckOne(false, &reached).code(), Code::kNotFound);
   EXPECT_FALSE(reached);
-  EXPECT_TRUE(Check(true, &reached).ok());
+  EXPECT_TRUE(CheckOne(true, &reached).ok());
   EXPECT_TRUE(reached);
 }
 
