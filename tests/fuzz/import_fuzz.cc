@@ -131,8 +131,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     CHECK(!draft.package.empty() && !draft.item.empty());
     CHECK(draft.value.empty() || kembar::IsDecimal(draft.value));
   }
-  CHECK(kembar::import::SumUp(file->rejected, 1, kembar::Language::kIndonesian).size() <=
-        file->rejected.size());
+  CHECK(kembar::import::SumUp(file->rejected, 1).size() <= file->rejected.size());
   if (format == Format::kManual) {
     CheckManual(*file);
     kembar::import::ChoosePackages({"tender/1", "rup/1"}, {&*file, 1});
