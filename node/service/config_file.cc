@@ -268,8 +268,7 @@ Status ConfigSection::Error(std::string_view key, const Msg& what, const Msg& hi
   const auto value = values.find(key);
   const uint32_t line = value == values.end() ? first_line : value->first.source().begin.line;
   return {Code::kInvalid,
-          Msg("{}:{}: {}{}: {}", {file, line, name.empty() ? "" : name + ".", key, what}),
-          hint};
+          Msg("{}:{}: {}{}: {}", {file, line, name.empty() ? "" : name + ".", key, what}), hint};
 }
 
 std::map<std::string, std::string> ConfigSection::Texts() const {

@@ -10,8 +10,8 @@
 #include <set>
 
 #include "replicator/schema/limits.h"
-#include "tests/unit/content/exchange_world.h"
 #include "tests/unit/chunks/noise.h"
+#include "tests/unit/content/exchange_world.h"
 
 namespace kembar::blob {
 namespace {
