@@ -249,7 +249,7 @@ def log_status(address, log, seconds):
     return None
 
 
-def quarantine_entries(address, log, seconds=20):
+def quarantine_entries(address, log, seconds=60):
     """[(id, first index, last index, acknowledged to)]"""
     try:
         answer = ask(address, "/kembar.v1.Admin/ListQuarantine", data(1, log), seconds)

@@ -307,8 +307,7 @@ class World:
             wait_for("every node to be a member", lambda: complete() or self._help(), RECOVERY_S)
 
     def _change(self, command, to, more):
-        done = self.cluster.try_ctl("--output", "json", "--yes", "--log", LOG, command, "--to", to, *more,
-                                    seconds=90)
+        done = self.cluster.try_ctl("--output", "json", "--yes", "--log", LOG, command, "--to", to, *more)
         self.tell(f"{command} --to {to} {' '.join(more)}: exit {done.code} {done.out.strip()} "
                   f"{done.err.strip().splitlines()[-1:] if done.code else ''}")
         if done.code != 0:

@@ -34,6 +34,9 @@ LOG = "tebo"
 POLL_S = 0.05
 # Sanitizers make everything slower, so run.sh sets this factor for all deadlines.
 PATIENCE = float(os.environ.get("KEMBAR_PATIENCE", "1"))
+# These only end a hang. A test with a shorter deadline must say which promise of the product it checks.
+HANG_S = 60  # of one event or one answer
+RUN_S = 180  # of a program, which may wait several times for a node that is silent
 PR_SET_PDEATHSIG = 1
 
 
@@ -45,7 +48,7 @@ class Awaited(AssertionError):
     """A condition did not become true before the deadline."""
 
 
-def wait_for(what, predicate, seconds=20.0, poll_s=POLL_S):
+def wait_for(what, predicate, seconds=HANG_S, poll_s=POLL_S):
     """Calls `predicate` until it returns a true value, and returns that value."""
     deadline = time.monotonic() + seconds * PATIENCE
     while True:
@@ -111,7 +114,7 @@ class Outcome:
         return f"`{words}` exit {self.code}\n  stdout: {self.out[-800:]!r}\n  stderr: {self.err[-800:]!r}"
 
 
-def run(*args, seconds=60, env=None):
+def run(*args, seconds=RUN_S, env=None):
     """Runs a program to its end."""
     args = [str(arg) for arg in args]
     done = subprocess.run(
@@ -145,7 +148,7 @@ class Daemon:
             wait_for(f"{self.name} to listen", self._listens)
         return self
 
-    def start_refused(self, seconds=20):
+    def start_refused(self, seconds=HANG_S):
         """Starts a program that must refuse to run. Returns how it ended."""
         return run(program(self.PROGRAM), "--config", self.config_path, seconds=seconds)
 
@@ -156,7 +159,7 @@ class Daemon:
         self._signal(signal.SIGKILL)
         self.process.wait()
 
-    def terminate(self, seconds=20):
+    def terminate(self, seconds=HANG_S):
         """SIGTERM; returns the exit code."""
         self._signal(signal.SIGTERM)
         return self.process.wait(timeout=seconds * PATIENCE)
@@ -183,10 +186,10 @@ class Daemon:
             self.process.kill()
             self.process.wait()
 
-    def get(self, path, seconds=5):
+    def get(self, path, seconds=HANG_S):
         """(status, body) of an HTTP GET; (0, "") if there is no answer."""
         try:
-            with urllib.request.urlopen(self.http + path, timeout=seconds) as answer:
+            with urllib.request.urlopen(self.http + path, timeout=seconds * PATIENCE) as answer:
                 return answer.status, answer.read().decode()
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode()
@@ -217,7 +220,7 @@ class Daemon:
     def _listens(self):
         if not self.running():
             raise Awaited(f"{self.name} ended with {self.process.returncode}:\n{self.log_tail()}")
-        return self.get("/healthz", seconds=1)[0] != 0
+        return self.get("/healthz")[0] != 0
 
 
 class Node(Daemon):
@@ -322,7 +325,7 @@ class Cluster:
                  *mirrors, *options)
         self.wait_state("protected")
 
-    def try_ctl(self, *args, node=None, seconds=60):
+    def try_ctl(self, *args, node=None, seconds=RUN_S):
         """Runs kembarctl and returns how it ended. `node`: ask only this node."""
         where = self[node].address if node else self.addresses
         return run(program("kembarctl"), "--node", where, *args, seconds=seconds)
@@ -344,14 +347,14 @@ class Cluster:
         status = self.status()
         return next((n for n in status["nodes"] if n["name"] == name), None) if status else None
 
-    def wait_state(self, state, seconds=30):
+    def wait_state(self, state, seconds=HANG_S):
         def reached():
             status = self.status()
             return status if status and status["state"] == state else None
 
         return wait_for(f"state {state} of log {self.log}", reached, seconds)
 
-    def wait_level(self, seconds=60):
+    def wait_level(self, seconds=HANG_S):
         """Waits until all nodes answer and have committed the same last record."""
         def level():
             status = self.status()
@@ -378,13 +381,29 @@ class Cluster:
         where = ["--at", at] if at else []
         return self.ctl_json("--log", self.log, "package", "list", *where)
 
-    def append(self, item, content, *options, node=None, seconds=60):
+    def append(self, item, content, *options, node=None, seconds=RUN_S):
         """Appends one item of package "test/1". Returns how kembarctl ended."""
         path = os.path.join(self.folder, "append.bin")
         with open(path, "wb") as out:
             out.write(content.encode())
         return self.try_ctl("--output", "json", "--log", self.log, "append", "--package", "test/1",
                             "--item", item, "--file", path, *options, node=node, seconds=seconds)
+
+    def append_and_leave(self, primary, item, content, *options):
+        """For an append that cannot be acknowledged: its client is killed when the primary has the record on disk."""
+        held = self.node_status(primary)["durable_index"]
+        path = os.path.join(self.folder, "waiting.bin")
+        with open(path, "wb") as out:
+            out.write(content.encode())
+        with subprocess.Popen(
+                [program("kembarctl"), "--node", self.addresses, "--log", self.log, "--timeout", str(RUN_S), "append",
+                 "--package", "test/1", "--item", item, "--file", path, *options],
+                stdin=subprocess.DEVNULL, preexec_fn=die_with_parent) as client:
+            try:
+                wait_for(f"{primary} to hold {item}", lambda: self.node_status(primary)["durable_index"] > held)
+                assert client.poll() is None, f"the append of {item} has ended with {client.returncode}"
+            finally:
+                client.kill()
 
     def failover(self, to, *without, options=()):
         args = ["--yes", "--log", self.log, "failover", "--to", to, *options]

@@ -9,7 +9,7 @@ import struct
 import subprocess
 from typing import BinaryIO
 
-from cluster import die_with_parent, program, run, wait_for
+from cluster import HANG_S, die_with_parent, program, run, wait_for
 from documents_case import DocumentsAgent, DocumentsCase
 
 APPLICATION = "daemon"
@@ -77,7 +77,7 @@ class ForeignFilesCase(DocumentsCase):
         return [json.loads(record["payload"])["size"] if record["kind"] == "put" else None
                 for record in self.cluster.records() if record["item"] == f"document/{path}"]
 
-    def upload(self, path: str, mode: int = 0o644, seconds: int = 20) -> None:
+    def upload(self, path: str, mode: int = 0o644, seconds: int = HANG_S) -> None:
         """Uploads a whole file, and waits until it is recorded."""
         self.begin_upload(path, b"whole", mode).close()
         wait_for(f"{path} to be recorded", lambda: self.sizes(path), seconds)

@@ -29,7 +29,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 from unittest import mock
 
-from cluster import Cluster, Node, die_with_parent, run, wait_for
+from cluster import HANG_S, Cluster, Node, die_with_parent, run, wait_for
 
 CLONE_NEWNET = 0x40000000
 PACKET_BYTES = 1514
@@ -132,7 +132,7 @@ class SiteNode(Node):
         with self.site.entered():
             return super().start(*options, **how)
 
-    def get(self, path: str, seconds: float = 5) -> Any:
+    def get(self, path: str, seconds: float = HANG_S) -> Any:
         with self.site.entered():
             return super().get(path, seconds)
 

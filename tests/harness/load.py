@@ -11,7 +11,7 @@ import os
 import signal
 import subprocess
 
-from cluster import LOG, PATIENCE, die_with_parent, payload_of, program, wait_for
+from cluster import HANG_S, LOG, PATIENCE, die_with_parent, payload_of, program, wait_for
 
 CLIENTS = 16
 
@@ -40,7 +40,7 @@ class Load:
         with open(self.acked_path, "rb") as acked:
             return acked.read().count(b"\n")
 
-    def wait_acked(self, count, seconds=30):
+    def wait_acked(self, count, seconds=HANG_S):
         """Waits until so many appends were acknowledged."""
         def reached():
             if self._process is not None and self._process.poll() is not None:
@@ -54,7 +54,7 @@ class Load:
         """Kills the clients. Appends that are unacknowledged then may be in the log or not."""
         if self._process.poll() is None:
             self._process.send_signal(signal.SIGKILL)
-        self._process.wait(timeout=20 * PATIENCE)
+        self._process.wait(timeout=HANG_S * PATIENCE)
 
     def output(self):
         with open(self.log_path, encoding="utf-8", errors="replace") as log:

@@ -263,7 +263,7 @@ class PgServer:
     @staticmethod
     def environment():
         env = {key: value for key, value in os.environ.items() if not key.startswith("PG")}
-        return dict(env, PGCLIENTENCODING="UTF8", PGCONNECT_TIMEOUT="10")
+        return dict(env, PGCLIENTENCODING="UTF8", PGCONNECT_TIMEOUT="60")
 
     def _run(self, program, *args, seconds=120):
         done = subprocess.run(

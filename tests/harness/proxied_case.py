@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nodes whose links go through proxies."""
-from cluster import ClusterTest, free_port
+from cluster import HANG_S, ClusterTest, free_port
 from proxy import Proxy
 
 SOURCE = "office"
@@ -20,7 +20,7 @@ class ProxiedTest(ClusterTest):
         cluster.create_log("tebo")
         return cluster, proxy
 
-    def append(self, cluster, position, seconds=20.0):
+    def append(self, cluster, position, seconds=HANG_S):
         return cluster.append(f"item-{position}", f"content {position}", "--source", SOURCE, "--position",
                               str(position), "--timeout", str(seconds))
 
@@ -31,6 +31,8 @@ class ProxiedTest(ClusterTest):
         """Writes records that only tebo holds: none of its messages arrives, and nothing is acknowledged."""
         proxy.backward.hold()
         for position in positions:
+            cluster.append_and_leave("tebo", f"item-{position}", f"content {position}", "--source", SOURCE,
+                                     "--position", str(position))
             done = self.append(cluster, position, seconds=1)
             self.assert_one_line_error(done, "jambi")
         return len(positions)

@@ -43,7 +43,7 @@ def printable(payload):
     return "".join(chr(byte) if 32 <= byte < 127 else " " for byte in payload).strip()[-2000:]
 
 
-def call(address, path, message=b"", seconds=5, tls=None):
+def call(address, path, message=b"", seconds=60, tls=None):
     """The bytes of the first answer. Raises OSError, with the node's words, if there is none. `tls`: an
     SSLContext."""
     host, port = address.rsplit(":", 1)
@@ -52,7 +52,7 @@ def call(address, path, message=b"", seconds=5, tls=None):
         connection.sendall(_request(address, path, message))
         body = said = b""
         # The node pings every three seconds, so the socket's own time-out does not end a call that has no answer.
-        deadline = time.monotonic() + max(seconds, 60)
+        deadline = time.monotonic() + seconds
         while True:
             if time.monotonic() > deadline:
                 raise TimeoutError(f"the node is alive, but does not answer {path}")

@@ -26,4 +26,4 @@ class StandbyCase(PgTest):
         """Changes the source, and waits until the standby gives the same answer to `query`."""
         self.source.sql(DATABASE, sql)
         right = self.source.sql(DATABASE, query)
-        wait_for(f"the standby to answer {right!r}", lambda: self.standby.try_sql(STANDBY, query).out == right, 40)
+        wait_for(f"the standby to answer {right!r}", lambda: self.standby.try_sql(STANDBY, query).out == right)

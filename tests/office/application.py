@@ -17,7 +17,9 @@ from cluster import PATIENCE, die_with_parent
 USER, ROLE, PASSWORD = "appserv", "epns", "sandi-rahasia-7391"
 DATABASE, UPLOADS = "epns_prod", "/home/file/file_prod"
 TITLE = "Pembangunan jembatan sungai Batanghari"
-WAIT_MAX_S = 2 * PATIENCE
+# The agent's pg_dump holds its locks as long as it computes, which takes seconds on a busy machine.
+WAIT_MAX_S = 10 * PATIENCE
+LOOK_EVERY_S = 2  # for a commit that waits for a standby
 HUNG_S = 60 * PATIENCE
 
 SCHEMA = f"""
@@ -113,7 +115,7 @@ class Application:
         begun = time.monotonic()
         while time.monotonic() - begun < HUNG_S:
             with contextlib.suppress(subprocess.TimeoutExpired):
-                errors = process.communicate(timeout=WAIT_MAX_S)[1]
+                errors = process.communicate(timeout=LOOK_EVERY_S)[1]
                 return process.returncode != 0 and (errors.strip() or f"exit code {process.returncode}")
             if self.as_postgres(f"SELECT 1 FROM pg_stat_activity WHERE usename = '{ROLE}' AND wait_event = 'SyncRep'"):
                 return "its commit waits for a standby"

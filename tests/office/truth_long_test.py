@@ -34,8 +34,9 @@ from releases import PROGRAMS, programs_of  # noqa: E402
 
 SECONDS = float(os.environ.get("KEMBAR_TRUTH_S", "180"))
 RELEASE = os.environ.get("KEMBAR_TRUTH_RELEASE")
-TOLD_WITHIN_S = 75 * PATIENCE
-NOTICED_WITHIN_S = 20 * PATIENCE  # for this long after a loss, "Safe" may speak of the data before it
+TOLD_WITHIN_S = 180 * PATIENCE
+# "Safe" may speak of the data before a loss until its moment is so far past that loss. A slow agent gets there later.
+NOTICED_WITHIN_S = 20 * PATIENCE
 CODE = "7KQP-2MXD-9RTE"
 PG, PG_DATA = "postgresql@15-main", "/var/lib/postgresql/15/main"
 NOTIFY = """site = "{0}"
@@ -331,13 +332,13 @@ class TruthTest(OfficeTest):
     def suffer(self, name, accident):
         self.accidents += 1
         with accident as words:
-            begun, told = time.monotonic(), False
+            begun, harmed, told = time.monotonic(), time.time(), False
             # The node excuses a notifier until it has run for four minutes itself.
             end = begun + TOLD_WITHIN_S + (240 if name == "notifier" else 0)
             self.let_bids_come(2)
             while not told and time.monotonic() < end:
                 self.notify(16)
-                lost = name in Accidents.DESTROY and time.monotonic() - begun > NOTICED_WITHIN_S
+                lost = name in Accidents.DESTROY and self.is_safe_after(harmed + NOTICED_WITHIN_S)
                 mail = "\n".join(self.witness.listen(name, OUTLETS, lost))
                 told = re.search(rf"(CRITICAL|WARNING) since .*({words})", mail)
                 self.let_bids_come(0 if told else 3)

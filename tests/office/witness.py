@@ -18,7 +18,7 @@ CLOCK = r"(?:\d+ \w{3} \d{4} |\d{4}-\d\d-\d\d )?(\d\d:\d\d:\d\d)"
 MOMENTS = re.compile(rf"(?i)data up to {CLOCK} UTC is (?:stored|safe|in) |accepted after {CLOCK} UTC is in Tebo only")
 SAYS_SAFE = re.compile(r'^Safe: |"safe": *true|^KEMBAR OK|<title>Safe\b|is safe now|report: all is well'
                        r"|^kembar_log_safe\{.*\} 1$", re.M)
-FETCH = ("timeout 3 bash -c 'exec 3<>/dev/tcp/127.0.0.1/7481;"
+FETCH = ("timeout 10 bash -c 'exec 3<>/dev/tcp/127.0.0.1/7481;"
          """ printf "GET {} HTTP/1.0\\r\\nHost: 127.0.0.1:7481\\r\\n\\r\\n" >&3; cat <&3'""")
 OUTLETS = {"status as JSON": "kembarctl --output json status", "status": "kembarctl --output table status",
            "check": "kembarctl check", "the hub's list": "kembarctl --output json log list",

@@ -6,14 +6,27 @@ import glob
 import os
 import shlex
 import shutil
-import subprocess
+import signal
 
 import archive_case
 from archive_case import Archive
-from cluster import die_with_parent, main, program, run, wait_for
+from cluster import main, program, run, wait_for
 from documents_case import DocumentsCase, read, snapshot
 from printed import RUNBOOK, printed
 from s3_servers import SeaweedFS
+
+# The program is killed when the head of its first step has got its name.
+KILLED_AFTER_A_STEP = r"""
+#include <dlfcn.h>
+#include <csignal>
+#include <cstring>
+extern "C" int rename(const char* from, const char* to) noexcept {
+  static const auto real = reinterpret_cast<int (*)(const char*, const char*)>(dlsym(RTLD_NEXT, "rename"));
+  const int result = real(from, to);
+  if (result == 0 && std::strstr(to, "/heads/") != nullptr) std::raise(SIGKILL);
+  return result;
+}
+"""
 
 
 def setUpModule():
@@ -106,10 +119,9 @@ class DiskTest(DocumentsCase):
         large = self.content(70_000_000)
         self.write("paket/1/gambar.zip", large)
         self.identical(self.cluster)
-        with subprocess.Popen(self.archive.words("run", cluster=self.cluster), stdout=subprocess.DEVNULL,
-                              preexec_fn=die_with_parent) as process:
-            wait_for("the first step", lambda: self.objects("heads"), 60, poll_s=0.005)
-            process.kill()
+        killed = run(*self.archive.words("run", cluster=self.cluster), env=self.preloaded(KILLED_AFTER_A_STEP))
+        self.assertEqual((killed.code, len(self.objects("heads"))), (-signal.SIGKILL, 1), str(killed))
+        # A step has 32 MiB.
         self.assertLess(self.archive.run(self.cluster)["bytes"], len(large) - 30_000_000)
         self.write("paket/2/salinan.zip", large[:3 << 20])
         self.identical(self.cluster)

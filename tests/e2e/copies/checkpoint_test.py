@@ -111,7 +111,7 @@ class CheckpointTest(CheckpointCase):
         wait_for("jambi to cosign in its memory", lambda: jambi.metric("kembar_log_signed_index") >= last)
         self.assertNotEqual(self.cluster.try_ctl("checkpoint", "--covering", last).code, 0)
         self.assertEqual(tebo.metric("kembar_log_cosigned_index"), before)
-        self.assertIn("signing_fails", jambi.log_tail(100))
+        wait_for("jambi to log the fault", lambda: "signing_fails" in jambi.log_tail(100))
         self.assertEqual(run("umount", blocked).code, 0)
         self.cosigned("tebo", "jambi")
 

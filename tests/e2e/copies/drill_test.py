@@ -4,6 +4,7 @@
 one with rows that violate a constraint, and one with a document that is damaged at both sites. Both sites
 show each result. Nothing is left behind, even when a drill is killed.
 """
+import contextlib
 import glob
 import os
 import signal
@@ -89,13 +90,19 @@ class DrillTest(PgTest, DocumentsCase):
 
     def check_killed(self):
         """Server and directory go with the program."""
+        def server():
+            """The file is empty at first, and initdb has one too, with a negative number."""
+            for path in glob.glob(os.path.join(self.scratch, "*", "server", "postmaster.pid")):
+                with contextlib.suppress(FileNotFoundError), open(path, encoding="utf-8") as file:
+                    return (pid := file.readline().strip()).isdigit() and pid
+            return None
+
+        endless = self.path("endless.toml", '[[drill_check]]\nsql = "SELECT 1 FROM pg_sleep(600)"\nexpect = "1"\n')
         killed = subprocess.Popen(
-            [program("kembarctl"), "--node", self.cluster.addresses, "drill", "run", "--dir", self.scratch],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        running = os.path.join(self.scratch, "*", "server", "postmaster.pid")
-        pid_file = wait_for("its server to start", lambda: glob.glob(running))[0]
-        with open(pid_file, encoding="utf-8") as file:
-            postmaster = file.readline().strip()
+            [program("kembarctl"), "--node", self.cluster.addresses, "drill", "run", "--dir", self.scratch,
+             "--config", endless], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(killed.kill)
+        postmaster = wait_for("its server to start", server)
         killed.send_signal(signal.SIGKILL)
         killed.wait()
         wait_for("everything to be gone", lambda: not os.listdir(self.scratch), 60)

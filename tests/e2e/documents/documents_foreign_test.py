@@ -102,9 +102,9 @@ class ForeignFilesTest(ForeignFilesCase):
         self.rewrite("stopped")
         os.chown(os.path.join(self.uploads, "a-same"), 1, 1)
         agent.start()
-        self.identical(self.cluster, 20)
+        self.identical(self.cluster)
         self.rewrite("running")
-        self.identical(self.cluster, 20)
+        self.identical(self.cluster)
         self.assertEqual([len(self.sizes(name)) for name in ("a-same", "stopped", "running")], [1, 2, 2])
 
     def test_a_time_after_2262_is_limited_with_a_warning(self):

@@ -61,13 +61,18 @@ class DocumentsPairTest(PgTest, DocumentsCase):
         agent.tail = LogTail(self.cluster)
         return agent
 
-    def upload(self, number):
-        """As SPSE does: the file first, then the row."""
+    def upload(self, number, late=False):
+        """As SPSE does: the file first, then the row. `late`: the log has the row before the file, on any machine."""
         content = self.content(self.random.randrange(1, 5_000))
         path = f"{number % 7}/berkas {number}.pdf"
-        self.write(path, content)
+        if not late:
+            self.write(path, content)
         self.server.sql(DATABASE, f"INSERT INTO dokumen VALUES ({number}, {1 + number % 5}, '{BASE}{path}', "
                                   f"'{hashlib.sha256(content).hexdigest()}')")
+        if late:
+            wait_for("the row to be in the log", lambda: any(
+                record["item"] == f"row/public.dokumen/{number}" for record in self.cluster.records()))
+            self.write(path, content)
         self.uploaded[number] = path
 
     def delete(self, number):
@@ -133,7 +138,7 @@ class DocumentsPairTest(PgTest, DocumentsCase):
         self.wait_captured(self.agent)
         begin = self.cluster.status()["last_index"]
         for number in range(10, 10 + STEPS):
-            self.upload(number)
+            self.upload(number, late=number == 10)
             if self.random.random() < 0.5:
                 self.delete(self.random.choice(list(self.uploaded)))
         self.wait_captured(self.agent)

@@ -129,6 +129,7 @@ class DocumentsSinkTest(DocumentsCase):
         wait_for("deletions to be held", lambda: self.metric("held_deletions") == 41)
         self.assertIn("deletions are held back", self.sink.get("/healthz")[1])
         self.assertLessEqual(kept.keys(), snapshot(self.warm).keys())
+        wait_for("the new file", lambda: os.path.exists(os.path.join(self.warm, "baru")))
         self.assertEqual(read(os.path.join(self.warm, "baru")), b"1")
         with open(os.path.join(self.warm, ".kembar-confirm-deletions"), "w", encoding="ascii"):
             pass

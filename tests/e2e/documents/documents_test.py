@@ -38,7 +38,7 @@ class DocumentsTest(DocumentsCase):
         os.symlink("/etc", os.path.join(self.uploads, "etc"))
         agent = self.start_agent(cluster)
         self.identical(cluster)
-        self.assertEqual(agent.documents("files"), 5)
+        wait_for("the agent to count the files", lambda: agent.documents("files") == 5)
         self.assertEqual(agent.documents("symlinks"), 2)
         self.assertEqual(agent.documents("unreadable"), 1, "a link to a directory raises an alarm")
         sent = agent.documents("bytes_sent_total")
@@ -134,7 +134,7 @@ class DocumentsTest(DocumentsCase):
         agent.start()
         self.identical(cluster)
         wait_for("nothing to be held", lambda: agent.documents("held_deletions") == 0)
-        self.assertEqual(agent.get("/healthz")[0], 200, agent.get("/healthz"))
+        wait_for("the agent to be well", lambda: agent.get("/healthz")[0] == 200)
         say("an empty directory in the uploads' place: held, told, and nothing lost")
 
     def test_killed_at_random(self):

@@ -5,7 +5,7 @@ import contextlib
 import socket
 
 from chaos_rpc import Connection, Refused, data, number
-from cluster import LOG, ClusterTest, main, wait_for
+from cluster import HANG_S, LOG, ClusterTest, main, wait_for
 
 
 class LimitsTest(ClusterTest):
@@ -36,16 +36,16 @@ class LimitsTest(ClusterTest):
                   ("Fence", data(1, LOG) + epoch + data(3, big), "candidate"),
                   ("Fence", data(1, LOG) + epoch + data(3, "\x1b]0;x\x07\nKEMBAR OK"), "candidate"),
                   ("Fence", data(1, LOG) + number(2, (1 << 64) - (1 << 20)) + data(3, "nobody"), "too high")]
-        with contextlib.closing(Connection(tebo.address, 10)) as connection:
+        with contextlib.closing(Connection(tebo.address, HANG_S)) as connection:
             for method, request, why in orders:
                 with self.assertRaisesRegex(Refused, why):
-                    connection.call_long(f"/kembar.v1.Admin/{method}", request, 10)
+                    connection.call_long(f"/kembar.v1.Admin/{method}", request, HANG_S)
 
     def all_connections_in_use(self, tebo):
         self.assertEqual(tebo.get("/healthz")[0], 200)
         with contextlib.ExitStack() as flood:
             def refused_with_one_more():
-                flood.enter_context(socket.create_connection(("127.0.0.1", tebo.port), 5)).sendall(b"PRI")
+                flood.enter_context(socket.create_connection(("127.0.0.1", tebo.port), HANG_S)).sendall(b"PRI")
                 return tebo.get("/healthz")[0] == 503
 
             wait_for("/healthz to say that the node is deaf", refused_with_one_more)

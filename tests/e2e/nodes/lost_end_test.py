@@ -43,11 +43,11 @@ class LostEnd(ClusterTest):
         return {alarm["id"] for alarm in self.cluster.status()["alarms"]} & {"end-lost", "end-was-lost"}
 
     def assert_loss_must_be_accepted(self, items):
-        self.assertEqual(self.alarms(), {"end-lost"})
+        wait_for("the alarm", lambda: self.alarms() == {"end-lost"})
         self.assert_one_line_error(self.cluster.try_ctl(*FAILOVER), "write-ahead log of jambi", "--accept-loss")
         self.assertEqual(self.cluster.failover("jambi", "tebo", options=["--accept-loss"])["lost"], "unknown")
         self.assertEqual(self.items("jambi"), items)
-        self.assertEqual(self.alarms(), {"end-was-lost"})
+        wait_for("the alarm to become a warning", lambda: self.alarms() == {"end-was-lost"})
 
     def test_a_deleted_file_is_remembered_across_restarts(self):
         self.cluster.stop()

@@ -2,13 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """max-protection without its mirror: nothing is acknowledged, and the error says why. After the mirror's
 return, a retry is acknowledged, and the record is stored only once."""
-from cluster import ClusterTest, main, say, wait_for
+from cluster import HANG_S, ClusterTest, main, say, wait_for
 
 SOURCE = "office"
 
 
 class MirrorStopped(ClusterTest):
-    def append(self, cluster, position, seconds):
+    def append(self, cluster, position, seconds=HANG_S):
         return cluster.append(f"item-{position}", f"content {position}", "--source", SOURCE, "--position",
                               str(position), "--timeout", str(seconds))
 
@@ -16,15 +16,16 @@ class MirrorStopped(ClusterTest):
         return [r for r in cluster.records() if r["source"] == SOURCE]
 
     def check_refused(self, cluster, position):
-        done = self.append(cluster, position, seconds=2)
+        done = self.append(cluster, position, seconds=2)  # it asks for the reason after this time
         self.assert_one_line_error(done, "jambi")
         return done
 
     def test_without_the_mirror_nothing_is_acknowledged(self):
         cluster = self.start_cluster("tebo", "jambi")
-        self.assertEqual(self.append(cluster, 1, 20).json()["sites"], 2)
+        self.assertEqual(self.append(cluster, 1).json()["sites"], 2)
 
         cluster["jambi"].kill9()
+        cluster.append_and_leave("tebo", "item-2", "content 2", "--source", SOURCE, "--position", "2")
         refused = self.check_refused(cluster, 2)
         say(f"refused with: {refused.err.strip()}")
         cluster.wait_state("stalled")
@@ -32,10 +33,10 @@ class MirrorStopped(ClusterTest):
         self.assertEqual([r["position"] for r in self.records_of_source(cluster)], [1])
 
         cluster["jambi"].start()
-        again = self.append(cluster, 2, 20)
+        again = self.append(cluster, 2)
         self.assertEqual(again.code, 0, str(again))
         self.assertEqual(again.json()["sites"], 2)
-        third = self.append(cluster, 2, 20)
+        third = self.append(cluster, 2)
         self.assertTrue(third.json()["duplicate"])
         self.assertEqual(third.json()["index"], again.json()["index"])
 
@@ -51,7 +52,7 @@ class MirrorStopped(ClusterTest):
         cluster["jambi"].pause()
         self.check_refused(cluster, 1)
         cluster["jambi"].resume()
-        self.assertEqual(self.append(cluster, 1, 20).code, 0)
+        self.assertEqual(self.append(cluster, 1).code, 0)
         wait_for("both to know it committed", lambda: all(
             len([r for r in cluster.records(n) if r["source"] == SOURCE]) == 1
             for n in ("tebo", "jambi")))
@@ -62,13 +63,12 @@ class MirrorStopped(ClusterTest):
         cluster.start()
         cluster.create_log("tebo", "--mode", "max-availability", "--solo-after", "1")
         cluster["jambi"].kill9()
-        done = self.append(cluster, 1, 30)
+        done = self.append(cluster, 1)
         self.assertEqual(done.code, 0, str(done))
         self.assertEqual(done.json()["sites"], 1)
         self.assertEqual(cluster.status()["state"], "solo")
         wait_for("the metric to say solo", lambda: cluster["tebo"].metric("kembar_log_solo") == 1)
-        check = cluster.try_ctl("check")
-        self.assertEqual(check.code, 2, str(check))
+        wait_for("check to be CRITICAL", lambda: cluster.try_ctl("check").code == 2)
         cluster["jambi"].start()
         cluster.wait_level()
         wait_for("solo to end", lambda: [node.metric("kembar_log_solo") for node in cluster] == [0, 0])

@@ -41,7 +41,7 @@ class Quota(ClusterTest):
         first = cluster.wait_level()["last_index"]
         for number in range(16):
             self.assertEqual(self.append(cluster, number, os.urandom(BATCH_BYTES)).code, 0)
-        wait_for("the refusal", lambda: "over its quota" in cluster.node_status("jambi")["trouble"], 40)
+        wait_for("the refusal", lambda: "over its quota" in cluster.node_status("jambi")["trouble"])
         held = cluster.node_status("jambi")["durable_index"] - first
         self.assertLessEqual(held * BATCH_BYTES, QUOTA_BYTES + 4 * BATCH_BYTES)  # a message may hold several appends
 

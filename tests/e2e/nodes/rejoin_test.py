@@ -8,7 +8,7 @@ import os
 import random
 import threading
 
-from cluster import ClusterTest, main, say, wait_for
+from cluster import HANG_S, RUN_S, ClusterTest, main, say, wait_for
 from proxied_case import SOURCE, ProxiedTest
 
 
@@ -17,7 +17,7 @@ class Rejoin(ProxiedTest):
         """A client whose append is durable at tebo but not acknowledged."""
         held = cluster.node_status("tebo")["durable_index"]
         answers = []
-        client = threading.Thread(target=lambda: answers.append(self.append(cluster, position, 60)))
+        client = threading.Thread(target=lambda: answers.append(self.append(cluster, position, RUN_S)))
         client.start()
         wait_for("tebo to hold the append", lambda: cluster.node_status("tebo")["durable_index"] > held)
         return client, answers
@@ -96,8 +96,7 @@ class Rejoin(ProxiedTest):
         wait_for("tebo to show what is committed",
                  lambda: self.positions(cluster, "tebo") == [1, 3])
         self.assertEqual(len(cluster.ctl_json("quarantine", "list")), held_alone)
-        done = cluster.try_ctl("check")
-        self.assertEqual(done.code, 1, str(done))
+        done = wait_for("check to warn", lambda: (seen := cluster.try_ctl("check")).code == 1 and seen)
         self.assertIn("tebo: data that only one site had accepted was set aside 1 time", done.out)
         seen = cluster.ctl_json("acknowledge", "tebo", "--reason", "looked at it")
         self.assertEqual([alarm["id"] for alarm in seen["acknowledged"]], ["quarantine"])
@@ -115,7 +114,7 @@ class Partition(ProxiedTest):
         self.assertEqual(self.append(cluster, 1).code, 0)
         getattr(proxy, direction).hold()
         self.assert_one_line_error(self.append(cluster, 2, seconds=2), "jambi")
-        cluster.wait_state("stalled", seconds=15)
+        cluster.wait_state("stalled")
         proxy.heal()
         self.assertEqual(self.append(cluster, 2).code, 0)
         self.assertEqual(self.append(cluster, 3).code, 0)
@@ -204,7 +203,7 @@ class TwoOperators(ClusterTest):
 
     def append(self, cluster, position):
         return cluster.append(f"item-{position}", f"content {position}", "--source", f"s{position}",
-                              "--position", str(position), "--timeout", "20")
+                              "--position", str(position), "--timeout", HANG_S)
 
     def check_log(self, cluster, rounds):
         wanted = sorted([*range(1, rounds + 1), *range(1001, 1001 + rounds)])

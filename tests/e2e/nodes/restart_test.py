@@ -76,7 +76,7 @@ class Restart(ClusterTest):
         path = self.path("followed")
         with open(path, "wb") as out:
             follower = subprocess.Popen(
-                [program("kembarctl"), "--node", cluster.addresses, "--timeout", "3", "log", "read", "--follow"],
+                [program("kembarctl"), "--node", cluster.addresses, "--timeout", "10", "log", "read", "--follow"],
                 stdout=out, preexec_fn=die_with_parent)
         self.addCleanup(follower.wait)
         self.addCleanup(follower.kill)
@@ -86,7 +86,7 @@ class Restart(ClusterTest):
             wait_for(f"{item} to be printed", lambda: f'"{item}"' in open(path, encoding="utf-8").read())
 
         append_and_see("before")
-        time.sleep(4)  # longer than the follower's timeout
+        time.sleep(11)  # longer than the follower's timeout
         cluster["tebo"].kill9()
         cluster["tebo"].start()
         append_and_see("after")

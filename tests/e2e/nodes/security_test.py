@@ -14,7 +14,7 @@ from unittest import mock
 
 import raw_grpc
 from chaos_rpc import Connection, Fields, Refused, data, number
-from cluster import LOG, PATIENCE, SOURCE, ClusterTest, program, run, wait_for
+from cluster import HANG_S, LOG, PATIENCE, SOURCE, ClusterTest, program, run, wait_for
 from documents_case import DocumentsAgent
 
 TEBO, JAMBI, BUNGO = "tebo.go.id", "jambi.go.id", "bungo.go.id"
@@ -298,22 +298,27 @@ class SecurityTest(ClusterTest):
         """Whoever loses his right, his certificate or his authority is refused on a connection that he has."""
         def answer(connection):
             try:
-                return str(connection.call(STATUS, b"", 5))
+                return str(connection.call(STATUS, b"", HANG_S))
             except Refused as error:
                 return str(error)
 
-        tono, wati = (self.make(TEBO, "person", TEBO, name) for name in ("tono", "wati"))
-        # Of its 30 days, a few seconds are left.
-        brief = self.sign(f"URI:spiffe://{TEBO}/person/sebentar", "faketime", "-f", f"-{30 * 86_400 - int(3 * PATIENCE)}")
-        callers = {"it has expired": brief, "may not call": tono, "it is revoked": wati, "no authority of": self.rina}
-        opened = {why: Connection(tebo.address, 5, self.context(pem)) for why, pem in callers.items()}
-        for connection in opened.values():
+        def served(certificate):
+            connection = Connection(tebo.address, HANG_S, self.context(certificate))
             self.addCleanup(connection.close)
-            connection.call(STATUS, b"", 5)
+            connection.call(STATUS, b"", HANG_S)
+            return connection
+
+        tono, wati = (self.make(TEBO, "person", TEBO, name) for name in ("tono", "wati"))
+        callers = {"may not call": tono, "it is revoked": wati, "no authority of": self.rina}
+        opened = {why: served(pem) for why, pem in callers.items()}
         self.grant("tebo", (f"{TEBO}/person/tono", "[]", ""))
         self.trust(self.trusted + self.revoke(wati))
         for why, connection in opened.items():
             wait_for(f"the refusal '{why}'", lambda why=why, connection=connection: why in answer(connection))
+        # Of its 30 days, enough is left for one handshake and one call on a busy machine.
+        age = 30 * 86_400 - int(15 * PATIENCE)
+        brief = served(self.sign(f"URI:spiffe://{TEBO}/person/sebentar", "faketime", "-f", f"-{age}"))
+        wait_for("the refusal 'it has expired'", lambda: "it has expired" in answer(brief))
         self.grant("tebo")
 
     def revoke(self, certificate):
@@ -357,10 +362,11 @@ class SecurityTest(ClusterTest):
                  ("/grpc.health.v1.Health/Watch", b""), (STATUS, b""))
         with contextlib.ExitStack() as opened:
             for i, call in enumerate(calls):
-                connection = Connection(tebo.address, 5, self.context(self.make(JAMBI, "person", JAMBI, f"nama{i}")))
+                person = self.make(JAMBI, "person", JAMBI, f"nama{i}")
+                connection = Connection(tebo.address, HANG_S, self.context(person))
                 opened.callback(connection.close)
                 for _ in range(50):
-                    connection.hold(*call, 60)
+                    connection.hold(*call, 600)
             wait_for("all but 128 calls to be refused",
                      lambda: tebo.labelled("kembar_refused_total", what="stream") == before + 150 - 128)
             self.cluster.ctl("status", node="tebo")
@@ -387,17 +393,17 @@ class SecurityTest(ClusterTest):
     def a_flood_of_refused_calls(self, tebo, _jambi):
         """Each one is counted, but only a few are logged."""
         before = tebo.labelled("kembar_refused_total", what="call")
-        connection = Connection(tebo.address, 5, self.context(self.make(JAMBI, "person", JAMBI, "ribut")))
+        connection = Connection(tebo.address, HANG_S, self.context(self.make(JAMBI, "person", JAMBI, "ribut")))
         self.addCleanup(connection.close)
         for i in range(300):
             with self.assertRaises((Refused, ConnectionError)):
-                connection.call(f"/kembar.v1.Admin/Method{i}", b"", 5)
+                connection.call(f"/kembar.v1.Admin/Method{i}", b"", HANG_S)
         self.assertEqual(tebo.labelled("kembar_refused_total", what="call"), before + 300)
         self.assertIn(tebo.log_tail(1000).count(f"caller=spiffe://{JAMBI}/person/ribut"), range(20, 41))
 
     def huge_messages(self, tebo, _jambi):
         """gRPC compares the size of a message with the limit only when it has received all of it."""
-        connection = Connection(tebo.address, 30, self.context(self.siti))
+        connection = Connection(tebo.address, HANG_S, self.context(self.siti))
         self.addCleanup(connection.close)
         with self.assertRaises((ConnectionError, ssl.SSLError)):
             connection.send_unfinished("/kembar.v1.Admin/Status", 1 << 30)
@@ -411,14 +417,14 @@ class SecurityTest(ClusterTest):
         self.grant("tebo", (f"{JAMBI}/person/budi", '["read"]', ""))
         wait_for("budi to read", lambda: "package" in self.refusal(
             tebo, "/kembar.v1.Tender/GetItem", data(1, LOG), self.budi))
-        connections = [Connection(tebo.address, 5, self.context(self.budi)) for _ in range(8)]
+        connections = [Connection(tebo.address, HANG_S, self.context(self.budi)) for _ in range(8)]
         for connection in connections:
             self.addCleanup(connection.close)
         for i in range(2_000):
-            connections[i % 8].send(*calls[i // 8 % 2], 60)
+            connections[i % 8].send(*calls[i // 8 % 2], 600)
         done = self.cluster.append("item/meanwhile", "x")
         self.assertEqual(done.code, 0, str(done))
-        self.cluster.ctl("--timeout", "2", "status")
+        self.cluster.ctl("status")
         with open(f"/proc/{tebo.process.pid}/status", encoding="utf-8") as status:
             facts = dict(line.rstrip("\n").split(":", 1) for line in status)
         self.assertLess(int(facts["VmRSS"].split()[0]), 512 << 10, "KiB")
@@ -435,7 +441,7 @@ class SecurityTest(ClusterTest):
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
-        flood = [socket.create_connection(("127.0.0.1", tebo.port), 5) for _ in range(1_000)]
+        flood = [socket.create_connection(("127.0.0.1", tebo.port), HANG_S) for _ in range(1_000)]
         for connection in flood:
             try:
                 connection.sendall(b"\x16")
@@ -443,7 +449,7 @@ class SecurityTest(ClusterTest):
                 pass  # it was refused
         for connection in flood:
             connection.close()
-        wait_for("a new client to be served", lambda: self.cluster.try_ctl("--timeout", "2", "status").code == 0, 10)
+        wait_for("a new client to be served", lambda: self.cluster.try_ctl("status").code == 0)
         resource.prlimit(tebo.process.pid, resource.RLIMIT_NOFILE, limits)
 
     def an_accepted_loss(self, tebo):
@@ -474,7 +480,7 @@ class SecurityTest(ClusterTest):
         self.assertTrue(approved())
         self.cluster.ctl(*order, "--emergency")
         self.assertFalse(approved(), "the next loss uses an approval up")
-        self.assertEqual(alarms(), ["loss-by-one-person"])
+        wait_for("the alarm", lambda: alarms() == ["loss-by-one-person"])
         self.cluster.ctl("acknowledge", "jambi")
         self.cluster.ctl("acknowledge", "jambi")
         self.assertEqual(alarms(), ["loss-by-one-person"])

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A record arrives however long it needs on the line, and a line that dies in the middle of it is noticed."""
+import contextlib
 import os
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import ClusterTest, free_port, main, wait_for
+from cluster import RUN_S, ClusterTest, free_port, main, wait_for
 from proxy import Proxy
 
 BYTES_PER_S = 125_000
@@ -13,7 +14,13 @@ RECORD_BYTES = 1 << 20  # 8 s on the line; a link may be silent for 5 s
 
 class SlowLineTest(ClusterTest):
     def slow_line_to(self, node):
-        line = Proxy(free_port(), node.address)
+        # A line does not wait for a processor. The threads of the proxy inherit this priority, where it is allowed.
+        with contextlib.ExitStack() as restore:
+            with contextlib.suppress(PermissionError):
+                before = os.sched_getscheduler(0), os.sched_getparam(0)
+                os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+                restore.callback(os.sched_setscheduler, 0, *before)
+            line = Proxy(free_port(), node.address)
         self.addCleanup(line.stop)
         line.forward.bytes_per_s = line.backward.bytes_per_s = BYTES_PER_S
         return line
@@ -29,7 +36,7 @@ class SlowLineTest(ClusterTest):
 
     def append(self, cluster, size=RECORD_BYTES):
         scan = self.path(f"scan{free_port()}", os.urandom(size))
-        cluster.ctl("--timeout", 50, "append", "--package", "paket/1", "--item", "scan", "--file", scan)
+        cluster.ctl("--timeout", RUN_S, "append", "--package", "paket/1", "--item", "scan", "--file", scan)
 
     def breaks(self, node):
         return [line for line in node.log_tail(1_000).splitlines() if "link_down" in line]
@@ -52,7 +59,7 @@ class SlowLineTest(ClusterTest):
             line.forward.hold()
             line.backward.hold()
             for node in cluster:
-                why = wait_for(f"{node.name} to give the link up", lambda: self.breaks(node), 15)
+                why = wait_for(f"{node.name} to give the link up", lambda: self.breaks(node))
                 self.assertIn("nothing heard", why[0])
             line.forward.bytes_per_s = 0
             line.heal()
@@ -60,15 +67,16 @@ class SlowLineTest(ClusterTest):
 
     def test_a_client_waits_while_its_batch_is_on_the_line(self):
         source = self.start_cluster("tebo", "jambi")
-        self.append(source, RECORD_BYTES * 3 // 4)
+        size = RECORD_BYTES * 3 // 2  # more than 12 s on the line
+        self.append(source, size)
         copy = self.path("copy")
         source.ctl("export", "--to", copy)
         target = self.start_cluster("tebo", "jambi")
         line = self.slow_line_to(target["tebo"])
         line.backward.bytes_per_s = 0
         target["tebo"].address = line.address
-        target.ctl("--timeout", 3, "import", "export", copy, node="tebo")
-        self.assertGreater(line.forward.bytes, RECORD_BYTES * 3 // 4)
+        target.ctl("--timeout", 10, "import", "export", copy, node="tebo")
+        self.assertGreater(line.forward.bytes, size)
         target.wait_level()
         self.assertEqual([package["package"] for package in target.packages(at="jambi")], ["paket/1"])
 

@@ -173,7 +173,7 @@ class CommitteeTest(ClusterTest):
         with open(certificate, "w", encoding="ascii") as out:
             out.write("bukan sertifikat\n")
         self.tebo.reload()
-        self.assertTrue(has_alarm())
+        wait_for("the alarm", has_alarm)
         self.assertIn("page.pem", str(run(program("kembard"), "--config", self.tebo.config_path, "--check")))
         shutil.move(self.path("kept.pem"), certificate)
         self.assertTrue(siti.is_in(), "the certificate before it is still in use")
@@ -181,10 +181,10 @@ class CommitteeTest(ClusterTest):
         self.assertEqual(self.tebo.terminate(), 0)
         with socket.create_server(("127.0.0.1", self.tebo.page_port)):
             self.tebo.start()
-            self.assertTrue(has_alarm())
+            wait_for("the alarm", has_alarm)
             self.cluster.wait_level()
         self.tebo.reload()
-        self.assertFalse(has_alarm())
+        wait_for("the alarm to end", lambda: not has_alarm())
         self.assertFalse(siti.is_in(), "a restart ends every session")
 
 

@@ -68,14 +68,14 @@ class NotifyTest(NotifyCase):
             self.notify(code=1)
         # The other recipient gets the report, and then the failures. Neither comes twice.
         self.assertEqual([to for to, _ in mail.envelopes], [["b@example.org"]] * 2)
-        for text in (mail.received[1], self.shown(cluster)):
+        for text in (mail.received[1], wait_for("the alarm", lambda: self.shown(cluster))):
             self.assertIn("e-mail to kepala@example.org could not be delivered: the mail server says: 550", text)
             self.assertIn("webhook chat could not be delivered: it answers with HTTP status 302", text)
             self.assertNotIn("secret", text)
         mail.refused, chat.status = [], 200
         self.notify()
         self.assertEqual((mail.envelopes[2][0], len(chat.received)), (["kepala@example.org"], 1))
-        self.assertEqual(self.shown(cluster), "")
+        wait_for("the alarm to end", lambda: self.shown(cluster) == "")
 
     def test_verify_checks_the_server_and_sends_no_password_in_clear(self):
         cluster, mail = self.make_cluster("tebo"), self.serve(MailServer)
@@ -119,11 +119,11 @@ class NotifyTest(NotifyCase):
             self.assertIn(fault, errors)
             self.assertEqual(len(errors.splitlines()), 1, errors)
             self.notify(code=code)
-            self.assertIn(fault, self.shown(cluster))
+            wait_for(f"the alarm {fault!r}", lambda: fault in self.shown(cluster))
         self.assertIn("pasword", mail.received[0])
         self.configure(cluster, mail_to(mail.port, to='"Siti Aminah <b@example.org>"'))
         self.notify()
-        self.assertEqual(self.shown(cluster), "")
+        wait_for("the alarm to end", lambda: self.shown(cluster) == "")
 
     def test_a_hub_names_all_its_silent_logs(self):
         cluster, chat = self.start_cluster("tebo", "jambi"), self.serve(Webhook)

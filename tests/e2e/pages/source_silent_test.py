@@ -11,30 +11,36 @@ SILENT = f"critical: {SOURCE} has sent nothing"
 
 
 class SourceSilentTest(DocumentsCase):
-    def check(self, cluster, node=None):
-        return cluster.try_ctl("check", "--warn-source", "2", "--crit-source", "3", node=node)
+    def check(self, cluster, node=None, limit=2):
+        return cluster.try_ctl("check", "--warn-source", limit, "--crit-source", limit + 1, node=node)
 
-    def wait_check(self, cluster, code):
+    def wait_check(self, cluster, code, limit=2):
         return wait_for(f"check to answer {code}",
-                        lambda: (lambda done: done if done.code == code else None)(self.check(cluster)))
+                        lambda: (done := self.check(cluster, limit=limit)).code == code and done)
 
     def test_a_capture_that_stops_is_seen_everywhere(self):
-        # Alarms after two seconds; the canary comes every second.
-        cluster = self.start_cluster("tebo", "jambi", limits="source_silence_s = 2")
+        cluster = self.start_cluster("tebo", "jambi")
         wait_for("check to miss a source", lambda: "not protected yet" in self.check(cluster).out)
         agent = self.start_agent(cluster, "canary_every_s = 1")
         self.write("paket/1/a.pdf", self.content(100))
         self.identical(cluster)
         wait_for("the canary", lambda: cluster.ctl_json("source", "list"))
-        self.wait_check(cluster, 0)
+        first = cluster.status()["sources"][0]["last_index"]
+        wait_for("the next canary", lambda: cluster.status()["sources"][0]["last_index"] > first)
+        self.wait_check(cluster, 0, limit=30)
         agent.kill9()
         seen = self.wait_check(cluster, 2)
         self.assertIn(f"{SOURCE} has sent nothing", seen.out)
-        self.assertEqual(cluster.status()["state"], "protected")
+        cluster.wait_state("protected")
+        # The limit becomes short only now, because a living agent on a busy machine may pass it too.
+        cluster.configure(limits="source_silence_s = 2")
+        for node in cluster:
+            self.assertIn("read again", node.reload())
         for node in cluster:
             wait_for(f"{node.name} to raise the alarm", lambda node=node: SILENT in node.get("/healthz")[1])
             self.assertGreater(node.labelled("kembar_log_source_age_seconds", source=SOURCE), 2)
-            self.assertEqual(node.labelled("kembar_log_alarms", severity="critical"), 1)
+            wait_for("it to be the only critical alarm",
+                     lambda node=node: node.labelled("kembar_log_alarms", severity="critical") == 1)
             self.assertIn(SOURCE, node.get("/")[1])
         # The mirror also raises the alarm when the primary's site is gone.
         cluster["tebo"].kill9()

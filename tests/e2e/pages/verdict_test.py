@@ -18,8 +18,13 @@ def moment(cluster):
 
 
 def wait_verdict(cluster, safe):
-    status = wait_for(f"safe to be {safe}", lambda: (lambda seen: seen["safe"] == safe and seen)(cluster.status()), 40)
+    status = wait_for(f"safe to be {safe}", lambda: (lambda seen: seen["safe"] == safe and seen)(cluster.status()))
     return {one["name"]: one["ok"] for one in status["evidence"]}
+
+
+def wait_unsafe(cluster, evidence):
+    """Waits until the log is not safe, and this evidence is a reason."""
+    wait_for(f"{evidence} to fail", lambda: wait_verdict(cluster, False).get(evidence) is False)
 
 
 def wait_reports(cluster, source, count):
@@ -34,10 +39,10 @@ def wait_reports(cluster, source, count):
 class DocumentsVerdict(DocumentsCase):
     def test_the_moment_waits_for_an_upload(self):
         cluster = self.start_cluster("tebo", "jambi")
-        self.assertFalse(wait_verdict(cluster, False)["source"])
+        wait_unsafe(cluster, "source")
         self.write("paket/1/a.pdf", b"isi")
         agent = self.start_agent(cluster, "canary_every_s = 1")
-        self.assertTrue(wait_verdict(cluster, True)["capture/documents/uji"])
+        wait_for("the capture to be proven", lambda: wait_verdict(cluster, True).get("capture/documents/uji"))
         for node in cluster:
             wait_for("the metric", lambda node=node: node.metric("kembar_log_safe") == 1)
 
@@ -75,12 +80,12 @@ class DocumentsVerdict(DocumentsCase):
         note = os.path.join(cluster["jambi"].folder, "undelivered")
         with open(note, "w", encoding="ascii"):
             os.utime(note, (time.time() - 600,) * 2)
-        self.assertFalse(wait_verdict(cluster, False)["notify/jambi"])
+        wait_unsafe(cluster, "notify/jambi")
         self.assertIn("kembar-notify does not run", cluster.try_ctl("check").out)
         os.utime(note)
 
-        wait_for("the alarm", lambda: "has stopped reporting" in cluster.try_ctl("check").out, 40)
-        self.assertFalse(wait_verdict(cluster, False)[name])
+        wait_for("the alarm", lambda: "has stopped reporting" in cluster.try_ctl("check").out)
+        wait_unsafe(cluster, name)
         cluster.ctl("source", "retire", name)
         self.assertNotIn(name, wait_verdict(cluster, True))
 

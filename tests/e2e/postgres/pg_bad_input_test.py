@@ -22,7 +22,7 @@ class BadInput(CaptureTest):
         return server
 
     def refused(self, agent, *words):
-        self.assert_one_line_error(agent.start_refused(30), *words)
+        self.assert_one_line_error(agent.start_refused(), *words)
 
     def nothing_written(self, cluster):
         self.assertEqual([r["item"] for r in cluster.records() if r["source"]], [])
@@ -171,16 +171,22 @@ class BadInput(CaptureTest):
         agent = self.start_agent(cluster, server)
         self.wait_captured(agent)
         dsn = server.create_database("pulih")
+        # Foreign keys and triggers come after the rows. This lock holds the restore there.
+        locker = self.enterContext(subprocess.Popen(server.psql_args("pulih"), stdin=subprocess.PIPE,
+                                                    stdout=subprocess.PIPE, text=True))
+        print("BEGIN; LOCK pg_trigger IN SHARE MODE; SELECT 'locked';", file=locker.stdin, flush=True)
+        self.assertEqual(locker.stdout.readline(), "locked\n")
         process = subprocess.Popen(
             [program("kembarctl"), "--node", cluster.addresses, "--yes", "restore", "postgres", "--dsn", dsn],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             preexec_fn=die_with_parent)
         copying = "SELECT count(*) FROM pg_stat_activity WHERE datname = 'pulih' AND backend_xid IS NOT NULL"
         wait_for("the restore to write", lambda: process.poll() is not None or
-                 server.sql("postgres", copying) != "0")
+                 server.sql("postgres", copying + " AND wait_event_type = 'Lock'") != "0")
         self.assertIsNone(process.poll(), "the restore was over before it could be killed")
         process.send_signal(signal.SIGKILL)
         process.wait()
+        locker.communicate()
         wait_for("its connection to end", lambda: server.sql("postgres", copying) == "0")
         self.assertEqual(server.sql("pulih", "SELECT count(*) FROM pg_class WHERE relname = 'paket'"), "0")
         done = cluster.try_ctl("--yes", "restore", "postgres", "--dsn", dsn)

@@ -100,7 +100,7 @@ class RefusedTest(CaptureTest):
         server.sql(DATABASE, "CREATE TABLE baru (id int PRIMARY KEY); INSERT INTO baru VALUES (1); "
                              "INSERT INTO paket VALUES (1)")
         self.wait_said(cluster, "public.baru (it is not copied yet)", "prepared transaction 'lupa'")
-        self.assertEqual(self.rows(cluster, "public.paket"), ["1"])
+        wait_for("the other table to go on", lambda: self.rows(cluster, "public.paket") == ["1"])
         server.sql(DATABASE, "ROLLBACK PREPARED 'lupa'")
         self.wait_said(cluster, NO_MAPPING, absent=["public.baru"])
         self.assertEqual(self.rows(cluster, "public.baru"), ["1"])

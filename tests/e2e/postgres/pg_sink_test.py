@@ -220,7 +220,7 @@ class SinkTest(CaptureTest):
         self.works[-1].wait_done()
         self.wait_equal()
         wait_for("a lag of 0", lambda: self.sink.sink_metric("lag_seconds") == 0)
-        self.assertEqual(self.sink.get("/healthz")[0], 200, self.sink.get("/healthz")[1])
+        wait_for("the sink to be well", lambda: self.sink.get("/healthz")[0] == 200)
         tables, objects = self.assert_same(self.source, DATABASE, self.standby, STANDBY, f"seed {self.seed}")
         say(f"{self.transactions()} transactions, failed over: {tables} tables, {objects} objects equal, lag 0")
 

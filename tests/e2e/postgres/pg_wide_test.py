@@ -26,7 +26,7 @@ class WideTest(CaptureTest):
         standby = server.create_database("siaga")
         sink = Agent("siaga", os.path.join(self.folder, "sink"))
         self.agents.append(sink.write_sections(cluster, f'[sink]\ndsn = "{standby}"\nat = "jambi"').start())
-        wait_for("the standby to be filled", lambda: sink.metric("kembar_agent_sink_lag_seconds") < 5, 120)
+        wait_for("the standby to be filled", lambda: sink.labelled("kembar_agent_sink_state", state="following"), 120)
         # The server does not send the wide value of row 1 again.
         server.sql(DATABASE, f"""
             UPDATE dok SET nama = 'renamed' WHERE id = 1;

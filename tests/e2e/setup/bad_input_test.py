@@ -7,7 +7,7 @@ import socket
 
 import rows
 import wal
-from cluster import ClusterTest, main, program, run, say, wait_for
+from cluster import HANG_S, ClusterTest, main, program, run, say, wait_for
 
 GOOD = '{"id":%d,"nama":"Paket %d","total_pagu":1000000}'
 
@@ -149,7 +149,7 @@ class FullDisk(ClusterTest):
         self.cluster.create_log("tebo")
         self.acknowledged = {}
 
-    def append(self, position, size=1000, seconds=3):
+    def append(self, position, size=1000, seconds=HANG_S):
         content = f"{position:08d}" * (size // 8)
         done = self.cluster.append(f"item-{position}", content, "--source", "s", "--position",
                                    str(position), "--timeout", str(seconds))
@@ -183,19 +183,20 @@ class FullDisk(ClusterTest):
     def test_nearly_full_refuses_and_goes_on_after_space_is_freed(self):
         self.assertEqual(self.append(1).code, 0)
         filler = self.fill(leave=8 << 20)  # the reserve is 16 MiB
-        refused = wait_for("appends to be refused", lambda: self.refused_by(2))
+        refused = wait_for("appends to be refused", self.refused_for_space)
         self.assert_one_line_error(refused, "disk")
-        self.assertEqual(self.cluster.try_ctl("check").code, 2)
+        wait_for("check to be CRITICAL", lambda: self.cluster.try_ctl("check").code == 2)
         os.remove(filler)
         wait_for("appends to be taken again", lambda: self.append(50_000).code == 0)
         self.check_nothing_lost()
         say(f"nearly full: refused with {refused.err.strip()!r}; {len(self.acknowledged)} acknowledged, "
             "lost 0")
 
-    def refused_by(self, position):
-        """Each attempt needs a new position. Some succeed until the node has noticed the full disk."""
-        done = self.append(position + len(self.acknowledged))
-        return done if done.code != 0 else None
+    def refused_for_space(self, size=1000):
+        """Some appends succeed until the node has noticed the full disk. One that is only slow is no refusal."""
+        done = self.append(len(self.acknowledged) + 1, size, seconds=3)
+        full = "disk" in done.err.lower() or not self.cluster["tebo"].running()
+        return done if done.code != 0 and full else None
 
     def taken_after_restart(self, position):
         """A node stops by itself after a failed write. Starts it again, as systemd would."""
@@ -204,20 +205,22 @@ class FullDisk(ClusterTest):
             self.assertEqual(tebo.process.returncode, 1)
             self.assertIn("No space left on device", tebo.log_tail(1))
             tebo.start()
-        return self.append(position).code == 0
+        return self.append(position, seconds=3).code == 0  # short, because the node may still stop meanwhile
 
     def test_full_at_once_loses_nothing(self):
         for position in range(1, 6):
             self.assertEqual(self.append(position).code, 0)
         filler = self.fill(leave=0)
         self.assertEqual(os.statvfs(self.mount).f_bavail, 0)
+
         # RocksDB has reserved some space for its log file, so the first appends may still fit.
-        position = 6
-        while (done := self.append(position, size=4 << 20)).code == 0:
-            position += 1
-            self.assertLess(position, 40, "appends are acknowledged without space")
+        def refused():
+            self.assertLess(len(self.acknowledged), 39, "appends are acknowledged without space")
+            return self.refused_for_space(size=4 << 20)
+
+        done = wait_for("appends to be refused", refused)
         os.remove(filler)
-        wait_for("appends to be taken again", lambda: self.taken_after_restart(position + 1))
+        wait_for("appends to be taken again", lambda: self.taken_after_restart(50_000))
         self.check_nothing_lost()
         say(f"full at once: refused with {done.err.strip()!r}; {len(self.acknowledged)} acknowledged, "
             "lost 0")

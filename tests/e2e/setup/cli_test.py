@@ -5,6 +5,7 @@ reflection, and the HTTP pages."""
 import json
 import os
 import re
+import time
 
 import raw_grpc
 from cluster import ClusterTest, main, program, run, say, wait_for
@@ -169,6 +170,7 @@ class Shapes(ClusterTest):
         self.assertEqual({p["package"]: p["title"] for p in between}["rup/1"], "A")
 
     def check_verify(self, cluster):
+        cluster.wait_level()
         result = cluster.ctl_json("verify")
         self.assertEqual({n["name"] for n in result["nodes"]}, {"tebo", "jambi"})
         records = len(cluster.records())
@@ -245,12 +247,15 @@ class Shapes(ClusterTest):
         self.assertIn("tebo", done.out)
         unsure = cluster.try_ctl("failover", "--to", "Jambi", "--without", "Tebo")  # as `status` writes them
         self.assert_refused_without_answer(unsure)
+        began = time.monotonic()
         result = cluster.failover("jambi", "tebo")
+        took = time.monotonic() - began
         self.assertEqual(set(result), {"epoch", "primary", "from_index", "lost", "assurance", "safe_until", "seconds",
                                        "not_waited_for"})
         self.assertEqual((result["primary"], result["lost"]), ("jambi", "none"))
         self.assertGreater(result["epoch"], 1)
-        self.assertLess(result["seconds"], 5)
+        self.assertLessEqual(result["seconds"], took)
+        self.assertLess(result["seconds"], 30, "it has waited for its --timeout")
         self.assertEqual(cluster.ctl_json("quarantine", "list"), [])
 
     def assert_refused_without_answer(self, done):

@@ -132,7 +132,7 @@ class PackageTest(unittest.TestCase):
         tebo.start_kembard()
         tebo.wait_protected()
         self.assertEqual(tebo.try_shell("kembar-notify", "kembar").code, 1)
-        self.assertIn("could not be delivered", jambi.shell("kembarctl --output json status"))
+        wait_for("the alarm", lambda: "could not be delivered" in jambi.shell("kembarctl --output json status"))
         tebo.shell("echo kept | kembarctl append --package tender/1 --item note --file -")
 
         # `init` has given the people of both sites the rights that the runbook needs. They type KEMBAR_NODE first.
