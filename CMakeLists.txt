@@ -65,10 +65,13 @@ target_compile_options(kembar_warnings INTERFACE
   ${KEMBAR_WERROR}
   # Designated initialisers leave members to their defaults on purpose.
   -Wno-missing-field-initializers
-  # clang's -Wshadow also warns of the variable in RETURN_IF_ERROR. g++ 12 has false alarms in
-  # std::string's operator+ (GCC bug 105651).
+  # clang's -Wshadow also warns of the variable in RETURN_IF_ERROR.
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow>
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
+  # What g++ 12 finds only while it optimises is mostly false (GCC bugs 105329 and 105651), and
+  # changes with every inlining. It must not stop a user's build; the sanitizers look for these faults.
+  "$<$<CXX_COMPILER_ID:GNU>:-Wno-restrict;-Wno-stringop-overflow;-Wno-stringop-overread>"
+  "$<$<CXX_COMPILER_ID:GNU>:-Wno-error=array-bounds;-Wno-error=maybe-uninitialized>"
+  "$<$<CXX_COMPILER_ID:GNU>:-Wno-error=free-nonheap-object;-Wno-error=use-after-free>")
 target_include_directories(kembar_warnings INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(kembar_warnings INTERFACE KEMBAR_VERSION="${PROJECT_VERSION}")
 
@@ -94,6 +97,24 @@ endif()
 function(kembar_optimise_less)
   foreach(target ${ARGN})
     target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+  endforeach()
+endfunction()
+
+# The headers that most files read are compiled once. Those who need gRPC take kembar_grpc_pch.
+set(KEMBAR_COMMON_HEADERS <algorithm> <array> <atomic> <chrono> <condition_variable> <deque> <filesystem> <functional>
+  <future> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>
+  <nlohmann/json.hpp> ${PROJECT_SOURCE_DIR}/replicator/base/common_templates.h)
+# A target that carries precompiled headers.
+function(kembar_pch name)
+  file(CONFIGURE OUTPUT ${name}.cc CONTENT "// Carries precompiled headers.\n")
+  add_library(${name} STATIC ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  target_link_libraries(${name} PUBLIC kembar_warnings)
+  target_precompile_headers(${name} PRIVATE ${KEMBAR_COMMON_HEADERS} ${ARGN})
+endfunction()
+kembar_pch(kembar_pch)
+function(kembar_use_pch)
+  foreach(target ${ARGN})
+    target_precompile_headers(${target} REUSE_FROM kembar_pch)
   endforeach()
 endfunction()
 

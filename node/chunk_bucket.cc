@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/chunk_bucket.h"
 
-#include <spdlog/spdlog.h>
-
 #include <chrono>
 #include <filesystem>
 #include <utility>
@@ -10,6 +8,7 @@
 #include "node/chunks/bucket_packs.h"
 #include "node/engine/engine.h"
 #include "node/objects/bucket.h"
+#include "node/service/log.h"
 #include "replicator/base/msg.h"
 
 namespace kembar {
@@ -100,7 +99,7 @@ void ChunkBucket::MoveOldChunks() {
     pause = std::chrono::milliseconds(moved.ok() ? 0 : 5'000);
     if (const std::string error = moved.status().ToString();
         !moved.ok() && std::exchange(logged_, error) != error) {
-      spdlog::warn("old_chunks_not_moved error=\"{}\"", error);
+      LogWarning("old_chunks_not_moved error=\"{}\"", error);
     }
   }
   mover_->After(pause, [this] { MoveOldChunks(); });

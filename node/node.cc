@@ -2,7 +2,6 @@
 #include "node/node.h"
 
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <chrono>
@@ -12,6 +11,7 @@
 
 #include "node/parts.h"
 #include "node/service/files.h"
+#include "node/service/log.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
 #include "proto/wire/signed_order.h"
@@ -80,7 +80,7 @@ Status Parts::OpenStore() {
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);
   if (error) return {Code::kIo, Msg("protect {}: {}", {config.data, ErrnoMsg(error.value())})};
   directory.Opened(store->node_uuid());
-  spdlog::info("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
+  LogInfo("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
 
   // The chunks are inside the data directory, so that a copy of that directory is complete.
   ASSIGN_OR_RETURN(
@@ -89,7 +89,7 @@ Status Parts::OpenStore() {
   disk = std::make_unique<DiskWatch>(config.data);
   delays = std::make_unique<DelayHistory>(config.data);
   const BlobStats stats = blobs->Stats();
-  spdlog::info("blobs_open chunks={} bytes={} damaged={}", stats.chunks, stats.bytes, stats.aside);
+  LogInfo("blobs_open chunks={} bytes={} damaged={}", stats.chunks, stats.bytes, stats.aside);
   return {};
 }
 
@@ -276,9 +276,9 @@ void Parts::CheckDisk() {
   std::map<std::string, std::string> refused = RefusedLogs(space);
   blobs->SetLimits(kBlobReserves * at->disk_reserve_bytes, bucket.AddRefused(refused, *engine));
   if (!changed) return;
-  spdlog::log(refused.empty() && !space.full ? spdlog::level::info : spdlog::level::err,
-              "disk_space full={} free_bytes={} refused_logs={}", space.full, space.free_bytes,
-              refused.size());
+  LogAt(refused.empty() && !space.full ? Loudness::kInfo : Loudness::kError,
+        "disk_space full={} free_bytes={} refused_logs={}", space.full, space.free_bytes,
+        refused.size());
   engine->SetRefused(space.full ? kDiskNearlyFull : "", std::move(refused));
 }
 
@@ -294,8 +294,7 @@ void Parts::CheckQuotas(const NodeConfig& at) {
   if (written && std::ranges::all_of(quotas.Full(), is_refused)) return;
   const Status flushed = written ? store->Flush() : Status();
   const auto sizes = flushed.ok() ? LogBytes() : flushed;
-  if (!sizes.ok())
-    return spdlog::error("log_sizes_unknown error=\"{}\"", sizes.status().ToString());
+  if (!sizes.ok()) return LogError("log_sizes_unknown error=\"{}\"", sizes.status().ToString());
   quotas.SetSizes(*sizes, written.value_or(Quotas::Bytes()));
   taken_before = quotas.Taken();
   disk->MeasureAtNextLook();
@@ -306,7 +305,7 @@ void Parts::SettleEnds() {
     const auto statuses = engine->ReadStatus(log);
     if (!statuses.ok() || !SettlesLostEnd(end, statuses->at(log))) continue;
     const Status saved = store->lost_ends()->Settle(log);
-    if (!saved.ok()) spdlog::error("lost_ends_unwritten error=\"{}\"", saved.ToString());
+    if (!saved.ok()) LogError("lost_ends_unwritten error=\"{}\"", saved.ToString());
   }
 }
 
@@ -321,10 +320,10 @@ void Parts::Watch() {
     error = Msg("the store is closed after a failed write: {}", {error}).English();
   } else if (error = store->BackgroundError(); !error.empty()) {
     error = Msg("the store is closed after a failure in the background: {}", {error}).English();
-    spdlog::critical("store_closed error=\"{}\"", error);
+    LogCritical("store_closed error=\"{}\"", error);
   } else if (const Status chunks = blobs->failure(); !chunks.ok()) {
     error = chunks.ToString();
-    spdlog::critical("blobs_closed error=\"{}\"", error);
+    LogCritical("blobs_closed error=\"{}\"", error);
   }
   if (error.empty()) {
     watch.After(kWatchInterval, [this] { Watch(); });

@@ -7,7 +7,7 @@ target_include_directories(kembar_proto PUBLIC ${PROJECT_SOURCE_DIR})
 if(KEMBAR_SANITIZE)
   target_compile_options(kembar_proto PRIVATE -w -O0 -fno-sanitize=all)
 else()
-  target_compile_options(kembar_proto PRIVATE -w -O1)
+  target_compile_options(kembar_proto PRIVATE -w $<$<CONFIG:Release>:-O1>)
 endif()
 
 # Generates the messages and services of these files, whose names are relative to `root`.
@@ -28,14 +28,11 @@ file(GLOB KEMBAR_PROTOS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS k
 kembar_generate(${CMAKE_CURRENT_SOURCE_DIR} ${KEMBAR_PROTOS})
 kembar_generate(/usr/share/grpc-proto grpc/health/v1/health.proto)  # from Debian's package grpc-proto
 
-# The headers of gRPC and JSON cost some 100,000 lines a file, so they are compiled once.
-file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/pch.cc "// Carries the precompiled gRPC headers.\n")
-add_library(kembar_grpc_pch STATIC ${CMAKE_CURRENT_BINARY_DIR}/pch.cc)
-target_link_libraries(kembar_grpc_pch PUBLIC kembar_proto kembar_warnings)
-target_precompile_headers(kembar_grpc_pch PRIVATE <grpcpp/grpcpp.h>
+# The headers of gRPC cost some 100,000 lines a file, so they are compiled once.
+kembar_pch(kembar_grpc_pch <grpcpp/grpcpp.h>
   <kembar/v1/admin.grpc.pb.h> <kembar/v1/log.grpc.pb.h> <kembar/v1/replication.grpc.pb.h>
-  <kembar/v1/tender.grpc.pb.h> <kembar/v1/blob.grpc.pb.h> <kembar/v1/checkpoint.grpc.pb.h>
-  <nlohmann/json.hpp>)
+  <kembar/v1/tender.grpc.pb.h> <kembar/v1/blob.grpc.pb.h> <kembar/v1/checkpoint.grpc.pb.h>)
+target_link_libraries(kembar_grpc_pch PUBLIC kembar_proto)
 
 # What both ends of a connection share: status codes, conversions, limits, settings, credentials.
 file(GLOB WIRE_SOURCES CONFIGURE_DEPENDS wire/*.cc)

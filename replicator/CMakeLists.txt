@@ -34,9 +34,10 @@ add_library(kembar_replicator STATIC ${REPLICATOR_SOURCES})
 target_link_libraries(kembar_replicator PUBLIC kembar_log kembar_text)
 # g++ 12 warns of the alternatives that a moved std::variant does not hold.
 target_compile_options(kembar_replicator PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+kembar_use_pch(kembar_schema kembar_text kembar_replicator)
 
 # Every record of every test goes through these two.
-if(KEMBAR_SANITIZE MATCHES "address")
+if(KEMBAR_SANITIZE MATCHES "address" OR CMAKE_BUILD_TYPE STREQUAL "Quick")
   target_compile_options(kembar_base PRIVATE -O1)
   target_compile_options(kembar_log PRIVATE -O1)
 endif()

@@ -11,17 +11,12 @@ function(kembar_long)
 endfunction()
 
 # Tests are optimised less than what they test: they are half of all there is to compile.
-set(test_optimisation -O1)
-if(KEMBAR_SANITIZE)
-  set(test_optimisation -O0)
-endif()
+set(test_optimisation $<$<CONFIG:Release>:-O1>)
 
 # GoogleTest's headers are compiled once, without gRPC's and with them.
 function(kembar_gtest_pch name)
-  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc "// Carries precompiled headers.\n")
-  add_library(${name} STATIC ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  kembar_pch(${name} <gmock/gmock.h> <gtest/gtest.h> ${ARGN})
   target_compile_options(${name} PRIVATE ${test_optimisation})
-  target_precompile_headers(${name} PRIVATE <gmock/gmock.h> <gtest/gtest.h> ${ARGN})
 endfunction()
 kembar_gtest_pch(kembar_gtest_pch)
 target_link_libraries(kembar_gtest_pch PRIVATE GTest::gmock kembar_warnings)
@@ -57,7 +52,7 @@ endfunction()
 set(pch kembar_gtest_pch)
 kembar_unit(service kembar_service)
 kembar_unit(objects kembar_objects)
-kembar_unit(store kembar_store RocksDB::rocksdb-shared)
+kembar_unit(store kembar_store RocksDB::rocksdb-shared spdlog::spdlog)
 kembar_unit(engine kembar_engine)
 kembar_unit(chunks kembar_repair kembar_migrate RocksDB::rocksdb-shared)
 kembar_unit(content kembar_repair kembar_view RocksDB::rocksdb-shared)
@@ -91,8 +86,6 @@ if(KEMBAR_GRPC)
   kembar_unit(documents kembar_documents)
   kembar_unit(agent kembar_agent_core)
   kembar_unit(health kembar_http kembar_ctl kembar_agent_core)
-  # False alarms of g++ 12 in std::string's operator+ (GCC bug 105329).
-  target_compile_options(unit_agent PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow>")
 
   add_test(NAME structure COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py
            ${PROJECT_SOURCE_DIR})

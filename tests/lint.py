@@ -94,7 +94,7 @@ def alike_files(build):
         return (len(files) - 1.5) * weight(shared_by(files)) if len(files) > 1 else 0
 
     def gain(pair):
-        same_start = len({"-include-pch" in sources(build)[group[0]] for group in pair}) == 1
+        same_start = len({"-include-pch" in without_common_headers(sources(build)[group[0]]) for group in pair}) == 1
         return saving(pair[0] + pair[1]) - saving(pair[0]) - saving(pair[1]) if same_start else 0
 
     product = tuple(f"{ROOT}/{folder}/" for folder in PRODUCT)
@@ -105,10 +105,16 @@ def alike_files(build):
     return sorted(groups, key=len, reverse=True)
 
 
+def without_common_headers(command):
+    """The precompiled standard headers would hide a missing #include."""
+    text = re.sub(r" -Xclang -include(-pch)? -Xclang \S*/kembar_pch\.dir/\S*", "", shlex.join(command))
+    return shlex.split(text)
+
+
 def compile_alone(build, files):
     """Compiles each of the files by itself. The headers that all of them include are compiled only once,
     which hides no missing #include."""
-    command = [*sources(build)[files[0]], *options_of(build), "-w"]
+    command = [*without_common_headers(sources(build)[files[0]]), *options_of(build), "-w"]
     common = sorted(shared_by(files))
     found = []
     with tempfile.TemporaryDirectory() as folder:

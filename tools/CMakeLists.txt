@@ -30,6 +30,7 @@ target_link_libraries(kembar_archive PUBLIC kembar_objects kembar_copy PRIVATE O
 add_library(kembar_notify STATIC notify/config.cc notify/letter.cc notify/memory.cc notify/post.cc notify/round.cc)
 target_link_libraries(kembar_notify PUBLIC kembar_transfer PRIVATE nlohmann_json::nlohmann_json)
 kembar_optimise_less(kembar_notify)
+kembar_use_pch(kembar_import kembar_capture kembar_postgres kembar_propose kembar_archive kembar_notify)
 
 # From here on with gRPC.
 if(NOT KEMBAR_GRPC)
@@ -70,7 +71,7 @@ file(GLOB AGENT_SOURCES CONFIGURE_DEPENDS agent/*.cc agent/postgres/*.cc)
 list(REMOVE_ITEM AGENT_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/agent/main.cc)
 add_library(kembar_agent_core STATIC ${AGENT_SOURCES})
 target_link_libraries(kembar_agent_core PUBLIC kembar_settings kembar_incidents
-  nlohmann_json::nlohmann_json spdlog::spdlog)
+  nlohmann_json::nlohmann_json)
 target_precompile_headers(kembar_agent_core REUSE_FROM kembar_grpc_pch)
 add_executable(kembar-agent agent/main.cc)
 target_link_libraries(kembar-agent PRIVATE kembar_allocator kembar_agent_core kembar_daemon)
@@ -96,7 +97,6 @@ kembar_optimise_less(kembar_ctl)
 add_executable(kembarctl kembarctl/main.cc)
 target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)
-
 
 add_executable(kembar-notify notify/main.cc notify/watch.cc)
 target_link_libraries(kembar-notify PRIVATE kembar_notify kembar_settings kembar_status)

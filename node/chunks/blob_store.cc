@@ -2,7 +2,6 @@
 #include "node/chunks/blob_store.h"
 
 #include <rocksdb/metadata.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <atomic>
@@ -17,6 +16,7 @@
 #include "node/chunks/pack_writer.h"
 #include "node/chunks/saved_ledgers.h"
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/service/quotas.h"
 #include "node/store/damaged_files.h"
 #include "node/store/format.h"
@@ -63,8 +63,8 @@ std::set<PackId> ShortPacks(const ChunkIndex& index, const PackStore& packs) {
     if (gone ? packs.has_remote() : here->second >= pack.bytes) continue;
     found.insert(pack.id);
     if (pack.wasteful) continue;  // it was being deleted, or its damage is known
-    spdlog::error("file_damaged error=\"pack {} {}\"", PackPath(pack.id),
-                  gone ? "is missing" : "has a wrong size");
+    LogError("file_damaged error=\"pack {} {}\"", PackPath(pack.id),
+             gone ? "is missing" : "has a wrong size");
   }
   return found;
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/chunks/bucket_packs.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/msg.h"
 
@@ -234,8 +233,7 @@ void BucketPacks::Work() {
     write_fault_ = stepped.status();
     if (const Status fault = Fault(); fault.ok() == told_fault_) {
       told_fault_ = !fault.ok();
-      fault.ok() ? spdlog::info("bucket_back")
-                 : spdlog::error("bucket_away error=\"{}\"", fault.ToString());
+      fault.ok() ? LogInfo("bucket_back") : LogError("bucket_away error=\"{}\"", fault.ToString());
     }
     // Asking whether the bucket is back costs little. Sending a pack again and again costs much.
     pause_ms = away_.ok() && !stepped.ok() ? std::min(2 * pause_ms, options_.check_ms) : 0;
@@ -310,7 +308,7 @@ Status BucketPacks::Erase(const std::string& key) {
   for (const ObjectInfo& version : versions) {
     Status deleted = bucket_->Delete(version.name);
     if (deleted.code() == Code::kDenied) {
-      spdlog::warn("pack_not_erased error=\"{}\"", deleted.message());
+      LogWarning("pack_not_erased error=\"{}\"", deleted.message());
       deleted = bucket_->Delete({version.name.key});  // a locked version can only be hidden
     }
     RETURN_IF_ERROR(deleted);
@@ -329,7 +327,7 @@ Status BucketPacks::Upload(const PackId& pack) {
   if (bytes.status().code() == Code::kUnavailable) return bytes.status();
   if (!bytes.ok() && bytes.status().code() != Code::kNotFound) {
     // The scrub finds this damage, and then the pack is written anew.
-    spdlog::error("pack_not_sent error=\"{}\"", bytes.status().ToString());
+    LogError("pack_not_sent error=\"{}\"", bytes.status().ToString());
     unreadable_.insert(pack);
     return {};
   }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/chunks/chunk_checks.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <optional>
 
 #include "node/chunks/local_packs.h"
 #include "node/chunks/pack_format.h"
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/store/format.h"
 
 namespace kembar {
@@ -152,7 +151,7 @@ Status ChunkChecks::SetAside(const ChunkId& chunk, PackRead how, std::string* co
   RETURN_IF_ERROR(index_->Save());
   if (before.ok() && !*before) ++aside_;
   ++failed_checks_;
-  spdlog::warn("log {}: {}; it is fetched again", chunk.log, status.message());
+  LogWarning("log {}: {}; it is fetched again", chunk.log, status.message());
   on_damage_(chunk.log, chunk.digest);
   return status;
 }
@@ -211,8 +210,7 @@ Result<uint64_t> ChunkChecks::CheckPiece(const IndexedPack& pack, uint64_t at) {
   const auto kept = index_->KeepLog(pack.id.log);
   if (index_->MarkWasteful(pack.id)) {
     ++failed_checks_;
-    spdlog::error("file_damaged error=\"pack {} is altered; it is written anew\"",
-                  PackPath(pack.id));
+    LogError("file_damaged error=\"pack {} is altered; it is written anew\"", PackPath(pack.id));
   }
   return pack.bytes;
 }

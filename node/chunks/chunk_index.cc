@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/chunks/chunk_index.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/store/format.h"
 
 namespace kembar {
@@ -79,7 +78,7 @@ std::string WaitsFromNow() { return keys::WithNumber({}, static_cast<uint64_t>(W
 ChunkIndex::~ChunkIndex() {
   if (!failure().ok()) return;
   const Status saved = Save();
-  if (!saved.ok()) spdlog::error("chunk_index_not_saved error=\"{}\"", saved.ToString());
+  if (!saved.ok()) LogError("chunk_index_not_saved error=\"{}\"", saved.ToString());
 }
 
 // ---- Loading -----------------------------------------------------------------------------------

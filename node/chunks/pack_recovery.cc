@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/chunks/pack_recovery.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <set>
 #include <vector>
 
 #include "node/chunks/local_packs.h"
+#include "node/service/log.h"
 
 namespace kembar {
 namespace {
@@ -117,7 +116,7 @@ Status PackRecovery::Run(const std::function<bool()>& go_on) {
     const PackId pack = unread_.begin()->first;
     const size_t left = unread_.size();
     lock.Unlock();
-    if (!std::exchange(has_read, true)) spdlog::warn("packs_are_read_for_the_index packs={}", left);
+    if (!std::exchange(has_read, true)) LogWarning("packs_are_read_for_the_index packs={}", left);
     RETURN_IF_ERROR(index_->AllowPacks());
     RETURN_IF_ERROR(ReadPieceOf(pack));
   }

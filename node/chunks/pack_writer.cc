@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/chunks/pack_writer.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "node/chunks/pack_format.h"
 #include "node/service/clock.h"
+#include "node/service/log.h"
 
 namespace kembar {
 namespace {
@@ -78,7 +77,7 @@ Status PackWriter::WriteGroup(const std::string& log, const std::vector<Job*>& j
   Status appended = Append(log, jobs, open);
   if (appended.code() == Code::kCorrupt && open->number != 0) {
     // What is left of this pack is checked when it is written anew.
-    spdlog::error("file_damaged error=\"{}\"", appended.message());
+    LogError("file_damaged error=\"{}\"", appended.message());
     index_->MarkWasteful({log, open->number});
     RETURN_IF_ERROR(SealOpen(log, open));
     appended = Append(log, jobs, open);
@@ -87,7 +86,7 @@ Status PackWriter::WriteGroup(const std::string& log, const std::vector<Job*>& j
   if (open->bytes < pack_bytes_) return index_->SaveIfMany();
   // The chunks are stored. If the pack cannot be sealed now, the next write tries again.
   const Status sealed = SealOpen(log, open);
-  if (!sealed.ok()) spdlog::warn("pack_not_sealed log={} error=\"{}\"", log, sealed.ToString());
+  if (!sealed.ok()) LogWarning("pack_not_sealed log={} error=\"{}\"", log, sealed.ToString());
   return index_->failure();
 }
 

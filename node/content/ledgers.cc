@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/content/ledgers.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "replicator/schema/limits.h"
 
@@ -23,7 +22,7 @@ Status Ledgers::Start() {
   for (const std::string& log : engine_->Logs()) {
     Result<LedgerStep> loaded = blobs_->LoadLedger(log);
     if (loaded.status().code() == Code::kCorrupt) {
-      spdlog::error("ledger_unreadable log={} error=\"{}\"", log, loaded.status().ToString());
+      LogError("ledger_unreadable log={} error=\"{}\"", log, loaded.status().ToString());
       loaded = LedgerStep();  // the log is read again from its beginning
     }
     ASSIGN_OR_RETURN(const LedgerStep saved, std::move(loaded));
@@ -59,7 +58,7 @@ void Ledgers::CollectUnnamed() {
     if (blobs_->doubtful() || applied(log).index != engine_->CommitIndex(log)) continue;
     if (FirstUnreadable(log) != 0) continue;  // that record may name chunks
     const Status done = blobs_->CollectUnnamed(log, WallUs());
-    if (!done.ok()) spdlog::error("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
+    if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
 }
 
@@ -131,8 +130,8 @@ Status Ledgers::Take(const std::string& log, const LedgerStep& step) {
     // One line is enough for a whole gap.
     if (document.chunks != std::vector{kUnreadableRecord}) continue;
     if (std::exchange(told, document.index + 1) == document.index) continue;
-    spdlog::error("document_unreadable log={} index={} hint=\"see kembarctl verify\"", log,
-                  document.index);
+    LogError("document_unreadable log={} index={} hint=\"see kembarctl verify\"", log,
+             document.index);
   }
   MutexLock lock(&mutex_);
   uint64_t saved_to = logs_[log].saved_to;
@@ -173,7 +172,7 @@ void Ledgers::OnDamage(const std::string& log, const Digest& digest) {
   const Result<std::vector<uint64_t>> documents = blobs_->DocumentsWith(log, digest);
   if (documents.ok()) return own->second.ledger.Lost(digest, *documents);
   // The ledger can't be trusted now, so the log is read again from its beginning.
-  spdlog::error("ledger_unreadable log={} error=\"{}\"", log, documents.status().ToString());
+  LogError("ledger_unreadable log={} error=\"{}\"", log, documents.status().ToString());
   own->second.ledger.Apply({.cut = true}, {});
 }
 

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/content/runner.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 #include <deque>
 #include <memory>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/base/bytes.h"
 
 namespace kembar {
@@ -39,7 +38,7 @@ void BlobRunner::Start() {
 void BlobRunner::TendStore() {
   const Status tended = blobs_->Tend();
   if (!tended.ok() && std::exchange(untended_, tended.ToString()) != tended.ToString()) {
-    spdlog::error("packs_not_tended error=\"{}\"", untended_);
+    LogError("packs_not_tended error=\"{}\"", untended_);
   }
 }
 
@@ -48,7 +47,7 @@ void BlobRunner::CheckStore() {
   const Status checked =
       blobs_->doubtful() ? blobs_->EndDoubts([this] { return !stopping_; }) : Status();
   if (checked.code() == Code::kCancelled) return;
-  if (!checked.ok()) spdlog::error("chunks_unverified error=\"{}\"", checked.ToString());
+  if (!checked.ok()) LogError("chunks_unverified error=\"{}\"", checked.ToString());
   const milliseconds pause(checked.ok() ? options_.refresh_ms : options_.recheck_ms);
   checker_.After(pause, [this] { CheckStore(); });
 }
@@ -106,7 +105,7 @@ void BlobRunner::Do(blob::Look& action) {
     }
     const auto missing = blobs_->Missing(look.log, look.digests);
     if (!missing.ok()) {
-      spdlog::error("chunks_unreadable error=\"{}\"", missing.status().ToString());
+      LogError("chunks_unreadable error=\"{}\"", missing.status().ToString());
       return Post(std::move(looked));
     }
     looked.missing = *missing;
@@ -135,7 +134,7 @@ void BlobRunner::Do(blob::Load& action) {
       loaded.chunk = std::make_shared<const std::string>(*std::move(chunk));
     } else if (chunk.status().code() != Code::kNotFound &&
                chunk.status().code() != Code::kCorrupt) {
-      spdlog::error("chunk_unreadable error=\"{}\"", chunk.status().ToString());
+      LogError("chunk_unreadable error=\"{}\"", chunk.status().ToString());
     }
     Post(std::move(loaded));
   });
@@ -161,7 +160,7 @@ void BlobRunner::SaveWaiting(const std::string& log) {
   chunks.reserve(saves.size());
   for (const blob::Save& save : saves) chunks.push_back({save.id.digest, *save.chunk});
   const Status saved = blobs_->PutHashed(log, chunks);
-  if (!saved.ok()) spdlog::warn("chunk_not_saved log={} error=\"{}\"", log, saved.ToString());
+  if (!saved.ok()) LogWarning("chunk_not_saved log={} error=\"{}\"", log, saved.ToString());
   for (const blob::Save& save : saves) Post(blob::Saved{save.id, saved});
   lock.Lock();
   if (waiting.empty()) {

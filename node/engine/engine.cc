@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/engine/engine.h"
 
-#include <spdlog/spdlog.h>
-
 #include <future>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "replicator/base/check.h"
 #include "replicator/base/utf8.h"
@@ -339,7 +338,7 @@ void Engine::PeerMessage(const std::string& peer, const std::string& log, Messag
       if (Status status = Join(log, peer, now); !status.ok()) {
         return ReportRefusal(Refused::kLog, peer, "log " + log + ": " + status.ToString());
       }
-      spdlog::info("log_joined log={} peer={}", log, peer);
+      LogInfo("log_joined log={} peer={}", log, peer);
     }
     // The primary sends again what is not acknowledged.
     const auto* const entries = std::get_if<Entries>(&message);

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/engine/engine_disk.h"
 
-#include <spdlog/spdlog.h>
-
 #include <chrono>
 #include <set>
 #include <string_view>
 
+#include "node/service/log.h"
 #include "replicator/core/damage.h"
 
 namespace kembar {
@@ -83,7 +82,7 @@ void GroupWriter::WriteNext() {
     const MutexLock lock(&mutex_);
     if (!error_.empty()) break;
     error_ = result.status.ToString();
-    spdlog::critical("store_closed code={} error=\"{}\"", CodeName(result.status.code()), error_);
+    LogCritical("store_closed code={} error=\"{}\"", CodeName(result.status.code()), error_);
   }
   done_(std::move(results));
   worker_.Run([this] { WriteNext(); });
@@ -102,8 +101,8 @@ Status GroupWriter::WriteGroup(const std::vector<LogWrite>& group) {
   for (const LogWrite& write : group) {
     // This line is evidence that a dishonest primary cannot erase, whatever records it sends.
     if (status.ok() && write.truncate) {
-      spdlog::warn("records_quarantined log={} from={} why=\"{}\"", write.log,
-                   write.truncate->after + 1, write.truncate->origin);
+      LogWarning("records_quarantined log={} from={} why=\"{}\"", write.log,
+                 write.truncate->after + 1, write.truncate->origin);
     }
     // A gap may be mended, so its readers must ask the store.
     const bool has_records = write.batch != nullptr && write.batch->lost_edge.empty();

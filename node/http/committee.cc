@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/http/committee.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
@@ -93,7 +92,7 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
     return LoginForm(request, 403, Words("The name or the password is wrong."));
   }
   attempts_.Succeed(who, request.address);
-  spdlog::info("page_login log={} account={} from={}", log, name, request.address);
+  LogInfo("page_login log={} account={} from={}", log, name, request.address);
   const std::string secret =
       sessions_.Open({log, name, Sha256({EncodeAccount(*account)})}, MonoMs());
   return BackToPage(request, cookie_ + "=" + secret + kCookieRules);

@@ -8,7 +8,6 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <array>
@@ -17,6 +16,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/config_file.h"
+#include "node/service/log.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
 
@@ -175,7 +175,7 @@ Status CheckPageCertificate(const PageConfig& config) {
 
 void HttpsServer::Serve(const PageConfig& config) {
   const Status started = Start(config);
-  if (!started.ok()) spdlog::error("page_fault error=\"{}\"", started.ToString());
+  if (!started.ok()) LogError("page_fault error=\"{}\"", started.ToString());
   const MutexLock lock(&mutex_);
   fault_ = started.message();
 }
@@ -208,7 +208,7 @@ Status HttpsServer::Start(const PageConfig& config) {
       MHD_OPTION_END);
   if (daemon_ == nullptr)
     return {Code::kIo, Msg("HTTPS does not start with {}", {config.certificate})};
-  spdlog::info("page_listens address=https://{}/", socket.address());
+  LogInfo("page_listens address=https://{}/", socket.address());
   const MutexLock lock(&mutex_);
   ends_us_ = keys.ends_us;
   return {};

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/http/pages.h"
 
-#include <spdlog/spdlog.h>
-
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "node/service/log.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
@@ -81,7 +80,7 @@ Words FailureWords(const Status& failure) {
     case Code::kTimeout:
       return Words("The packages are being read. Load this page again in a moment.");
     default:
-      spdlog::warn("page_failed error=\"{}\"", PlainLine(failure.ToString()));
+      LogWarning("page_failed error=\"{}\"", PlainLine(failure.ToString()));
       return Words("This cannot be read now. Tell the IT staff of the LPSE.");
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/migrate/steps.h"
 
-#include <spdlog/spdlog.h>
+#include "node/service/log.h"
 
 namespace kembar::migrate {
 namespace {
@@ -30,7 +30,7 @@ Status TakeSteps(RocksDatabase* db, Family family, const std::string& key,
     ASSIGN_OR_RETURN(const auto format, db->Get(family, key));
     const FormatStep* const step = NextStep(steps, format.value_or(""));
     if (step == nullptr) return {};
-    spdlog::info("migrating dir=\"{}\" from={} to={}", db->dir(), step->from, step->from + 1);
+    LogInfo("migrating dir=\"{}\" from={} to={}", db->dir(), step->from, step->from + 1);
     RETURN_IF_ERROR(store(UnderWay(*step)));
     RETURN_IF_ERROR(step->run(db).Prepend(Msg("migrate from format {}", {step->from})));
     RETURN_IF_ERROR(store(std::to_string(step->from + 1)));

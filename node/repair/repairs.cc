@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/repair/repairs.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 #include <iomanip>
 #include <sstream>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/store/rescue.h"
 #include "node/store/small_file.h"
 #include "replicator/base/msg.h"
@@ -64,7 +63,7 @@ void Repairs::Load() {
   const bool was_written =
       LoadSmallFile(options_.dir + kScrubFile).status().code() != Code::kNotFound;
   if (text.status().code() == Code::kCorrupt || (!text.ok() && was_written)) {
-    spdlog::error("file_damaged error=\"{}\"", text.status().ToString());
+    LogError("file_damaged error=\"{}\"", text.status().ToString());
     must_survey_ = true;
     count = 1;
   }
@@ -87,7 +86,7 @@ void Repairs::CheckOwnFile() {
     DropFromCache(options_.dir + kDamageFile);
     const Result<std::string> text = LoadSmallFile(options_.dir + kDamageFile);
     if (text.ok() || saved_.empty()) return;
-    spdlog::error("file_damaged error=\"{}\"", text.status().ToString());
+    LogError("file_damaged error=\"{}\"", text.status().ToString());
     saved_.clear();
     ++count_;
   });
@@ -128,7 +127,7 @@ void Repairs::Note(const Status& status) {
   if (status.ok() || stopping_ || std::exchange(failed_, status.ToString()) == status.ToString()) {
     return;
   }
-  spdlog::error("repair_failed error=\"{}\"", failed_);
+  LogError("repair_failed error=\"{}\"", failed_);
 }
 
 // ---- Finding -----------------------------------------------------------------------------------
@@ -310,7 +309,7 @@ void Repairs::OnAnswer(const std::string& peer, const std::string& name, const M
     const uint64_t first = write->batch->first_index, last = write->batch->last_index();
     const Status mended = store_->Mend(*write);
     if (mended.ok()) {
-      spdlog::warn("records_mended log={} first={} last={} peer={}", name, first, last, peer);
+      LogWarning("records_mended log={} first={} last={} peer={}", name, first, last, peer);
     }
     Note(mended);
     Note(log.mender.Check(first, last).status());
@@ -422,8 +421,8 @@ void Repairs::Publish() {
   const MutexLock lock(&mutex_);
   for (const auto& [name, now] : shown) {
     if (shown_.contains(name)) continue;
-    spdlog::error("data_damaged log={} records={} documents={}", name, now.report.records,
-                  now.report.documents);
+    LogError("data_damaged log={} records={} documents={}", name, now.report.records,
+             now.report.documents);
   }
   shown_ = std::move(shown);
 }

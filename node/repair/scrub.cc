@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/repair/scrub.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 #include <sstream>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/store/rescue.h"
 #include "node/store/small_file.h"
 
@@ -33,7 +32,7 @@ uint64_t ScrubRate(uint64_t bytes, int64_t every_s, int64_t age_s) {
 void Scrub::Start() {
   const Result<std::string> text = LoadSmallFile(options_.dir + kScrubFile);
   if (text.status().code() == Code::kCorrupt) {
-    spdlog::error("file_damaged error=\"{}\"", text.status().ToString());
+    LogError("file_damaged error=\"{}\"", text.status().ToString());
   }
   std::istringstream in(text.ok() ? *text : "");
   int64_t scrubbed_us = 0;
@@ -65,7 +64,7 @@ void Scrub::Save() {
   text << scrubbed_us_ << ' ' << begun_us_ << ' ' << part_ << ' ' << index_ << " x" << ToHex(place_)
        << '\n';
   const Status saved = SaveSmallFile(options_.dir + kScrubFile, text.str());
-  if (!saved.ok()) spdlog::warn("scrub_not_saved error=\"{}\"", saved.ToString());
+  if (!saved.ok()) LogWarning("scrub_not_saved error=\"{}\"", saved.ToString());
   save_at_ms_ = MonoMs() + kScrubSaveMs;
 }
 
@@ -89,13 +88,13 @@ void Scrub::Turn() {
   const Status stepped = Step();
   if (stepped.code() == Code::kCancelled) return;
   if (!stepped.ok() && std::exchange(failed_, stepped.ToString()) != stepped.ToString()) {
-    spdlog::error("scrub_failed error=\"{}\"", failed_);  // if it lasts, the scrub is overdue
+    LogError("scrub_failed error=\"{}\"", failed_);  // if it lasts, the scrub is overdue
   }
   if (stepped.ok() && place_.empty() && ++part_ == kParts) {
     scrubbed_us_ = std::exchange(begun_us_, 0);
     part_ = kLogFiles;
     repairs_->CheckOwnFile();
-    spdlog::debug("scrub_done bytes={} seconds={}", bytes_, (WallUs() - scrubbed_us_) / 1'000'000);
+    LogDebug("scrub_done bytes={} seconds={}", bytes_, (WallUs() - scrubbed_us_) / 1'000'000);
     Save();
   }
   if (MonoMs() >= save_at_ms_) Save();

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/repair/spot_checks.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 #include <random>
 
+#include "node/service/log.h"
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/msg.h"
@@ -129,8 +128,8 @@ void SpotChecks::Judge(const std::string& peer, const std::string& log, const Sp
       Msg("it cannot show record {}{}, although it had acknowledged it",
           {asked.question.index, asked.question.chunk.empty() ? Msg() : Msg(" or a document")})
           .English();
-  spdlog::error("spot_check_failed log={} peer={} index={} chunk={}", log, peer,
-                asked.question.index, ToHex(asked.question.chunk));
+  LogError("spot_check_failed log={} peer={} index={} chunk={}", log, peer, asked.question.index,
+           ToHex(asked.question.chunk));
 }
 
 void SpotChecks::AddTroubles(std::map<std::string, ReplicaStatus>* logs) const {

@@ -4,7 +4,6 @@
 #include <absl/strings/ascii.h>
 #include <grpc/grpc_security_constants.h>
 #include <grpcpp/grpcpp.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <array>
@@ -12,6 +11,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/config_file.h"
+#include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/config_text.h"
@@ -254,11 +254,11 @@ void Access::LookAgain() {
   const Status before = std::exchange(trouble_, rules.status());
   if (rules.ok()) {
     rules_ = *std::move(rules);
-    spdlog::info("access_read file=\"{}\"", file_);
+    LogInfo("access_read file=\"{}\"", file_);
     if (!rules_.mistake().ok())
-      spdlog::error("access_mistaken error=\"{}\"", rules_.mistake().ToString());
+      LogError("access_mistaken error=\"{}\"", rules_.mistake().ToString());
   } else if (trouble_.message() != before.message()) {
-    spdlog::error("access_unchanged error=\"{}\"", trouble_.ToString());
+    LogError("access_unchanged error=\"{}\"", trouble_.ToString());
   }
 }
 
@@ -299,8 +299,7 @@ grpc::Status Access::Process(const InputMetadata& metadata, grpc::AuthContext* c
   const Result<Right> right = RightFor(method);
   const Verdict verdict = right.ok() ? Judge(*caller, {.right = *right}) : Verdict();
   if (verdict.allowed && *right == Right::kAdminister) {
-    spdlog::info("order caller={} method={} letter=\"{}\"", caller->ToString(), method,
-                 verdict.letter);
+    LogInfo("order caller={} method={} letter=\"{}\"", caller->ToString(), method, verdict.letter);
   }
   if (verdict.allowed) return grpc::Status::OK;
   const std::string needed(right.ok() ? RightName(*right) : "none");

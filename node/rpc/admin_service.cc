@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The service Admin (admin.proto): status, failover, quarantine and the other calls of an operator.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <chrono>
@@ -14,6 +13,7 @@
 #include "node/rpc/lost_records.h"
 #include "node/rpc/own_people.h"
 #include "node/rpc/services.h"
+#include "node/service/log.h"
 #include "node/service/mutex.h"
 #include "node/service/random.h"
 #include "node/signing/notary.h"
@@ -333,13 +333,13 @@ class AdminService final : public v1::Admin::Service {
       }
       const kembar::RemoveLog order{.records = request->records(),
                                     .root = DigestFromBytes(request->root())};
-      spdlog::warn("log_leaves log={} records={} by=\"{}\"", log, order.records,
-                   gate_.Actor(*call, call->peer()));
+      LogWarning("log_leaves log={} records={} by=\"{}\"", log, order.records,
+                 gate_.Actor(*call, call->peer()));
       RETURN_IF_ERROR(
           AwaitReply(*call, [&](auto done) { engine_->Remove(log, order, done); }).status());
       const kembar::Status forgotten =
           parts_.notary ? parts_.notary->Forget(log) : kembar::Status();
-      if (!forgotten.ok()) spdlog::error("checkpoints_left error=\"{}\"", forgotten.ToString());
+      if (!forgotten.ok()) LogError("checkpoints_left error=\"{}\"", forgotten.ToString());
       const MutexLock lock(&mutex_);
       approvals_.erase(log);
       return kembar::Status();
@@ -416,7 +416,7 @@ class AdminService final : public v1::Admin::Service {
   // The order itself has succeeded. If this fails, an alarm stays, and can be acknowledged.
   void SettleSignatures(const std::string& log) const {
     const kembar::Status settled = parts_.notary ? parts_.notary->Settle(log) : kembar::Status();
-    if (!settled.ok()) spdlog::error("signatures_unsettled error=\"{}\"", settled.ToString());
+    if (!settled.ok()) LogError("signatures_unsettled error=\"{}\"", settled.ToString());
   }
 
   // Returns the person who has agreed that the caller destroys data. Without TLS none is needed.

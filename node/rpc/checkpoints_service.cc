@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The service Checkpoints (checkpoint.proto): signed notes, public keys, and the alarms about them.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <utility>
@@ -8,6 +7,7 @@
 #include "kembar/v1/checkpoint.grpc.pb.h"
 #include "node/rpc/own_people.h"
 #include "node/rpc/services.h"
+#include "node/service/log.h"
 #include "node/signing/notary.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
@@ -51,8 +51,8 @@ class CheckpointsService final : public v1::Checkpoints::Service {
       std::string reason = ReadableText(request->reason().substr(0, kNameBytesMax));
       std::ranges::replace_if(
           reason, [](unsigned char c) { return c < ' ' || c == '"'; }, ' ');
-      spdlog::warn("alarm_acknowledged log={} key={} by=\"{}\" reason=\"{}\"", log, request->key(),
-                   gate_.Actor(*call, call->peer()), reason);
+      LogWarning("alarm_acknowledged log={} key={} by=\"{}\" reason=\"{}\"", log, request->key(),
+                 gate_.Actor(*call, call->peer()), reason);
       return Status();
     });
   }

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/rpc/link_stream.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
+#include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
@@ -184,7 +183,7 @@ void LinkStream::Send(const std::string& log, LinkPayload payload) {
   }
   if (added) return WriteSoon();
   if (entries && !std::exchange(told_full_, true)) {
-    spdlog::warn("link_queue_full peer={} waiting_bytes={} entries=dropped", peer_, waiting_bytes);
+    LogWarning("link_queue_full peer={} waiting_bytes={} entries=dropped", peer_, waiting_bytes);
   }
 }
 

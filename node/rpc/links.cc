@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/rpc/links.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -10,6 +8,7 @@
 #include "node/rpc/link_stream.h"
 #include "node/service/clock.h"
 #include "node/service/data_mount.h"
+#include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
@@ -142,10 +141,10 @@ void Links::OnEnd(const Stream& stream, const Status& why) {
   if (peer.link == stream) {
     SetLink(name, nullptr);
     if (stream->AgeMs() >= kSettledMs) peer.backoff_ms = kBackoffMinMs;
-    if (!stopping_) spdlog::warn("link_down peer={} why=\"{}\"", name, why.message());
+    if (!stopping_) LogWarning("link_down peer={} why=\"{}\"", name, why.message());
   } else if (!stream->was_link() && !peer.link && NoteFailure(name, why) &&
              std::exchange(peer.told, why.message()) != why.message()) {
-    spdlog::warn("link_failed peer=\"{}\" why=\"{}\"", name, peer.told);
+    LogWarning("link_failed peer=\"{}\" why=\"{}\"", name, peer.told);
   }
   if (peer.link || peer.dialling) return;
   ScheduleDial(&peer, std::uniform_int_distribution(peer.backoff_ms / 2, peer.backoff_ms)(random_));
@@ -200,8 +199,8 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   if (!saved.ok()) return {Code::kUnavailable, saved.Told()};
   const PeerIdentity before = std::exchange(peer.identity, now);
   if (now.uuid != before.uuid && !before.uuid.empty()) {
-    spdlog::warn("link_identity_changed peer={} was={} now={} made={}", name, before.uuid, now.uuid,
-                 FormatTime(now.created_us));
+    LogWarning("link_identity_changed peer={} was={} now={} made={}", name, before.uuid, now.uuid,
+               FormatTime(now.created_us));
   }
 
   peer.release = release;
@@ -215,8 +214,8 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   RenewEndpoint(&peer, hello);
   stream->BecomeLink(hello, peer.endpoint);
   SetLink(name, stream);
-  spdlog::info("link_up peer={} dialled_by={} identity={} version={}", name,
-               stream->dialled() ? options_.node : name, now.uuid, hello.program_version());
+  LogInfo("link_up peer={} dialled_by={} identity={} version={}", name,
+          stream->dialled() ? options_.node : name, now.uuid, hello.program_version());
   return {};
 }
 

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/service/refusals.h"
 
-#include <spdlog/spdlog.h>
-
 #include <array>
 #include <set>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/service/mutex.h"
 
 namespace kembar {
@@ -42,7 +41,7 @@ void ReportRefusal(Refused what, std::string_view caller, std::string_view why) 
   if (kind.logged.size() >= kCallersMax && !kind.logged.contains(who)) return;
   std::set<std::string>& lines = kind.logged[who];
   if (lines.size() >= kLinesMax || !lines.emplace(why).second) return;
-  spdlog::warn("{}_refused caller={} why=\"{}\"", kNames[static_cast<size_t>(what)], who, why);
+  LogWarning("{}_refused caller={} why=\"{}\"", kNames[static_cast<size_t>(what)], who, why);
 }
 
 std::map<std::string, uint64_t> CountRefusals() {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/signing/checkpoint_files.h"
 
-#include <spdlog/spdlog.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include <utility>
 
 #include "node/service/files.h"
+#include "node/service/log.h"
 #include "node/service/random.h"
 #include "replicator/checkpoints/kept_notes.h"
 
@@ -30,7 +30,7 @@ std::string KeyLinesOf(const std::vector<NoteKey>& keys) {
 std::vector<NoteKey> StoredKeys(const std::string& lines) {
   Result<std::vector<NoteKey>> keys = ParseNoteKeys(lines);
   if (keys.ok()) return *std::move(keys);
-  spdlog::error("checkpoint_keys_unreadable error=\"{}\"", keys.status().ToString());
+  LogError("checkpoint_keys_unreadable error=\"{}\"", keys.status().ToString());
   return {};
 }
 
@@ -43,7 +43,7 @@ std::string NoteLinesOf(const std::vector<CheckpointNote>& notes) {
 void AddStoredNote(std::string_view text, std::vector<CheckpointNote>* notes) {
   Result<CheckpointNote> note = ParseCheckpointNote(text);
   if (note.ok()) return notes->push_back(*std::move(note));
-  spdlog::error("checkpoint_unreadable error=\"{}\"", note.status().ToString());
+  LogError("checkpoint_unreadable error=\"{}\"", note.status().ToString());
 }
 
 SiteKeys KeysOfSeeds(const std::string& name, const std::string& signing,
@@ -65,7 +65,7 @@ CheckpointFiles::CheckpointFiles(const std::string& data_dir)
 Status CheckpointFiles::Load() {
   RETURN_IF_ERROR(DeleteUnfinishedFiles(dir_));
   ASSIGN_OR_RETURN(const size_t damaged, state_.Load());
-  if (damaged > 0) spdlog::warn("checkpoint_lines_skipped dir=\"{}\" lines={}", dir_, damaged);
+  if (damaged > 0) LogWarning("checkpoint_lines_skipped dir=\"{}\" lines={}", dir_, damaged);
   return {};
 }
 
@@ -100,8 +100,8 @@ std::optional<SiteKeys> CheckpointFiles::LoadKeys(const std::string& name) {
   if (damaged.ok() && *damaged == 0 && lines.empty()) return std::nullopt;
   if (lines["signing"].size() != kEd25519KeyBytes ||
       lines["cosigning"].size() != kEd25519KeyBytes || lines["name"].empty()) {
-    spdlog::error("signing_keys_lost file=\"{}{}\" error=\"{}\"", dir_, kPrivateKeysFile,
-                  damaged.ok() ? "it is damaged" : damaged.status().ToString());
+    LogError("signing_keys_lost file=\"{}{}\" error=\"{}\"", dir_, kPrivateKeysFile,
+             damaged.ok() ? "it is damaged" : damaged.status().ToString());
     return std::nullopt;
   }
   SiteKeys keys = KeysOfSeeds(lines["name"], lines["signing"], lines["cosigning"], OwnPublicKeys());
@@ -120,8 +120,8 @@ Result<SiteKeys> CheckpointFiles::MakeKeys(const std::string& name) {
                                      SealedLine("name", name) + SealedLine("signing", signing) +
                                          SealedLine("cosigning", cosigning)));
   state_.Set(kOwnKeysName, KeyLinesOf(keys.all));
-  spdlog::info("signing_keys_made signing={} cosigning={}", FormatNoteKey(keys.signing.key()),
-               FormatNoteKey(keys.cosigning.key()));
+  LogInfo("signing_keys_made signing={} cosigning={}", FormatNoteKey(keys.signing.key()),
+          FormatNoteKey(keys.cosigning.key()));
   return keys;
 }
 
@@ -148,7 +148,7 @@ LogSigner CheckpointFiles::SignerOf(const std::string& log) const {
   const std::string bytes = state_.Get(kStateNames + log);
   Result<SigningState> state = bytes.empty() ? SigningState() : DecodeSigningState(bytes);
   if (!state.ok()) {
-    spdlog::error("checkpoint_state_lost log={} error=\"{}\"", log, state.status().ToString());
+    LogError("checkpoint_state_lost log={} error=\"{}\"", log, state.status().ToString());
     state = SigningState();
   }
   return {*std::move(state), StoredKeys(state_.Get(kKeysNames + log))};

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/signing/notary.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/checkpoints/kept_notes.h"
 
 namespace kembar {
@@ -37,7 +36,7 @@ Result<CheckpointNote> NoteIfItFits(const std::optional<CheckpointNote>& note,
 void Notary::Fault::Set(const std::string& what, const Status& status) {
   if (why.empty() && !status.ok()) {
     since_ms = MonoMs();
-    spdlog::error("signing_fails of={} error=\"{}\"", what, status.ToString());
+    LogError("signing_fails of={} error=\"{}\"", what, status.ToString());
   }
   why = status.message();
 }
@@ -48,11 +47,11 @@ void Notary::Start() {
   if (loaded.ok()) {
     keys_ = files_.LoadKeys(SiteKeyName(options_.institution, options_.node));
   } else {  // keys must not go on without the memory of their last signatures
-    spdlog::error("checkpoint_state_lost error=\"{}\"", loaded.ToString());
+    LogError("checkpoint_state_lost error=\"{}\"", loaded.ToString());
   }
   const Status inherited =
       options_.rebuilt_from.empty() ? Status() : files_.Inherit(options_.rebuilt_from);
-  if (!inherited.ok()) spdlog::error("checkpoints_left error=\"{}\"", inherited.ToString());
+  if (!inherited.ok()) LogError("checkpoints_left error=\"{}\"", inherited.ToString());
   for (const std::string& log : files_.Logs()) {
     Put(log, {});
     age_ms_[log] = MonoMs() + kNotesAgeAfterMs;
@@ -171,8 +170,8 @@ void Notary::Look(const std::string& log, const SignerWorld& world, Outbox* outb
   SignerEffects effects = signer.Look(*held, world);
   if (signer.state().evidence.size() > evidence) {
     const Contradiction& found = signer.state().evidence.back();
-    spdlog::critical("two_histories log={} primary={} first={} second={}", log, found.primary,
-                     found.first.checkpoint.size, found.second.checkpoint.size);
+    LogCritical("two_histories log={} primary={} first={} second={}", log, found.primary,
+                found.first.checkpoint.size, found.second.checkpoint.size);
   }
   PrimariesSeen* const seen = signer.primaries();
   if (!orders.empty()) {
@@ -181,8 +180,8 @@ void Notary::Look(const std::string& log, const SignerWorld& world, Outbox* outb
   const size_t unordered = seen->unordered.size();
   const Status judged = JudgePrimaries(held->status, PrimaryFactsOf(log), world.now.wall_us, seen);
   if (seen->unordered.size() > unordered) {
-    spdlog::warn("primary_changed_without_order log={} primary={} epoch={}", log,
-                 seen->unordered.back().primary, EpochText(seen->unordered.back().epoch));
+    LogWarning("primary_changed_without_order log={} primary={} epoch={}", log,
+               seen->unordered.back().primary, EpochText(seen->unordered.back().epoch));
   }
   for (const CheckpointNote& note : effects.cosigned) {
     files_.Keep(log, note);
@@ -204,7 +203,7 @@ void Notary::AgeNotes(int64_t now_ms) {
       age_ms_.erase(one);
       continue;
     }
-    spdlog::error("checkpoints_not_moved log={} error=\"{}\"", one->first, moved.ToString());
+    LogError("checkpoints_not_moved log={} error=\"{}\"", one->first, moved.ToString());
     one->second = now_ms + kNotesAgeAfterMs;
   }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // index_build.cc — the methods of RocksStore that open the index, and fill it from the log.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <deque>
 #include <utility>
 #include <vector>
 
+#include "node/service/log.h"
 #include "node/store/index.h"
 #include "node/store/log_scan.h"
 #include "node/store/rescue.h"
@@ -100,7 +100,7 @@ Status RocksStore::BringIndexUp(const std::string& log) {
     ASSIGN_OR_RETURN(more, IndexMore(log, &applied));
     if (more && applied.last_index < reported + kRecordsBetweenReports) continue;
     reported = applied.last_index;
-    spdlog::info("index_rebuild log={} records={} of={}", log, reported, end.last_index);
+    LogInfo("index_rebuild log={} records={} of={}", log, reported, end.last_index);
   }
   return {};
 }
@@ -152,7 +152,7 @@ Status RocksStore::RebuildIndex(const std::function<bool()>& go_on) {
   format.Put(db.family(Family::kPositions), keys::NodeKey("format"), kIndexFormat);
   RETURN_IF_ERROR(index_->Change(&format));
   index_->Regain(losses);
-  spdlog::warn("index_rebuilt dir=\"{}\"", db.dir());
+  LogWarning("index_rebuilt dir=\"{}\"", db.dir());
   return index_->whole() ? index_files_->Surveyed() : Status();
 }
 

@@ -2,13 +2,13 @@
 #include "node/store/rescue.h"
 
 #include <rocksdb/table_properties.h>
-#include <spdlog/spdlog.h>
 
 #include <filesystem>
 #include <sstream>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/store/small_file.h"
 
 namespace kembar {
@@ -73,7 +73,7 @@ Result<std::unique_ptr<RocksDatabase>> Rescue::Open(const RocksDatabaseOptions& 
     for (const auto& [name, file] : FilesOf(**closed)) {
       const Status saved = file.is_table() ? rescue.RescueClosed(file) : Status();
       if (saved.ok()) continue;
-      spdlog::error("file_not_rescued file=\"{}\" why=\"{}\"", file.path, saved.message());
+      LogError("file_not_rescued file=\"{}\" why=\"{}\"", file.path, saved.message());
       return db;
     }
   }
@@ -101,7 +101,7 @@ void Rescue::Suspect(const std::string& name, const rocksdb::Status& why) {
   if (name != kOpenFilesName && !FilesOf(*db_).contains(name)) return;
   const MutexLock lock(&mutex_);
   if (!damaged_.emplace(name, why.ToString()).second) return;
-  spdlog::error("file_damaged dir=\"{}\" error=\"{}\"", db_->dir(), why.ToString());
+  LogError("file_damaged dir=\"{}\" error=\"{}\"", db_->dir(), why.ToString());
   if (finding_.empty()) finding_ = why.ToString();
   fresh_ = true;
   ++found_;
@@ -180,7 +180,7 @@ bool Rescue::Run() {
     const Status rescued = RescueFile(name);
     const MutexLock noting(&mutex_);
     if (rescued.ok()) {
-      spdlog::warn("file_rescued dir=\"{}\" file={}", db_->dir(), name);
+      LogWarning("file_rescued dir=\"{}\" file={}", db_->dir(), name);
       damaged_.erase(name);
       any = true;
       continue;
@@ -190,7 +190,7 @@ bool Rescue::Run() {
         Msg(lasts ? Words("{} cannot be repaired: {}") : Words("{} is not repaired yet: {}"),
             {db_->dir() + "/" + name, rescued.what()})
             .English();
-    if (now != why) spdlog::error("file_not_rescued why=\"{}\"", now);
+    if (now != why) LogError("file_not_rescued why=\"{}\"", now);
     damaged_[name] = now;
   }
   SaveDamaged();
@@ -207,7 +207,7 @@ void Rescue::SaveDamaged() {
   if (names == saved_) return;
   const Status saved = SaveSmallFile(db_->dir() + kDamagedList, names);
   if (saved.ok()) saved_ = names;
-  if (!saved.ok()) spdlog::error("damage_not_saved error=\"{}\"", saved.ToString());
+  if (!saved.ok()) LogError("damage_not_saved error=\"{}\"", saved.ToString());
 }
 
 Status Rescue::RescueFile(const std::string& name) {
@@ -276,7 +276,7 @@ Status Rescue::RescueClosed(const DatabaseFile& table) {
   for (int round = 0; round < kRescueRoundsMax; ++round) {
     const rocksdb::Status checked = CheckOnDisk(table, AtFullSpeed);
     if (!IsDamage(checked) && !checked.IsNotSupported()) return db_->Map(checked, Msg("check"));
-    if (round == 0) spdlog::error("file_damaged error=\"{}\"", checked.ToString());
+    if (round == 0) LogError("file_damaged error=\"{}\"", checked.ToString());
     RETURN_IF_ERROR(GiveUp(table, checked));
   }
   return {Code::kCorrupt, Msg("its damage does not end")};

@@ -6,7 +6,6 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/table.h>
-#include <spdlog/spdlog.h>
 
 #include <array>
 #include <cerrno>
@@ -16,6 +15,7 @@
 #include <utility>
 
 #include "node/service/fd.h"
+#include "node/service/log.h"
 #include "node/service/mutex.h"
 #include "node/service/program.h"
 #include "node/store/cut_files.h"
@@ -49,7 +49,7 @@ class WarningLogger : public rocksdb::Logger {
     if (std::vsnprintf(line.data(), line.size(), format, arguments) < 0) return;
     // RocksDB says this of itself when it compares a file with its checksum. Nothing is wrong.
     if (std::string_view(line.data()).ends_with("without unique ID to verify: 0.sst")) return;
-    spdlog::warn("store dir=\"{}\" text=\"{}\"", dir_, line.data());
+    LogWarning("store dir=\"{}\" text=\"{}\"", dir_, line.data());
   }
 
  private:

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/store/rocks_store.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <filesystem>
 
+#include "node/service/log.h"
 #include "node/service/random.h"
 #include "node/store/index.h"
 #include "node/store/log_scan.h"
@@ -110,7 +109,7 @@ Status RocksStore::NoteLostEnds(int64_t now_us) {
   std::map<std::string, uint64_t> last_indices;
   for (const std::string& log : logs) {
     ASSIGN_OR_RETURN(last_indices[log], LastIndexFrom(view, log, 0));
-    spdlog::error(
+    LogError(
         "end_lost log={} last_index={} dir=\"{}\" cause=\"the write-ahead log lacks synced "
         "writes\"",
         log, last_indices[log], db_->dir());

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/view/follower.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/core/damage.h"
 
 namespace kembar {
@@ -39,7 +38,7 @@ void Follower::Run() {
   const auto fail = [&](const std::string& log, const Status& why) {
     failed[log] = why;
     if (status(log).ToString() == why.ToString()) return;
-    spdlog::error("follow_failed log={} error=\"{}\"", log, why.ToString());
+    LogError("follow_failed log={} error=\"{}\"", log, why.ToString());
   };
   if (const Status removed = BeginRemovals(); !removed.ok()) fail("-", removed);
   for (const std::string& log : engine_->LogsSince(&seen_)) due_.try_emplace(log, false);
@@ -94,7 +93,7 @@ Status Follower::FinishRemovals(const std::vector<std::string>& logs) {
   for (const std::string& log : logs) {
     for (Fold* fold : folds_) RETURN_IF_ERROR(fold->Forget(log));
     RETURN_IF_ERROR(engine_->store()->FinishRemoval(log));
-    spdlog::info("log_removed log={}", log);
+    LogInfo("log_removed log={}", log);
   }
   return {};
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/view/package_counts.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/content/file_finder.h"
 #include "replicator/schema/items.h"
 
@@ -100,7 +99,7 @@ void PackageCounter::Run() {
     const std::string before = std::exchange(log.told, counted.status().message());
     if (counted.ok()) continue;
     if (log.told != before) {
-      spdlog::error("packages_uncounted log={} error=\"{}\"", name, counted.status().ToString());
+      LogError("packages_uncounted log={} error=\"{}\"", name, counted.status().ToString());
     }
     const MutexLock lock(&mutex_);
     if (changes_.contains(name)) changes_[name].all = true;

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/watch/data_directory.h"
 
-#include <spdlog/spdlog.h>
-
 #include <cstdlib>
 #include <utility>
 
+#include "node/service/log.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
 
@@ -20,8 +19,8 @@ DataDirectory::DataDirectory(std::string dir, std::string node)
 void DataDirectory::Opened(const std::string& uuid) {
   uuid_ = uuid;
   opened_ = IdOfDirectory(dir_);
-  if (!not_mounted_.empty()) spdlog::error("disk_not_mounted at=\"{}\"", not_mounted_);
-  if (uuid == new_uuid_) spdlog::info("store_begun_in_empty_folder dir=\"{}\"", dir_);
+  if (!not_mounted_.empty()) LogError("disk_not_mounted at=\"{}\"", not_mounted_);
+  if (uuid == new_uuid_) LogInfo("store_begun_in_empty_folder dir=\"{}\"", dir_);
 }
 
 bool DataDirectory::ReplacesAnother(const LogStore& store, const std::string& log,
@@ -46,8 +45,7 @@ bool DataDirectory::ReplacesAnother(const LogStore& store, const std::string& lo
 void DataDirectory::ExitIfCovered() const {
   const DirectoryId now = IdOfDirectory(dir_);
   if (!opened_ || !now || now == opened_) return;
-  spdlog::critical("data_directory_replaced dir=\"{}\": start kembard again to use it", dir_);
-  spdlog::default_logger()->flush();
+  LogCritical("data_directory_replaced dir=\"{}\": start kembard again to use it", dir_);
   std::_Exit(EXIT_FAILURE);
 }
 

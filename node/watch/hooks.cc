@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/watch/hooks.h"
 
-#include <spdlog/spdlog.h>
 #include <sys/wait.h>
 
 #include <chrono>
@@ -11,6 +10,7 @@
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "node/service/log.h"
 #include "node/service/program.h"
 #include "replicator/base/join.h"
 
@@ -118,9 +118,9 @@ void Hooks::Tell(const HookConfig& hook, const HookState& now, Told* told) {
     std::vector<std::string> change = FirstChange(told->state, now);
     if (change.empty()) return told->failure.clear();
     const Status status = RunHook(hook, change, stop_.get_token());
-    spdlog::log(status.ok() ? spdlog::level::info : spdlog::level::warn,
-                "hook program=\"{}\" told=\"{}\" result=\"{}\"", hook.program, Join(change, " "),
-                status.ok() ? "ok" : status.message());
+    LogAt(status.ok() ? Loudness::kInfo : Loudness::kWarning,
+          "hook program=\"{}\" told=\"{}\" result=\"{}\"", hook.program, Join(change, " "),
+          status.ok() ? "ok" : status.message());
     told->failure = status.message();
     told->try_at_ns = status.ok() ? 0 : MonoNs() + kTryAgainNs;
     if (!status.ok()) return;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/watch/watch.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <cstdio>
 #include <iomanip>
@@ -10,6 +8,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/files.h"
+#include "node/service/log.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -24,13 +23,13 @@ constexpr size_t kDaysKept = 31;
 // These files only serve plots and planning, so they are not synced.
 void WriteHistory(const std::string& file, const std::string& text) {
   const Status written = WriteFile(file, text, {.durable = false});
-  if (!written.ok()) spdlog::warn("history_unwritten error=\"{}\"", written.ToString());
+  if (!written.ok()) LogWarning("history_unwritten error=\"{}\"", written.ToString());
 }
 
 // A history that cannot be read begins anew.
 std::istringstream ReadHistory(const std::string& file) {
   const Result<std::string> text = ReadFileIfAny(file);
-  if (!text.ok()) spdlog::warn("history_unread error=\"{}\"", text.status().ToString());
+  if (!text.ok()) LogWarning("history_unread error=\"{}\"", text.status().ToString());
   return std::istringstream(text.ok() ? *text : "");
 }
 
@@ -59,7 +58,7 @@ bool DiskWatch::Look(const DiskLimits& limits, const Result<uint64_t>& free,
                      const MeasureFn& measure_logs) {
   const DiskUse before = Space();
   DiskUse now{.full_us = before.full_us};
-  if (!free.ok()) spdlog::error("disk_unknown error=\"{}\"", free.status().ToString());
+  if (!free.ok()) LogError("disk_unknown error=\"{}\"", free.status().ToString());
   now.free_bytes = free.ok() ? *free : 0;  // a check that could not run counts as failed
   for (const auto& [log, space] : before.logs) now.logs[log].bytes = space.bytes;
   const bool filling = now.free_bytes + limits.reserve_bytes / kMeasureDivisor < measured_free_;
@@ -67,7 +66,7 @@ bool DiskWatch::Look(const DiskLimits& limits, const Result<uint64_t>& free,
     measure_at_ms_ = MonoMs() + kMeasureEveryMs;
     measured_free_ = now.free_bytes;
     const auto sizes = measure_logs();
-    if (!sizes.ok()) spdlog::error("log_sizes_unknown error=\"{}\"", sizes.status().ToString());
+    if (!sizes.ok()) LogError("log_sizes_unknown error=\"{}\"", sizes.status().ToString());
     if (sizes.ok()) {
       now.logs.clear();
       for (const auto& [log, bytes] : *sizes) now.logs[log].bytes = bytes;

@@ -3,7 +3,7 @@
 // database is in postgres/.
 #include "tools/agent/component.h"
 
-#include <spdlog/spdlog.h>
+#include <fmt/core.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -14,6 +14,7 @@
 #include <type_traits>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/base/escape.h"
 #include "tools/agent/carried.h"
 #include "tools/agent/incident_watcher.h"
@@ -48,7 +49,7 @@ class LogFinder {
       return Status(Code::kUnavailable, Msg("no reachable node holds log {}", {found_log_}));
     }
     if (node->name != node_) {
-      spdlog::info("{}: log {} is read at node {}", who_, found_log_, node->name);
+      LogInfo("{}: log {} is read at node {}", who_, found_log_, node->name);
     }
     node_ = node->name;
     return FoundLog{cluster_.Stubs(node->address), *node->Log(found_log_)};
@@ -113,14 +114,14 @@ void LowerPriority() {
   const int lowest = kClassBestEffort << kClassShift | 7;
   const bool lowered = setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kNice) == 0 &&
                        syscall(SYS_ioprio_set, kWhoProcess, 0, lowest) == 0;
-  if (!lowered) spdlog::info("documents sink: it works with normal priority");
+  if (!lowered) LogInfo("documents sink: it works with normal priority");
 }
 
 // Returns a function that writes notes of the component `who` into the program's log. A note about
 // a failure is a warning.
 auto LogNotesOf(const std::string& who) {
   return [who](bool good, const std::string& text) {
-    spdlog::log(good ? spdlog::level::info : spdlog::level::warn, "{}: {}", who, text);
+    LogAt(good ? Loudness::kInfo : Loudness::kWarning, "{}: {}", who, text);
   };
 }
 

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/incident_watcher.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <deque>
 #include <mutex>
 #include <thread>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
@@ -47,8 +46,7 @@ class IncidentWatcher {
       const bool lasts = !IsRetryable(ended.code()) && ended.code() != Code::kGap &&
                          ended.code() != Code::kCancelled && !look().source.empty();
       NoteTrouble(lasts ? Msg("incidents are not noticed: {}", {ended.ToString()}).English() : "");
-      spdlog::debug("source={} the watcher of incidents starts again: {}", source_,
-                    ended.ToString());
+      LogDebug("source={} the watcher of incidents starts again: {}", source_, ended.ToString());
     } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherRetry));
   }
 
@@ -61,7 +59,7 @@ class IncidentWatcher {
   void NoteTrouble(const std::string& text) {
     const std::lock_guard lock(trouble_mutex_);
     if (std::exchange(trouble_, text) == text || text.empty()) return;
-    spdlog::error("source={} {}", source_, text);
+    LogError("source={} {}", source_, text);
   }
 
   // One thread reads the log. This one lets time pass, and writes what the judge has found.
@@ -198,8 +196,7 @@ class IncidentWatcher {
     if (finding.restored) {
       incident.end = IncidentEnd{.reason = "nothing is missing any more"};
       RETURN_IF_ERROR(Append(IncidentEndItem(incident), EncodeIncidentEnd(*incident.end)));
-      spdlog::info("source={} incident {} has ended: {}", source_, incident.id,
-                   incident.end->reason);
+      LogInfo("source={} incident {} has ended: {}", source_, incident.id, incident.end->reason);
       written_ = std::move(incident);
       return {};
     }
@@ -215,12 +212,11 @@ class IncidentWatcher {
         appraiser_.Describe(inquiry_, finding.loss.packages, finding.loss.files, &incident);
     if (IsRetryable(described.code())) return described;
     if (!described.ok()) {  // the alarm matters more than its numbers
-      spdlog::error("source={} the value of a loss is not known: {}", source_,
-                    described.ToString());
+      LogError("source={} the value of a loss is not known: {}", source_, described.ToString());
       incident.packages = finding.loss.packages.size();
     }
     RETURN_IF_ERROR(Append(IncidentItem(incident), EncodeIncident(incident)));
-    if (is_new) spdlog::error("{}", AlarmText(IncidentAlarm(incident)));
+    if (is_new) LogError("{}", AlarmText(IncidentAlarm(incident)));
     written_ = std::move(incident);
     written_ns_ = MonoNs();
     return {};

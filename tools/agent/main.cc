@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // main.cc — kembar-agent: a daemon that captures a database and files, and fills standbys.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <atomic>
@@ -12,6 +11,7 @@
 #include <vector>
 
 #include "node/service/daemon.h"
+#include "node/service/log.h"
 #include "node/service/mutex.h"
 #include "replicator/health/alarms.h"
 #include "tools/agent/component.h"
@@ -128,7 +128,7 @@ class AgentDaemon final : public Daemon {
   // A sink that has failed must not stop the other components. Its report has an alarm.
   void OnFailure(Section section, const Status& why) {
     if (section != Section::kPostgres && !has_one_section_) {
-      spdlog::error("{}", why.ToString());
+      LogError("{}", why.ToString());
       return;
     }
     const MutexLock lock(&mutex_);

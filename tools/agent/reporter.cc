@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/reporter.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
@@ -10,6 +8,7 @@
 #include <set>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "proto/wire/credentials.h"
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/log_client.h"
@@ -47,8 +46,8 @@ class LogReporter {
       log_.reset();
       const bool denied = written.code() == Code::kDenied;
       if (denied) denied_until_ms_ = now.mono_ms + kDeniedPauseMs;
-      spdlog::log(denied ? spdlog::level::warn : spdlog::level::debug,
-                  "cannot write reports to the log: {}", written.ToString());
+      LogAt(denied ? Loudness::kWarning : Loudness::kDebug, "cannot write reports to the log: {}",
+            written.ToString());
     }
     for (const Report& report : reports) {
       if (report.source.starts_with(kDatabaseSources)) RaiseHarm(report, !written.ok(), now);
@@ -66,7 +65,7 @@ class LogReporter {
       if (auto draft = diaries_[report.source].LastLook(report, now)) drafts.push_back(*draft);
     }
     const Status written = drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
-    if (!written.ok()) spdlog::info("the last report was not written: {}", written.ToString());
+    if (!written.ok()) LogInfo("the last report was not written: {}", written.ToString());
   }
 
  private:
@@ -137,7 +136,7 @@ class LogReporter {
     }
     raised_ms_ = alarms.empty() ? std::nullopt : std::optional(now.mono_ms);
     const Status raised = RaiseAtNodes(config_, report.source, alarms);
-    if (!raised.ok()) spdlog::debug("cannot tell any node of alarms: {}", raised.ToString());
+    if (!raised.ok()) LogDebug("cannot tell any node of alarms: {}", raised.ToString());
   }
 
   const AgentConfig& config_;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/writer_watch.h"
 
-#include <spdlog/spdlog.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,6 +11,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/files.h"
+#include "node/service/log.h"
 #include "node/service/random.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/escape.h"
@@ -73,7 +73,7 @@ Component WriterWatch::Around(const std::shared_ptr<WriterWatch>& watch, Compone
   const auto look = [watch, wake = std::move(wake)](const std::stop_token& ends) {
     while (client::WaitUnlessStopped(ends, std::chrono::steady_clock::now() + kWriterLookEvery)) {
       const Status looked = watch->Look(wake);
-      if (!looked.ok()) spdlog::debug("source={} {}", watch->source_, looked.ToString());
+      if (!looked.ok()) LogDebug("source={} {}", watch->source_, looked.ToString());
     }
   };
   capture.run = [watch, look, run = std::move(capture.run)](const std::stop_token& stop) {
@@ -133,8 +133,7 @@ Result<Ruling> WriterWatch::Decide(const std::stop_token& stop) {
                                                       : Liveness::kUnknown;
   const Ruling ruling = JudgeApplicant(items_, self_, WallUs());
   if (ruling != Ruling::kAsk) return ruling;
-  spdlog::info("source={} asking whether the agent on {} still records it", source_,
-               claim.seat.host);
+  LogInfo("source={} asking whether the agent on {} still records it", source_, claim.seat.host);
   ASSIGN_OR_RETURN(self_.claimant, AskClaimant(stop));
   has_rival_ = self_.claimant == Liveness::kAlive;
   if (has_rival_ || items_.claim.value_or(Claim()).seat.run == claim.seat.run) {
@@ -318,7 +317,7 @@ void WriterWatch::Leave(bool failed) {
   const MutexLock log_lock(&log_mutex_);
   const bool stays = failed && self_.claimant != Liveness::kGone;
   const Status told = Announce(stays ? shared() : Shared());
-  if (!told.ok()) spdlog::warn("source={} {}", source_, told.ToString());
+  if (!told.ok()) LogWarning("source={} {}", source_, told.ToString());
 }
 
 }  // namespace kembar::agent

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/database.h"
 
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <sstream>
 
 #include "node/service/host.h"
+#include "node/service/log.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/msg.h"
 #include "tools/agent/postgres/harm.h"
@@ -245,8 +245,7 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
 // While this statement waits for its lock, it blocks all readers of the table. If a table is busy
 // or belongs to another role, the next schema check tries again.
 Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
-  spdlog::info("source={} setting REPLICA IDENTITY FULL on {}", config_.Source(),
-               NamesText(tables));
+  LogInfo("source={} setting REPLICA IDENTITY FULL on {}", config_.Source(), NamesText(tables));
   for (const TableName& table : tables) {
     const Status status =
         connection_->Execute("SET lock_timeout = '200ms'; ALTER TABLE ONLY " + QuoteTable(table) +

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/guard.h"
 
-#include <spdlog/spdlog.h>
+#include <fmt/core.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
@@ -14,6 +14,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/files.h"
+#include "node/service/log.h"
 #include "replicator/base/time.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
@@ -150,10 +151,10 @@ Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const Ke
   if (facts->disk) {
     facts->given_up += fmt::format(", {} MiB were free", facts->disk->free_bytes >> 20);
   }
-  spdlog::error("source={} a slot was given up, so that the server's disk does not fill: {}",
-                config.Source(), facts->given_up);
+  LogError("source={} a slot was given up, so that the server's disk does not fill: {}",
+           config.Source(), facts->given_up);
   const Status noted = NoteGivenUp(connection, config, facts->given_up);
-  if (!noted.ok()) spdlog::warn("source={} {}", config.Source(), noted.ToString());
+  if (!noted.ok()) LogWarning("source={} {}", config.Source(), noted.ToString());
   return {};
 }
 
@@ -165,9 +166,9 @@ Status RemoveHarm(Connection* connection, const PostgresConfig& config, ServerFa
   }
   std::erase_if(facts->failing, [&](const TableName& table) {
     const Status status = connection->Execute(UnpublishStatement(config, table));
-    spdlog::warn("source={} the server refuses to update {} while it is published: {}",
-                 config.Source(), table.Display(),
-                 status.ok() ? "it was taken out of the publication" : status.ToString());
+    LogWarning("source={} the server refuses to update {} while it is published: {}",
+               config.Source(), table.Display(),
+               status.ok() ? "it was taken out of the publication" : status.ToString());
     return status.ok() || status.code() == Code::kNotFound;
   });
   return failure;
@@ -243,7 +244,7 @@ void ServerWatch::Run(const std::stop_token& stop, const PostgresConfig& config,
   do {
     const Status ended = WatchUntilFailure(stop, config, hooks);
     if (!ended.ok() && std::exchange(said, ended.message()) != ended.message()) {
-      spdlog::warn("source={} the server is not watched: {}", config.Source(), ended.ToString());
+      LogWarning("source={} the server is not watched: {}", config.Source(), ended.ToString());
     }
   } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatchEvery));
 }
@@ -268,7 +269,7 @@ Status ServerWatch::WatchUntilFailure(const std::stop_token& stop, const Postgre
       status = removed;
     }
     if (facts.failing.size() < failing) hooks.on_unpublished();
-    if (!status.ok()) spdlog::error("source={} {}", config.Source(), status.ToString());
+    if (!status.ok()) LogError("source={} {}", config.Source(), status.ToString());
     const MutexLock lock(&mutex_);
     seen_ = {std::move(facts), WallUs()};
   } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatchEvery));
@@ -293,12 +294,12 @@ Status GuardOnce(const AgentConfig& config) {
     failure = removed;
   }
   const std::vector<Alarm> alarms = HarmAlarms(facts, source);
-  for (const Alarm& alarm : alarms) spdlog::warn("source={} {}", source.Source(), AlarmText(alarm));
+  for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));
   if (const Status told = facts.agent_runs ? Status::Ok() : ReportHarm(config, alarms);
       !told.ok()) {
-    spdlog::warn("cannot write the alarms to the log: {}", told.ToString());
+    LogWarning("cannot write the alarms to the log: {}", told.ToString());
     const Status raised = RaiseAtNodes(config, source.Source(), alarms);
-    if (!raised.ok()) spdlog::warn("cannot tell any node of them: {}", raised.ToString());
+    if (!raised.ok()) LogWarning("cannot tell any node of them: {}", raised.ToString());
   }
   RETURN_IF_ERROR(failure);
   for (const KembarSlot& slot : facts.slots) {

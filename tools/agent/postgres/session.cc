@@ -2,7 +2,7 @@
 // session.cc — see session.h: the loop, the feedback to the server, and the calls of the capturer.
 #include "tools/agent/postgres/session.h"
 
-#include <spdlog/spdlog.h>
+#include "node/service/log.h"
 
 namespace kembar::agent {
 namespace {
@@ -32,9 +32,9 @@ Status Session::Loop() {
     context_->wakeup.Wait(50);
   }
   const Status told = Feedback(true);
-  if (!told.ok()) spdlog::warn("source={} {}", source_, told.ToString());
-  spdlog::info("source={} stopped at {}, {}", source_, capture::FormatLsn(confirmed_),
-               Idle() ? "everything acknowledged" : "the rest is sent again");
+  if (!told.ok()) LogWarning("source={} {}", source_, told.ToString());
+  LogInfo("source={} stopped at {}, {}", source_, capture::FormatLsn(confirmed_),
+          Idle() ? "everything acknowledged" : "the rest is sent again");
   return {};
 }
 
@@ -95,8 +95,8 @@ Status Session::Next() {
     // The publication did not exist at the position that the server decodes. The slot can never get
     // past that position.
     stream_.reset();
-    spdlog::error("source={} slot {} can't be read: {}; it is created again", source_,
-                  postgres_.slot, event.status().ToString());
+    LogError("source={} slot {} can't be read: {}; it is created again", source_, postgres_.slot,
+             event.status().ToString());
     RETURN_IF_ERROR(database_.DropSlot());
   }
   RETURN_IF_ERROR(event.status());

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_incident.cc — see session.h: a database that was set back or made anew waits for a
 // person, so that it does not replace the newer rows of the log (docs/incidents.md).
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/health/incident_alarms.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/session.h"
@@ -38,8 +38,8 @@ Result<LackingRows> FindLackingRows(const incidents::Inquiry& inquiry, const Pos
     return lacking;
   }
   if (IsRetryable(report.status().code()) || stop.stop_requested()) return report.status();
-  spdlog::warn("source={} the database cannot be compared with the log: {}", config.Source(),
-               report.status().ToString());
+  LogWarning("source={} the database cannot be compared with the log: {}", config.Source(),
+             report.status().ToString());
   RETURN_IF_ERROR(log.List({.item_prefix = kRowPrefix}, [&lacking](const restore::Version& row) {
     ++lacking.rows;
     lacking.packages.insert(row.package);
@@ -153,7 +153,7 @@ Status Session::AwaitPerson() {
     RETURN_IF_ERROR(incidents::Appraiser().Describe(records.inquiry, std::move(lacking.packages),
                                                     {}, &incident));
     RETURN_IF_ERROR(records.Append({PutDraft(IncidentItem(incident), EncodeIncident(incident))}));
-    spdlog::error("{}", AlarmText(IncidentAlarm(incident)));
+    LogError("{}", AlarmText(IncidentAlarm(incident)));
   }
   return WaitsForPerson(incident);
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_periodic.cc — see session.h: the periodic tasks, which run between transactions.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/base/msg.h"
 #include "replicator/schema/limits.h"
 #include "tools/agent/postgres/publish.h"
@@ -126,7 +126,7 @@ void Session::ListNotCaptured() {
 void Session::SetCanary(const Status& status) {
   stats_.canary_on = status.ok();
   stats_.canary_why_off = status.message();
-  if (!status.ok()) spdlog::warn("source={} no canary: {}", source_, status.ToString());
+  if (!status.ok()) LogWarning("source={} no canary: {}", source_, status.ToString());
 }
 
 Status Session::Canary() {
@@ -179,7 +179,7 @@ Status Session::CheckSchema() {
     if (state_.MarkPending(table)) batches_.Add(TableDraft(state_.tables.at(table.name)));
   }
   if (const size_t tables = batches_.open.drafts.size(); tables > 0) {
-    spdlog::info("source={} the schema changed: {} tables are reconciled", source_, tables);
+    LogInfo("source={} the schema changed: {} tables are reconciled", source_, tables);
   }
   for (v1::Draft& table : MarkRefused()) batches_.Add(std::move(table));
   return batches_.Flush();
@@ -222,7 +222,7 @@ Status Session::PublishBusyTables() {
     if (publishing_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return {};
     const Result<bool> changed = publishing_.get();
     publish_.done = Clock::now();
-    if (!changed.ok()) spdlog::warn("source={} {}", source_, changed.status().ToString());
+    if (!changed.ok()) LogWarning("source={} {}", source_, changed.status().ToString());
     return changed.ok() && *changed ? CheckSchema() : Status::Ok();
   }
   if (!publish_.Due()) return {};

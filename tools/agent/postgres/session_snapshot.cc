@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_snapshot.cc — see session.h: reconciliations and audits against a snapshot.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/base/time.h"
 #include "tools/agent/postgres/session.h"
 
@@ -83,7 +83,7 @@ Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::Replica
     if (Clock::now() < say_at_) return slot;
     say_at_ = Clock::now() + kSayEvery;
     ASSIGN_OR_RETURN(open, database_.OpenTransactions());
-    if (!open.empty()) spdlog::warn("source={} waits for open transactions: {}", source_, open);
+    if (!open.empty()) LogWarning("source={} waits for open transactions: {}", source_, open);
   }
   stats_.waits_for = open;
   context_->Publish();
@@ -94,7 +94,7 @@ Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::Replica
 // temporary, such as a lock. The first few such failures raise no alarm.
 bool Session::NoteSchema(const Status& status) {
   dump_failures_ = status.ok() ? 0 : dump_failures_ + 1;
-  if (!status.ok()) spdlog::warn("source={} the dump failed: {}", source_, status.ToString());
+  if (!status.ok()) LogWarning("source={} the dump failed: {}", source_, status.ToString());
   if (status.code() == Code::kUnavailable && dump_failures_ < kDumpsMax) return false;
   stats_.schema_trouble = status.ok() ? "" : status.ToString();
   return true;
@@ -105,8 +105,8 @@ Status Session::AdvanceSnapshot() {
   if (!snapshot.slot) {
     ASSIGN_OR_RETURN(snapshot.slot, PollSlot(snapshot.connection.get(), 0));
     if (!snapshot.slot) return {};
-    spdlog::debug("source={} snapshot at {}", source_,
-                  capture::FormatLsn(snapshot.slot->consistent_point));
+    LogDebug("source={} snapshot at {}", source_,
+             capture::FormatLsn(snapshot.slot->consistent_point));
     snapshot.dump = BeginSchemaDump(postgres_.dsn, snapshot.slot->snapshot);
   }
   if (!HoldsStream()) {
@@ -118,7 +118,7 @@ Status Session::AdvanceSnapshot() {
     RETURN_IF_ERROR(UseSnapshot());
   } else {
     // Nothing was appended yet; the stream goes on.
-    spdlog::warn("source={} the snapshot is dropped; a new one follows soon", source_);
+    LogWarning("source={} the snapshot is dropped; a new one follows soon", source_);
     if (snapshot.audit) context_->audit_wanted = true;
     snapshot_after_ = Clock::now() + kAfterFailure;
   }
@@ -137,8 +137,8 @@ void Session::LeaveOut(const TableName& table, const Status& why) {
   failure.why = why;
   failure.pause = passes ? seconds(1) : std::clamp(2 * failure.pause, kAfterFailure, kPauseLongest);
   failure.retry_at = Clock::now() + failure.pause;
-  spdlog::warn("source={} {} could not be read and is tried again in {} s: {}", source_,
-               table.Display(), failure.pause.count(), why.ToString());
+  LogWarning("source={} {} could not be read and is tried again in {} s: {}", source_,
+             table.Display(), failure.pause.count(), why.ToString());
 }
 
 // Returns the tables that must be reconciled, except those that have just failed. A table that is
@@ -261,10 +261,10 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
   RETURN_IF_ERROR(batches_.End(true));
   capturer_.Recheck();
   complete_ = true;
-  spdlog::info("source={} reconciled tables={} rows={} differing={} records={} lsn={} ms={}",
-               source_, differences.size(), rows, changed, batches_.ended.changes,
-               capture::FormatLsn(batches_.ended.lsn),
-               std::chrono::duration_cast<milliseconds>(Clock::now() - begun).count());
+  LogInfo("source={} reconciled tables={} rows={} differing={} records={} lsn={} ms={}", source_,
+          differences.size(), rows, changed, batches_.ended.changes,
+          capture::FormatLsn(batches_.ended.lsn),
+          std::chrono::duration_cast<milliseconds>(Clock::now() - begun).count());
   ++stats_.reconciliations;
   stats_.reconciled_rows += repaired;
   stats_.state = "streaming";
@@ -279,11 +279,11 @@ Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64
                          uint64_t repaired) {
   for (const TableDifference& difference : differences) {
     if (difference.differences() == 0) continue;
-    spdlog::error("source={} audit: {} missing={} extra={} differing={} of {}", source_,
-                  difference.table.Display(), difference.missing, difference.extra,
-                  difference.differing, difference.rows);
+    LogError("source={} audit: {} missing={} extra={} differing={} of {}", source_,
+             difference.table.Display(), difference.missing, difference.extra, difference.differing,
+             difference.rows);
   }
-  spdlog::info("source={} audit tables={} differing={}", source_, differences.size(), found);
+  LogInfo("source={} audit tables={} differing={}", source_, differences.size(), found);
   audit_follows_up_ = repaired > 0 && !audit_follows_up_;
   if (audit_follows_up_) context_->audit_wanted = true;
   stats_.audit_us = WallUs();

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_start.cc — see session.h: reads the positions of server and log, and sets up both. It
 // also has the component, which starts one session after the other.
-#include <spdlog/spdlog.h>
 
 #include <array>
 #include <thread>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "replicator/schema/protocols.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/identity.h"
@@ -44,8 +44,8 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     // Another version or another writer lasts until somebody acts. One line is enough for that.
     const bool lasts = VersionsIn(status.message()) || context->writer->refusal();
     if (!lasts || stats.trouble != status.ToString()) {
-      spdlog::error("source={} {}; trying again in {} ms", context->config.postgres->Source(),
-                    status.ToString(), pause.count());
+      LogError("source={} {}; trying again in {} ms", context->config.postgres->Source(),
+               status.ToString(), pause.count());
     }
     stats.state = "waiting";
     stats.trouble = status.ToString();
@@ -136,8 +136,8 @@ Status Session::CheckIdentity(const postgres::SystemIdentity& server, const std:
   const bool same = status.code() != Code::kInvalid;
   if (same && known.timeline == server.timeline) return {};
   context_->discontinued = true;
-  spdlog::warn("source={} the server is not as recorded ({}): everything is reconciled", source_,
-               same ? "another timeline" : "another database, accepted");
+  LogWarning("source={} the server is not as recorded ({}): everything is reconciled", source_,
+             same ? "another timeline" : "another database, accepted");
   return {};
 }
 
@@ -146,8 +146,8 @@ Status Session::CheckIdentity(const postgres::SystemIdentity& server, const std:
 // the server sends the last transaction again.
 Status Session::CheckHistory(const Marker& marker, Lsn flushed) {
   if (marker.last && flushed < marker.lsn) {
-    spdlog::error("source={} the server is at {} and the log at {}: it was set back", source_,
-                  capture::FormatLsn(flushed), capture::FormatLsn(marker.lsn));
+    LogError("source={} the server is at {} and the log at {}: it was set back", source_,
+             capture::FormatLsn(flushed), capture::FormatLsn(marker.lsn));
     Suspect(IncidentKind::kSetBack);
   }
   const std::array<std::string_view, 1> key = {postgres_.name};
@@ -158,8 +158,8 @@ Status Session::CheckHistory(const Marker& marker, Lsn flushed) {
   if (!at) return {};
   ASSIGN_OR_RETURN(const bool older, database_.CanaryIsOlder(*at));
   if (older) {
-    spdlog::error("source={} the canary of {} is in the log but not in the server: it was set back",
-                  source_, *at);
+    LogError("source={} the canary of {} is in the log but not in the server: it was set back",
+             source_, *at);
     Suspect(IncidentKind::kSetBack);
   }
   return {};
@@ -259,13 +259,13 @@ Status Session::PrepareServer(const Marker& logged) {
   }
   RETURN_IF_ERROR(NoteWrongSetup(database_.PreparePublication(/*ours=*/logged.lsn != 0)));
   if (const Status shared = database_.ShareOwnObjects(); !shared.ok()) {
-    spdlog::warn("source={} a dump or reload by the database's owner may fail: {}", source_,
-                 shared.ToString());
+    LogWarning("source={} a dump or reload by the database's owner may fail: {}", source_,
+               shared.ToString());
   }
   ASSIGN_OR_RETURN(inventory_, database_.PrepareTables());
   if (!inventory_.unlogged.empty()) {
-    spdlog::warn("source={} unlogged tables are not captured: {}", source_,
-                 NamesText(inventory_.unlogged));
+    LogWarning("source={} unlogged tables are not captured: {}", source_,
+               NamesText(inventory_.unlogged));
   }
   return PrepareSlot(logged);
 }
@@ -291,8 +291,8 @@ Status Session::PrepareSlot(const Marker& logged) {
     lost = Msg("it is gone").English();
   }
   if (!lost.empty()) {
-    spdlog::error("source={} slot {} lost changes: {}; everything is copied again, history is kept",
-                  source_, postgres_.slot, lost);
+    LogError("source={} slot {} lost changes: {}; everything is copied again, history is kept",
+             source_, postgres_.slot, lost);
     ++stats_.slots_lost;
     if (context_->first.accept_new_database) ++stats_.slots_lost_accepted;
   }
@@ -307,7 +307,7 @@ Status Session::PrepareSlot(const Marker& logged) {
 }
 
 Status Session::CreateSlot() {
-  spdlog::info("source={} creating slot {}", source_, postgres_.slot);
+  LogInfo("source={} creating slot {}", source_, postgres_.slot);
   say_at_ = Clock::now() + std::chrono::seconds(2);
   RETURN_IF_ERROR(stream_->BeginCreateSlot(postgres_.slot, false));
   while (!stop_.stop_requested()) {
@@ -324,9 +324,9 @@ Status Session::StartStream(const LogStanding& standing) {
   if (standing.marker.last && standing.marker.committed_us != 0) {
     stats_.committed_us = standing.marker.committed_us;
   }
-  spdlog::info("source={} streaming from {} log={} position={} packages={}{}", source_,
-               capture::FormatLsn(batches_.ended.lsn), log_.log(), standing.position,
-               state_.packages.size(), complete_ ? "" : ", after a copy of everything");
+  LogInfo("source={} streaming from {} log={} position={} packages={}{}", source_,
+          capture::FormatLsn(batches_.ended.lsn), log_.log(), standing.position,
+          state_.packages.size(), complete_ ? "" : ", after a copy of everything");
   stats_.state = complete_ ? "streaming" : "copying";
   if (!complete_) stats_.canary_us = 0;  // no canary is written during the copy
   context_->Publish();
