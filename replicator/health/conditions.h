@@ -128,6 +128,7 @@ enum class Condition : uint8_t {
   kCanaryOld,
   kCanaryOff,
   kFilesNotRecorded,
+  kUploadDamaged,
   kTablesNotCaptured,
   kSchemaNotCaptured,
   kMappingMistaken,
@@ -182,6 +183,8 @@ struct Alarm {
   // Names the occasion of an alarm that lasts until a person of that site has acknowledged it
   // (AcknowledgedItem in replicator/schema/items.h). Empty: the alarm ends with its cause.
   std::string key = {};
+  // The packages, tables or files that it is about. A new one is news, whatever was told before.
+  std::vector<std::string> subjects = {};
 };
 
 Severity SeverityOf(const Alarm& alarm);

@@ -40,6 +40,9 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("{} {file or directory|files or directories} of {} cannot be recorded"),
         Words("they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, are too "
               "large, or have too long a path: see the agent's log file")),
+    Row(kUploadDamaged, "upload-damaged", kCritical, 0,
+        Words("the disk has damaged {} {file|files} among the uploads, such as {}"),
+        Words("the log has the good version: kembarctl restore documents --overwrite")),
     Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,
         Words("tables are not captured: {}"),
         Words("remove the cause, or exclude the table; it is tried again")),
