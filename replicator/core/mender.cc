@@ -9,6 +9,7 @@ namespace {
 constexpr uint64_t kNeighbours = 16;  // how many records beside a damaged one are checked at once
 constexpr int64_t kMendWaitMsMax = 600'000;
 constexpr int64_t kMendRestMsMax = 30'000;
+constexpr char kMenderItself[] = "";  // stands for this node among the givers of frames
 
 }  // namespace
 
@@ -122,16 +123,19 @@ std::optional<LogWrite> Mender::OnAnswer(const std::string& peer, const MendAnsw
   if (!attempt_ || answer.first_index != attempt_->next() || attempt_->wrong.contains(peer)) {
     return std::nullopt;
   }
+  std::vector<std::string> own;
   if (answer.frames.empty()) {
     attempt_->lacking.insert(peer);
     if (attempt_->asked == peer) attempt_->asked.clear();
-    return std::nullopt;
+    own = OwnNextFrame();
+    if (own.empty()) return std::nullopt;
+  } else if (attempt_->first_giver == kMenderItself) {
+    attempt_->first_giver = peer;
   }
   attempt_->asked.clear();
   attempt_->lacking.clear();
-  if (attempt_->first_giver.empty()) attempt_->first_giver = peer;
   answer_ms_ = options_.answer_ms;
-  Proof proof = Extend(answer.frames);
+  Proof proof = Extend(own.empty() ? answer.frames : own);
   if (proof == Proof::kOpen) proof = ExtendByOwn();
   if (proof == Proof::kOpen) return std::nullopt;
   Attempt done = *std::exchange(attempt_, std::nullopt);
@@ -144,6 +148,16 @@ std::optional<LogWrite> Mender::OnAnswer(const std::string& peer, const MendAnsw
   return LogWrite{.log = log_,
                   .batch = std::make_shared<const FrameBatch>(std::move(done.batch)),
                   .nodes = std::move(done.nodes)};
+}
+
+// A record also counts as damaged if only a tree node beside its frame is wrong. That frame may be
+// the last copy, which no other node can prove and give back. Returns it, or nothing.
+std::vector<std::string> Mender::OwnNextFrame() const {
+  if (attempt_->wrong.contains(kMenderItself)) return {};
+  const uint64_t next = attempt_->next();
+  Result<RecordsOrGap> own = ReadRecordsOrGap(*store_, log_, next, next, 1);
+  if (!own.ok()) return {};
+  return std::move(own->frames);
 }
 
 // Adds frames up to the last one after which this node knows its root, or else all of them.

@@ -9,7 +9,9 @@
 // to the next record at which it still knows its own root. Only if that root comes out does it have
 // the frames written. So they are exactly what this node held, whoever has sent them and whatever
 // the epoch is, and a repair needs no agreement with the replica. The frames of one proof may come
-// from several nodes. What no node can give is skipped, and is asked for again later.
+// from several nodes, and from this one: if a peer lacks a record whose frame is sound here, that
+// frame mends the tree nodes that are stored with it. What no node can give is skipped, and is
+// asked for again later.
 //
 // Messages may be lost, repeated and reordered. Pure: the owner sends, writes and tells the time.
 //
@@ -86,8 +88,9 @@ class Mender {
     std::vector<merkle::Node> nodes = {};
     std::set<std::string> lacking = {};  // they cannot give the next frame
     std::set<std::string> wrong = {};    // they have given frames that failed the proof
-    std::string first_giver = {};        // is blamed if the proof fails, so that another one begins
-    std::string asked = {};              // whose answer is awaited, until due_ms
+    // Is blamed if the proof fails, so that another one begins. This node, until a peer has given.
+    std::string first_giver = {};
+    std::string asked = {};  // whose answer is awaited, until due_ms
     int64_t due_ms = 0;
 
     uint64_t next() const { return frontier.size() + 1; }
@@ -97,6 +100,7 @@ class Mender {
   Status Begin(int64_t now_ms);
   void BeginAt(uint64_t place, std::set<std::string> wrong);
   void Skip(bool whole_range);
+  std::vector<std::string> OwnNextFrame() const;
   Proof Extend(std::span<const std::string> frames);
   Proof ExtendByOwn();
 

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
+#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -23,6 +24,10 @@ constexpr int64_t kRotTickUs = 100 * kRotMs;
 constexpr int64_t kRotFaultsUs = 15'000 * kRotMs;
 constexpr int64_t kRotHealingUs = 240'000 * kRotMs;
 constexpr size_t kRotMessageBytes = 250;  // a few records, so that a proof needs several answers
+
+// In these runs a tree node rots beside the last copy of a record, which no other node can prove.
+constexpr uint64_t kRotRegressions[] = {582,  3117, 3228, 3300, 3927, 4163,
+                                        4735, 4933, 5432, 6256, 6522, 7638};
 
 class RotWorld;
 
@@ -389,6 +394,32 @@ void RotWorld::Run() {
   }
 }
 
+// Returns the exit code. `which` describes the seeds in the summary.
+int RunRotSeeds(uint64_t count, const std::function<uint64_t(uint64_t)>& seed_at,
+                const std::string& which, bool shown) {
+  RotResult sum;
+  uint64_t failed = 0;
+  for (uint64_t at = 0; at < count; ++at) {
+    const uint64_t seed = seed_at(at);
+    Trace trace(0);
+    if (shown) trace.set_sink([](const std::string& line) { std::puts(line.c_str()); });
+    const RotResult run = RunRotSeed(seed, &trace);
+    sum = {{},
+           sum.rotted + run.rotted,
+           sum.mended + run.mended,
+           sum.gaps + run.gaps,
+           sum.lost + run.lost};
+    if (run.failure.empty()) continue;
+    ++failed;
+    std::puts(("FAILED: " + run.failure + "; replay: kembar-sim --rot-seed " + N(seed)).c_str());
+  }
+  std::puts((N(count) + " seeds of rot " + which + ", " + N(failed) + " failed: " + N(sum.rotted) +
+             " records rotted, " + N(sum.gaps) + " passed on as gaps, " + N(sum.mended) +
+             " mended, " + N(sum.lost) + " left where the last copy rotted")
+                .c_str());
+  return failed == 0 && count > 0 ? 0 : 1;
+}
+
 }  // namespace
 
 RotResult RunRotSeed(uint64_t seed, Trace* trace) {
@@ -405,28 +436,14 @@ int RotMain(const std::vector<std::string>& args) {
   const auto number = [&args](size_t at) {
     return at < args.size() ? std::strtoull(args[at].c_str(), nullptr, 10) : 1;
   };
-  const bool one = args[0] == "--rot-seed";
-  const uint64_t base = one ? number(1) : number(2), seeds = one ? 1 : number(1);
-  RotResult sum;
-  uint64_t failed = 0;
-  for (uint64_t seed = base; seed < base + seeds; ++seed) {
-    Trace trace(0);
-    if (one) trace.set_sink([](const std::string& line) { std::puts(line.c_str()); });
-    const RotResult run = RunRotSeed(seed, &trace);
-    sum = {{},
-           sum.rotted + run.rotted,
-           sum.mended + run.mended,
-           sum.gaps + run.gaps,
-           sum.lost + run.lost};
-    if (run.failure.empty()) continue;
-    ++failed;
-    std::puts(("FAILED: " + run.failure + "; replay: kembar-sim --rot-seed " + N(seed)).c_str());
+  if (args[0] == "--rot-regressions") {
+    const auto seed_at = [](uint64_t at) { return kRotRegressions[at]; };
+    return RunRotSeeds(std::size(kRotRegressions), seed_at, "that once failed", /*shown=*/false);
   }
-  std::puts((N(seeds) + " seeds of rot from " + N(base) + ", " + N(failed) + " failed: " +
-             N(sum.rotted) + " records rotted, " + N(sum.gaps) + " passed on as gaps, " +
-             N(sum.mended) + " mended, " + N(sum.lost) + " left where the last copy rotted")
-                .c_str());
-  return failed == 0 && seeds > 0 ? 0 : 1;
+  const bool one = args[0] == "--rot-seed";
+  const uint64_t base = one ? number(1) : number(2);
+  const auto seed_at = [base](uint64_t at) { return base + at; };
+  return RunRotSeeds(one ? 1 : number(1), seed_at, "from " + N(base), /*shown=*/one);
 }
 
 }  // namespace kembar::sim

@@ -26,7 +26,8 @@ struct RotResult {
 };
 RotResult RunRotSeed(uint64_t seed, Trace* trace);
 
-// `--rot N [BASE]` runs N seeds, and `--rot-seed S` shows one. Returns the exit code.
+// `--rot N [BASE]` runs N seeds, `--rot-regressions` those that once failed, and `--rot-seed S`
+// shows one. Returns the exit code.
 int RotMain(const std::vector<std::string>& args);
 
 }  // namespace kembar::sim
