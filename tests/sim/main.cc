@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstring>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -23,13 +24,17 @@ constexpr char kUsage[] =
     "       kembar-sim --seed S [--all]          one seed again, with its trace (the last 100 "
     "lines\n"
     "                                            if it fails, all with --all)\n"
+    "       kembar-sim --fresh N [--base S]      N seeds of each of the three simulations, from a\n"
+    "                                            random first seed (or from S), which is printed\n"
     "       kembar-sim --determinism N           seeds 1..N twice: the traces must be the same\n"
     "       kembar-sim --scenarios FILE… [--rewrite]\n"
     "       kembar-sim --rot N [BASE]            the simulation of disks that rot: see rot.h\n"
+    "       kembar-sim --rot-regressions         its seeds that once failed\n"
     "       kembar-sim --documents …             the simulation of documents: see documents.h\n";
 
 struct Options {
-  uint64_t seeds = 0, base = 1, seed = 0, determinism = 0;
+  uint64_t seeds = 0, base = 1, seed = 0, determinism = 0, fresh = 0;
+  bool has_base = false;
   bool all = false, rewrite = false, quiet = false;
   std::vector<std::string> scenarios;
 };
@@ -96,6 +101,23 @@ int RunSeeds(const Options& options) {
   return failed == 0 ? 0 : 1;
 }
 
+// Far above the seeds that the other tests run.
+uint64_t FreshSeed() { return (uint64_t{std::random_device()()} + 1) * 1'000'000; }
+
+int RunFresh(Options options) {
+  if (!options.has_base) options.base = FreshSeed();
+  options.seeds = options.fresh;
+  const std::string count = std::to_string(options.seeds), base = std::to_string(options.base);
+  // What is known so far must also be seen if the process aborts, or a deadline ends it.
+  std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
+  std::printf("fresh seeds from %s; repeat: kembar-sim --fresh %s --base %s\n", base.c_str(),
+              count.c_str(), base.c_str());
+  int status = RunSeeds(options);
+  status |= DocumentsMain({"--documents", count, base});
+  status |= RotMain({"--rot", count, base});
+  return status;
+}
+
 int RunOne(const Options& options) {
   Trace trace(options.all ? SIZE_MAX : kLinesShown);
   if (options.all) trace.set_sink([](const std::string& line) { std::puts(line.c_str()); });
@@ -148,6 +170,7 @@ bool Parse(const std::vector<std::string>& args, Options* options) {
   const std::vector<Numbered> numbered = {{"--seeds", &options->seeds},
                                           {"--base", &options->base},
                                           {"--seed", &options->seed},
+                                          {"--fresh", &options->fresh},
                                           {"--determinism", &options->determinism}};
   for (size_t i = 0; i < args.size(); ++i) {
     const std::string& arg = args[i];
@@ -155,6 +178,7 @@ bool Parse(const std::vector<std::string>& args, Options* options) {
                                      [&](const Numbered& n) { return arg == n.name; });
     if (number != numbered.end()) {
       if (++i >= args.size() || !ParseNumber(args[i].c_str(), number->value)) return false;
+      if (arg == "--base") options->has_base = true;
     } else if (arg == "--all") {
       options->all = true;
     } else if (arg == "--quiet") {
@@ -179,6 +203,7 @@ int Main(const std::vector<std::string>& args) {
   if (Parse(args, &options)) {
     if (!options.scenarios.empty()) return RunScenarios(options);
     if (options.determinism > 0) return RunDeterminism(options);
+    if (options.fresh > 0) return RunFresh(options);
     if (options.seed > 0) return RunOne(options);
     if (options.seeds > 0) return RunSeeds(options);
   }
