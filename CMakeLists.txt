@@ -15,6 +15,7 @@ endif()
 
 set(KEMBAR_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 option(KEMBAR_GRPC "Build what needs gRPC too: the programs, and whatever speaks to a node" ON)
+option(KEMBAR_JOIN "Compile several libraries as one: half the time from nothing, but more for one change" OFF)
 option(KEMBAR_FUZZERS "Build the fuzz targets with libFuzzer (clang)" OFF)
 
 # Headers of gRPC, JSON and the like cost more than our code: where the preset says so, files are
@@ -115,6 +116,28 @@ kembar_pch(kembar_pch)
 function(kembar_use_pch)
   foreach(target ${ARGN})
     target_precompile_headers(${target} REUSE_FROM kembar_pch)
+  endforeach()
+endfunction()
+
+# With KEMBAR_JOIN, the library `name` compiles the sources of the other libraries, which then only lead to it. Their
+# files share most headers and templates. Call this where these libraries are made.
+function(kembar_join name pch)
+  if(NOT KEMBAR_JOIN)
+    return()
+  endif()
+  add_library(${name} STATIC)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 90)
+  target_precompile_headers(${name} REUSE_FROM ${pch})
+  file(CONFIGURE OUTPUT joined.cc CONTENT "// Another library has the code of this one.\n")
+  foreach(part ${ARGN})
+    get_target_property(sources ${part} SOURCES)
+    get_target_property(libraries ${part} LINK_LIBRARIES)
+    list(REMOVE_ITEM libraries ${ARGN})
+    target_sources(${name} PRIVATE ${sources})
+    target_link_libraries(${name} PRIVATE ${libraries})
+    target_compile_definitions(${name} PRIVATE $<TARGET_PROPERTY:${part},COMPILE_DEFINITIONS>)
+    set_target_properties(${part} PROPERTIES SOURCES ${CMAKE_CURRENT_BINARY_DIR}/joined.cc DISABLE_PRECOMPILE_HEADERS ON)
+    target_link_libraries(${part} INTERFACE ${name})
   endforeach()
 endfunction()
 

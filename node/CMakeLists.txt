@@ -73,6 +73,9 @@ target_precompile_headers(kembar_node REUSE_FROM kembar_grpc_pch)
 
 kembar_optimise_less(kembar_config kembar_watch kembar_migrate kembar_http kembar_daemon kembar_node)
 
+kembar_join(kembar_node_joined kembar_grpc_pch kembar_store kembar_engine kembar_signing kembar_chunks kembar_content
+  kembar_repair kembar_migrate kembar_view kembar_watch kembar_http kembar_rpc kembar_node)
+
 add_executable(kembard main.cc)
 target_link_libraries(kembard PRIVATE kembar_allocator kembar_node kembar_migrate kembar_daemon)
 target_precompile_headers(kembard REUSE_FROM kembar_grpc_pch)

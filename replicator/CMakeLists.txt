@@ -35,6 +35,9 @@ target_link_libraries(kembar_replicator PUBLIC kembar_log kembar_text)
 # g++ 12 warns of the alternatives that a moved std::variant does not hold.
 target_compile_options(kembar_replicator PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 kembar_use_pch(kembar_schema kembar_text kembar_replicator)
+if(KEMBAR_JOIN)
+  set_target_properties(kembar_replicator PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+endif()
 
 # Every record of every test goes through these two.
 if(KEMBAR_SANITIZE MATCHES "address" OR CMAKE_BUILD_TYPE STREQUAL "Quick")

@@ -31,6 +31,9 @@ add_library(kembar_notify STATIC notify/config.cc notify/letter.cc notify/memory
 target_link_libraries(kembar_notify PUBLIC kembar_transfer PRIVATE nlohmann_json::nlohmann_json)
 kembar_optimise_less(kembar_notify)
 kembar_use_pch(kembar_import kembar_capture kembar_postgres kembar_propose kembar_archive kembar_notify)
+if(NOT KEMBAR_FUZZERS)  # these need options of their own
+  kembar_join(kembar_edges_joined kembar_pch kembar_import kembar_capture kembar_postgres kembar_propose kembar_archive)
+endif()
 
 # From here on with gRPC.
 if(NOT KEMBAR_GRPC)
@@ -94,6 +97,9 @@ add_library(kembar_ctl STATIC ${CTL_SOURCES})
 target_link_libraries(kembar_ctl PUBLIC kembar_takeover kembar_copies kembar_terminal CLI11::CLI11)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)
+kembar_join(kembar_tools_joined kembar_grpc_pch kembar_client kembar_read kembar_documents kembar_restore
+  kembar_incidents kembar_settings kembar_agent_core kembar_json kembar_status kembar_site kembar_recover
+  kembar_takeover kembar_copies kembar_terminal kembar_ctl)
 add_executable(kembarctl kembarctl/main.cc)
 target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)

@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -109,10 +110,24 @@ namespace internal {
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(Status status) : status_(std::move(status)) {}  // NOLINT(google-explicit-constructor)
-  Result(T value) : value_(std::move(value)) {}          // NOLINT(google-explicit-constructor)
+  Result(Status status) : status_(std::move(status)) {}     // NOLINT(google-explicit-constructor)
+  Result(T value) : ok_(true), value_(std::move(value)) {}  // NOLINT(google-explicit-constructor)
+  Result(const Result& other) : status_(other.status_), ok_(other.ok_) {
+    if (ok_) ::new (&value_) T(other.value_);
+  }
+  Result(Result&& other) noexcept : status_(std::move(other.status_)), ok_(other.ok_) {
+    if (ok_) ::new (&value_) T(std::move(other.value_));
+  }
+  Result& operator=(Result other) noexcept {
+    this->~Result();
+    ::new (this) Result(std::move(other));
+    return *this;
+  }
+  ~Result() {
+    if (ok_) value_.~T();
+  }
 
-  bool ok() const { return value_.has_value(); }
+  bool ok() const { return ok_; }
   Status status() const { return status_; }
 
   // As Status::Prepend.
@@ -130,11 +145,15 @@ class [[nodiscard]] Result {
  private:
   T& Checked() {
     if (!ok()) internal::DieBadResultAccess(status_);
-    return *value_;
+    return value_;
   }
-  // A std::variant of the two is smaller, but much slower to compile.
+  // There are hundreds of kinds of Result. With std::optional or std::variant, each would bring
+  // dozens of classes and functions to compile.
   Status status_;
-  std::optional<T> value_;
+  bool ok_ = false;
+  union {
+    T value_;
+  };
 };
 
 #define KEMBAR_CONCAT_INNER(a, b) a##b

@@ -4,17 +4,28 @@
 # build directory as crash-*.
 set(KEMBAR_FUZZ_SECONDS 6 CACHE STRING "How long ctest runs each fuzz target")
 
-# The code under test tells libFuzzer which of its branches an input reached.
-foreach(library kembar_base kembar_schema kembar_log kembar_replicator)
-  target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
-endforeach()
+# The code under test tells libFuzzer which of its branches an input reached. Its precompiled headers need the same
+# option.
+kembar_pch(kembar_fuzz_pch)
+target_compile_options(kembar_fuzz_pch PRIVATE -fsanitize=fuzzer-no-link)
+function(kembar_trace_branches)
+  foreach(target ${ARGN})
+    target_compile_options(${target} PRIVATE -fsanitize=fuzzer-no-link)
+    get_target_property(pch ${target} PRECOMPILE_HEADERS_REUSE_FROM)
+    if(pch)
+      target_precompile_headers(${target} REUSE_FROM kembar_fuzz_pch)
+    endif()
+  endforeach()
+endfunction()
+kembar_trace_branches(kembar_base kembar_schema kembar_log kembar_replicator)
 
 add_custom_target(fuzzers)
 
 function(kembar_fuzzer source)
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})
-  target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
+  kembar_use_pch(${name})
+  kembar_trace_branches(${name})
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   target_link_libraries(${name} PRIVATE kembar_replicator kembar_warnings)
   add_dependencies(fuzzers ${name})
@@ -40,7 +51,7 @@ endforeach()
 
 # What a fuzzer tests besides the schema.
 function(kembar_fuzz_library fuzzer library)
-  target_compile_options(${library} PRIVATE -fsanitize=fuzzer-no-link)
+  kembar_trace_branches(${library})
   target_link_libraries(${fuzzer} PRIVATE ${library})
 endfunction()
 kembar_fuzz_library(import_fuzz kembar_import)
@@ -52,7 +63,7 @@ target_link_libraries(replica_fuzz PRIVATE kembar_memory_store)
 target_link_libraries(hard_state_fuzz PRIVATE kembar_store)
 target_link_libraries(pack_fuzz PRIVATE kembar_content)
 set_source_files_properties(${PROJECT_SOURCE_DIR}/node/chunks/pack_format.cc TARGET_DIRECTORY
-  kembar_content PROPERTIES COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
+  kembar_content PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
 target_link_libraries(text_fuzz PRIVATE kembar_ctl kembar_node)
 # Only what wire_fuzz aims at: the library's precompiled header was compiled without these options.
 target_link_libraries(wire_fuzz PRIVATE kembar_rpc kembar_client)

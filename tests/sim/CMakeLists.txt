@@ -6,6 +6,7 @@ add_library(kembar_simulator OBJECT ${SIM_SOURCES} documents_main.cc)
 target_link_libraries(kembar_simulator PUBLIC kembar_memory_store)
 add_executable(kembar-sim main.cc)
 target_link_libraries(kembar-sim PRIVATE kembar_simulator)
+kembar_use_pch(kembar_simulator kembar-sim)
 
 file(GLOB SIM_SCENARIOS CONFIGURE_DEPENDS scenarios/*.txt)
 
@@ -32,17 +33,21 @@ if(NOT KEMBAR_SANITIZE)
   kembar_long(sim_mutants)
 endif()
 
-add_test(NAME sim_seeds COMMAND kembar-sim --seeds 600 --base 1)
+# The first tier runs without optimisation, so it has fewer seeds.
+add_test(NAME sim_seeds COMMAND kembar-sim --seeds 100 --base 1)
+add_test(NAME sim_documents COMMAND kembar-sim --documents 30)
+add_test(NAME sim_rot COMMAND kembar-sim --rot 50)
+add_test(NAME sim_rot_regressions COMMAND kembar-sim --rot-regressions)
 add_test(NAME sim_scenarios COMMAND kembar-sim --scenarios ${SIM_SCENARIOS})
-set(seeds_told_twice 40)
-if(KEMBAR_SANITIZE)
-  set(seeds_told_twice 8)  # each takes thirty times as long
-endif()
-add_test(NAME sim_determinism COMMAND kembar-sim --determinism ${seeds_told_twice})
-add_test(NAME sim_documents COMMAND kembar-sim --documents 200)
-add_test(NAME sim_rot COMMAND kembar-sim --rot 200)
+add_test(NAME sim_determinism COMMAND kembar-sim --determinism 8)
+
+add_test(NAME sim_seeds_full COMMAND kembar-sim --seeds 600 --base 1)
+add_test(NAME sim_documents_full COMMAND kembar-sim --documents 200)
+add_test(NAME sim_rot_full COMMAND kembar-sim --rot 200)
+add_test(NAME sim_determinism_full COMMAND kembar-sim --determinism 40)
 add_test(NAME sim_documents_mutants COMMAND kembar-sim --documents-mutants 200)
-set_tests_properties(sim_seeds sim_scenarios sim_determinism sim_documents sim_rot
-                     sim_documents_mutants
+add_test(NAME sim_fresh COMMAND kembar-sim --fresh 3000)  # tests/run.sh shows its first seed
+set(long_sims sim_seeds_full sim_documents_full sim_rot_full sim_determinism_full sim_documents_mutants sim_fresh)
+set_tests_properties(sim_seeds sim_documents sim_rot sim_rot_regressions sim_scenarios sim_determinism ${long_sims}
                      PROPERTIES LABELS sim TIMEOUT 600)
-kembar_long(sim_documents_mutants)
+kembar_long(${long_sims})
