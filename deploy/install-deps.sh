@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs the Debian 12 packages that are needed to build, run and test Kembar.
-# Usage: deploy/install-deps.sh [build|package|test|compare]
+# Usage: deploy/install-deps.sh [build|clang|server|quickstart|package|test|compare]
+#   clang: also the compiler of the unoptimised builds; server: only PostgreSQL; quickstart: these two;
 #   package: also what deploy/package.sh needs; test: also what only the tests need;
 #   compare: also the systems that kembar-bench compares Kembar with
 set -euo pipefail
@@ -22,6 +23,9 @@ test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-r
 
 packages=("${build_packages[@]}")
 case ${1:-build} in
+  clang) packages+=(clang) ;;
+  server) packages=(postgresql-15) ;;
+  quickstart) packages+=(clang postgresql-15) ;;
   package) packages+=("${package_packages[@]}") ;;
   test) packages+=("${test_packages[@]}") ;;
   compare) packages+=("${test_packages[@]}" etcd-server redis-server) ;;
@@ -38,6 +42,29 @@ if [ "$(id -u)" -ne 0 ]; then
   command -v sudo >/dev/null || { echo "error: missing packages: ${missing[*]} (hint: run as root)" >&2; exit 1; }
   sudo=(sudo)
 fi
+
+# Debian would make a cluster for the new server, and start it. The quickstart and the tests make their own.
+if [[ " ${missing[*]} " == *" postgresql-15 "* ]]; then
+  no_cluster=/etc/postgresql-common/createcluster.d/kembar-install.conf
+  trap '"${sudo[@]}" rm -f "$no_cluster"' EXIT
+  "${sudo[@]}" install -D -m 644 /dev/stdin "$no_cluster" <<<"create_main_cluster = false"
+fi
+
 echo "installing: ${missing[*]}" >&2
 "${sudo[@]}" apt-get update -qq >&2
-DEBIAN_FRONTEND=noninteractive "${sudo[@]}" apt-get install -y -qq --no-install-recommends "${missing[@]}" >&2
+# apt reports to descriptor 3 how far it is. The rest of its output is shown only after an error.
+progress() {
+  local kind percent last=""
+  while IFS=: read -r kind _ percent _; do
+    case $kind in dlstatus) kind=downloading ;; pmstatus) kind=installing ;; *) continue ;; esac
+    percent=$((${percent%%[.,]*} / 25 * 25))
+    [ "$last" = "$kind $percent" ] || echo "$kind: $percent % done" >&2
+    last="$kind $percent"
+  done
+}
+if ! output=$("${sudo[@]}" env DEBIAN_FRONTEND=noninteractive sh -c \
+  'apt-get install -y -qq --no-install-recommends -o APT::Status-Fd=3 "$@" 3>&1 >&2' apt "${missing[@]}" \
+  2>&1 > >(progress 2>&4)); then
+  tail -n 30 <<<"$output" >&2
+  exit 1
+fi 4>&2

@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Shows Kembar's main job on this machine: two sites, one destroyed, no package missing.
+# Shows Kembar's main job on this machine: an office loses its server room, and no package is missing.
 set -euo pipefail
 
 usage() {
   cat <<'TEXT'
 Usage: deploy/quickstart.sh [--dir DIR] [--data FILE...] [--exit]
 
-Installs what is missing, builds, starts site tebo (primary) and site jambi (mirror), loads tender
-data, destroys site tebo (kill -9, data directory deleted), fails over to jambi, shows that no package
-is missing, and brings tebo back as an empty mirror.
+Installs what is missing, builds, and starts site tebo (primary) and site jambi (mirror). An invented
+office works at tebo, with a PostgreSQL and a folder of uploads. When Kembar says "Safe", all of tebo
+is destroyed. Jambi takes over, every row and file is compared, and tebo comes back as an empty mirror.
+It uses no PostgreSQL and no service of this machine.
 
   --dir DIR       where the two sites live (default: ./var); an earlier run's is replaced
-  --data FILE...  RUP, OCDS or ISB files as JSON (default: a sample that is made up here); ISB files are
-                  named SPSE-* or RUP-Master*, of the others { begins an OCDS package
+  --data FILE...  no office and no PostgreSQL: import these RUP, OCDS or ISB files as JSON; ISB files
+                  are named SPSE-* or RUP-Master*, of the others { begins an OCDS package
   --exit          stop at the end instead of staying up until Ctrl-C
 
 With --exit the last line is "packages before N, after N, missing 0", and the exit code is 0 only if
@@ -27,9 +28,8 @@ log=tebo
 dir=./var
 data=()
 stay=yes
-tebo_pid=''
-jambi_pid=''
-wait_seconds=60
+declare -A pids=()  # of what runs, by SITE/NAME
+wait_seconds=180
 
 fail() { echo "error: $*" >&2; exit 1; }
 fail_usage() { echo "error: $* (hint: see deploy/quickstart.sh --help)" >&2; exit 2; }
@@ -42,6 +42,7 @@ step() {
   printf '\n[%3d.%03d s] %d. %s\n' $((passed / 1000)) $((passed % 1000)) "$step_number" "$*"
 }
 tell() { printf '            %s\n' "$*"; }
+tell_all() { sed -u 's/^/            /'; }
 since() { printf '%d ms' $(($(date +%s%3N) - $1)); }
 now() { date +%s%3N; }
 
@@ -82,29 +83,35 @@ prepare_dir() {
 }
 
 check_not_running() {
-  local site pid
-  for site in tebo jambi; do
-    pid=$(cat "$dir/$site/kembard.pid" 2>/dev/null) || continue
-    if [ "$(cat "/proc/$pid/comm" 2>/dev/null)" = kembard ]; then
-      fail "an earlier quickstart still runs in $dir: $site has process $pid (hint: end it with Ctrl-C)"
+  local file pid
+  for file in "$dir"/{tebo,jambi}/*.pid; do
+    pid=$(cat "$file" 2>/dev/null) || continue
+    if [[ $(cat "/proc/$pid/comm" 2>/dev/null) =~ ^(kembard|kembar-agent|postgres)$ ]]; then
+      fail "an earlier quickstart still runs in $dir: see process $pid (hint: end it with Ctrl-C)"
     fi
   done
 }
 
 build() {
+  local program needs=clang programs=(kembard kembarctl)
+  if [ ${#data[@]} -eq 0 ]; then
+    needs=quickstart
+    programs+=(kembar-agent)
+  fi
+  bin=${KEMBAR_BIN:-$repository/build-quickstart/bin}
   if [ -n "${KEMBAR_BIN:-}" ]; then
-    bin=$KEMBAR_BIN
-    [[ -x $bin/kembard && -x $bin/kembarctl ]] || fail "KEMBAR_BIN: no kembard and kembarctl in $bin"
+    for program in "${programs[@]}"; do
+      [ -x "$bin/$program" ] || fail "KEMBAR_BIN: no $program in $bin"
+    done
     tell "using the programs in $bin"
+    [ "$needs" = clang ] || "$repository/deploy/install-deps.sh" server || fail "PostgreSQL could not be installed"
     return
   fi
-  bin=$repository/build/bin
-  "$repository/deploy/install-deps.sh" build || fail "the packages that the build needs could not be installed"
-  local out=$dir/work/build.log
-  tell "the first build takes some minutes; its output is in $out"
-  { (cd "$repository" && cmake --preset release) &&
-    cmake --build "$repository/build" --target kembard kembarctl; } >"$out" 2>&1 ||
-    { tail -n 20 "$out" >&2; fail "the build failed (hint: see $out)"; }
+  tell "on a fresh machine with two processors, this step takes about four minutes"
+  "$repository/deploy/install-deps.sh" "$needs" 2>&1 | tell_all ||
+    fail "the packages that the build needs could not be installed"
+  "$repository/deploy/build.py" --indent 12 quickstart "$repository/build-quickstart" "${programs[@]}"
+  tell "the programs are in $bin; they are not optimised, so do not measure them"
 }
 
 port_is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
@@ -143,79 +150,49 @@ wait_until() {  # what, command...
   local what=$1 deadline=$(($(date +%s) + wait_seconds))
   shift
   until "$@"; do
-    site_died tebo "$tebo_pid"
-    site_died jambi "$jambi_pid"
-    [ "$(date +%s)" -lt "$deadline" ] || fail "$what did not happen within $wait_seconds s (hint: see $dir/*/kembard.log)"
-    sleep 0.05
+    check_alive
+    [ "$(date +%s)" -lt "$deadline" ] || fail "$what did not happen within $wait_seconds s (hint: see $dir/*/*.log)"
+    sleep 0.2
   done
 }
 
-site_died() {
-  [ -z "$2" ] || kill -0 "$2" 2>/dev/null ||
-    fail "site $1 has ended: $(tail -n 1 "$dir/$1/kembard.log") (hint: see $dir/$1/kembard.log)"
+check_alive() {
+  local name
+  for name in "${!pids[@]}"; do
+    kill -0 "${pids[$name]}" 2>/dev/null ||
+      fail "$name has ended: $(tail -n 1 "$dir/$name.log") (hint: see $dir/$name.log)"
+  done
 }
 
-start_site() {  # site, port; sets SITE_pid
-  "$bin/kembard" --config "$dir/$1/kembard.toml" >>"$dir/$1/kembard.log" 2>&1 &
-  echo $! >"$dir/$1/kembard.pid"
-  printf -v "$1_pid" %s $!
-  wait_until "that site $1 listens" answers "$2"
+start() {  # SITE/NAME, command...
+  "${@:2}" >>"$dir/$1.log" 2>&1 &
+  pids[$1]=$!
+  echo $! >"$dir/$1.pid"
 }
 
-stop_site() {  # pid, signal
-  [ -n "$1" ] || return 0
-  kill "-$2" "$1" 2>/dev/null || true
-  wait "$1" 2>/dev/null || true
+stop() {  # SITE/NAME, signal
+  [ -n "${pids[$1]:-}" ] || return 0
+  kill "-$2" "${pids[$1]}" 2>/dev/null || true
+  wait "${pids[$1]}" 2>/dev/null || true
+  unset "pids[$1]"
 }
 
 stop_all() {
-  local code=$?
+  local code=$? name
   trap '' INT TERM
-  stop_site "$tebo_pid" TERM
-  stop_site "$jambi_pid" TERM
+  for name in {tebo,jambi}/{application,agent}; do stop "$name" TERM; done
+  for name in {tebo,jambi}/postgres; do stop "$name" INT; done
+  for name in {tebo,jambi}/kembard; do stop "$name" TERM; done
   exit "$code"
+}
+
+start_site() {  # site, port
+  start "$1/kembard" "$bin/kembard" --config "$dir/$1/kembard.toml"
+  wait_until "that site $1 listens" answers "$2"
 }
 
 ctl() { "$bin/kembarctl" --node "127.0.0.1:$tebo_port,127.0.0.1:$jambi_port" --log "$log" --yes "$@"; }
 field() { python3 -c 'import json, sys; print(json.load(sys.stdin)[sys.argv[1]])' "$1"; }
-
-# Guesses the format of a file from its name or its first characters.
-kind_of() {
-  case $(basename "$1") in SPSE-* | RUP-Master*) echo isb; return ;; esac
-  case $(head -c 4096 "$1" | tr -d ' \t\r\n' | head -c 1) in
-    '{') echo ocds ;;
-    *) echo rup ;;
-  esac
-}
-
-load() {
-  local kind file files read_rows appended before
-  for kind in rup ocds isb; do
-    files=()
-    for file in "${data[@]}"; do
-      [ "$(kind_of "$file")" != "$kind" ] || files+=("$file")
-    done
-    [ ${#files[@]} -gt 0 ] || continue
-    before=$(now)
-    ctl --output json import "$kind" "${files[@]}" >"$dir/work/import-$kind.json" ||
-      fail "the import of ${files[*]} failed (hint: see $dir/work/import-$kind.json)"
-    read_rows=$(field read <"$dir/work/import-$kind.json")
-    appended=$(field appended <"$dir/work/import-$kind.json")
-    tell "$kind: ${#files[@]} file(s), $read_rows rows read, $appended records appended in $(since "$before")"
-  done
-  tell "each record was acknowledged only when both sites had it on disk"
-}
-
-# Writes the packages of a site, with a checksum of each, to a file.
-take_inventory() {  # name
-  ctl --output json log read | python3 "$repository/deploy/sample/inventory.py" | LC_ALL=C sort >"$dir/work/$1.txt"
-}
-count() { wc -l <"$1" | tr -d ' '; }
-
-# Lists the packages of the first file that the second lacks or has with other contents.
-missing_in() {  # before, after
-  LC_ALL=C comm -23 "$dir/work/$1.txt" "$dir/work/$2.txt" | sed 's/ [0-9a-f]*$//'
-}
 
 is_level() {
   ctl --output json status 2>/dev/null | python3 -c '
@@ -248,6 +225,11 @@ start_both() {
   tell "tebo 127.0.0.1:$tebo_port (primary), jambi 127.0.0.1:$jambi_port (mirror), both below $dir"
 }
 
+# shellcheck source=/dev/null
+source "$repository/deploy/quickstart/office.sh"
+# shellcheck source=/dev/null
+source "$repository/deploy/quickstart/import.sh"
+
 main() {
   parse_options "$@"
   prepare_dir
@@ -261,36 +243,8 @@ main() {
   step "Starting site tebo as primary and site jambi as mirror"
   start_both
 
-  step "Loading tender data at tebo"
-  if [ ${#data[@]} -eq 0 ]; then
-    data=("$dir/work/sample-rup.json")
-    python3 "$repository/deploy/sample/make_sample.py" "${data[0]}"
-    tell "no --data given: an invented procurement plan, ${data[0]}"
-  fi
-  load
-  take_inventory before
-  before=$(count "$dir/work/before.txt")
-  tell "$before packages at tebo"
-
-  step "Destroying site tebo: kill -9, data directory deleted"
-  stop_site "$tebo_pid" KILL
-  tebo_pid=
-  rm -rf "$dir/tebo/data"
-  tell "its data is gone"
-
-  step "Failing over to jambi"
-  ctl --output json failover --to jambi --without tebo --reason "quickstart: site tebo is lost" \
-    >"$dir/work/failover.json" 2>"$dir/work/failover.txt" ||
-    fail "failover: $(tail -n 1 "$dir/work/failover.txt")"
-  tell "jambi is primary: epoch $(field epoch <"$dir/work/failover.json"), lost: $(field lost <"$dir/work/failover.json"), $(field seconds <"$dir/work/failover.json") s"
-
-  step "Comparing every package, name by name and byte by byte"
-  take_inventory after
-  after=$(count "$dir/work/after.txt")
-  missing_in before after >"$dir/work/missing.txt"
-  missing=$(count "$dir/work/missing.txt")
-  [ "$missing" -eq 0 ] || head -n 20 "$dir/work/missing.txt"
-  tell "packages before $before, after $after, missing $missing"
+  before=0 after=0 missing=0
+  if [ ${#data[@]} -eq 0 ]; then lose_office; else lose_imported_data; fi
 
   step "Bringing tebo back as an empty mirror"
   local begin
@@ -299,6 +253,7 @@ main() {
   wait_until "the return of tebo" is_level
   tell "tebo has copied everything from jambi and is a member again, after $(since "$begin")"
   wait_until "the count of packages that are whole at both sites" is_counted
+  [ ${#data[@]} -gt 0 ] || wait_until 'that the status is "Safe" again' is_safe
   echo
   ctl --output table status
   echo
@@ -310,8 +265,9 @@ finish() {
   if [ "$stay" = yes ]; then
     tell "try it:  $bin/kembarctl --node 127.0.0.1:$jambi_port package list"
     tell "both sites stay up until Ctrl-C"
-    wait -n "$jambi_pid" "$tebo_pid" || true
-    fail "a site has ended by itself (hint: see $dir/*/kembard.log)"
+    wait -n "${pids[@]}" || true
+    check_alive
+    fail "a program has ended by itself (hint: see $dir/*/*.log)"
   fi
   echo "packages before $before, after $after, missing $missing"
   [ "$missing" -eq 0 ] && [ "$before" -eq "$after" ] && [ "$before" -gt 0 ]

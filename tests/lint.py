@@ -1,15 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Reads the source files with clang. There are three checks:
+"""Reads the source files with a compiler. There are four checks:
 
   alone    compiles each file of the product by itself.
   tidy     runs clang-tidy on every file, also on the tests.
+  gcc      lets g++ read the product with the warnings of the release, which the first tier does not build.
   analyze  runs clang's static analyzer along the paths of the product. It is too slow for tests/run.sh.
 
 clang-tidy spends much of its time on the headers of libraries. So it reads many files together
 (TIDY_GROUPS), and the names in their anonymous namespaces must differ.
 
-Usage: lint.py alone|tidy|analyze BUILD_DIR [JOBS]. BUILD_DIR is a build by clang with at least the target
+Usage: lint.py alone|tidy|gcc|analyze BUILD_DIR [JOBS]. BUILD_DIR is a build by clang with at least the target
 kembar_grpc_pch, because its generated and precompiled headers are used. Prints what was found; exit status 1 if there was anything.
 What passed is not read again while no source file has changed.
 """
@@ -134,17 +135,30 @@ def group_of(name):
     return next(group for group in TIDY_GROUPS if name.startswith(tuple(f"{folder}/" for folder in group)))
 
 
-def tidy(build, folders, analyze):
-    """Reads all files of the folders together. `analyze`: only the static analyzer runs, and follows paths."""
+def joined(build, folders, prefix):
+    """Writes a file that includes all files of the folders. Returns its path."""
     files = [f"{ROOT}/{name}" for name in project_files("*.cc") if group_of(name) == folders]
-    # The analyzer follows paths in included files only if the name of the main file has this word.
-    name = ("UnifiedSource-" if analyze else "tidy-") + os.path.basename(folders[0])
-    together = os.path.join(build, f"{name}.cc")
+    together = os.path.join(build, f"{prefix}{os.path.basename(folders[0])}.cc")
     with open(together, "w", encoding="utf-8") as file:
         for number, source in enumerate(files):
             file.writelines(f"#define {entry} {entry}_{number}\n" for entry in ENTRIES)
             file.write(f'#include "{source}"\n')
             file.writelines(f"#undef {entry}\n" for entry in ENTRIES)
+    return together
+
+
+def gcc(build, folders):
+    command = sources(build)[f"{ROOT}/node/main.cc"]
+    warnings = [word for word in command if word.startswith("-W") and "thread-safety" not in word]
+    # A class may have a member of an anonymous namespace, because that file is included only here.
+    return run(["g++", "-fsyntax-only", *options_of(build), *warnings, "-Wshadow", "-Wno-subobject-linkage",
+                joined(build, folders, "gcc-")], build)
+
+
+def tidy(build, folders, analyze):
+    """Reads all files of the folders together. `analyze`: only the static analyzer runs, and follows paths."""
+    # The analyzer follows paths in included files only if the name of the main file has this word.
+    together = joined(build, folders, "UnifiedSource-" if analyze else "tidy-")
     checks = ANALYZER if analyze else [] if folders[0] in PRODUCT else NOT_IN_TESTS
     return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", *checks, together, "--",
                 *options_of(build)], build)
@@ -177,7 +191,7 @@ def fingerprint():
 
 
 def main():
-    if len(sys.argv) < 3 or sys.argv[1] not in ("alone", "tidy", "analyze"):
+    if len(sys.argv) < 3 or sys.argv[1] not in ("alone", "tidy", "gcc", "analyze"):
         sys.exit(__doc__)
     what, build = sys.argv[1], os.path.abspath(sys.argv[2])
     jobs = int(sys.argv[3]) if len(sys.argv) > 3 else os.cpu_count()
@@ -190,6 +204,8 @@ def main():
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         if what == "alone":
             work = [pool.submit(compile_alone, build, group) for group in alike_files(build)]
+        elif what == "gcc":
+            work = [pool.submit(gcc, build, folders) for folders in TIDY_GROUPS if folders[0] in PRODUCT]
         else:
             groups = [group for group in TIDY_GROUPS if what == "tidy" or group[0] in PRODUCT]
             work = [pool.submit(tidy, build, folders, what == "analyze") for folders in groups]

@@ -8,6 +8,7 @@ usage() {
 Usage: tests/run.sh [--long] [-L LABEL...]
 
 The tests have two tiers. --long runs the second one only: what is slow or needs more than Debian's packages.
+The first tier uses the unoptimised programs of the quickstart, and the second one those of the release.
 Without -L, all labels of the tier run.
 
 Labels of the first tier:
@@ -16,11 +17,12 @@ Labels of the first tier:
   e2e        real processes: killed, paused, cut off, out of disk space
   sanitizer  a short sim and e2e under AddressSanitizer and UBSan
   fuzz       decoders and importers fed with any bytes, for a bounded time
-  lint       clang-format and clang-tidy; flake8, mypy and shellcheck
+  lint       clang-format, clang-tidy and the warnings of g++; flake8, mypy and shellcheck
 
 Labels of the second tier:
-  sim        planted bugs must be found, and all states of a small model are checked
-  e2e        other versions of Kembar and PostgreSQL, the benchmarks, and the tests with faults at full length
+  sim        fresh seeds; planted bugs must be found; all states of a small model are checked
+  e2e        packages on servers with systemd, other versions of Kembar and PostgreSQL, S3, the benchmarks, and the
+             tests with faults at full length
   sanitizer  unit under ThreadSanitizer
   alone      each file compiled by itself, because a build of several at once hides a missing #include;
              -L alone also works without --long
@@ -75,10 +77,15 @@ parse_options() {
 wants() { [[ " ${labels[*]} " == *" $1 "* ]]; }
 
 began=$(date +%s)
-# With the time since the start, and the processor time of all children that have ended.
-title() {
-  printf '\n=== %s (after %d s, %d s of processor time)\n' "$*" $(($(date +%s) - began)) \
+stage=0
+stages=0
+times_so_far() {  # since the start, and the processor time of all children that have ended
+  printf 'after %d s, %d s of processor time' $(($(date +%s) - began)) \
     "$(awk '{ print int(($16 + $17) / 100) }' "/proc/$$/stat")"
+}
+title() {
+  stage=$((stage + 1))
+  printf '\n=== stage %d of %d: %s (%s)\n' "$stage" "$stages" "$*" "$(times_so_far)"
 }
 
 # One check that is no ctest test: it counts as one.
@@ -117,7 +124,7 @@ work_ahead() {
       wants sanitizer && ahead_build tsan all
       wants alone && ahead_build asan kembar_grpc_pch && ahead_lint alone
     elif wants unit; then
-      ahead_build asan all && wants lint && ahead_lint tidy
+      ahead_build asan all && wants lint && ahead_lint tidy && ahead_lint gcc
     fi
   } >/dev/null 2>&1 &
   ahead=$!
@@ -127,15 +134,17 @@ stop_ahead() { [ -z "$ahead" ] || kill -- "-$ahead" 2>/dev/null || true; }
 
 # Configures and builds a preset; a failure counts as one and leaves the rest to run.
 build() {  # preset, directory, target...
-  local preset=$1 dir=$2 log=$2/build.log
-  shift 2
-  mkdir -p "$dir"
-  { in_turn "$dir" cmake --preset "$preset" -B "$dir" &&
-    in_turn "$dir" cmake --build "$dir" -j "$jobs" --target "$@"; } >"$log" 2>&1 &&
-    return 0
-  grep -E 'error:|FAILED|CMake Error' "$log" | head -n 40 || tail -n 40 "$log"
-  echo "FAILED: build of preset $preset (see $log)"
-  results+=(--failed "build of preset $preset (see $log)")
+  mkdir -p "$2"
+  (
+    # The work ahead may have this directory, and goes on with it.
+    waited=0
+    until flock --wait 30 9; do
+      waited=$((waited + 30))
+      echo "still busy in $2 after $waited s, with what began beside the earlier tests"
+    done
+    deploy/build.py --jobs "$jobs" "$@"
+  ) 9>"$2/lock" && return 0
+  results+=(--failed "build of preset $1 (see $2/build.log)")
   return 1
 }
 
@@ -148,22 +157,22 @@ run_ctest() {  # directory, ctest arguments...
   results+=(--report "$report")
 }
 
-# What is shipped is tested as a whole; its parts are tested under the sanitizers.
-run_release() {
-  local wanted=() targets=() tier=(-LE '^long$')
+# Whole programs are tested here; their parts are tested under the sanitizers.
+run_programs() {
+  local wanted=() targets=() tier=(-LE '^long$') preset=quickstart dir=$root/build-quickstart
   if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
-  # The tests of S3 run two programs of unit tests against a real server.
-  if wants e2e; then wanted+=(e2e); targets+=(node/all tools/all kembar-load unit_objects unit_chunks); fi
-  [ ${#wanted[@]} -gt 0 ] || return 0
+  if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-notify kembar-load); fi
   if $long; then
-    tier=(-L '^long$')
+    tier=(-L '^long$') preset=release dir=$root/build
     if wants sim; then targets+=(kembar-mutants kembar-model); fi
-    if wants e2e; then targets+=(kembar-bench); fi
+    # The tests of S3 run two programs of unit tests against a real server.
+    if wants e2e; then targets+=(kembar-bench unit_objects unit_chunks); fi
   fi
-  title "release: ${wanted[*]}"
-  build release "$root/build" "${targets[@]}" || return 0
+  title "${wanted[*]}, with the preset $preset"
+  build "$preset" "$dir" "${targets[@]}" || return 0
   if wants e2e; then work_ahead; fi
-  run_ctest "$root/build" -L "^($(IFS='|'; echo "${wanted[*]}"))\$" "${tier[@]}"
+  run_ctest "$dir" -L "^($(IFS='|'; echo "${wanted[*]}"))\$" "${tier[@]}"
+  sed -n 's/.*\(fresh seeds from [^<]*\).*/\1/p' "$reports"/*.xml
 }
 
 # e2e under sanitizers is for what the nodes do, not for volume: fewer rounds, more patience.
@@ -192,33 +201,37 @@ run_format() {
   git ls-files --cached --others --exclude-standard -- '*.h' '*.cc' | xargs -r clang-format --dry-run -Werror
 }
 
-# `tidy` or `alone`, as tests/lint.py has them.
+# A check as tests/lint.py has it.
 run_lint() {  # check, the target that it needs
   title "lint: $1"
   build asan "$root/build-asan" "$2" || return 0
   count_check "$1" in_turn "$root/build-asan" tests/lint.py "$1" "$root/build-asan" "$jobs"
 }
 
+run_scripts_lint() {
+  title "lint: formatting and scripts"
+  count_check clang-format run_format
+  count_check "flake8, mypy and shellcheck" python3 -B tests/lint_scripts.py .
+}
+
 main() {
   parse_options "$@"
   reports=$(mktemp -d)
   trap 'stop_ahead; rm -rf "$reports"' EXIT
+  local step steps=()
+  if wants sim || wants e2e; then steps+=(run_programs); fi
+  if $long; then
+    if wants sanitizer; then steps+=(run_thread_sanitizer); fi
+  elif wants unit || wants fuzz || wants sanitizer; then
+    steps+=(run_address_sanitizer)
+  fi
+  if wants lint; then steps+=(run_scripts_lint "run_lint tidy all" "run_lint gcc kembar_grpc_pch"); fi
+  if wants alone; then steps+=("run_lint alone kembar_grpc_pch"); fi
+  stages=$((${#steps[@]} + 1))
   title "installing what is missing"
   deploy/install-deps.sh test
-  run_release
-  if $long; then
-    if wants sanitizer; then run_thread_sanitizer; fi
-  elif wants unit || wants fuzz || wants sanitizer; then
-    run_address_sanitizer
-  fi
-  if wants lint; then
-    title "lint: formatting and scripts"
-    count_check clang-format run_format
-    count_check "flake8, mypy and shellcheck" python3 -B tests/lint_scripts.py .
-    run_lint tidy all
-  fi
-  if wants alone; then run_lint alone kembar_grpc_pch; fi
-  title "done"
+  for step in "${steps[@]}"; do $step; done
+  printf '\n=== done (%s)\n' "$(times_so_far)"
   python3 -B tests/tally.py "${results[@]}"
 }
 

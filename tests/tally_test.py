@@ -13,7 +13,8 @@ import unittest
 TESTS = pathlib.Path(__file__).resolve().parent
 
 PRESETS = """{"version": 6, "configurePresets": [
-  {"name": "release", "generator": "Ninja"}, {"name": "asan", "generator": "Ninja"}]}"""
+  {"name": "release", "generator": "Ninja"}, {"name": "quickstart", "generator": "Ninja"},
+  {"name": "asan", "generator": "Ninja"}]}"""
 
 PROJECT = """
 cmake_minimum_required(VERSION 3.25)
@@ -21,11 +22,11 @@ project(tiny NONE)
 enable_testing()
 set(Python3_EXECUTABLE "%(python)s")
 %(kembar_long)s
-foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model unit_objects unit_chunks)
+foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model unit_objects unit_chunks kembard
+    kembarctl kembar-agent kembar-notify)
   add_custom_target(${target})
 endforeach()
-add_subdirectory(node)
-add_subdirectory(tools)
+file(WRITE ${CMAKE_BINARY_DIR}/compile_commands.json "[]")
 add_subdirectory(tests/e2e)
 add_test(NAME google COMMAND ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=-*Fails)
 add_test(NAME google_fails COMMAND ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=*Fails)
@@ -68,8 +69,6 @@ class Run(unittest.TestCase):
         files = {
             "CMakePresets.json": PRESETS,
             "CMakeLists.txt": PROJECT % {"python": sys.executable, "kembar_long": kembar_long},
-            "node/CMakeLists.txt": "",
-            "tools/CMakeLists.txt": "",
             "google.cc": GOOGLE,
             "deploy/install-deps.sh": "#!/bin/sh\n",
             "tests/harness/harness.py": "",
@@ -79,7 +78,7 @@ class Run(unittest.TestCase):
             (cls.root / name).parent.mkdir(parents=True, exist_ok=True)
             (cls.root / name).write_text(text)
         (cls.root / "deploy/install-deps.sh").chmod(0o755)
-        for name in ("run.sh", "tally.py", "e2e/CMakeLists.txt"):
+        for name in ("run.sh", "tally.py", "e2e/CMakeLists.txt", "../deploy/build.py"):
             shutil.copy(TESTS / name, cls.root / "tests" / name)
         subprocess.run(["g++", "google.cc", "-o", "google", "-lgtest_main", "-lgtest"], cwd=cls.root, check=True)
 

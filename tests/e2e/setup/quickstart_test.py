@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs deploy/quickstart.sh with the programs that are built already. Checks its last line, its exit codes,
 and how it treats the directory that it gets."""
+import glob
 import os
 import re
+import shutil
 
 import rows
 from cluster import BIN, SOURCE, ClusterTest, main, run, say
@@ -13,7 +15,7 @@ SCRIPT = os.path.join(SOURCE, "deploy", "quickstart.sh")
 
 class Quickstart(ClusterTest):
     def quickstart(self, *args):
-        return run(SCRIPT, *args, seconds=180, env={"KEMBAR_BIN": os.path.abspath(BIN)})
+        return run(SCRIPT, *args, seconds=400, env={"KEMBAR_BIN": os.path.abspath(BIN)})
 
     def check_run(self, packages, *args):
         done = self.quickstart(*args, "--exit")
@@ -24,17 +26,33 @@ class Quickstart(ClusterTest):
         return done
 
     def no_process_left(self, folder):
-        for site in ("tebo", "jambi"):
-            with open(os.path.join(folder, site, "kembard.pid"), encoding="ascii") as handle:
-                self.assertFalse(os.path.exists(f"/proc/{handle.read().strip()}"), site)
+        paths = glob.glob(f"{folder}/*/*.pid")
+        self.assertTrue(paths)
+        for path in paths:
+            with open(path, encoding="ascii") as handle:
+                self.assertFalse(os.path.exists(f"/proc/{handle.read().strip()}"), path)
 
-    def test_sample_twice_in_one_directory(self):
-        folder = self.path("var")
-        self.check_run(500, "--dir", folder)
-        self.no_process_left(folder)
-        self.check_run(500, "--dir", folder)
-        self.no_process_left(folder)
-        say("quickstart with the sample, twice in one directory: before 500, after 500, missing 0")
+    def test_the_office_and_then_an_import_in_one_directory(self):
+        """It runs as a user who is not root. readme_test.py runs it as root, below a folder that only root may enter."""
+        folder, sample = self.path("var"), self.sample()
+        os.mkdir(folder)
+        user = []
+        if os.geteuid() == 0:
+            os.chmod(self.folder, 0o755)
+            shutil.chown(folder, "nobody")
+            user = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "env", "PATH=/usr/bin:/bin"]
+        shutil.copytree(os.path.dirname(SCRIPT), self.path("deploy"))  # the repository may be closed to that user
+        os.mkdir(self.path("bin"))
+        for name in ("kembard", "kembarctl", "kembar-agent"):
+            shutil.copy(os.path.join(BIN, name), self.path("bin"))
+        for packages, options in ((40, []), (500, ["--data", sample])):
+            done = run(*user, "env", "-C", self.folder, "KEMBAR_BIN=bin", "deploy/quickstart.sh", "--exit", *options,
+                       seconds=400)
+            self.assertEqual((done.code, done.out.split("\n")[-2:]),
+                             (0, [f"packages before {packages}, after {packages}, missing 0", ""]), str(done))
+            self.assertEqual(bool(re.search(r"(?s)Safe: .*takeover.*promised all data up to .*after that moment", done.out)),
+                             not options, done.out)
+            self.no_process_left(folder)
 
     def test_real_data(self):
         data = rows.data_dir()

@@ -27,8 +27,8 @@ class Readme(ClusterTest):
         network = ["unshare", "--net", *([] if root else ["--map-root-user"])]
         if (done := run(*network, "ip", "link", "set", "lo", "up")).code != 0:
             self.skipTest(f"no network namespace can be made here: {done.err.strip()}")
-        os.mkdir(self.path("build"))
-        os.symlink(os.path.abspath(BIN), self.path("build/bin"))
+        os.mkdir(self.path("build-quickstart"))
+        os.symlink(os.path.abspath(BIN), self.path("build-quickstart/bin"))
         os.symlink(os.path.join(SOURCE, "deploy"), self.path("deploy"))
         environment = {"PATH": os.environ["PATH"], "KEMBAR_BIN": os.path.abspath(BIN)}
         with open(self.path("terminal"), "wb") as terminal:
@@ -37,15 +37,15 @@ class Readme(ClusterTest):
                 stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal, preexec_fn=die_with_parent))
         self.addCleanup(quickstart.terminate)
         wait_for("the quickstart to end or to stay",
-                 lambda: quickstart.poll() is not None or "Ctrl-C" in read(self.path("terminal")), 120)
-        self.assertIn("packages before 500, after 500, missing 0", read(self.path("terminal")))
+                 lambda: quickstart.poll() is not None or "Ctrl-C" in read(self.path("terminal")), 300)
+        self.assertIn("packages before 40, after 40, missing 0", read(self.path("terminal")))
 
         enter = ["nsenter", f"--target={quickstart.pid}", "--net"]
         enter += [] if root else ["--user", "--preserve-credentials"]
         done = run(*enter, "env", "-i", "-C", self.folder, "/bin/sh", "-ec", ask)
         self.assertEqual(done.code, 0, str(done))
         self.assertRegex(done.out, r"\ASafe: ")
-        self.assertEqual(len(re.findall(r"^rup/\d+ .* complete$", done.out, re.M)), 500, str(done))
+        self.assertEqual(len(re.findall(r"^paket/\d+ .* complete$", done.out, re.M)), 40, str(done))
         quickstart.send_signal(signal.SIGTERM)
         self.assertEqual(quickstart.wait(60), 128 + signal.SIGTERM)
 
