@@ -280,8 +280,16 @@ void LinkStream::OnRead(bool ok) {
       std::any_of(in_.more().begin(), in_.more().end(), IsCompressed)) {
     Close({Code::kInvalid, Msg("more: too many messages, or a compressed one")});
   }
-  if (closed_ || !was_link())
-    return TakeAll(Status(Code::kInvalid, Msg("the stream is not a link")));
+  if (closed_ || !was_link()) {
+    const auto take = [this](const Status& saved) {
+      if (!saved.ok()) Close(saved);
+      TakeAll(Status(Code::kInvalid, Msg("the stream is not a link")));
+    };
+    const bool waits = !closed_ && in_.has_hello() &&
+                       links_->SavesIdentity({shared_from_this(), this}, in_.hello(), Kept(take));
+    if (!waits) take({});
+    return;
+  }
   if (endpoint_ && in_.has_packet()) return TakePacket();
   if (!IsCompressed(in_)) return TakeAll(FromProto(&in_));
   links_->workers_.Run(Kept(

@@ -175,35 +175,60 @@ Status Links::MakeRoomFor(const link::Endpoint& endpoint) {
 
 // ---- Hellos ------------------------------------------------------------------------------------
 
-// Makes the stream the link to its peer, or says why it cannot be that. A kPrecondition raises an
-// alarm about the peer. CheckName comes first, so that only the real peer can cause that alarm.
-Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
+// Says why the stream cannot be the link to its peer. A kPrecondition raises an alarm about the
+// peer. CheckName comes first, so that only the real peer can cause that alarm.
+Status Links::CheckHello(const LinkStream& stream, const v1::LinkHello& hello) const {
   if (hello.ByteSizeLong() > kHelloBytesMax || !IsPlainName(hello.node_uuid(), kUuidBytesMax)) {
     return {Code::kInvalid, Msg("hello: it is too long, or its identity is malformed")};
   }
-  RETURN_IF_ERROR(CheckName(*stream, hello));
-  const std::string& name = hello.node();
-  const Release release = ReleaseOf(hello);
-  RETURN_IF_ERROR(CheckTogether(Msg("node {}", {name}), release, Msg("node {}", {options_.node}),
-                                ThisRelease()));
+  RETURN_IF_ERROR(CheckName(stream, hello));
+  RETURN_IF_ERROR(CheckTogether(Msg("node {}", {hello.node()}), ReleaseOf(hello),
+                                Msg("node {}", {options_.node}), ThisRelease()));
   RETURN_IF_ERROR(CheckDirectory(hello));
-  RETURN_IF_ERROR(CheckAgainstLink(*stream, hello));
+  return CheckAgainstLink(stream, hello);
+}
 
-  // The peer's identity is saved before anything is sent on the link. The loop waits for the disk
-  // here, but only when a peer is new or has a new directory.
+PeerIdentity Links::IdentityIn(const LinkStream& stream, const v1::LinkHello& hello) const {
+  const Result<Identity> shown = stream.Certified();
+  return {hello.node_uuid(), hello.created_us(),
+          shown.ok() ? shown->institution : peers_.at(hello.node()).identity.institution};
+}
+
+// A new identity is durable before anything is sent on the link. The loop does not wait for that.
+bool Links::SavesIdentity(const Stream& stream, const v1::LinkHello& hello,
+                          std::function<void(const Status&)> then) {
+  if (!CheckHello(*stream, hello).ok()) return false;
+  Peer* const peer = &peers_.at(hello.node());
+  const PeerIdentity now = IdentityIn(*stream, hello);
+  if (now == peer->identity || (peer->savers > 0 && now != peer->saving)) return false;
+  peer->saving = now;
+  ++peer->savers;
+  disk_.Run([this, peer, now, name = hello.node(), done = std::move(then)]() mutable {
+    const Status saved = options_.remember(name, now);
+    server_->loop()->Run([peer, now, name, saved, finish = std::move(done)] {
+      --peer->savers;
+      const std::string before = peer->identity.uuid;
+      if (saved.ok()) peer->identity = now;
+      if (before != peer->identity.uuid && !before.empty()) {
+        LogWarning("link_identity_changed peer={} was={} now={} made={}", name, before, now.uuid,
+                   FormatTime(now.created_us));
+      }
+      finish(saved.ok() ? Status() : Status(Code::kUnavailable, saved.Told()));
+    });
+  });
+  return true;
+}
+
+// Makes the stream the link to its peer, or says why it cannot be that.
+Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
+  RETURN_IF_ERROR(CheckHello(*stream, hello));
+  const std::string& name = hello.node();
   Peer& peer = peers_.at(name);
-  const Result<Identity> shown = stream->Certified();
-  const PeerIdentity now{hello.node_uuid(), hello.created_us(),
-                         shown.ok() ? shown->institution : peer.identity.institution};
-  const Status saved = now == peer.identity ? Status() : options_.remember(name, now);
-  if (!saved.ok()) return {Code::kUnavailable, saved.Told()};
-  const PeerIdentity before = std::exchange(peer.identity, now);
-  if (now.uuid != before.uuid && !before.uuid.empty()) {
-    LogWarning("link_identity_changed peer={} was={} now={} made={}", name, before.uuid, now.uuid,
-               FormatTime(now.created_us));
+  const PeerIdentity now = IdentityIn(*stream, hello);
+  if (now != peer.identity || (peer.savers > 0 && now != peer.saving)) {
+    return {Code::kUnavailable, Msg("another identity of node {} is being saved", {name})};
   }
-
-  peer.release = release;
+  peer.release = ReleaseOf(hello);
   peer.refused.clear();
   peer.told.clear();
   if (peer.dialling == stream) peer.dialling.reset();

@@ -100,6 +100,8 @@ class Links final : public v1::Replication::AsyncService {
     PeerConfig config;
     bool listed = false;    // false: the configuration does not name it now
     PeerIdentity identity;  // its uuid is empty while it is not known
+    PeerIdentity saving;    // the identity that `savers` streams are writing to the disk
+    int savers = 0;
     std::optional<Release> release;
     std::shared_ptr<grpc::Channel> channel;
     Stream link, dialling;
@@ -121,6 +123,9 @@ class Links final : public v1::Replication::AsyncService {
   // A stream calls these. OnHello gets its first message, and says whether it is a link now.
   // OnEnd comes last.
   void OnAccepted(const Stream& stream);
+  // Returns true if it first saves the peer's identity, and calls `then` later with the result.
+  bool SavesIdentity(const Stream& stream, const v1::LinkHello& hello,
+                     std::function<void(const Status&)> then);
   Status OnHello(const Stream& stream, const v1::LinkHello& hello);
   void OnMessage(const std::string& from, const std::string& log, LinkPayload payload);
   void OnEnd(const Stream& stream, const Status& why);
@@ -133,6 +138,8 @@ class Links final : public v1::Replication::AsyncService {
   Status CheckName(const LinkStream& stream, const v1::LinkHello& hello) const;
   Status CheckDirectory(const v1::LinkHello& hello) const;
   Status CheckAgainstLink(const LinkStream& stream, const v1::LinkHello& hello) const;
+  Status CheckHello(const LinkStream& stream, const v1::LinkHello& hello) const;
+  PeerIdentity IdentityIn(const LinkStream& stream, const v1::LinkHello& hello) const;
   Status Admit(const Stream& stream, const v1::LinkHello& hello);
   void RenewEndpoint(Peer* peer, const v1::LinkHello& hello);
   void SetLink(const std::string& name, Stream link);
@@ -144,6 +151,7 @@ class Links final : public v1::Replication::AsyncService {
   RpcServer* const server_;
   Engine* const engine_;
   Workers workers_{"kembar-link", 2};
+  Workers disk_{"kembar-peers", 1};
   RateLimit rate_{std::vector<LinkLimit>()};
 
   // Only the server's loop uses these.

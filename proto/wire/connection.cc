@@ -9,6 +9,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include <cstdlib>
 #include <vector>
 
 #include "proto/wire/bounded_parse.h"
@@ -31,13 +32,18 @@ constexpr int kPatienceMs = 30'000;
 constexpr int kPingIntervalMinMs = 500;
 constexpr int kReconnectMinMs = 50;
 constexpr int kReconnectMaxMs = 500;  // so that a restarted node is found again quickly
-constexpr int kConnectTimeoutMs = 5'000;
-constexpr int kStreamsMax = 256;  // calls at a time on one connection; more wait at the client
+constexpr int kStreamsMax = 256;      // calls at a time on one connection; more wait at the client
 constexpr int kHandshakeTimeoutMs = 10'000;  // then a silent connection is closed
 
 // The host name in the certificate of every node (deploy/certificates.sh). A node's identity is the
 // certificate's URI; but without a matching host name, gRPC would complain at each connection.
 constexpr char kServerName[] = "node.kembar";
+
+// After a failed attempt, gRPC 1.51 fails each call at once, so no call drives the next attempt.
+// Only its backup poller does, by one step every 5 s, and that attempt never ends in time. gRPC
+// takes this period from the environment alone. It is set before any thread runs.
+[[maybe_unused]] const int kBackupPollIsSet =
+    ::setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "200", /*overwrite=*/0);
 
 // The settings of both ends. `set` is called with the name and the value of each.
 template <class Set>
@@ -173,13 +179,13 @@ std::function<void(int fd)> TakeConnections(
   };
 }
 
-std::shared_ptr<grpc::Channel> Connect(const std::string& address) {
+std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_ms) {
   grpc::ChannelArguments arguments;
   SetCommon([&arguments](const char* name, int value) { arguments.SetInt(name, value); });
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectMinMs);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectMaxMs);
   // In spite of its name, gRPC uses this as the time that one attempt may take.
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMs);
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, attempt_ms);
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // our clients retry by themselves
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // nodes are never behind a web proxy

@@ -36,6 +36,7 @@ std::function<void(int fd)> TakeConnections(
     size_t buffer_bytes);
 
 // A channel to the server at `address`. It connects at its first use, and again after a failure.
-std::shared_ptr<grpc::Channel> Connect(const std::string& address);
+// One attempt may take `attempt_ms`.
+std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_ms = 5'000);
 
 }  // namespace kembar

@@ -30,8 +30,10 @@ class Audience {
   virtual void Update(const Msg& line) = 0;
   // Whether the person types `word`, in upper or lower case, or has agreed in advance.
   virtual bool Agrees(const Msg& question, const std::string& word) = 0;
+  // Whether a question would reach a person at a terminal.
+  virtual bool CanAsk() const { return false; }
 
-  // The same. kCancelled: he does not.
+  // As Agrees. kCancelled: he does not.
   Status Confirm(const Msg& question, const std::string& word,
                  const Msg& refusal = Msg("not confirmed; nothing was changed")) {
     return Agrees(question, word) ? Status() : Status(Code::kCancelled, refusal);

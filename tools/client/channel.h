@@ -6,6 +6,8 @@
 
 #include <grpcpp/channel.h>
 
+#include <algorithm>
+#include <climits>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -17,6 +19,7 @@
 #include "kembar/v1/log.grpc.pb.h"
 #include "kembar/v1/tender.grpc.pb.h"
 #include "proto/wire/connection.h"
+#include "tools/client/deadline.h"
 
 namespace kembar::client {
 
@@ -31,6 +34,7 @@ struct NodeStubs {
   // If this is set, items whose records the node cannot read are noted here, and are no error.
   std::shared_ptr<Losses> losses = nullptr;
   std::unique_ptr<v1::Checkpoints::Stub> checkpoints = nullptr;
+  std::shared_ptr<grpc::Channel> channel = nullptr;
 };
 
 // Returns an empty request for this log.
@@ -41,18 +45,32 @@ Request RequestFor(const std::string& log) {
   return request;
 }
 
+// How long a node may take to answer on a new connection. TCP, TLS, HTTP/2 and the call are four
+// round trips, of up to two seconds each. Monitoring systems end a check after ten seconds.
+inline constexpr Millis kUsualPatience{9'000};
+
+// The same for a command with this --timeout, which is 30 s by default.
+inline Millis PatienceFor(Millis timeout) {
+  return std::max(std::clamp(timeout, Millis(2'000), kUsualPatience), timeout * 3 / 10);
+}
+
 class ChannelPool {
  public:
+  explicit ChannelPool(Millis patience = kUsualPatience) : patience_(patience) {}
+  Millis patience() const { return patience_; }
+
   // Connects when first used; the same address gives the same connection.
   std::shared_ptr<NodeStubs> Get(const std::string& address) {
     const std::lock_guard lock(mutex_);
     auto& node = nodes_[address];
     if (!node) {
-      const auto channel = Connect(address);
+      const auto channel =
+          Connect(address, static_cast<int>(std::min<int64_t>(patience_.count(), INT_MAX)));
       node = std::make_shared<NodeStubs>(
           NodeStubs{address, v1::Admin::NewStub(channel), v1::Log::NewStub(channel),
                     v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
       node->checkpoints = v1::Checkpoints::NewStub(channel);
+      node->channel = channel;
     }
     return node;
   }
@@ -63,8 +81,22 @@ class ChannelPool {
     nodes_.erase(address);
   }
 
+  // Returns when the patience with this address ends. It begins with the first call after an
+  // answer, so a lost site costs a program that time only once.
+  Deadline BeginToAsk(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    return unanswered_.try_emplace(address, Deadline::After(patience_)).first->second;
+  }
+  // The address has answered, or has refused the connection.
+  void EndWaitFor(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    unanswered_.erase(address);
+  }
+
  private:
+  const Millis patience_;
   std::mutex mutex_;
+  std::map<std::string, Deadline> unanswered_;
   std::map<std::string, std::shared_ptr<NodeStubs>> nodes_;
 };
 

@@ -17,7 +17,10 @@ namespace kembar::client {
 namespace {
 
 constexpr int kDiscoveryRoundsMax = 4;
-constexpr Millis kStatusTimeout(2'000);
+// A call on a connection that stands gets at least this time: one slow round trip.
+constexpr Millis kRoundTripWait(3'000);
+constexpr Millis kSilentNodeWait(1'000);  // for a node whose time is over
+constexpr Millis kSecondCallPause(100);
 
 struct Mention {
   std::string name;
@@ -71,24 +74,48 @@ Status CheckName(const grpc::ClientContext& answered, NodeView* view, bool* expi
                              {view->status.node(), node->ToString()})};
 }
 
-// Asks the node at the address of `view` about a log, or about all logs if `log` is empty.
-NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log) {
-  // If a certificate has expired, ours or the node's, only a new connection shows the renewed one.
-  bool expired = true;
-  for (int attempt = 0; attempt < 2 && expired; ++attempt) {
-    grpc::ClientContext context;
-    Deadline::After(kStatusTimeout).ApplyTo(&context);
-    const std::shared_ptr<NodeStubs> node = channels->Get(view.address);
-    auto request = RequestFor<v1::StatusRequest>(log);
-    ToProto(ThisRelease(), request.mutable_caller());
-    const grpc::Status status = node->admin->Status(&context, request, &view.status);
-    expired = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
-    view.error = status.ok() ? CheckName(context, &view, &expired) : FromGrpc(status, context);
-    if (expired) channels->Forget(view.address);
+// Asks once. Returns gRPC's code. After all but a timeout of a connection that is still being made,
+// the next call gets a new connection: the old one may be dead, or have an expired certificate.
+grpc::StatusCode CallStatus(ChannelPool* channels, const std::string& log, Millis wait,
+                            NodeView* view) {
+  std::shared_ptr<NodeStubs> node = channels->Get(view->address);
+  if (node->channel->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE) {
+    channels->Forget(view->address);
+    node = channels->Get(view->address);
   }
+  const bool stood = node->channel->GetState(false) == GRPC_CHANNEL_READY;
+  grpc::ClientContext context;
+  Deadline::After(std::max(wait, stood ? kRoundTripWait : kSilentNodeWait)).ApplyTo(&context);
+  auto request = RequestFor<v1::StatusRequest>(log);
+  ToProto(ThisRelease(), request.mutable_caller());
+  const grpc::Status status = node->admin->Status(&context, request, &view->status);
+  bool expired = false;
+  view->error = status.ok() ? CheckName(context, view, &expired) : FromGrpc(status, context);
+  const grpc::StatusCode code = expired ? grpc::UNAUTHENTICATED : status.error_code();
+  if (code == grpc::UNAUTHENTICATED || code == grpc::UNAVAILABLE ||
+      (code == grpc::DEADLINE_EXCEEDED && stood)) {
+    channels->Forget(view->address);
+  }
+  return code;
+}
+
+// Asks the node at the address of `view` about a log, or about all logs if `log` is empty. One
+// missed call does not make it silent.
+NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log, Millis longest) {
+  const Deadline end = channels->BeginToAsk(view.address).Within(longest);
+  grpc::StatusCode code = CallStatus(channels, log, end.remaining() / 3, &view);
+  if (code == grpc::UNAVAILABLE) Backoff(kSecondCallPause).Wait(Deadline::Never());
+  if (code == grpc::UNAVAILABLE || code == grpc::UNAUTHENTICATED ||
+      (code == grpc::DEADLINE_EXCEEDED && !end.expired())) {
+    code = CallStatus(channels, log, end.remaining(), &view);
+  }
+  // A connection that was given up after its time counts as silence, and not as a refusal.
+  const bool silent = code == grpc::DEADLINE_EXCEEDED ||
+                      (code == grpc::UNAVAILABLE && end.remaining() < kSilentNodeWait);
+  if (!silent) channels->EndWaitFor(view.address);
   // Ask about all logs: the node may spell this one differently, and we need the node's name.
   const bool refused = view.error.code() == Code::kNotFound || view.error.code() == Code::kDenied;
-  if (refused && !log.empty()) return AskNode(channels, std::move(view), "");
+  if (refused && !log.empty()) return AskNode(channels, std::move(view), "", longest);
   if (view.error.ok()) {
     view.name = view.status.node();
     view.error = CheckTogether(Msg("node {}", {view.name}), ReleaseOf(view.status),
@@ -158,7 +185,7 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
   return nodes;
 }
 
-Status Cluster::Refresh() {
+Status Cluster::Refresh(Millis longest) {
   const std::string log = only_.value_or("");
   std::vector<NodeView> all;
   std::vector<NodeView> round;
@@ -172,7 +199,8 @@ Status Cluster::Refresh() {
   for (int i = 0; i < kDiscoveryRoundsMax && !round.empty(); ++i) {
     std::deque<std::future<NodeView>> answers;
     for (const NodeView& node : round) {
-      answers.push_back(std::async(std::launch::async, AskNode, channels_.get(), node, log));
+      answers.push_back(
+          std::async(std::launch::async, AskNode, channels_.get(), node, log, longest));
     }
     for (std::future<NodeView>& answer : answers) all.push_back(answer.get());
     round = Unasked(all, only_);
@@ -181,7 +209,7 @@ Status Cluster::Refresh() {
   // A silent address without a name may belong to another log. The status of all logs tells that.
   if (!log.empty() && std::ranges::count(nodes_, "", &NodeView::name) > 0) {
     for (NodeView& view : nodes_) {
-      NodeView whole = view.reachable ? AskNode(channels_.get(), view, "") : view;
+      NodeView whole = view.reachable ? AskNode(channels_.get(), view, "", longest) : view;
       if (whole.reachable) view = std::move(whole);
     }
     nodes_ = Merge(std::move(nodes_));
@@ -207,7 +235,8 @@ Status Cluster::CheckVersions() const {
 NodeView Cluster::Ask(const std::string& name) const {
   const NodeView* known = Find(name);
   if (known == nullptr) return {.name = name, .error = Status(Code::kNotFound, Msg("not known"))};
-  return AskNode(channels_.get(), {.name = name, .address = known->address}, only_.value_or(""));
+  return AskNode(channels_.get(), {.name = name, .address = known->address}, only_.value_or(""),
+                 Millis::max());
 }
 
 std::set<std::string> Cluster::Logs() const { return LogsOf(nodes_); }
@@ -274,11 +303,11 @@ std::vector<std::shared_ptr<NodeStubs>> Cluster::Holders(const std::string& log,
 Result<const NodeView*> Cluster::WaitForPrimary(const std::string& log, const Deadline& deadline) {
   Backoff backoff;
   while (true) {
-    Status status = Refresh();
+    Status status = Refresh(kBriefLook);
     if (status.ok()) {
       if (const NodeView* primary = Primary(log)) return primary;
       status = Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}),
-                      Msg("see kembarctl status; if its site is lost: kembarctl failover"));
+                      Msg("see kembarctl status; if its site is lost: kembarctl takeover"));
     }
     // A node of another version may be the primary. A failover would be the wrong advice.
     if (const Status versions = CheckVersions(); !versions.ok()) status = versions;

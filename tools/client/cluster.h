@@ -21,6 +21,9 @@
 
 namespace kembar::client {
 
+// For Refresh, where a node that is too slow for it is found by the next one.
+inline constexpr Millis kBriefLook{2'000};
+
 // Whether two names of nodes or logs differ at most in upper and lower case: people read and type
 // "Jambi" where the node says "jambi".
 bool IsSame(const std::string& a, const std::string& b);
@@ -52,7 +55,8 @@ class Cluster {
 
   // Asks all nodes again. kUnavailable when none answers. A node that shares no protocol with this
   // program is not reachable; if no other is, the error is kPrecondition and names both versions.
-  Status Refresh();
+  // A silent node gets the pool's patience, but at most `longest`: for callers that ask again.
+  Status Refresh(Millis longest = Millis::max());
   // Asks one of nodes() again. The list in nodes() does not change.
   NodeView Ask(const std::string& name) const;
   const std::vector<NodeView>& nodes() const { return nodes_; }

@@ -73,7 +73,8 @@ Result<Cluster*> LogHandle::Connect() const {
     return WrongUsage(Msg("no site is given"),
                       Msg("--node HOST:PORT, or once: export KEMBAR_NODE=HOST:PORT"));
   }
-  auto fresh = std::make_unique<Cluster>(std::move(addresses));
+  auto fresh = std::make_unique<Cluster>(std::move(addresses),
+                                         std::make_shared<ChannelPool>(PatienceFor(timeout())));
   fresh->LookOnlyFor(options_.log);
   RETURN_IF_ERROR(fresh->Refresh());
   connection_->cluster = std::move(fresh);

@@ -35,9 +35,8 @@ class Terminal final : public Audience {
   ProgressFn Progress(const Msg& label) override { return ShowProgress(label); }
   void Update(const Msg& line) override;
   bool Agrees(const Msg& question, const std::string& word) override;
+  bool CanAsk() const override;
 
-  // Whether a question would reach a person.
-  bool CanAsk() const;
   // Returns what he types, or else `proposal`. With `yes`, returns that at once. kCancelled: nobody
   // has answered within `wait`.
   Result<std::string> Ask(const Msg& question, const std::string& proposal,
