@@ -82,6 +82,13 @@ bool Answers(const NodeFact* node) { return node != nullptr && node->reachable; 
 
 Status Refuse(const Msg& why, const Msg& hint) { return Status(Code::kInvalid, why, hint); }
 
+// The host of "HOST:PORT" or "[HOST]:PORT".
+std::string HostOfNode(const NodeFact* node) {
+  if (node == nullptr || node->address.empty()) return "ADDRESS";
+  const std::string host = node->address.substr(0, node->address.rfind(':'));
+  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+}
+
 // A node that refuses the operator is alive. Nobody may depose it, or leave it out, as if it were
 // lost.
 Status CheckAllowed(const std::vector<NodeFact>& nodes, const Request& request) {
@@ -127,14 +134,8 @@ Status CheckWithout(const std::vector<NodeFact>& nodes, const Request& request,
       return Refuse(Msg("node {} cannot be both --to and --without", {name}),
                     Msg("name another --to"));
     }
-    if (Answers(FindNode(nodes, name))) {
-      return Refuse(
-          Msg("node {} answers, so it must not be left out", {name}),
-          Msg("use kembarctl {} --to {}, or drop --without {}",
-              {request.command == "failover" ? "switchover" : request.command, request.to, name}));
-    }
   }
-  return Status::Ok();
+  return CheckLost(nodes, request, 0);
 }
 
 // The new primary must be able to acknowledge with the mirrors that answer.
@@ -271,6 +272,39 @@ uint64_t FirstFreeEpoch(const std::vector<NodeFact>& nodes, const std::string& c
   }
   const NodeFact* node = FindNode(nodes, candidate);
   return MakeEpoch(EpochNumber(highest) + 1, node == nullptr ? 0 : node->held.directory);
+}
+
+Status CheckLost(const std::vector<NodeFact>& nodes, const Request& request, int64_t since_ms) {
+  for (const std::string& name : request.without) {
+    const NodeFact* const lost = FindNode(nodes, name);
+    const Msg way_out =
+        Msg("If an attacker has that server, first cut it off at each other site: ip route add "
+            "blackhole {}",
+            {HostOfNode(lost)});
+    if (Answers(lost) || (lost != nullptr && !lost->refusal.empty())) {
+      const std::string command = request.command == "failover" ? "switchover" : request.command;
+      return Refuse(
+          Msg("node {} answers, so it must not be left out", {name}),
+          Msg("use kembarctl {} --to {}, or drop --without {}", {command, request.to, name}) +
+              ". " + way_out);
+    }
+    for (const NodeFact& node : nodes) {
+      const auto heard = node.linked_ms_ago.find(name);
+      if (heard == node.linked_ms_ago.end() || heard->second >= since_ms) continue;
+      return Refuse(
+          Msg("node {} still hears node {}, so that one must not be left out", {node.name, name}),
+          Msg("it is not lost; find out why this machine cannot reach it") + ". " + way_out);
+    }
+  }
+  return {};
+}
+
+bool MayHearLost(const std::vector<NodeFact>& nodes, const Request& request) {
+  return std::ranges::any_of(nodes, [&request](const NodeFact& node) {
+    return std::ranges::any_of(request.without, [&node](const std::string& name) {
+      return node.linked_ms_ago.contains(name);
+    });
+  });
 }
 
 Config NextConfig(const Config& latest, const Request& request) {

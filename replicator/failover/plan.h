@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -46,6 +47,8 @@ struct NodeFact {
   DocumentsHeld documents;
   bool end_lost =
       false;  // its disk has lost synced writes, and no peer has confirmed its log since
+  // For each node of the log that it is linked to, the time since it heard that node.
+  std::map<std::string, int64_t> linked_ms_ago = {};
 };
 
 // Whether the candidate provably holds every acknowledged record, and its documents. The claim
@@ -100,6 +103,12 @@ struct Plan {
 // kInvalid or kUnavailable, with a hint, when the request cannot or must not be carried out. Loss
 // that the operator has not accepted is not an error here: see Plan::outlook.
 Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request);
+
+// Refuses if a node of `request.without` answers, or if a node that answers has heard it within
+// `since_ms`, which is at most the time since the command began.
+Status CheckLost(const std::vector<NodeFact>& nodes, const Request& request, int64_t since_ms);
+// Whether a node that answers is linked to one of `request.without`, and so may yet hear it.
+bool MayHearLost(const std::vector<NodeFact>& nodes, const Request& request);
 
 // `latest` without the nodes of `request.without`, and with `request.to`.
 Config NextConfig(const Config& latest, const Request& request);

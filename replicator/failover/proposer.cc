@@ -17,6 +17,9 @@ constexpr int64_t kPauseMs = 15'000;        // the old primary resumes appends a
 constexpr int64_t kDrainMs = kPauseMs / 2;  // the candidate must have caught up by then
 constexpr int64_t kDocumentsMs = 2'000;     // for a candidate that still checks its documents
 constexpr int64_t kFirstCommitMs = 3'000;
+// A living node is heard within its heartbeat_ms, which is at most ten seconds.
+constexpr int64_t kListenMs = 12'000;
+constexpr int64_t kListenEveryMs = 250;
 
 template <class T>
 const T& As(const Answer& answer) {
@@ -35,7 +38,8 @@ const NodeFact* PrimaryOf(const std::vector<NodeFact>& nodes) {
 
 // Whether the candidate holds everything that the paused primary holds.
 Status CheckCaughtUp(const std::vector<NodeFact>& nodes, const std::string& primary,
-                     const std::string& candidate) {
+                     const Request& request) {
+  const std::string& candidate = request.to;
   const NodeFact* from = FindNode(nodes, primary);
   const NodeFact* to = FindNode(nodes, candidate);
   for (const auto& [node, name] : {std::pair(from, primary), std::pair(to, candidate)}) {
@@ -49,18 +53,18 @@ Status CheckCaughtUp(const std::vector<NodeFact>& nodes, const std::string& prim
   if (held_there == from->last_index && from->held.durable_index == from->last_index) return {};
   const Msg held = Msg("{} holds {} {record|records}, {} {}",
                        {candidate, held_there, primary, from->last_index});
-  return Status(
-      Code::kTimeout, held,
-      held_there < from->last_index
-          ? Msg("wait until kembarctl status shows that it is in sync")
-          : Msg("if the log of {} is the right one: kembarctl failover --to {} --accept-loss",
-                {candidate, candidate}));
+  return Status(Code::kTimeout, held,
+                held_there < from->last_index
+                    ? Msg("wait until kembarctl status shows that it is in sync")
+                    : Msg("if the log of {} is the right one: kembarctl {} --to {} --accept-loss",
+                          {candidate, request.command, candidate}));
 }
 
 }  // namespace
 
 Proposer::Next Proposer::Do(decltype(Action::what) what, Handler then, int64_t after_ms) {
   next_ = then;
+  asked_ms_ = now_ms_ + after_ms;
   return Action{after_ms, std::move(what)};
 }
 
@@ -104,6 +108,7 @@ Proposer::Next Proposer::OnLook(const Answer& answer) {
   Result<Plan> plan = MakePlan(nodes, request_);
   if (!plan.ok()) return Fail(plan.status());
   plan_ = *std::move(plan);
+  if (Next again = Listen(nodes, &Proposer::OnLook); again || !result_.status.ok()) return again;
   const Completeness& outlook = plan_.outlook;
   // Records that the candidate lacks do not matter yet if the old primary can still send them.
   if (!plan_.drains || (outlook.records_proven && !outlook.checking)) {
@@ -111,6 +116,17 @@ Proposer::Next Proposer::OnLook(const Answer& answer) {
     if (Status status = CheckLoss(outlook); !status.ok()) return Fail(std::move(status));
   }
   return Do(Confirm{AccountLines(nodes, request_, plan_)}, &Proposer::OnConfirmed);
+}
+
+// The tool's own view is not enough to leave a node out. So it looks again until no node is linked
+// to that one, or has heard it for long. Returns nothing when the wait is over, or has failed.
+Proposer::Next Proposer::Listen(const std::vector<NodeFact>& nodes, Handler again) {
+  if (!listening_since_ms_) listening_since_ms_ = now_ms_;
+  const int64_t since_ms = asked_ms_ - *listening_since_ms_;
+  if (Status lost = CheckLost(nodes, request_, since_ms); !lost.ok()) return Fail(std::move(lost));
+  if (!MayHearLost(nodes, request_) || since_ms >= kListenMs) return std::nullopt;
+  phase_until_ms_ = now_ms_ + kListenEveryMs + kDocumentsMs;
+  return Do(AskStatus{}, again, kListenEveryMs);
 }
 
 // While records still arrive, the candidate's check of its documents is always a moment behind. It
@@ -164,6 +180,19 @@ Proposer::Next Proposer::OnConfirmed(const Answer& answer) {
   const Confirmed& confirmed = As<Confirmed>(answer);
   if (!confirmed.yes) return Fail({Code::kCancelled, Msg("not confirmed; nothing was changed")});
   account_ = confirmed.account;
+  if (request_.without.empty()) return Proceed();
+  listening_since_ms_.reset();
+  return Do(AskStatus{}, &Proposer::OnLookAfterQuestion);
+}
+
+// The site may have come back while the operator was reading.
+Proposer::Next Proposer::OnLookAfterQuestion(const Answer& answer) {
+  Next again = Listen(As<Seen>(answer).nodes, &Proposer::OnLookAfterQuestion);
+  if (again || !result_.status.ok()) return again;
+  return Proceed();
+}
+
+Proposer::Next Proposer::Proceed() {
   deadline_ms_ = now_ms_ + timeout_ms_;
   if (!plan_.drains) return BeginFence(request_.to, plan_.epoch, plan_.old_epoch);
   paused_ = true;
@@ -181,7 +210,7 @@ Proposer::Next Proposer::OnPaused(const Answer& answer) {
 
 Proposer::Next Proposer::OnDraining(const Answer& answer) {
   const std::vector<NodeFact>& nodes = As<Seen>(answer).nodes;
-  Status status = CheckCaughtUp(nodes, plan_.old_primary, request_.to);
+  Status status = CheckCaughtUp(nodes, plan_.old_primary, request_);
   if (status.code() == Code::kTimeout && now_ms_ < phase_until_ms_) {
     return Do(AskStatus{}, &Proposer::OnDraining, Backoff(100));
   }

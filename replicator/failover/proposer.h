@@ -124,7 +124,10 @@ class Proposer {
   Next Fail(Status status);
 
   Next OnLook(const Answer& answer);
+  Next Listen(const std::vector<NodeFact>& nodes, Handler again);
   Next OnConfirmed(const Answer& answer);
+  Next OnLookAfterQuestion(const Answer& answer);
+  Next Proceed();
   Next OnPaused(const Answer& answer);
   Next OnDraining(const Answer& answer);
   Next GiveUpDrain(const Status& why);
@@ -157,6 +160,9 @@ class Proposer {
   int64_t wait_ms_ = 0;         // the last pause that Backoff returned
   int64_t deadline_ms_ = 0;     // when everything after the confirmation must have ended
   int64_t phase_until_ms_ = 0;  // when the current wait ends
+
+  int64_t asked_ms_ = 0;  // the last action was not carried out before this time
+  std::optional<int64_t> listening_since_ms_;  // only contact with a lost node after this counts
 
   uint64_t first_commit_ = 0;  // the candidate's commit index when we first asked
   Plan plan_;

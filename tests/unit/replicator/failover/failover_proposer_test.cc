@@ -125,8 +125,8 @@ TEST(Proposer, ReplacesALostPrimary) {
   const ProposerResult result =
       nodes.Run({.to = "jambi", .without = {"tebo"}, .reason = "fire", .actor = "budi@noc"});
   ASSERT_TRUE(result.status.ok()) << result.status.ToString();
-  EXPECT_THAT(nodes.actions(),
-              ElementsAre("ask", "confirm", "fence jambi 2", "promote jambi 2", "ask jambi"));
+  EXPECT_THAT(nodes.actions(), ElementsAre("ask", "confirm", "ask", "fence jambi 2",
+                                           "promote jambi 2", "ask jambi"));
   EXPECT_TRUE(result.lossless);
   EXPECT_TRUE(result.acknowledging);
   EXPECT_EQ(result.epoch, MakeEpoch(2, DirectoryOf("jambi")));
@@ -136,6 +136,33 @@ TEST(Proposer, ReplacesALostPrimary) {
   EXPECT_FALSE(nodes.promoted().lossy);
   EXPECT_THAT(nodes.promoted().known, HasSubstr("complete: node jambi holds records 1 to 100"));
   EXPECT_EQ(nodes.promoted().config.members.size(), 1u);
+}
+
+TEST(Proposer, LeavesNoNodeOutThatAnotherOneHears) {
+  Nodes nodes({MakeSilent("tebo"), MakeNode("jambi", kPair)});
+  nodes["jambi"].linked_ms_ago = {{"tebo", 600}};
+  const ProposerResult result =
+      nodes.Run({.to = "jambi", .without = {"tebo"}, .accept_loss = true});
+  EXPECT_THAT(result.status.message(), HasSubstr("node jambi still hears node tebo"));
+  EXPECT_THAT(result.status.hint(), HasSubstr("ip route add blackhole"));
+  EXPECT_THAT(nodes.actions(), ElementsAre("ask", "ask", "ask", "ask"));
+}
+
+TEST(Proposer, ContactBeforeTheCommandDoesNotCount) {
+  Nodes nodes({MakeSilent("tebo"), MakeNode("jambi", kPair)});
+  nodes["jambi"].linked_ms_ago = {{"tebo", 0}};
+  nodes.Before("ask", [&] {
+    nodes.Before("ask", [&] { nodes["jambi"].linked_ms_ago = {{"tebo", 60'000}}; });
+  });
+  EXPECT_TRUE(nodes.Run({.to = "jambi", .without = {"tebo"}}).status.ok());
+}
+
+TEST(Proposer, LooksAgainAfterItsQuestion) {
+  Nodes nodes({MakeSilent("tebo"), MakeNode("jambi", kPair)});
+  nodes.Before("confirm", [&] { nodes["tebo"] = MakeNode("tebo", kPair); });
+  EXPECT_THAT(nodes.Run({.to = "jambi", .without = {"tebo"}}).status.message(),
+              HasSubstr("node tebo answers"));
+  EXPECT_THAT(nodes.actions(), ElementsAre("ask", "confirm", "ask"));
 }
 
 // The primary goes on without its mirror: nobody can prove that the mirror was not let go on.
@@ -254,8 +281,8 @@ TEST(Proposer, PromotesAgainWhenTheAnswerWasLost) {
   Nodes nodes({MakeSilent("tebo"), MakeNode("jambi", kPair)});
   nodes.promote_status_ = Status(Code::kTimeout, Msg("no answer"));
   ASSERT_TRUE(nodes.Run({.to = "jambi", .without = {"tebo"}}).status.ok());
-  EXPECT_THAT(nodes.actions(), ElementsAre("ask", "confirm", "fence jambi 2", "promote jambi 2",
-                                           "promote jambi 2", "ask jambi"));
+  EXPECT_THAT(nodes.actions(), ElementsAre("ask", "confirm", "ask", "fence jambi 2",
+                                           "promote jambi 2", "promote jambi 2", "ask jambi"));
 }
 
 TEST(Proposer, ASwitchoverLetsTheCandidateCatchUp) {
@@ -302,7 +329,7 @@ TEST(Proposer, WaitsAMomentForACandidateThatChecksItsDocuments) {
   const ProposerResult result = nodes.Run({.to = "jambi", .without = {"tebo"}});
   ASSERT_TRUE(result.status.ok()) << result.status.ToString();
   EXPECT_TRUE(result.lossless);
-  EXPECT_THAT(nodes.actions(), ElementsAre("ask", "ask", "confirm", "fence jambi 2",
+  EXPECT_THAT(nodes.actions(), ElementsAre("ask", "ask", "confirm", "ask", "fence jambi 2",
                                            "fence jambi 2", "promote jambi 2", "ask jambi"));
 }
 
