@@ -8,7 +8,10 @@
 
 #include "node/service/clock.h"
 #include "node/service/metrics_page.h"
+#include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/time.h"
+#include "tools/restore/compare.h"
 #include "tools/restore/float_text.h"
 #include "tools/restore/restore.h"
 #include "tools/restore/sequences.h"
@@ -30,6 +33,14 @@ std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
   std::vector<SchemaObject> rest = SplitSchema(a).objects;
   for (const SchemaObject& other : SplitSchema(b).objects) std::erase(rest, other);
   return rest;
+}
+
+// Counts the nights. Each begins at two in the morning, by this machine's clock.
+int64_t NightNumber() {
+  constexpr int64_t kNightBeginsUs = int64_t{2} * 3'600 * 1'000'000;
+  int64_t day = 0;
+  ReadNumber(FormatTime(WallUs() - kNightBeginsUs, "%Y%m%d"), &day);
+  return day;
 }
 
 }  // namespace
@@ -443,11 +454,35 @@ class Sink::Session {
     }
     if (std::exchange(resume_, false)) return Resume(newest);
     if (change_) return FillAnew(*change_);
+    if (!connection_->in_transaction() && sink_->compared_night_ != NightNumber())
+      return CompareWithLog();
     // The log has only periodic values of sequences. Raise them, so that an application that uses
     // this database gets no numbers that rows already have.
     const bool raise = position_.index >= newest.index && std::exchange(numbers_came_, false);
     if (!raise || connection_->in_transaction()) return {};
     return RaiseSequences(connection_.get(), {}).status();
+  }
+
+  // Nothing is applied meanwhile, so the database stands at its position.
+  Status CompareWithLog() {
+    sink_->compared_night_ = NightNumber();
+    const CompareOptions what{
+        .dsn = sink_->dsn_, .as_of = AtIndex(position_.index), .source = facts_.source};
+    ASSIGN_OR_RETURN(
+        const CompareReport report,
+        Compare(log_.get(), what, {}).Prepend(Msg("compare the standby database with the log")));
+    // What the server has refused, or the agent has not read completely, would not come back.
+    ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), report.boundary));
+    const auto differs = std::ranges::find_if(report.tables, [&](const TableFinding& table) {
+      const bool refused = facts_.refused > 0 && (table.absent || table.rows == 0);
+      return !table.Equal() && !refused && !captured.incomplete.contains(table.name);
+    });
+    if (differs == report.tables.end()) {
+      sink_->on_note(true, "the database is equal to the log");
+      return {};
+    }
+    return FillAnew(
+        {.index = position_.index, .lacks_rows = true, .why = "table " + differs->name.Display()});
   }
 
   Status Take(const Version& record) {
@@ -539,6 +574,12 @@ class Sink::Session {
   bool numbers_came_ = false;  // something changed since sequences were raised
   std::optional<Change> change_;
 };
+
+Sink::Sink(std::string dsn, std::string source, OpenLog open_log)
+    : dsn_(std::move(dsn)),
+      source_(std::move(source)),
+      open_log_(std::move(open_log)),
+      compared_night_(NightNumber()) {}
 
 Status Sink::Run(const std::stop_token& stop) {
   return KeepTrying(stop, [&] { return Session(this, stop).Run(); });

@@ -6,6 +6,8 @@
 // exactly where it stopped. When the schema changes, the sink drops the captured schemas and fills
 // them again in one transaction. Readers wait meanwhile.
 //
+// Each night it compares the database with the log, and fills it again if somebody has changed it.
+//
 // Deleting the row in kembar.sink_position takes the database away from the sink permanently: the
 // sink ends, and no sink starts on a database that is not empty.
 //
@@ -40,8 +42,7 @@ class Sink : public client::StandbyKeeper<SinkStatus> {
   using OpenLog = std::function<Result<std::unique_ptr<LogReader>>(const std::stop_token& stop)>;
 
   // An empty `source` means the database that was captured last.
-  Sink(std::string dsn, std::string source, OpenLog open_log)
-      : dsn_(std::move(dsn)), source_(std::move(source)), open_log_(std::move(open_log)) {}
+  Sink(std::string dsn, std::string source, OpenLog open_log);
 
   // Runs until `stop`, or until an error that no retry can solve: the database holds other data or
   // was taken away from the sink, the DSN is wrong, or the log or source is ambiguous.
@@ -54,6 +55,7 @@ class Sink : public client::StandbyKeeper<SinkStatus> {
   const std::string dsn_;
   const std::string source_;
   const OpenLog open_log_;
+  int64_t compared_night_;  // of the last comparison, or else of the start
 };
 
 }  // namespace kembar::restore
