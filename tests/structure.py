@@ -107,6 +107,7 @@ BANNED = [
     (re.compile(r"\.detach\(\)"), "threads are joined"),
     (re.compile(r"\bassert\("), "use CHECK, which stays on in release"),
     (re.compile(r'InstalledProgram\("kembarctl"\)'), "no program starts kembarctl: call the library"),
+    (re.compile(r'\bMsg \w+\("'), "gettext finds a pattern only in the form Msg(\"...\")"),
     (re.compile(r"\bFIXME\b|\bTODO\b|\bXXX\b"), "say it in an issue"),
 ]
 

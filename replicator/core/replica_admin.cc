@@ -32,7 +32,7 @@ Status Replica::OnFence(const FenceRequest& order) {
     actions_.push_back(std::move(reply));
     return {};
   }
-  const Msg epoch("epoch {}", {EpochText(order.epoch)});
+  const Msg epoch = Msg("epoch {}", {EpochText(order.epoch)});
   const bool foreign = order.candidate == options_.self && !BegunBy(order.epoch, directory_);
   if (EpochCount(order.epoch) != 0 || order.candidate.empty() || foreign) {
     return {Code::kInvalid, Msg("{} of {} cannot begin now", {epoch, order.candidate})};

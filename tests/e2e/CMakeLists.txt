@@ -3,7 +3,8 @@
 # formats is one ctest test of label e2e. The label `long` puts a test into the second tier (tests/run.sh --long).
 
 # These belong to the second tier, and so does every *_long_test.py.
-set(long_tests bench_test haproxy_test pg_schemas_test pg_versions_test reload_test)
+set(long_tests bench_test haproxy_test install_test main_job_test package_test packs_test pg_bad_input_test
+  pg_schemas_test pg_versions_test reload_test s3_test)
 
 # These guard against the loss of data, so they run in both tiers: in the first with this setting, and in the second
 # at their full length, as NAME_full.
@@ -17,6 +18,7 @@ set(short_pg_compare_test KEMBAR_PACKAGES=400)
 set(short_pg_roundtrip_test KEMBAR_PACKAGES=120)
 set(short_pg_snapshot_test KEMBAR_ROUNDS=2)
 set(short_rot_random_test KEMBAR_DAMAGES=8)
+set(short_surroundings_test KEMBAR_ROUNDS=2)  # each surrounding once
 
 # The tests wait more than they compute, so two run at a time: one of the lane "postgres", and one of the others.
 # The lanes have their own ports. Further arguments are more environment.

@@ -288,6 +288,7 @@ class RunbookTest(OfficeTest):
     def the_mirror_is_right(self):
         self.split("second")
         self.type(self.jambi, COLLEAGUE + printed(RUNBOOK, "kembarctl approve *"))
+        self.type(self.jambi, printed(RUNBOOK, "kembarctl --tls-cert * approve *"))
         self.type(self.jambi, printed(RUNBOOK, "kembarctl failover * --accept-loss"), agree="jambi")
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Tebo: this site takes no more data")
         self.type(self.tebo, printed(RUNBOOK, "kembarctl repair --node tebo"), agree="tebo")

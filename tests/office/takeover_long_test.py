@@ -127,6 +127,8 @@ class TakeoverTest(OfficeTest):
             terminal = self.type(site, line)
             if "takeover --to" in line:
                 terminal.answer(rf"(Type|Ketik) {site} .*: ", site + "\n")
+            if "source leave" in line:
+                terminal.answer(r"(Type|Ketik) leave .*: ", "leave\n")
             if "password" in line:
                 self.assertIn(line, self.shown[number, step - 1])
                 for question in ("Enter new password.*: ", "Enter it again: "):

@@ -193,7 +193,7 @@ Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& d
       const bool mended,
       UpdateRecords(handle, node.get(), &copy).Prepend(Msg("copy the records of log {}", {log})));
   const client::Fetcher fetcher(log, handle.cluster()->Holders(log, node));
-  const Msg copying("copy the documents of log {}", {log});
+  const Msg copying = Msg("copy the documents of log {}", {log});
   // The log comes first, because its quarantine may be unreadable.
   RETURN_IF_ERROR(CopyChunks(fetcher, copy.Missing(), handle.audience(), &copy).Prepend(copying));
   ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(handle, {.node = handle.at()}));

@@ -16,6 +16,7 @@
 #include "tools/site/mappings.h"
 #include "tools/status/log_view.h"
 #include "tools/status/verdict_facts.h"
+#include "tools/takeover/leave.h"
 
 namespace kembar::admin {
 namespace {
@@ -96,15 +97,38 @@ Answer WithVerdict(Context* context, Answer answer) {
   return answer;
 }
 
+// The agent's own checks would advise to take the source back.
+Check CheckOfDeparture(const Departure& departure) {
+  const SourceElsewhere& first = departure.elsewhere.front();
+  const Msg what = Msg("the agent on {} records {}, so that of this server has nothing to do",
+                       {first.host, first.source});
+  Check check{.what = "source", .program = "kembar-agent"};
+  if (departure.IsComplete()) {
+    check.warning = {Code::kPrecondition, what,
+                     Msg("if SPSE has left this server: sudo kembarctl source leave")};
+  } else {
+    check.result = {
+        Code::kPrecondition, what,
+        Msg("take its section out of agent.toml; if SPSE works here, first stop the agent on {}",
+            {first.host})};
+  }
+  return check;
+}
+
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
-  const Result<std::vector<Check>> daemons = CheckDaemons(options.dir);
+  // If that cannot be found out, the checks of the daemons say why.
+  Result<Departure> departure =
+      context->globals.node.empty() ? Departure() : FindDeparture(context->handle, options.dir);
+  const bool departed = departure.ok() && !departure->elsewhere.empty();
+  const Result<std::vector<Check>> daemons = CheckDaemons(options.dir, departed);
   const std::vector<Check> of_archive = ArchiveChecks(options.dir);
   // A server may do nothing but write the archive.
   if (daemons.status().code() != Code::kNotFound || of_archive.empty())
     RETURN_IF_ERROR(daemons.status());
   std::vector<Check> checks = daemons.ok() ? *daemons : std::vector<Check>();
   checks.insert(checks.end(), of_archive.begin(), of_archive.end());
-  for (Check& check : MappingChecks(options.dir + "/agent.toml"))
+  for (Check& check : departed ? std::vector{CheckOfDeparture(*departure)}
+                               : MappingChecks(options.dir + "/agent.toml"))
     checks.push_back(std::move(check));
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});

@@ -76,7 +76,7 @@ constexpr client::Millis kNoteWait{10'000};
 // The node checks all this, too. Check it here, so that errors come before the question.
 Status CheckRepair(const client::NodeView& node, const client::NodeView* primary,
                    const std::string& log) {
-  const Msg name("node {}", {node.name});
+  const Msg name = Msg("node {}", {node.name});
   if (node.Log(log) == nullptr)
     return {Code::kNotFound, Msg("{} does not hold log {}", {name, log})};
   if (primary == &node) {

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_source.cc — `source move` and `source resume`: which agent may record a source.
+// cmd_source.cc — `source move`, `source leave` and `source resume`: which agent may record a
+// source.
 #include <algorithm>
 
 #include "replicator/health/conditions.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/recover/handover.h"
+#include "tools/takeover/leave.h"
 
 namespace kembar::admin {
 namespace {
 
 struct SourceMoveOptions {
   std::string source, host;
+  std::string config_dir = kConfigDir;
 };
 
 // Also says who records the source, and which agents wait for it.
@@ -67,6 +70,16 @@ Result<Answer> RunSourceResume(Context* context, const SourceMoveOptions& option
                 Line("{source} stays with the agent on {host}, which may record it.")};
 }
 
+Result<Answer> RunSourceLeave(Context* context, const SourceMoveOptions& options) {
+  ASSIGN_OR_RETURN(const Left left, LeaveSources(context->handle, options.config_dir));
+  const auto json = [](const SourceElsewhere& one) -> Json {
+    return {{"source", one.source}, {"host", one.host}};
+  };
+  return Answer{
+      {{"sources", ListOf(left.sources, json)}, {"slot", OrNull(!left.slot.empty(), left.slot)}},
+      Line("This server has no agent any more. It goes on as a mirror.")};
+}
+
 }  // namespace
 
 void AddSourceMoveCommands(CommandLine* line) {
@@ -78,6 +91,11 @@ void AddSourceMoveCommands(CommandLine* line) {
       .Footer(Msg("A source has one writer. Any other agent under its name is refused, unless it "
                   "continues from where the log ends. After this command the next other agent "
                   "takes the source, and the old one records nothing more."));
+  line->Add("source leave", Msg("Switch off the agent of a server that SPSE has left"),
+            RunSourceLeave, o)
+      .Option("--config-dir", &o->config_dir, Msg("Where the configuration is stored"))
+      .Footer(Msg("Stops the agent, drops its replication slot, and renames agent.toml. It refuses "
+                  "unless another agent records the sources."));
   line->Add("source resume", Msg("Take back a move, or the stop of a takeover that is given up"),
             RunSourceResume, o)
       .Option("source", &o->source, Msg("Its name, as `source list` prints it"), kRequired);

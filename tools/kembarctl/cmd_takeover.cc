@@ -38,10 +38,18 @@ void AddTakeoverCommand(CommandLine* line) {
       .Option("--dry-run", &o->dry_run, Msg("Only say whether it would work here"))
       .Option("--due", &o->due, Msg("For the timer: only if this site was set up to take over"),
               {.needs = "--dry-run"})
+      .Option("--remember", &o->remember,
+              Msg("Write the options into takeover.toml, for the real takeover"),
+              {.needs = "--dry-run"})
       .Option("--dsn", &o->dsn, Msg("Any database of the server to use, as its superuser"))
       .Option("--database", &o->database,
               Msg("The name of the new database (default: as at the office)"))
-      .Option("--dir", &o->dir, Msg("Where the files go (default: /home/file/file_prod)"))
+      .Option("--set-aside", &o->set_aside,
+              Msg("A database of this server that nobody needs; it is renamed"))
+      .Option("--extension", &o->extensions,
+              Msg("An extension that a superuser may create; may be repeated"), {.one_value = true})
+      .Option("--dir", &o->dir,
+              Msg("Where the files go (default: the empty directory at the office's path)"))
       .Option("--owner", &o->owner,
               Msg("USER[:GROUP] who gets all files (default: as at the office)"))
       .Option("--config-dir", &o->config_dir, Msg("Where agent.toml and the mapping go"))

@@ -75,6 +75,7 @@ constexpr std::string_view kExamples[] = {
     R"(restore postgres --dsn "dbname=epns_prod")",
     "rotate-keys tebo",
     R"(sink promote --dsn "dbname=epns_siaga" --dir /home/file/file_siaga)",
+    "source leave",
     "source list",
     "source move documents/file_prod",
     "source resume documents/file_prod",

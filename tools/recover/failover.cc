@@ -78,7 +78,7 @@ class FailoverRun {
         proposer_(request_, handle.timeout().count()) {}
 
   // If it is set, it gets the account and gives the answer, and the operator is not asked.
-  std::function<bool(const std::vector<Msg>& account)> decide;
+  std::function<bool(const Foreseen& foreseen)> decide;
 
   Result<FailedOver> Run() {
     // Check the approval first. A later refusal would leave the log without a primary.
@@ -138,6 +138,13 @@ class FailoverRun {
     fact.last_index = status->last_index();
     fact.contact_ms_ago = status->primary_contact_ms_ago();
     fact.in_sync_ms_ago = status->in_sync_ms_ago();
+    const bool follows = !fact.is_primary && status->state() != v1::LOG_STATE_NO_PRIMARY;
+    if (follows && fact.contact_ms_ago >= 0)
+      fact.linked_ms_ago[status->primary()] = fact.contact_ms_ago;
+    for (const v1::PeerStatus& peer : status->peers()) {
+      if (peer.connected() && peer.contact_ms_ago() >= 0)
+        fact.linked_ms_ago[peer.name()] = peer.contact_ms_ago();
+    }
     const Status asked = AskPromise({}, &fact);
     if (asked.ok()) return fact;
     if (asked.code() == Code::kDenied) {
@@ -215,7 +222,11 @@ class FailoverRun {
     // A report reads the moment from this line.
     if (safe_until_us_ != 0) answer.account.push_back("safe_until=" + JsonTime(safe_until_us_));
     if (decide) {
-      answer.yes = decide(known.lines);
+      const failover::Completeness& outlook = proposer_.plan().outlook;
+      const failover::DocumentsHeld& held = failover::FindNode(facts_, request_.to)->documents;
+      const bool damaged = held.damaged_records > 0 || !held.damaged_files.empty();
+      answer.yes = decide({known.lines, outlook.checking ? std::vector<Msg>() : outlook.doubts,
+                           damaged, damaged || held.missing > 0});
       return answer;
     }
     Audience* const audience = handle_.audience();
@@ -338,12 +349,11 @@ Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request r
   return FailoverRun(handle, std::move(request)).Run();
 }
 
-Result<std::vector<Msg>> PreviewFailover(const client::LogHandle& handle,
-                                         failover::Request request) {
-  std::optional<std::vector<Msg>> known;
+Result<Foreseen> PreviewFailover(const client::LogHandle& handle, failover::Request request) {
+  std::optional<Foreseen> known;
   FailoverRun run(handle, std::move(request));
-  run.decide = [&known](const std::vector<Msg>& account) {
-    known = account;
+  run.decide = [&known](const Foreseen& foreseen) {
+    known = foreseen;
     return false;
   };
   const Status refused = run.Run().status();
@@ -351,9 +361,18 @@ Result<std::vector<Msg>> PreviewFailover(const client::LogHandle& handle,
   return refused;
 }
 
-Status FailOverAsAgreed(const client::LogHandle& handle, failover::Request request) {
-  FailoverRun run(handle, std::move(request));
-  run.decide = [](const std::vector<Msg>&) { return true; };
+Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request& request,
+                        const Foreseen& shown) {
+  FailoverRun run(handle, request);
+  run.decide = [&](const Foreseen& now) {
+    const auto was_shown = [&shown](const Msg& doubt) {
+      return std::ranges::count(shown.doubts, doubt) != 0;
+    };
+    if (!request.accept_loss || std::ranges::all_of(now.doubts, was_shown)) return true;
+    handle.audience()->Note(Msg("What may be lost has changed. This is known now:"));
+    for (const Msg& line : now.lines) handle.audience()->Note("  " + line);
+    return handle.audience()->Agrees(Msg("Type {} to continue:", {request.to}), request.to);
+  };
   return run.Run().status();
 }
 

@@ -25,12 +25,18 @@ struct FailedOver {
 // Tells what is known, asks, and changes the primary. The handle is open.
 Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request request);
 
+// What a failover shows before its question.
+struct Foreseen {
+  std::vector<Msg> lines = {};
+  std::vector<Msg> doubts = {};                         // why data may be lost
+  bool lacks_records = false, lacks_documents = false;  // the new primary cannot give some back
+};
 // These two are for work that asks the operator itself.
 // Changes nothing. Returns what is known, or the error with which the failover would be refused.
-Result<std::vector<Msg>> PreviewFailover(const client::LogHandle& handle,
-                                         failover::Request request);
-// Fails over without a question, and waits for no agent.
-Status FailOverAsAgreed(const client::LogHandle& handle, failover::Request request);
+Result<Foreseen> PreviewFailover(const client::LogHandle& handle, failover::Request request);
+// Waits for no agent, and asks only if another loss than the one that was shown would be accepted.
+Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request& request,
+                        const Foreseen& shown);
 
 // Approves that a colleague destroys data of the log at `node`. With `ask`, it only checks whether
 // somebody has approved. With `remove`, the act is to remove the log; otherwise to accept a loss.

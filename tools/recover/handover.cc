@@ -7,6 +7,7 @@
 
 #include "replicator/log/record.h"
 #include "tools/client/writer_gate.h"
+#include "tools/read/log_reader.h"
 
 namespace kembar::admin {
 namespace {
@@ -177,6 +178,21 @@ Result<SourceWriter> WriterOf(const client::LogHandle& handle, const std::string
   const Seat seat = items.claim.value_or(Claim()).seat;
   return SourceWriter{items.id(), seat.host, seat.place, items.IsStopped(),
                       items.IsMoving(WallUs())};
+}
+
+Status ForgetRefusals(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  std::vector<std::string> refusals;
+  RETURN_IF_ERROR(log->List({.package = kNoPackage, .item_prefix = kRefusedPrefix},
+                            [&refusals](const restore::Version& version) {
+                              refusals.push_back(version.item);
+                              return Status::Ok();
+                            }));
+  for (const std::string& item : refusals) {
+    RETURN_IF_ERROR(
+        handle.Append(client::MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage, item, {})).status());
+  }
+  return {};
 }
 
 }  // namespace kembar::admin

@@ -39,6 +39,9 @@ Status MoveSource(const client::LogHandle& handle, const std::string& source,
 // Takes back StopSources and MoveSource, unless another agent has taken the source.
 Status ResumeSource(const client::LogHandle& handle, const std::string& source);
 
+// Ends the alarms of agents that were refused. One that still is says so again.
+Status ForgetRefusals(const client::LogHandle& handle);
+
 struct SourceWriter {
   std::string id;     // it changes when another agent takes the source; empty: no agent has said it
   std::string host;   // the name of the agent's machine

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <set>
 
+#include "node/service/clock.h"
+#include "node/service/language.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "tools/client/incident_book.h"
@@ -29,6 +31,41 @@ Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
     if (const v1::LogStatus* const log = now.Log(handle.log())) found.newest = log->commit_index();
   }
   return found;
+}
+
+Result<Msg> LeftOutAfter(const client::LogHandle& handle, uint64_t index) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
+  uint64_t rows = 0, files = 0;
+  std::set<std::string> packages;
+  const auto count = [&](const restore::Version& version) {
+    if (version.index <= index || version.item.starts_with("row/kembar.") ||
+        version.item.starts_with("document/.kembar-")) {
+      return Status::Ok();
+    }
+    ++(IsDocument(version.item) ? files : rows);
+    if (version.package != kNoPackage) packages.insert(version.package);
+    return Status::Ok();
+  };
+  restore::LogReader log(node, handle.log());
+  for (const char* prefix : {kRowPrefix, kDocumentPrefix}) {
+    RETURN_IF_ERROR(log.List({.item_prefix = prefix}, count));
+  }
+  return Msg(
+      "It leaves out {} {row|rows} and {} {file|files} that were written later, in {} "
+      "{package|packages}.",
+      {CountMsg(rows), CountMsg(files), CountMsg(packages.size())});
+}
+
+// The office may have worked for months since.
+Status ConfirmOldMoment(const client::LogHandle& handle, const Incident& ended) {
+  Audience* const audience = handle.audience();
+  const int64_t age_ms = std::max<int64_t>(WallUs() - ended.last_good_time_us, 0) / 1'000;
+  audience->Note(Msg("No incident is open. The last good moment of incident {} was {}, {} ago.",
+                     {ended.id, MomentMsg(ended.last_good_time_us), DurationMsg(age_ms)}));
+  const Result<Msg> left_out = LeftOutAfter(handle, ended.last_good_index);
+  audience->Note(left_out.ok() ? *left_out : Msg("warning: {}", {left_out.status().what()}));
+  if (!audience->CanAsk()) return {};
+  return audience->Confirm(Msg("Type {} to use that old moment:", {kLastGood}), kLastGood);
 }
 
 }  // namespace
@@ -69,7 +106,9 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
   };
   const Incident last = std::ranges::max(all, {}, ended);
   std::erase_if(all, [&](const Incident& incident) { return ended(incident) < last.index; });
-  if (!last.end) {
+  if (last.end) {
+    RETURN_IF_ERROR(ConfirmOldMoment(handle, *EarliestIncident(all)));
+  } else {
     std::erase_if(all, [](const Incident& incident) { return incident.end.has_value(); });
   }
   return LastGoodIndex(all);
@@ -77,30 +116,13 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
 
 Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open) {
   const Incident& first = *EarliestIncident(open);
-  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
-  uint64_t rows = 0, files = 0;
-  std::set<std::string> packages;
-  const auto count = [&](const restore::Version& version) {
-    if (version.index <= first.last_good_index || version.item.starts_with("row/kembar.") ||
-        version.item.starts_with("document/.kembar-")) {
-      return Status::Ok();
-    }
-    ++(IsDocument(version.item) ? files : rows);
-    if (version.package != kNoPackage) packages.insert(version.package);
-    return Status::Ok();
-  };
-  restore::LogReader log(node, handle.log());
-  for (const char* prefix : {kRowPrefix, kDocumentPrefix}) {
-    RETURN_IF_ERROR(log.List({.item_prefix = prefix}, count));
-  }
+  ASSIGN_OR_RETURN(const Msg left_out, LeftOutAfter(handle, first.last_good_index));
   Msg text;
   for (const Incident& incident : open) {
     text += AlarmMsg(IncidentAlarm(incident)) + "\n";
   }
   text += Msg("--as-of last-good gives the state of {}.", {MomentMsg(first.last_good_time_us)});
-  text +=
-      "\n  " + Msg("It leaves out {} rows and {} files that were written later, in {} packages.",
-                   {CountMsg(rows), CountMsg(files), CountMsg(packages.size())});
+  text += "\n  " + left_out;
   text += "\n" + Msg("--as-of newest gives everything that was recorded.");
   return text + "\n  " + Msg("It leaves out what was deleted or overwritten.");
 }

@@ -22,7 +22,8 @@ Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle);
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
 
 // Returns the last good record of the open incidents. If none is open, returns that of the
-// incident that ended last. kNotFound: the log never had an incident.
+// incident that ended last: then it says how old that is and what it leaves out, and asks at a
+// terminal. kNotFound: the log never had an incident.
 Result<uint64_t> FindLastGood(const client::LogHandle& handle);
 
 // Says in some lines what was lost, and what each of the two choices leaves out.

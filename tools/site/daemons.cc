@@ -49,12 +49,13 @@ Check CheckOfDaemon(const char* program, const Json& json) {
 
 }  // namespace
 
-Result<std::vector<Check>> CheckDaemons(const std::string& dir) {
+Result<std::vector<Check>> CheckDaemons(const std::string& dir, bool without_agent) {
   std::vector<Check> checks;
   for (const auto& [program, config] : kDaemons) {
     const std::string file = dir + "/" + config;
     std::error_code error;
     if (!std::filesystem::exists(file, error)) continue;
+    if (without_agent && std::string_view(program) == "kembar-agent") continue;
     ASSIGN_OR_RETURN(
         const ProgramEnd ended,
         RunProgram({{InstalledProgram(program), "--config", file, "--check", "--json"}}));
@@ -67,7 +68,7 @@ Result<std::vector<Check>> CheckDaemons(const std::string& dir) {
     checks.push_back(
         {.what = "running", .result = CheckRunning(program, file), .program = program});
   }
-  if (!checks.empty()) return checks;
+  if (!checks.empty() || without_agent) return checks;
   return Status(Code::kNotFound,
                 Msg("Kembar is not set up on this server: {} has no kembard.toml", {dir}),
                 Msg("sudo kembarctl init"));

@@ -17,7 +17,7 @@ inline constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "
                                                                    {"kembar-agent", "agent.toml"}};
 
 // Lets the daemons that are configured in `dir` test themselves, and looks whether they run.
-// kNotFound: none is configured.
-Result<std::vector<Check>> CheckDaemons(const std::string& dir);
+// kNotFound: none is configured. With `without_agent`, only the node is looked at.
+Result<std::vector<Check>> CheckDaemons(const std::string& dir, bool without_agent = false);
 
 }  // namespace kembar::admin

@@ -166,6 +166,9 @@ Status MakeCertificates(const NewSite& site, Audience* audience) {
   Status made = certificates.MakeAuthority();
   if (made.ok()) made = certificates.MakeForService("node", site.site);
   if (made.ok()) made = certificates.MakeForPerson(PersonName());
+  // Only a second person can approve of a loss.
+  if (made.ok())
+    made = certificates.MakeForPerson(PersonName() == "colleague" ? "admin" : "colleague");
   if (made.ok()) made = certificates.MakeForService("agent", "drill");
   // A takeover needs this one, and authority.key will be offline on that day.
   if (made.ok()) made = certificates.MakeForService("agent", "spse");

@@ -8,13 +8,13 @@
 
 #include "replicator/base/bytes.h"
 #include "tools/restore/standby.h"
+#include "tools/takeover/extensions.h"
 
 namespace kembar::admin {
 namespace {
 
 using postgres::QuoteIdent, postgres::QuoteLiteral;
 
-constexpr int kFirstVersionWithTrustedExtensions = 130'000;
 constexpr int kFirstVersionWithIcuDatabases = 150'000;
 
 // Runs each statement that the query returns.
@@ -121,7 +121,8 @@ Status DatabaseBuilder::ApplySettings(const std::string& database) {
   return {};
 }
 
-Result<restore::Restored> DatabaseBuilder::Create(const restore::OnProgress& progress) {
+Result<restore::Restored> DatabaseBuilder::Create(const std::vector<std::string>& extensions,
+                                                  const restore::OnProgress& progress) {
   postgres::Connection* const admin = server_->admin();
   const capture::DatabaseOffice& office = copy_->office;
   RETURN_IF_ERROR(admin->Execute("DROP DATABASE IF EXISTS " + work_));
@@ -135,16 +136,13 @@ Result<restore::Restored> DatabaseBuilder::Create(const restore::OnProgress& pro
   }
   RETURN_IF_ERROR(created);
   RETURN_IF_ERROR(ApplySettings(work_));
-  if (admin->server_version() < kFirstVersionWithIcuDatabases) {
-    // Newer versions give this schema to the owner of the database by themselves.
+  {
     ASSIGN_OR_RETURN(const auto inside, server_->Connect(work_));
-    RETURN_IF_ERROR(inside->Execute("ALTER SCHEMA public OWNER TO " + QuoteIdent(roles_.owner)));
-    for (const std::string& sql : HarmlessExtensions(copy_->captured)) {
-      // The restore tries it again, and reports it then.
-      if (admin->server_version() < kFirstVersionWithTrustedExtensions) {
-        inside->Execute(sql).IgnoreError();
-      }
+    // Newer versions give this schema to the owner of the database by themselves.
+    if (admin->server_version() < kFirstVersionWithIcuDatabases) {
+      RETURN_IF_ERROR(inside->Execute("ALTER SCHEMA public OWNER TO " + QuoteIdent(roles_.owner)));
     }
+    RETURN_IF_ERROR(MakeAgreedExtensions(inside.get(), copy_->captured, extensions, roles_.owner));
   }
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(work_));
   const restore::RestoreOptions options{.dsn = dsn,

@@ -39,8 +39,9 @@ class DatabaseBuilder {
   Status Begin();
   const RolePlan& roles() const { return roles_; }
 
-  // Creates and fills the database that has the worker's name.
-  Result<restore::Restored> Create(const restore::OnProgress& progress);
+  // Creates and fills the database that has the worker's name. A superuser creates `extensions`.
+  Result<restore::Restored> Create(const std::vector<std::string>& extensions,
+                                   const restore::OnProgress& progress);
   // Takes a warm standby from its sink. It must be at the moment of the copy.
   Status Promote(const TargetServer::Standby& standby);
 

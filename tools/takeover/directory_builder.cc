@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -63,10 +64,45 @@ Status WriteTrialFile(const Tree& tree, const std::string& directory) {
   return status;
 }
 
-// Never replaces a file that was set aside before.
-Status MoveAside(const Tree& from, const Tree& to, const std::string& path) {
+// The innermost mount of the directory that has this path.
+std::string MountOfPath(const DirectoryState& state, std::string path) {
+  do {
+    path = ParentOf(path);
+  } while (!state.mounts.contains(path));
+  return path;
+}
+
+// What a restore could neither replace nor set aside on the way to `path`; empty: nothing.
+std::string ObstacleTo(const Tree& tree, const documents::TreeScan& scan, const std::string& path) {
+  if (scan.mounts.contains(path)) return path;
+  if (scan.symlinks + scan.special == 0) return {};
+  if (std::string link = tree.LinkOnTheWayTo(path); !link.empty()) return link;
+  for (std::string part = path; !part.empty(); part = ParentOf(part)) {
+    if (!scan.directories.contains(part) && tree.Stat(part).status().code() == Code::kInvalid)
+      return part;
+  }
+  return {};
+}
+
+Status TryMount(const std::string& dir) {
+  ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
+  const std::string first = kTrialFile + std::to_string(::getpid()), second = first + "-moved";
+  const Fd file(::openat(tree.root(), first.c_str(),
+                         O_WRONLY | O_CREAT | O_NOFOLLOW | O_EXCL | O_CLOEXEC, 0600));
+  const bool works =
+      file.ok() && ::renameat(tree.root(), first.c_str(), tree.root(), second.c_str()) == 0;
+  Status status = works ? Status()
+                        : Status(Code::kDenied, Msg("no file can be written in {}", {dir}) + ": " +
+                                                    ErrnoMsg(errno));
+  ::unlinkat(tree.root(), (works ? second : first).c_str(), 0);
+  return status;
+}
+
+// Moves `path` to `place` in the other tree. Never replaces a file that was set aside before.
+Status MoveAside(const Tree& from, const std::string& path, const Tree& to,
+                 const std::string& place) {
   ASSIGN_OR_RETURN(const Fd source, from.OpenParent(path));
-  ASSIGN_OR_RETURN(const Fd target, to.OpenParent(path, /*create=*/true));
+  ASSIGN_OR_RETURN(const Fd target, to.OpenParent(place, /*create=*/true));
   const std::string name = documents::FileName(path);
   std::string free_name = name;
   struct stat there {};
@@ -76,6 +112,25 @@ Status MoveAside(const Tree& from, const Tree& to, const std::string& path) {
   }
   if (::renameat(source.get(), name.c_str(), target.get(), free_name.c_str()) == 0) return {};
   return SystemError(Msg("set {} aside", {JsonPath(path)}));
+}
+
+// Only an attempt shows whether the directory beside the tree is in the same mount.
+bool MovesBeside(const Tree& tree, const std::string& path, const std::filesystem::path& beside) {
+  if (::mkdir(beside.c_str(), 0700) != 0 && errno != EEXIST) return false;
+  const Result<Tree> to = Tree::Open(beside);
+  if (to.ok() && MoveAside(tree, path, *to, path).ok()) return true;
+  std::filesystem::path made = beside / ParentOf(path);
+  while (made != beside.parent_path() && ::rmdir(made.c_str()) == 0) made = made.parent_path();
+  return false;
+}
+
+Status MoveInside(const Tree& tree, const std::string& path, const std::string& mount,
+                  const std::string& name) {
+  ASSIGN_OR_RETURN(const Fd top, tree.OpenDirectory(mount));
+  if (::mkdirat(top.get(), name.c_str(), 0700) != 0 && errno != EEXIST)
+    return SystemError(Msg("create {}", {name}));
+  const std::string above = mount.empty() ? "" : mount + "/";
+  return MoveAside(tree, path, tree, above + name + "/" + path.substr(above.size()));
 }
 
 }  // namespace
@@ -105,6 +160,7 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
     return Status(Code::kIo, Msg("{} cannot be read", {dir + "/" + scan.unreadable.front()}));
   }
   DirectoryState state;
+  for (const std::string& mount : scan.mounts) state.mounts[mount] = {};
   std::set<std::string> needed = {""};
   const auto need = [&needed](std::string path) {
     while (needed.insert(path).second) path = ParentOf(path);
@@ -118,6 +174,11 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
     if (there == scan.files.end() || !documents::LooksRestored(there->second, document)) {
       ++state.lacking_files;
       state.lacking_bytes += document.size;
+      auto& [files, bytes] = state.mounts.at(MountOfPath(state, document.path));
+      ++files;
+      bytes += document.size;
+      if (tree.ok() && state.in_the_way.empty())
+        state.in_the_way = ObstacleTo(*tree, scan, document.path);
       continue;
     }
     ++state.equal;
@@ -129,6 +190,7 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
   for (const auto& [path, facts] : scan.files) state.other.push_back(path);
   for (const auto& [path, facts] : scan.directories) {
     if (!needed.contains(path)) {
+      if (documents::FileName(path) == "lost+found") continue;
       state.surplus.push_back(path);
     } else if (!IsArranged(arrangement, path, facts, true)) {
       state.wrong_owner = path.empty() ? "." : path;
@@ -138,41 +200,59 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
   return state;
 }
 
-Result<std::string> SetFilesAside(const DirectoryState& state, const std::string& dir,
-                                  const std::string& suffix) {
+Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std::string& dir) {
+  constexpr uint64_t kBlockBytes = 4'096;  // each file may waste so much
+  std::filesystem::path top = dir;
+  for (std::error_code error; top.has_relative_path() && !std::filesystem::exists(top, error);)
+    top = top.parent_path();
+  std::set<std::string> changed = {""};
+  for (const std::string& path : state.other) changed.insert(MountOfPath(state, path));
+  std::vector<DiskFacts> disks;
+  for (const auto& [mount, lacking] : state.mounts) {
+    if (lacking.first == 0 && !changed.contains(mount)) continue;
+    const std::string path = mount.empty() ? top : top / mount;
+    RETURN_IF_ERROR(TryMount(path));
+    struct stat facts {};
+    struct statvfs room {};
+    if (::stat(path.c_str(), &facts) != 0 || ::statvfs(path.c_str(), &room) != 0)
+      return SystemError(Msg("read {}", {path}));
+    auto disk = std::ranges::find(disks, facts.st_dev, &DiskFacts::device);
+    if (disk == disks.end()) {
+      disk = disks.insert(disk, {.dir = mount.empty() ? dir : path,
+                                 .device = facts.st_dev,
+                                 .free_files = room.f_files == 0 ? UINT64_MAX : room.f_favail,
+                                 .free_bytes = room.f_bavail * room.f_frsize});
+    }
+    disk->files += lacking.first;
+    disk->bytes += lacking.second + lacking.first * kBlockBytes;
+  }
+  return disks;
+}
+
+Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, const std::string& dir,
+                                               const std::string& suffix) {
   std::error_code error;
   const std::filesystem::path real = std::filesystem::canonical(dir, error);
-  if (error) return std::string();
+  if (error) return std::vector<std::string>();
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(real));
-  const std::string beside = real.string() + suffix;
-  const std::string inside = real / (".kembar-aside" + suffix);
-  for (const std::string& aside : {beside, inside}) {
-    // A file can be moved only within one mount, and only an attempt shows where that ends.
-    if (!state.other.empty() && (::mkdir(aside.c_str(), 0700) == 0 || errno == EEXIST)) {
-      ASSIGN_OR_RETURN(const Tree to, Tree::Open(aside));
-      Status moved = MoveAside(tree, to, state.other.front());
-      if (!moved.ok() && aside == beside) {
-        std::filesystem::path made = std::filesystem::path(aside) / ParentOf(state.other.front());
-        while (made != real.parent_path() && ::rmdir(made.c_str()) == 0) made = made.parent_path();
-        continue;
-      }
-      for (size_t i = 1; moved.ok() && i < state.other.size(); ++i) {
-        moved = MoveAside(tree, to, state.other[i]);
-      }
-      RETURN_IF_ERROR(moved);
-      break;
-    }
-    if (!state.other.empty() && aside == inside) return SystemError(Msg("create {}", {aside}));
+  const std::string beside = real.string() + suffix, inside = ".kembar-aside" + suffix;
+  bool beside_works = true;
+  for (const std::string& path : state.other) {
+    const std::string mount = MountOfPath(state, path);
+    if (mount.empty() && beside_works && (beside_works = MovesBeside(tree, path, beside))) continue;
+    RETURN_IF_ERROR(MoveInside(tree, path, mount, inside));
   }
   // A directory that still holds something, such as a symbolic link, stays.
   for (const std::string& path : state.surplus) {
     const Result<Fd> parent = tree.OpenParent(path);
     if (parent.ok()) ::unlinkat(parent->get(), documents::FileName(path).c_str(), AT_REMOVEDIR);
   }
-  for (const std::string& aside : {beside, inside}) {
-    if (std::filesystem::exists(aside, error)) return aside;
-  }
-  return std::string();
+  std::vector<std::string> asides = {beside};
+  for (const auto& [mount, lacking] : state.mounts) asides.push_back(real / mount / inside);
+  std::erase_if(asides, [&error](const std::string& aside) {
+    return !std::filesystem::exists(aside, error);
+  });
+  return asides;
 }
 
 Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,

@@ -6,12 +6,15 @@
 // Thread-safety: none. For a moment, the whole process is the application's user.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tools/client/audience.h"
 #include "tools/takeover/office_copy.h"
+#include "tools/takeover/plan.h"
 
 namespace kembar::admin {
 
@@ -28,17 +31,24 @@ struct DirectoryState {
   uint64_t lacking_files = 0, lacking_bytes = 0;
   std::vector<std::string> surplus;  // directories that the log does not have, the deepest first
   std::string wrong_owner;           // a path that has another owner or mode; empty: none
+  // The mount points in it, and "" for itself. Each has the files and bytes that it lacks.
+  std::map<std::string, std::pair<uint64_t, uint64_t>> mounts = {{"", {}}};
+  std::string in_the_way;  // as in DirectoryFacts
 };
 // A directory that does not exist counts as empty.
 Result<DirectoryState> LookAtDirectory(const FilesCopy& copy,
                                        const documents::Arrangement& arrangement,
                                        const std::string& dir);
 
+// Makes, renames and deletes a file in each mount that a takeover would change, and says what each
+// disk must take. If `dir` does not exist, the nearest directory above it is tried.
+Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std::string& dir);
+
 // Moves the files that the log does not have into a directory whose name ends with `suffix`. It is
-// beside `dir`, or inside it if `dir` is a file system of its own. Returns it; empty: there is
-// none.
-Result<std::string> SetFilesAside(const DirectoryState& state, const std::string& dir,
-                                  const std::string& suffix);
+// beside `dir`. A file can be moved only within its mount, so each mount has its own such directory
+// inside it. Returns these directories.
+Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, const std::string& dir,
+                                               const std::string& suffix);
 
 // Writes the files, and reads and checks those that are there already. Returns what is missing.
 Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,

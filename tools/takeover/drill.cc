@@ -18,6 +18,8 @@
 #include "tools/postgres/scratch.h"
 #include "tools/recover/cut.h"
 #include "tools/settings/drill_file.h"
+#include "tools/settings/saved_sites.h"
+#include "tools/settings/takeover_file.h"
 #include "tools/status/log_view.h"
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/directory_builder.h"
@@ -75,6 +77,10 @@ class Driller {
   // Prepares everything that the drill needs. A failure here says nothing about the log.
   Status Prepare() {
     ASSIGN_OR_RETURN(config_, ReadDrillConfig(options_.config));
+    const std::string config_dir =
+        options_.config.empty() ? kConfigDir : fs::absolute(options_.config).parent_path();
+    ASSIGN_OR_RETURN(const TakeoverConfig takeover, ReadTakeoverConfig(config_dir));
+    extensions_ = takeover.extensions;
     RETURN_IF_ERROR(handle_.Open());
     const std::string& name = handle_.log();
     const client::NodeView* const node = handle_.cluster()->Find(drill_.site);
@@ -170,8 +176,9 @@ class Driller {
     const std::string name = WorkName(handle_.log());
     DatabaseBuilder builder(&server, log_.get(), &copy, name, /*trust_schema=*/false, on_refused);
     RETURN_IF_ERROR(builder.Begin());
-    ASSIGN_OR_RETURN(const auto restored,
-                     builder.Create(handle_.audience()->Progress(Msg("Database, in records"))));
+    ASSIGN_OR_RETURN(
+        const auto restored,
+        builder.Create(extensions_, handle_.audience()->Progress(Msg("Database, in records"))));
     for (const TableName& table : restored.incomplete) {
       AddTrouble(Msg("table {} was not captured completely at that moment", {table.Display()}));
     }
@@ -251,6 +258,7 @@ class Driller {
   const DrillOptions& options_;
   Drill drill_{.site = handle_.at(), .time_us = WallUs()};
   DrillConfig config_;
+  std::vector<std::string> extensions_;  // that the operator has agreed to
   std::unique_ptr<restore::LogReader> log_;
   OfficeCopy copy_;
   std::unique_ptr<postgres::Scratch> scratch_;

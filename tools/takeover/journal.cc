@@ -38,6 +38,15 @@ void ForEachJournalField(Journal* j, const Each& each) {
   each("finished", j->finished);
 }
 
+// The journal of version 0.2.0 lacks these.
+template <class Journal, class Each>
+void ForEachOptionalField(Journal* j, const Each& each) {
+  each("may_lose_rows", j->may_lose_rows);
+  each("may_lose_files", j->may_lose_files);
+  each("shown_losses", j->shown_losses);
+  each("former_host", j->former_host);
+}
+
 }  // namespace
 
 Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
@@ -49,6 +58,8 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
     const Json json = Json::parse(text);
     ForEachJournalField(&journal,
                         [&json](const char* name, auto& field) { json.at(name).get_to(field); });
+    ForEachOptionalField(
+        &journal, [&json](const char* name, auto& field) { field = json.value(name, field); });
   } catch (const Json::exception&) {
     return Status(Code::kCorrupt, Msg("{} cannot be read", {path}),
                   Msg("delete it, and type the command again"));
@@ -58,8 +69,9 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
 
 Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journal) {
   Json json;
-  ForEachJournalField(&journal,
-                      [&json](const char* name, const auto& field) { json[name] = field; });
+  const auto add = [&json](const char* name, const auto& field) { json[name] = field; };
+  ForEachJournalField(&journal, add);
+  ForEachOptionalField(&journal, add);
   return WriteFile(JournalPath(config_dir), Dump(json) + "\n");
 }
 

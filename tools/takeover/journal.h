@@ -18,6 +18,8 @@
 
 namespace kembar::admin {
 
+inline constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
+
 struct TakeoverJournal {
   std::string log, site;  // empty: there is no journal
   std::string as_of;      // as it was typed
@@ -36,6 +38,11 @@ struct TakeoverJournal {
   std::vector<std::string> standbys;  // the names of the warm copies in the log
   std::string left_out;               // why the result is not complete; empty: it is
   bool finished = false;
+  // What --accept-loss may accept: the kinds that the plan has warned of, and the losses at which a
+  // run has stopped.
+  bool may_lose_rows = false, may_lose_files = false;
+  std::vector<std::string> shown_losses;
+  std::string former_host;  // where the old agent runs; empty: here, or not known
 };
 
 Result<TakeoverJournal> ReadJournal(const std::string& config_dir);

@@ -73,6 +73,13 @@ Result<bool> AgentAccepts(const std::string& config_dir, const std::string& text
 
 LocalAgent ReadLocalAgent(const std::string& config_dir, const std::string& log) {
   LocalAgent local;
+  if (const Result<AgentFile> former = ReadAgentFile(config_dir + "/" + kRetiredAgentFile);
+      former.ok() && (former->config.log.empty() || former->config.log == log)) {
+    local = {.name = former->config.name,
+             .http = former->config.http,
+             .tls = former->config.tls,
+             .former_dir = former->documents};
+  }
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(config_dir, error)) {
     if (entry.path().extension() == ".toml") TakeAgentFile(entry.path(), log, &local);

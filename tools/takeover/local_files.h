@@ -17,12 +17,16 @@
 
 namespace kembar::admin {
 
+// `source leave` gives agent.toml this name.
+inline constexpr char kRetiredAgentFile[] = "agent.toml.retired";
+
 // What the configurations of agents in a directory say about one log.
 struct LocalAgent {
   std::string name, http;  // of agent.toml
   TlsFiles tls;
   std::vector<std::string> sources;   // that agent.toml records
   std::string dir;                    // that it records
+  std::string former_dir;             // that it recorded before the office left this server
   bool other_log = false;             // it is about another log
   std::string warm_dir;               // of any file
   std::vector<std::string> standbys;  // their names in the log

@@ -43,10 +43,12 @@ void JudgeVersion(const TakeoverFacts& facts, TakeoverPlan* plan) {
             "the database on the way home. It is best to have the same version at both sites.",
             {here, there}));
   } else if (major < database.oldest_version / 10'000) {
+    plan->may_lose_rows = true;
     AddLack(plan, !facts.accept_loss,
             Msg("this site has PostgreSQL {}, and the office needs {}", {here, there}),
             Msg("install PostgreSQL {} or newer", {there}));
   } else if (here != there) {
+    plan->may_lose_rows = true;
     plan->warnings.push_back(
         Msg("The database returns from PostgreSQL {} to {}. What this version refuses is named at "
             "the end.",
@@ -54,12 +56,87 @@ void JudgeVersion(const TakeoverFacts& facts, TakeoverPlan* plan) {
   }
 }
 
-void JudgeContents(const DatabaseFacts& database, TakeoverPlan* plan) {
-  if (!database.missing_extensions.empty()) {
-    AddLack(plan, false,
-            Msg("PostgreSQL lacks these extensions: {}", {FirstNames(database.missing_extensions)}),
+// The hint that chooses a value for an option, now and for the day of the disaster.
+Msg Choosing(const TakeoverFacts& facts, const std::string& option, const std::string& value) {
+  return Msg::Plain(facts.remember + " " + option + " " + ShellWord(value));
+}
+
+Msg AnotherDirectory(const TakeoverFacts& facts) {
+  return Msg("choose another directory: {} --dir DIR", {facts.remember});
+}
+
+void JudgeExtensions(const TakeoverFacts& facts, TakeoverPlan* plan) {
+  const ExtensionFacts& extensions = facts.database->extensions;
+  const size_t before = plan->lacks.size();
+  if (!extensions.missing.empty()) {
+    AddLack(plan, !facts.accept_loss,
+            Msg("PostgreSQL lacks these extensions: {}", {FirstNames(extensions.missing)}),
             Msg("install the packages that have them"));
   }
+  for (const auto& [name, reason] : extensions.refused) {
+    AddLack(plan, !facts.accept_loss,
+            Msg("PostgreSQL refuses the extension {}: {}", {name, reason}),
+            Msg("do what PostgreSQL says, or install that extension again"));
+  }
+  plan->may_lose_rows = plan->may_lose_rows || plan->lacks.size() > before;
+  if (extensions.not_agreed.empty()) return;
+  std::string command = facts.remember;
+  for (const std::string& name : extensions.not_agreed)
+    command += " --extension " + ShellWord(name);
+  // This loss is never needed, so --accept-loss does not accept it. A warm standby has them all.
+  AddLack(
+      plan, facts.database->standby.empty(),
+      Msg("only a superuser may create these extensions: {}", {FirstNames(extensions.not_agreed)}),
+      Msg("if you trust them: {}", {command}));
+}
+
+void JudgeOccupant(const TakeoverFacts& facts, TakeoverPlan* plan) {
+  const DatabaseFacts& database = *facts.database;
+  const Msg other_name = Choosing(facts, "--database", database.name.substr(0, 50) + "_kembar");
+  if (database.occupant == Occupant::kForeign) {
+    AddLack(plan, true,
+            Msg("the database {} of this server is not that of this office", {database.name}),
+            database.can_set_aside
+                ? Msg("if nobody needs it, such as after a new install: {}; otherwise: {}",
+                      {Choosing(facts, "--set-aside", database.name), other_name})
+                : other_name);
+  } else if (database.sessions > 0) {
+    AddLack(plan, true, Msg("a program uses the old database {} of this server", {database.name}),
+            Msg("stop SPSE on this server, and type the command again"));
+  } else if (database.prepared > 0) {
+    AddLack(
+        plan, true,
+        Msg("the old database {} of this server has prepared transactions, so it cannot be renamed",
+            {database.name}),
+        other_name);
+  }
+}
+
+void JudgeDisks(const TakeoverFacts& facts, TakeoverPlan* plan) {
+  const DatabaseFacts* const database = facts.database ? &*facts.database : nullptr;
+  for (const DiskFacts& disk : facts.directory->disks) {
+    const bool shared =
+        database != nullptr && database->device == disk.device && database->standby.empty();
+    if (disk.free_bytes < disk.bytes) {
+      AddLack(plan, true,
+              Msg("{} has {} of room, and the files need {}",
+                  {disk.dir, BytesMsg(disk.free_bytes), BytesMsg(disk.bytes)}),
+              AnotherDirectory(facts));
+    } else if (disk.free_files < disk.files) {
+      AddLack(plan, true,
+              Msg("the disk of {} has too few inodes for {} {file|files}",
+                  {disk.dir, CountMsg(disk.files)}),
+              AnotherDirectory(facts));
+    } else if (shared && disk.bytes > 0 && disk.free_bytes - disk.bytes < database->bytes) {
+      AddLack(plan, false,
+              Msg("{} has {} of room, and the files and the database need about {}",
+                  {disk.dir, BytesMsg(disk.free_bytes), BytesMsg(disk.bytes + database->bytes)}),
+              AnotherDirectory(facts));
+    }
+  }
+}
+
+void JudgeContents(const DatabaseFacts& database, TakeoverPlan* plan) {
   if (!database.missing_locale.empty()) {
     plan->warnings.push_back(
         Msg("This server lacks the locale {}, so text is sorted in another order. Install that "
@@ -100,29 +177,27 @@ void JudgeDatabase(const TakeoverFacts& facts, TakeoverPlan* plan) {
                 {BytesMsg(*database.free_bytes), BytesMsg(database.bytes)}),
             Msg("enlarge that disk"));
   }
-  if (database.occupant == Occupant::kForeign) {
-    AddLack(plan, true,
-            Msg("the database {} of this server is not that of this office", {database.name}),
-            Msg("choose another name with --database"));
-  } else if (database.sessions > 0) {
-    AddLack(plan, true, Msg("a program uses the old database {} of this server", {database.name}),
-            Msg("stop SPSE on this server, and type the command again"));
-  }
+  JudgeOccupant(facts, plan);
+  JudgeExtensions(facts, plan);
   JudgeContents(database, plan);
 }
 
-void JudgeDirectory(const DirectoryFacts& directory, TakeoverPlan* plan) {
-  if (!directory.trouble.ok()) return plan->lacks.push_back({kFilesStep, directory.trouble});
+void JudgeDirectory(const TakeoverFacts& facts, TakeoverPlan* plan) {
+  const DirectoryFacts& directory = *facts.directory;
+  if (!directory.trouble.ok())
+    return AddLack(plan, true, directory.trouble.what(), AnotherDirectory(facts));
   if (directory.occupant == Occupant::kForeign) {
     AddLack(plan, true, Msg("the files in {} are not those of this office", {directory.dir}),
-            Msg("choose another directory with --dir"));
+            AnotherDirectory(facts));
+  } else if (!directory.in_the_way.empty()) {
+    const std::string path = directory.dir + "/" + directory.in_the_way;
+    AddLack(
+        plan, true,
+        Msg("{} is a link, a mount or a special file, and the log has a file or a directory there",
+            {path}),
+        Msg::Plain("mv -T -- " + ShellWord(path) + " " + ShellWord(path + ".before")));
   }
-  if (directory.free_bytes < directory.lacking_bytes) {
-    AddLack(plan, true,
-            Msg("{} has {} of room, and the files need {}",
-                {directory.dir, BytesMsg(directory.free_bytes), BytesMsg(directory.lacking_bytes)}),
-            Msg("choose another directory with --dir"));
-  }
+  JudgeDisks(facts, plan);
   const std::string& user = directory.missing_user;
   if (!user.empty() && directory.can_add_user) {
     plan->warnings.push_back(
@@ -130,7 +205,8 @@ void JudgeDirectory(const DirectoryFacts& directory, TakeoverPlan* plan) {
             {user}));
   } else if (!user.empty()) {
     AddLack(plan, true, Msg("this server has no user {}, who owns the files", {user}),
-            Msg("type useradd -- {}, or name SPSE's user with --owner", {ShellWord(user)}));
+            Msg("useradd -- {}; or name SPSE's user: {} --owner USER",
+                {ShellWord(user), facts.remember}));
   } else if (directory.owner.empty()) {
     plan->warnings.push_back(
         Msg("The files will belong to you. Root can give them to SPSE's user with --owner."));
@@ -203,7 +279,7 @@ TakeoverPlan PlanTakeover(const TakeoverFacts& facts) {
             Msg("wait for it; if that site is lost, --accept-loss goes on without the database"));
   }
   if (facts.database) JudgeDatabase(facts, &plan);
-  if (facts.directory) JudgeDirectory(*facts.directory, &plan);
+  if (facts.directory) JudgeDirectory(facts, &plan);
   const bool any = facts.database || facts.directory;
   if (any) {
     for (const Status& lack : facts.agent_lacks)
@@ -211,6 +287,10 @@ TakeoverPlan PlanTakeover(const TakeoverFacts& facts) {
     if (!facts.foreign_agent.ok()) plan.lacks.push_back({kAgentStep, facts.foreign_agent});
   } else {
     plan.warnings.push_back(Msg("The log holds no database and no directory."));
+  }
+  if (any && facts.lacks_notifier) {
+    plan.warnings.push_back(
+        Msg("This server can tell nobody of an alarm. See step 3 of docs/install.md."));
   }
   const auto if_any = [any](const Msg& text) { return any ? text : Msg(); };
   plan.steps = {

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/service/finding.h"
@@ -18,8 +19,22 @@ namespace kembar::admin {
 // What this server has under the name, or at the place, that the office needs.
 enum class Occupant : uint8_t {
   kNone,
-  kEarlier,  // an earlier copy of this office, or an empty database; it is set aside
+  kEarlier,  // an earlier copy of this office, or what is empty or agreed; it is set aside
   kForeign,  // something else; it is never touched
+};
+
+struct ExtensionFacts {
+  std::vector<std::string> missing = {};     // this server does not have them
+  std::vector<std::string> not_agreed = {};  // only a superuser may create them
+  std::vector<std::pair<std::string, std::string>> refused = {};  // each with the server's reason
+};
+
+// A file system that gets files.
+struct DiskFacts {
+  std::string dir;
+  uint64_t device = 0;
+  uint64_t files = 0, bytes = 0;  // that it must take
+  uint64_t free_files = UINT64_MAX, free_bytes = 0;
 };
 
 struct DatabaseFacts {
@@ -34,12 +49,15 @@ struct DatabaseFacts {
   bool can_be_recorded = true;  // its settings allow that
   bool can_be_restarted = false;
   std::optional<uint64_t> free_bytes = {};
-  std::vector<std::string> missing_extensions = {};
+  uint64_t device = 0;  // of its disk; 0: not known
+  ExtensionFacts extensions = {};
   std::string missing_locale = {};
   std::vector<std::string> shared_roles = {}, powerful_roles = {};  // as in RolePlan
   Occupant occupant = Occupant::kNone;
-  uint64_t sessions = 0;     // of other programs in the occupant
-  std::string standby = {};  // the warm standby; empty: there is none
+  bool can_set_aside = true;  // false: PostgreSQL itself needs the occupant
+  uint64_t sessions = 0;      // of other programs in the occupant
+  uint64_t prepared = 0;      // its prepared transactions, which prevent a new name
+  std::string standby = {};   // the warm standby; empty: there is none
 };
 
 struct DirectoryFacts {
@@ -47,7 +65,9 @@ struct DirectoryFacts {
   std::string office_dir = {};  // where the office had its files; empty: not known
   Status trouble = {};          // why the directory cannot be used
   bool warm = false;
-  uint64_t files = 0, lacking_bytes = 0, free_bytes = 0;
+  uint64_t files = 0, lacking_bytes = 0;
+  std::vector<DiskFacts> disks = {};
+  std::string in_the_way = {};  // a link or a mount where the log has a file or a directory
   Occupant occupant = Occupant::kNone;
   uint64_t other_files = 0;
   std::string owner = {};         // who gets the files; empty: the user who types the command
@@ -66,6 +86,9 @@ struct TakeoverFacts {
   bool starts_agent = false;
   bool no_start = false;  // the operator has said that no service is to be started
   bool accept_loss = false;
+  bool lacks_notifier = false;
+  // The command that writes the options which follow it into takeover.toml, and checks again.
+  std::string remember = "kembarctl takeover --dry-run --remember";
   std::string unfinished_source = {};  // a database whose first copy is not finished
   std::optional<DatabaseFacts> database = {};
   std::optional<DirectoryFacts> directory = {};
@@ -82,6 +105,7 @@ struct TakeoverPlan {
   std::vector<PlannedStep> steps;
   std::vector<Check> lacks;
   std::vector<Msg> warnings;
+  bool may_lose_rows = false;  // a lack or a warning says that tables may not come back
 };
 
 // The names of the steps, in their order.

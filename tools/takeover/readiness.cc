@@ -27,6 +27,27 @@ Status PrepareUnusedPostgres(Audience* audience) {
   return server.PrepareSettings(audience);
 }
 
+Status Remember(const TakeoverSetting& setting, const TakeoverOptions& typed) {
+  const TakeoverOptions& all = setting.options;
+  return RememberInTakeoverConfig(all.config_dir, {.log = setting.handle.log(),
+                                                   .database = typed.database,
+                                                   .dir = typed.dir.empty() ? "" : all.dir,
+                                                   .owner = typed.owner,
+                                                   .set_aside = typed.set_aside,
+                                                   .extensions = all.extensions});
+}
+
+// While the site that is left out still answers, the dry run is a rehearsal, and its failover
+// cannot be judged.
+void PreviewWithout(const TakeoverSetting& setting, const Survey& survey, TakeoverPlan* plan) {
+  const auto answers = [&setting](const std::string& site) {
+    return setting.handle.Site(site).ok();
+  };
+  if (std::ranges::any_of(setting.options.without, answers)) return;
+  const Result<PlannedSwitch> planned = PlanSwitch(setting, survey.facts);
+  if (!planned.ok()) plan->lacks.push_back({kFailoverStep, planned.status()});
+}
+
 Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_until_us) {
   const TakeoverFacts& facts = survey.facts;
   const auto step_json = [](const PlannedStep& step) -> Json {
@@ -65,6 +86,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(given, options));
   const client::LogHandle& handle = setting.handle;
   const std::string& site = setting.options.to;
+  if (options.remember) RETURN_IF_ERROR(Remember(setting, options));
   ASSIGN_OR_RETURN(const uint64_t index, ChosenMoment(handle, options.as_of));
   ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle, site));
   ASSIGN_OR_RETURN(const Survey survey, MakeSurvey(setting, index == 0 ? newest : index, false));
@@ -78,9 +100,11 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   lacks.reserve(plan.lacks.size());
   for (const Check& lack : plan.lacks) lacks.push_back(lack.result.message());
   // Another place, or another user, says nothing about the takeover that this site was set up for.
-  const bool counts = options.dir.empty() && options.database.empty() && options.owner.empty() &&
-                      (!options.dsn.empty() || ::geteuid() == 0);
-  const bool is_set_up = setting.config.exists;
+  const bool as_set_up = options.remember || (options.dir.empty() && options.database.empty() &&
+                                              options.owner.empty() && options.set_aside.empty() &&
+                                              options.extensions.empty());
+  const bool counts = as_set_up && (!options.dsn.empty() || ::geteuid() == 0);
+  const bool is_set_up = setting.config.exists || options.remember;
   if (view.primary_reachable && (counts || setting.options.config_dir != kConfigDir)) {
     const Status told =
         RecordReadiness(handle, site, is_set_up ? lacks : std::vector<std::string>());
@@ -88,18 +112,22 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
       handle.audience()->Note(
           Msg("Note: {}", {Msg("the other site was not told: {}", {told.what()})}));
   }
+  if (!options.without.empty()) PreviewWithout(setting, survey, &plan);
   Json json = DryRunJson(survey, plan, view.verdict.UntilAt(site));
   json["seconds"] = SecondsSince(start_ns);
   const std::string name = SiteName(site);
   Msg text = TakeoverPlanText(plan, {});
   if (survey.runs_here) {
     text = Msg("SPSE is recorded on this server already.") + "\n";
-  } else if (lacks.empty()) {
-    text += Msg("{} could take over. Nothing was changed.", {name}) + "\n";
+  } else if (plan.lacks.empty()) {
+    text += (options.remember ? Msg("{} could take over. Your choice is in {}.",
+                                    {name, setting.options.config_dir + "/" + kTakeoverFile})
+                              : Msg("{} could take over. Nothing was changed.", {name})) +
+            "\n";
   } else {
     text += Msg("{} could not take over:", {name}) + "\n" + LacksText(plan.lacks);
   }
-  return Readiness{std::move(json), text, lacks.empty()};
+  return Readiness{std::move(json), text, plan.lacks.empty()};
 }
 
 void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,

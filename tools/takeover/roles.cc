@@ -12,11 +12,6 @@ namespace {
 using postgres::QuoteIdent;
 
 constexpr size_t kLogRolesMax = 1'000;
-// PostgreSQL itself lets every owner of a database create these, from version 13 on.
-constexpr std::string_view kHarmlessExtensions[] = {
-    "btree_gin", "btree_gist", "citext",    "cube",     "dict_int", "fuzzystrmatch",
-    "hstore",    "intarray",   "isn",       "lo",       "ltree",    "pgcrypto",
-    "pg_trgm",   "seg",        "tablefunc", "unaccent", "tcn",      "uuid-ossp"};
 
 // Kembar makes its own roles, and PostgreSQL has reserved the other names.
 bool IsReservedRole(const std::string& name) {
@@ -112,25 +107,6 @@ Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::Dat
     }
   }
   return plan;
-}
-
-std::set<std::string> ExtensionsOf(const restore::Captured& captured) {
-  std::set<std::string> names;
-  for (const restore::SchemaObject& object : restore::SplitSchema(captured.pre_data).objects) {
-    if (object.type == "EXTENSION") names.insert(object.name);
-  }
-  return names;
-}
-
-std::vector<std::string> HarmlessExtensions(const restore::Captured& captured) {
-  std::vector<std::string> statements;
-  for (const restore::SchemaObject& object : restore::SplitSchema(captured.pre_data).objects) {
-    if (object.type == "EXTENSION" && object.sql.ends_with(" WITH SCHEMA public;\n") &&
-        std::ranges::count(kHarmlessExtensions, object.name) != 0) {
-      statements.push_back("CREATE EXTENSION " + QuoteIdent(object.name) + " WITH SCHEMA public");
-    }
-  }
-  return statements;
 }
 
 }  // namespace kembar::admin

@@ -37,10 +37,4 @@ struct RolePlan {
 Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::DatabaseOffice& office,
                            const LocalRoles& local);
 
-// The extensions that the schema needs.
-std::set<std::string> ExtensionsOf(const restore::Captured& captured);
-// The statements with which a superuser creates those of them that are harmless. Before version 13,
-// PostgreSQL lets no plain role do that.
-std::vector<std::string> HarmlessExtensions(const restore::Captured& captured);
-
 }  // namespace kembar::admin

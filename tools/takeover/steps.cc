@@ -43,12 +43,19 @@ void TakeoverSteps::Remark(Msg text) {
 }
 
 // The new agent makes the log equal to what it finds. So a loss must be accepted before it starts.
-Status TakeoverSteps::Doubt(const Msg& what) {
+// The option accepts only a loss that the operator has seen: in the plan, or in an earlier run.
+Status TakeoverSteps::Doubt(const Msg& what, bool* foreseen) {
   if (what.empty()) return {};
-  if (!setting_.options.accept_loss) {
+  const bool shown = std::ranges::count(journal_->shown_losses, what.English()) != 0;
+  if (!setting_.options.accept_loss || !(*foreseen || shown)) {
+    if (!shown) journal_->shown_losses.push_back(what.English());
+    RETURN_IF_ERROR(Save());
     return {Code::kDiverged, what,
-            Msg("remove the cause and type the command again, or add --accept-loss")};
+            setting_.options.accept_loss
+                ? Msg("the plan has not shown this loss; to accept it too, type the command again")
+                : Msg("remove the cause and type the command again, or add --accept-loss")};
   }
+  *foreseen = true;
   Remark(Msg("This loss was accepted: {}.", {what}));
   return {};
 }
@@ -94,6 +101,7 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
   ASSIGN_OR_RETURN(auto standby, server.FindStandby(log_.get(), copy.source()));
   // An earlier run has promoted it, and was killed before it could note that.
   if (!standby) return journal_->warm_database ? server.Has(journal_->built) : Result<bool>(false);
+  if (survey_->facts.database->standby.empty()) return false;
   ProgressFn progress = handle_.audience()->Progress(Msg("The warm standby catches up"));
   client::Deadline patience = handle_.deadline();
   client::Backoff backoff(client::Millis(200), client::Millis(1'000));
@@ -130,8 +138,10 @@ Status TakeoverSteps::MakeDatabase() {
   if (journal_->warm_database) return KeepRefused();
   journal_->built = WorkName(handle_.log());
   RETURN_IF_ERROR(Save());
-  RETURN_IF_ERROR(
-      builder->Create(handle_.audience()->Progress(Msg("Database, in records"))).status());
+  RETURN_IF_ERROR(builder
+                      ->Create(setting_.options.extensions,
+                               handle_.audience()->Progress(Msg("Database, in records")))
+                      .status());
   return KeepRefused();
 }
 
@@ -160,9 +170,10 @@ Status TakeoverSteps::MakeFiles() {
   RETURN_IF_ERROR(TakeWarmDirectory());
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(files, arrangement, dir));
-  ASSIGN_OR_RETURN(const std::string aside,
+  ASSIGN_OR_RETURN(const std::vector<std::string> asides,
                    SetFilesAside(state, dir, AsideSuffix(".before-%Y-%m-%d")));
-  if (!aside.empty()) Remark(Msg("Files that the log does not have are in {}.", {aside}));
+  for (const std::string& aside : asides)
+    Remark(Msg("Files that the log does not have are in {}.", {aside}));
   documents::Fetcher fetcher(handle_.log(), NodesOf(handle_, files.found));
   ASSIGN_OR_RETURN(
       const std::vector<documents::Trouble> troubles,
@@ -173,7 +184,8 @@ Status TakeoverSteps::MakeFiles() {
   }
   if (troubles.empty()) return {};
   return Doubt(Msg("{} {file|files} could not be restored, such as {} ({})",
-                   {CountMsg(troubles.size()), JsonPath(troubles[0].path), troubles[0].why}));
+                   {CountMsg(troubles.size()), JsonPath(troubles[0].path), troubles[0].why}),
+               &journal_->may_lose_files);
 }
 
 // ---- The comparison -----------------------------------------------------------------------------
@@ -223,26 +235,42 @@ Result<Msg> TakeoverSteps::CompareFiles() {
   return Msg("{} {file is|files are} not as in the log", {CountMsg(state.lacking_files)});
 }
 
+// What differs in a warm standby is no loss, because the log has it.
+Status TakeoverSteps::ReplaceStandby(const Msg& difference) {
+  Remark(Msg("The warm standby {} was not used: {}.", {journal_->built, difference}));
+  handle_.audience()->Note(
+      Msg("The warm standby differs from the log, so the database is restored from the log."));
+  journal_->results.erase(kDatabaseStep);
+  journal_->warm_database = false;
+  journal_->left_out.clear();
+  RETURN_IF_ERROR(Save());
+  RETURN_IF_ERROR(MakeDatabase());
+  journal_->results[kDatabaseStep] = kStepDone;
+  return Save();
+}
+
 Status TakeoverSteps::Compare() {
   Msg rows, files;
   if (survey_->copy.database) {
     ASSIGN_OR_RETURN(rows, CompareRows());
   }
+  if (!rows.empty() && journal_->warm_database) {
+    RETURN_IF_ERROR(ReplaceStandby(rows));
+    ASSIGN_OR_RETURN(rows, CompareRows());
+  }
   if (!journal_->dir.empty()) {
     ASSIGN_OR_RETURN(files, CompareFiles());
   }
-  if (!setting_.options.accept_loss) {
-    // The next run makes it anew, because the cause may be gone by then.
-    if (!files.empty()) journal_->results.erase(kFilesStep);
-    if (!rows.empty()) {
-      journal_->results.erase(kDatabaseStep);
-      journal_->warm_database = false;
-      journal_->left_out.clear();
-    }
-    RETURN_IF_ERROR(Save());
+  const Status of_rows = Doubt(rows, &journal_->may_lose_rows);
+  // The next run makes it anew, because the cause may be gone by then.
+  if (!of_rows.ok()) {
+    journal_->results.erase(kDatabaseStep);
+    journal_->left_out.clear();
   }
-  RETURN_IF_ERROR(Doubt(rows));
-  return Doubt(files);
+  const Status of_files = of_rows.ok() ? Doubt(files, &journal_->may_lose_files) : of_rows;
+  if (!of_files.ok() && !files.empty()) journal_->results.erase(kFilesStep);
+  RETURN_IF_ERROR(Save());
+  return of_files;
 }
 
 // ---- The agent ----------------------------------------------------------------------------------
@@ -307,17 +335,7 @@ Status TakeoverSteps::MoveSources() {
     if (!reported) continue;
     RETURN_IF_ERROR(handle_.Put(kNoPackage, kRetiredPrefix + standby, "").status());
   }
-  // The old agent of this server was refused until now. One that still is says so again.
-  std::vector<std::string> refusals;
-  RETURN_IF_ERROR(log_->List({.package = kNoPackage, .item_prefix = kRefusedPrefix},
-                             [&refusals](const restore::Version& version) {
-                               refusals.push_back(version.item);
-                               return Status::Ok();
-                             }));
-  for (const std::string& item : refusals) {
-    RETURN_IF_ERROR(
-        handle_.Append(client::MakeDraft(v1::RECORD_KIND_DELETE, kNoPackage, item, {})).status());
-  }
+  RETURN_IF_ERROR(ForgetRefusals(handle_));  // the old agent of this server was refused until now
   if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
     RETURN_IF_ERROR(MoveSource(handle_, database->source(), client::HostName()));
   }
@@ -327,6 +345,11 @@ Status TakeoverSteps::MoveSources() {
 
 Status TakeoverSteps::StartAgent() {
   RETURN_IF_ERROR(RunToEnd({"systemctl", "enable", "kembar-agent"}));
+  // A server that had only kept copies may have switched these off.
+  for (const char* timer : {"kembar-guard.timer", "kembar-notify.timer"}) {
+    const Status started = RunToEnd({"systemctl", "enable", "--now", timer});
+    if (!started.ok()) Remark(Msg("{} could not be started: {}", {timer, started.what()}));
+  }
   // A restart would interrupt a copy that is running.
   RETURN_IF_ERROR(
       RunToEnd({"systemctl", "start", "kembar-agent"}).WithHint(Msg("kembarctl doctor")));

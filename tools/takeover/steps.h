@@ -31,6 +31,7 @@ class TakeoverSteps {
   Status MakeFiles();
   Status TakeWarmDirectory();
   Status Compare();
+  Status ReplaceStandby(const Msg& difference);
   Result<Msg> CompareRows();
   Result<Msg> CompareFiles();
   Status Configure();
@@ -41,7 +42,7 @@ class TakeoverSteps {
   Result<DatabaseBuilder*> Builder();
   Status StopAgent() const;
   Status KeepRefused();
-  Status Doubt(const Msg& what);
+  Status Doubt(const Msg& what, bool* foreseen);
   void Remark(Msg text);
   Status Save() const { return WriteJournal(setting_.options.config_dir, *journal_); }
 

@@ -1,30 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/takeover/survey.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
 
 #include "node/service/host.h"
+#include "replicator/base/escape.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
 #include "tools/postgres/catalog.h"
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
+#include "tools/takeover/extensions.h"
 
 namespace kembar::admin {
 namespace {
 
 constexpr char kUsualApplicationUser[] = "appserv";
-
-// The room on the disk where `path` is, or would be.
-std::optional<uint64_t> RoomAt(std::filesystem::path path) {
-  std::error_code error;
-  while (path.has_relative_path() && !std::filesystem::exists(path, error))
-    path = path.parent_path();
-  const std::filesystem::space_info space = std::filesystem::space(path, error);
-  return error ? std::nullopt : std::optional<uint64_t>(space.available);
-}
 
 // A name that useradd takes, and that cannot be mistaken for an option or a number.
 bool IsPlainAccount(const std::string& name) {
@@ -36,13 +31,17 @@ bool IsPlainAccount(const std::string& name) {
 
 std::string UserOf(const std::string& owner) { return owner.substr(0, owner.find(':')); }
 
+bool IsOfPostgres(const std::string& database) {
+  return database == "postgres" || database.starts_with("template");
+}
+
 Result<Occupant> OccupantOf(const TargetServer& server, const DatabaseCopy& copy,
-                            const DatabasePlace& place) {
+                            const DatabasePlace& place, const std::string& agreed) {
   const std::string& name = place.second;
   ASSIGN_OR_RETURN(const bool exists, server.Has(name));
   if (!exists) return Occupant::kNone;
-  if (name == "postgres" || name.starts_with("template")) return Occupant::kForeign;
-  if (copy.places.contains(place)) return Occupant::kEarlier;
+  if (IsOfPostgres(name)) return Occupant::kForeign;
+  if (name == agreed || copy.places.contains(place)) return Occupant::kEarlier;
   const auto inside = server.Connect(name);
   if (!inside.ok()) return Occupant::kForeign;
   ASSIGN_OR_RETURN(const postgres::Value filled,
@@ -72,8 +71,11 @@ Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* fa
   facts->version = admin->server_version();
   facts->can_be_recorded = row[1] == "t";
   // The server may be on another machine.
-  if (std::error_code error; std::filesystem::exists(postgres::Text(row[2]), error)) {
-    facts->free_bytes = RoomAt(postgres::Text(row[2]));
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(postgres::Text(row[2]), error);
+  if (struct stat disk{}; !error && ::stat(postgres::Text(row[2]).c_str(), &disk) == 0) {
+    facts->free_bytes = space.available;
+    facts->device = disk.st_dev;
   }
   if (server.local()) {
     ASSIGN_OR_RETURN(const auto settings, server.PlanSettings());
@@ -83,13 +85,10 @@ Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* fa
   return postgres::Text(row[0]);
 }
 
-Status LookAtContents(const TargetServer& server, const DatabaseCopy& copy, DatabaseFacts* facts) {
-  for (const std::string& extension : ExtensionsOf(copy.captured)) {
-    ASSIGN_OR_RETURN(const postgres::Value there,
-                     server.admin()->QueryValue(
-                         "SELECT 1 FROM pg_available_extensions WHERE name = $1", {extension}));
-    if (!there) facts->missing_extensions.push_back(extension);
-  }
+Status LookAtContents(const TargetServer& server, const DatabaseCopy& copy,
+                      const TakeoverOptions& options, DatabaseFacts* facts) {
+  ASSIGN_OR_RETURN(facts->extensions, TryExtensions(server.admin(), copy.captured,
+                                                    options.extensions, options.trust_schema));
   for (const std::string& locale : {copy.office.ctype, copy.office.collate}) {
     if (!locale.empty() && !server.HasLocale(locale)) facts->missing_locale = locale;
   }
@@ -115,9 +114,14 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
     if (survey->runs_here && setting.options.database.empty()) facts.name = copy.place.second;
     survey->runs_here = survey->runs_here && facts.name == copy.place.second;
   }
-  RETURN_IF_ERROR(LookAtContents(server, copy, &facts));
+  RETURN_IF_ERROR(LookAtContents(server, copy, setting.options, &facts));
   ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source()));
-  const bool is_usable = standby && standby->index <= copy.captured.boundary.index;
+  bool is_usable = standby && standby->index <= copy.captured.boundary.index;
+  if (is_usable) {
+    // A superuser must not add an extension where objects of the log are.
+    ASSIGN_OR_RETURN(const auto inside, server.Connect(standby->database));
+    ASSIGN_OR_RETURN(is_usable, HasExtensions(inside.get(), copy.captured));
+  }
   if (is_usable) facts.standby = standby->database;
   if (resumed) {
     facts.shared_roles.clear();
@@ -127,7 +131,13 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
     if (!is_usable) facts.occupant = Occupant::kEarlier;
     return {};
   }
-  ASSIGN_OR_RETURN(facts.occupant, OccupantOf(server, copy, {system, facts.name}));
+  ASSIGN_OR_RETURN(facts.occupant,
+                   OccupantOf(server, copy, {system, facts.name}, setting.options.set_aside));
+  facts.can_set_aside = !IsOfPostgres(facts.name);
+  ASSIGN_OR_RETURN(const postgres::Value prepared,
+                   server.admin()->QueryValue(
+                       "SELECT count(*) FROM pg_prepared_xacts WHERE database = $1", {facts.name}));
+  facts.prepared = postgres::Number(prepared);
   ASSIGN_OR_RETURN(const postgres::Value sessions,
                    server.admin()->QueryValue(
                        "SELECT count(*) FROM pg_stat_activity WHERE datname = $1 AND backend_type ="
@@ -173,13 +183,34 @@ void LookAtUsers(const TakeoverSetting& setting, const FilesCopy& files,
   facts->other_missing_users.assign(missing.begin(), missing.end());
 }
 
+// Whether the application is installed here as at the office. The path is foreign text, so it
+// counts only if the directory waits for the files: it has none, and belongs to their owner.
+bool AwaitsFiles(const TakeoverSetting& setting, const FilesCopy& files) {
+  const std::filesystem::path dir = files.office.dir;
+  if (!dir.is_absolute() || dir != dir.lexically_normal() ||
+      !IsPlainPath(dir.relative_path().string()))
+    return false;
+  const std::optional<documents::Owner> has = documents::OwnerOf(dir);
+  const std::optional<documents::Owner> wanted =
+      setting.owner ? setting.owner : documents::LocalOwner(files.usual_owner);
+  if (!has || !wanted || has->user == 0 || has->user != wanted->user) return false;
+  const Result<DirectoryState> state = LookAtDirectory({}, {}, dir);
+  return state.ok() && state->other.empty();
+}
+
+std::string ChooseDirectory(const TakeoverSetting& setting, const FilesCopy& files) {
+  const LocalAgent& local = setting.local;
+  if (!setting.options.dir.empty()) return setting.options.dir;
+  if (!local.warm_dir.empty()) return local.warm_dir;
+  if (AwaitsFiles(setting, files)) return files.office.dir;
+  if (!local.dir.empty()) return local.dir;
+  return local.former_dir.empty() ? kUsualUploads : local.former_dir;
+}
+
 DirectoryFacts SurveyDirectory(const TakeoverSetting& setting, const FilesCopy& files,
                                bool resumed) {
   const LocalAgent& local = setting.local;
-  DirectoryFacts facts{.dir = setting.options.dir, .office_dir = files.office.dir};
-  for (const std::string& dir : {local.warm_dir, local.dir, std::string(kUsualUploads)}) {
-    if (facts.dir.empty()) facts.dir = dir;
-  }
+  DirectoryFacts facts{.dir = ChooseDirectory(setting, files), .office_dir = files.office.dir};
   std::error_code error;
   facts.warm = std::filesystem::exists(facts.dir + "/.kembar-sink", error);
   facts.other_sources.assign(files.sources.begin() + 1, files.sources.end());
@@ -187,20 +218,17 @@ DirectoryFacts SurveyDirectory(const TakeoverSetting& setting, const FilesCopy& 
   LookAtUsers(setting, files, arrangement, &facts);
   const Result<DirectoryState> state = LookAtDirectory(files, arrangement, facts.dir);
   facts.trouble = state.status();
-  std::filesystem::path there = facts.dir;
-  while (there.has_relative_path() && !std::filesystem::exists(there, error))
-    there = there.parent_path();
-  if (!std::filesystem::is_directory(there, error) || ::access(there.c_str(), W_OK) != 0) {
-    facts.trouble = {Code::kDenied, Msg("no file can be written in {}", {there}),
-                     Msg("choose another directory with --dir")};
-  }
   if (!state.ok()) return facts;
+  Result<std::vector<DiskFacts>> disks = TryMounts(*state, facts.dir);
+  facts.trouble = disks.status();
+  if (disks.ok()) facts.disks = *std::move(disks);
+  facts.in_the_way = state->in_the_way;
   facts.files = state->equal + state->lacking_files;
   facts.lacking_bytes = state->lacking_bytes;
-  facts.free_bytes = RoomAt(facts.dir).value_or(0);
+
   facts.other_files = state->other.size();
-  const bool is_ours =
-      resumed || state->equal > 0 || facts.dir == local.dir || facts.dir == local.warm_dir;
+  const bool is_ours = resumed || state->equal > 0 || facts.dir == local.dir ||
+                       facts.dir == local.warm_dir || facts.dir == local.former_dir;
   if (!state->other.empty()) facts.occupant = is_ours ? Occupant::kEarlier : Occupant::kForeign;
   return facts;
 }
@@ -240,6 +268,20 @@ void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFa
   facts->starts_agent = setting.starts_agent;
   facts->no_start = options.no_start;
   facts->accept_loss = options.accept_loss;
+  std::error_code error;
+  facts->lacks_notifier = options.config_dir == kConfigDir &&
+                          !std::filesystem::exists(options.config_dir + "/notify.toml", error);
+  // What is typed with the hint must reach the same server, log and files. A password is not shown.
+  if (options.here.empty()) facts->remember += " --to " + ShellWord(options.to);
+  if (!setting.handle.options().log.empty() && !setting.config.exists)
+    facts->remember += " --log " + ShellWord(view.log);
+  if (options.config_dir != kConfigDir)
+    facts->remember += " --config-dir " + ShellWord(options.config_dir);
+  if (!options.dsn.empty()) {
+    facts->remember +=
+        " --dsn " +
+        (postgres::KeywordsOf(options.dsn).contains("password") ? "DSN" : ShellWord(options.dsn));
+  }
 }
 
 Status ChooseOwnerOfFiles(TakeoverSetting* setting) {
@@ -271,6 +313,11 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
       given.options().log.empty() ? given.OfLog(setting.config.log) : given;
   if (o.database.empty()) o.database = setting.config.database;
   if (o.owner.empty()) o.owner = setting.config.owner;
+  if (o.set_aside.empty()) o.set_aside = setting.config.set_aside;
+  for (const std::string& name : setting.config.extensions) {
+    if (std::ranges::count(o.extensions, name) == 0) o.extensions.push_back(name);
+  }
+  if (!setting.config.dir.empty()) setting.config.dir = absolute(setting.config.dir);
   if (o.dir.empty()) o.dir = setting.config.dir;
   if (!o.dir.empty()) o.dir = absolute(o.dir);
   if (!o.database.empty() && !capture::IsPlainSqlName(o.database)) {
@@ -289,7 +336,8 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
   }
   if (installed && !here.empty() && !client::IsSame(here, o.to)) {
     return WrongUsage(Msg("this server is {}, not {}", {SiteName(here), SiteName(o.to)}),
-                      Msg("type the command on the server that takes over"));
+                      Msg("type the command on the server that takes over; after the way home, "
+                          "type here: kembarctl source leave"));
   }
   for (std::string& site : o.without) site = handle.cluster()->NameOf(site);
   setting.local = ReadLocalAgent(o.config_dir, handle.log());
@@ -361,6 +409,27 @@ Result<Survey> MakeSurvey(const TakeoverSetting& setting, uint64_t index, bool r
     survey.runs_here = survey.runs_here && seat.host == client::HostName() && same_place;
   }
   return survey;
+}
+
+// A loss is accepted only if the failover needs that, because a colleague must approve of it.
+Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverFacts& facts) {
+  if (!facts.switches) return PlannedSwitch();
+  const TakeoverOptions& options = setting.options;
+  failover::Request request{.to = options.to,
+                            .without = {options.without.begin(), options.without.end()},
+                            .switchover = !facts.leaving.empty(),
+                            .command = "takeover",
+                            .reason = setting.Reason(),
+                            .actor = client::Actor()};
+  Result<Foreseen> foreseen = PreviewFailover(setting.handle, request);
+  if (!foreseen.ok() && options.accept_loss) {
+    request.switchover = false;
+    request.accept_loss = true;
+    request.emergency = options.emergency;
+    foreseen = PreviewFailover(setting.handle, request);
+  }
+  RETURN_IF_ERROR(foreseen.status());
+  return PlannedSwitch{std::move(request), *std::move(foreseen)};
 }
 
 documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const FilesCopy& files,

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "replicator/schema/writer.h"
+#include "tools/recover/failover.h"
 #include "tools/status/log_view.h"
 #include "tools/takeover/local_files.h"
 #include "tools/takeover/plan.h"
@@ -22,9 +23,11 @@ struct TakeoverOptions {
   std::vector<std::string> without;
   std::string dsn, database, dir, owner, config_dir;
   std::string as_of, reason;
+  std::string set_aside;
+  std::vector<std::string> extensions;
   std::string here;  // the node of this server; empty: not known
   TlsFiles tls;      // of this program
-  bool dry_run = false, due = false, no_start = false;
+  bool dry_run = false, due = false, remember = false, no_start = false;
   bool trust_schema = false, accept_loss = false, emergency = false;
 };
 
@@ -57,6 +60,13 @@ struct Survey {
 // Looks at the log as of `index`, and at this server. `resumed`: an earlier run has chosen the
 // database and the directory, and what is there now is its work.
 Result<Survey> MakeSurvey(const TakeoverSetting& setting, uint64_t index, bool resumed);
+struct PlannedSwitch {
+  failover::Request request = {};
+  Foreseen foreseen = {};
+};
+// Asks the nodes whether the primary could change, and what that could lose.
+Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverFacts& facts);
+
 // Reads the log again, as of another moment.
 Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* survey);
 

@@ -23,8 +23,6 @@
 namespace kembar::admin {
 namespace {
 
-constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
-
 // The time of the last transaction, or else that of the newest file.
 int64_t TimeOfCopy(const OfficeCopy& copy) {
   if (copy.database) return copy.database->captured.boundary.time_us;
@@ -48,6 +46,15 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
   if (!journal.logins.empty()) {
     tasks.push_back(Msg("The log has no passwords. Give SPSE's roles theirs:") + "\n");
     for (const std::string& role : journal.logins) tasks.back() += PasswordCommand(role);
+  }
+  if (std::error_code error;
+      config_dir == kConfigDir && !std::filesystem::exists(config_dir + "/notify.toml", error)) {
+    tasks.push_back(Msg("This server can tell nobody of an alarm. See step 3 of docs/install.md.") +
+                    "\n");
+  }
+  if (!journal.site_lost && !journal.former_host.empty()) {
+    tasks.push_back(Msg("On {}, where SPSE was:", {journal.former_host}) +
+                    "\n  kembarctl source leave\n");
   }
   tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
                   "\n");
@@ -74,14 +81,21 @@ class TakeoverRun {
 
   Result<TakenOver> Run() {
     RETURN_IF_ERROR(Lock());
-    ASSIGN_OR_RETURN(const bool resumed, TakeJournal());
-    if (resumed && journal_.finished) return EndAgain();
+    ASSIGN_OR_RETURN(const TakeoverJournal found, ReadJournal(options().config_dir));
+    ASSIGN_OR_RETURN(const bool repeated, RepeatsEnded(found));
+    if (repeated) return survey_.facts.switches ? KeepRunningHere() : EndAgain();
+    ASSIGN_OR_RETURN(const bool resumed, Continues(found));
     if (!resumed) RETURN_IF_ERROR(ChooseMoment());
     ASSIGN_OR_RETURN(survey_, MakeSurvey(setting_, journal_.index, resumed));
     if (!resumed && survey_.runs_here && journal_.newest) return KeepRunningHere();
     survey_.facts.waits = journal_.newest && !journal_.site_lost;
     plan_ = PlanTakeover(survey_.facts);
-    if (!resumed) RETURN_IF_ERROR(PreviewSwitch());
+    if (!resumed) {
+      ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
+      journal_.may_lose_files = switch_.foreseen.lacks_documents;
+    }
+    journal_.may_lose_rows =
+        journal_.may_lose_rows || plan_.may_lose_rows || switch_.foreseen.lacks_records;
     RETURN_IF_ERROR(Agree(resumed));
     const Status done = RunSteps();
     if (done.ok()) return End();
@@ -107,26 +121,40 @@ class TakeoverRun {
     return {Code::kUnavailable, Msg("another takeover is running on this server")};
   }
 
-  // Returns whether the journal is about this takeover.
-  Result<bool> TakeJournal() {
-    ASSIGN_OR_RETURN(TakeoverJournal found, ReadJournal(options().config_dir));
+  bool IsAbout(const TakeoverJournal& found) const {
+    return found.log == handle_.log() && found.site == options().to &&
+           (as_of_.empty() || as_of_ == found.as_of);
+  }
+
+  // Whether this takeover has ended before, and the office has run here since. Only a new incident
+  // is a reason to restore anything then.
+  Result<bool> RepeatsEnded(const TakeoverJournal& found) {
+    if (!found.finished || !IsAbout(found)) return false;
+    ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle_));
+    if (!open.empty()) return false;
+    TakeoverSetting as_then = setting_;
+    as_then.options.dir = found.dir;
+    as_then.options.database.clear();
+    ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle_, options().to));
+    ASSIGN_OR_RETURN(survey_, MakeSurvey(as_then, newest, /*resumed=*/true));
     ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
-    const LogView view = View();
+    if (!survey_.runs_here && !IsCurrent(found, writers, client::HostName())) return false;
+    journal_ = found;
+    return true;
+  }
+
+  // Whether this takeover was interrupted.
+  Result<bool> Continues(const TakeoverJournal& found) {
+    ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
     const auto agrees = [](const std::string& typed, const std::string& noted) {
       return typed.empty() || noted.empty() || typed == noted;
     };
-    const bool same_words = (as_of_.empty() || as_of_ == found.as_of) &&
-                            (found.finished || (agrees(options().dir, found.dir) &&
-                                                agrees(options().database, found.database)));
-    const bool leaves_out =
-        found.finished && std::ranges::any_of(view.config.members(), [&](auto& one) {
-          return std::ranges::count(options().without, one.name()) != 0;
-        });
-    if (found.log != handle_.log() || found.site != options().to || view.primary != found.site ||
-        !same_words || leaves_out || !IsCurrent(found, writers, client::HostName())) {
+    if (found.finished || !IsAbout(found) || View().primary != found.site ||
+        !agrees(options().dir, found.dir) || !agrees(options().database, found.database) ||
+        !IsCurrent(found, writers, client::HostName())) {
       return false;
     }
-    journal_ = std::move(found);
+    journal_ = found;
     setting_.options.dir = journal_.dir;
     setting_.options.database = journal_.database;
     return true;
@@ -160,24 +188,10 @@ class TakeoverRun {
     return {};
   }
 
-  // A loss is accepted only if the failover needs that, because a colleague must approve of it.
-  Status PreviewSwitch() {
-    if (!survey_.facts.switches) return {};
-    request_ = {.to = options().to,
-                .without = {options().without.begin(), options().without.end()},
-                .switchover = !survey_.facts.leaving.empty(),
-                .command = "takeover",
-                .reason = setting_.Reason(),
-                .actor = client::Actor()};
-    const Result<std::vector<Msg>> lossless = PreviewFailover(handle_, request_);
-    if (lossless.ok() || !options().accept_loss) return lossless.status();
-    request_.switchover = false;
-    request_.accept_loss = true;
-    request_.emergency = options().emergency;
-    Result<std::vector<Msg>> account = PreviewFailover(handle_, request_);
-    RETURN_IF_ERROR(account.status());
-    doubts_ = *std::move(account);
-    return {};
+  void SayDoubts() const {
+    if (!switch_.request.accept_loss) return;
+    handle_.audience()->Note(Msg("Warning: you accept that data may be lost. This is known:"));
+    for (const Msg& line : switch_.foreseen.lines) handle_.audience()->Note(Msg("  {}", {line}));
   }
 
   void SayWhatCanBeLost() {
@@ -191,6 +205,11 @@ class TakeoverRun {
     if (survey_.facts.waits) {
       handle_.audience()->Note(
           Msg("Stop SPSE at the other site before you go on. Then nothing is lost."));
+      if (options().accept_loss) {
+        handle_.audience()->Note(
+            Msg("Warning: if its agent does not answer, you accept the loss of what it has not "
+                "recorded."));
+      }
     } else if (journal_.safe_until_us == 0) {
       handle_.audience()->Note(Msg("It is not known up to which moment {} has all data.", {site}));
     } else {
@@ -198,9 +217,7 @@ class TakeoverRun {
           Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.",
               {site, MomentMsg(journal_.safe_until_us)}));
     }
-    if (!doubts_.empty())
-      handle_.audience()->Note(Msg("Warning: you accept that data may be lost. This is known:"));
-    for (const Msg& line : doubts_) handle_.audience()->Note(Msg("  {}", {line}));
+    SayDoubts();
     handle_.audience()->Note(choices_);
   }
 
@@ -221,7 +238,7 @@ class TakeoverRun {
 
   Status Switch() {
     if (!survey_.facts.switches) return {};
-    RETURN_IF_ERROR(FailOverAsAgreed(handle_, request_));
+    RETURN_IF_ERROR(FailOverAsAgreed(handle_, switch_.request, switch_.foreseen));
     ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, handle_.Follower());
     follower->Failed();
     return handle_.cluster()->Refresh();
@@ -250,10 +267,10 @@ class TakeoverRun {
 
   // Afterwards no agent adds anything to the log, and the journal has the moment.
   Status StopAndSwitch() {
-    RETURN_IF_ERROR(RemoveJournal(options().config_dir));
     const bool waits = survey_.facts.waits;
     // Only a primary can take the order to stop. If there is none, the switch comes first.
     if (!waits || survey_.facts.leaving.empty()) RETURN_IF_ERROR(Switch());
+    RETURN_IF_ERROR(RemoveJournal(options().config_dir));
     RETURN_IF_ERROR(waits ? HandOver() : StopSources(handle_, /*wait=*/false).status());
     if (journal_.newest) {
       RETURN_IF_ERROR(handle_.cluster()->Refresh());
@@ -270,6 +287,8 @@ class TakeoverRun {
     }
     ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
     for (const auto& [source, items] : writers) {
+      if (items.claim && items.claim->seat.host != client::HostName())
+        journal_.former_host = items.claim->seat.host;
       journal_.writers[source] = {items.id(), items.claim ? items.claim->seat.run : ""};
     }
     journal_.database = facts.database ? facts.database->name : "";
@@ -362,17 +381,19 @@ class TakeoverRun {
     handle_.audience()->Note(Msg("SPSE is recorded on this server already."));
     std::map<std::string, std::string> results;
     if (facts.switches) {
-      RETURN_IF_ERROR(PreviewSwitch());
+      ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, facts));
       handle_.audience()->Note(Msg("Make {} the primary site.", {SiteName(options().to)}));
-      for (const Msg& line : doubts_) handle_.audience()->Note(Msg("  {}", {line}));
+      SayDoubts();
       RETURN_IF_ERROR(
           handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to));
       RETURN_IF_ERROR(Switch());
       results[kFailoverStep] = kStepDone;
     }
     RETURN_IF_ERROR(ResumeOwnSources());
-    journal_.database = facts.database ? facts.database->name : "";
-    journal_.dir = facts.directory ? facts.directory->dir : "";
+    if (survey_.runs_here) {
+      journal_.database = facts.database ? facts.database->name : "";
+      journal_.dir = facts.directory ? facts.directory->dir : "";
+    }
     return TakenOver{ResultJson(results), Msg("{} is the primary site. Nothing had to be restored.",
                                               {SiteName(options().to)}) +
                                               "\n"};
@@ -386,9 +407,8 @@ class TakeoverRun {
   TakeoverJournal journal_;
   Survey survey_;
   TakeoverPlan plan_;
-  failover::Request request_;
-  std::vector<Msg> doubts_;  // what is known of a failover that may lose data
-  Msg choices_;              // what the two choices of an open incident leave out
+  PlannedSwitch switch_;
+  Msg choices_;  // what the two choices of an open incident leave out
 };
 
 }  // namespace

@@ -107,8 +107,10 @@ class LogRemoveTest(DocumentsCase):
         self.tebo.terminate()
         self.tebo.write_config([])
         self.tebo.start()
-        removed = self.remove(self.tebo)
-        self.assertEqual((removed.code, removed.json()["missing_in_quarantine"]), (0, []), str(removed))
+        removed = wait_for("the node to have read its documents",
+                           lambda: "still reading" not in (done := self.remove(self.tebo)).err and done)
+        self.assertEqual(removed.code, 0, str(removed))
+        self.assertEqual(removed.json()["missing_in_quarantine"], [])
         self.assertIn(late, read(self.path("copy/tebo.chunks")))
 
 

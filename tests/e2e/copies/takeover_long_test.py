@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""`takeover` when it is killed at twenty random points, with an open incident, and from and to PostgreSQL 10."""
+"""`takeover` when it is killed at twenty random points, with an open incident, and from and to PostgreSQL 10.
+The nightly comparison of the warm standby."""
 import os
 import unittest
 
+from chaos_faults import FAKETIME
 from cluster import main, wait_for
 from pg_case import DATABASE
 from pg_releases import fetch
@@ -55,10 +57,36 @@ class IncidentTest(TakeoverCase):
         self.lose(self.tebo)
         self.take_over_as_of("last-good", good)
 
+        # SPSE works in Jambi. Tebo comes back and is lost again, and somebody types the same command.
+        self.cluster["tebo"].start()
+        self.cluster.wait_level()
+        self.cluster["tebo"].kill9()
+        sums = self.jambi.sums()
+        self.take_over(self.jambi, "--without", "tebo", "--as-of", "last-good")
+        self.assert_has(self.jambi, sums)
+        self.assertEqual(self.cluster.status()["state"], "solo")
+        old = self.cluster.ctl("restore", "documents", "--to", self.path("old"), "--as-of", "last-good")
+        self.assertRegex(old.err, r"No incident is open.* ago\.\s+It leaves out [1-9]")
+
     def test_the_newest_moment(self):
         self.have_an_incident()
         self.lose(self.tebo)
         self.take_over_as_of("newest", self.tebo.sums())
+
+
+class NightTest(TakeoverCase):
+    def test_the_standby_is_compared_each_night(self):
+        jambi = self.jambi
+        self.start_warm_copies(jambi, "epns_siaga")
+        jambi.agent.terminate()
+        jambi.agent.start(env={"LD_PRELOAD": FAKETIME, "FAKETIME_TIMESTAMP_FILE": self.path("clock", "+0d"),
+                               "FAKETIME_NO_CACHE": "1", "DONT_FAKE_MONOTONIC": "1"})
+        wait_for("the standby to follow", lambda: jambi.agent.get("/healthz")[1].count(": following") == 2)
+        jambi.server.admin.sql("epns_siaga", "DELETE FROM paket WHERE id <= 20")
+        os.replace(self.path("tomorrow", "+1d"), self.path("clock"))
+        wait_for("the rows to come back",
+                 lambda: jambi.server.admin.sql("epns_siaga", "SELECT count(*) FROM paket") == "50")
+        self.assertIn("the database is not equal to the log: table public.paket", jambi.agent.log_tail(200))
 
 
 class OldOfficeTest(TakeoverCase):

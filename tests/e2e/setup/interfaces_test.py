@@ -81,6 +81,8 @@ key_file = "archive.key"
 lock_days = 30
 """
 TAKEOVER = """[takeover]
+set_aside = "epns_prod"
+extensions = ["postgis"]
 log = "tebo"
 database = "epns"
 port = "5432"

@@ -8,6 +8,7 @@
 
 #include "tests/unit/english.h"
 #include "tools/takeover/journal.h"
+#include "tools/takeover/leave.h"
 #include "tools/takeover/plan.h"
 #include "tools/takeover/roles.h"
 
@@ -17,18 +18,22 @@ namespace {
 using ::testing::ElementsAre, ::testing::HasSubstr, ::testing::IsEmpty;
 
 TakeoverFacts ReadySite() {
-  return {.site = "jambi",
-          .lost = {"tebo"},
-          .switches = true,
-          .starts_agent = true,
-          .database = DatabaseFacts{.name = "epns_prod",
-                                    .office_version = 130'004,
-                                    .oldest_version = 130'004,
-                                    .bytes = 100,
-                                    .version = 130'020,
-                                    .free_bytes = 100},
-          .directory = DirectoryFacts{
-              .dir = "/files", .lacking_bytes = 100, .free_bytes = 100, .owner = "app:app"}};
+  return {
+      .site = "jambi",
+      .lost = {"tebo"},
+      .switches = true,
+      .starts_agent = true,
+      .database = DatabaseFacts{.name = "epns_prod",
+                                .office_version = 130'004,
+                                .oldest_version = 130'004,
+                                .bytes = 100,
+                                .version = 130'020,
+                                .free_bytes = 100},
+      .directory = DirectoryFacts{
+          .dir = "/files",
+          .lacking_bytes = 100,
+          .disks = {{.dir = "/files", .device = 7, .files = 3, .bytes = 100, .free_bytes = 100}},
+          .owner = "app:app"}};
 }
 
 TEST(TakeoverPlan, AReadySiteDoesEveryStep) {
@@ -48,10 +53,20 @@ TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
       {[](TakeoverFacts* f) { f->database->version = 120'000; }, "office needs 13", true},
       {[](TakeoverFacts* f) { f->database->can_be_recorded = false; }, "wal_level", true},
       {[](TakeoverFacts* f) { f->database->free_bytes = 99; }, "of room", false},
-      {[](TakeoverFacts* f) { f->database->missing_extensions = {"postgis"}; }, "postgis", false},
+      {[](TakeoverFacts* f) { f->database->extensions.missing = {"postgis"}; }, "postgis", true},
+      {[](TakeoverFacts* f) { f->database->extensions.not_agreed = {"postgis"}; },
+       "only a superuser", true},
+      {[](TakeoverFacts* f) {
+         f->database->extensions.refused = {{"pg_cron", "no"}};
+       },
+       "pg_cron", true},
+      {[](TakeoverFacts* f) { f->database->prepared = 1; }, "prepared", true},
+      {[](TakeoverFacts* f) { f->database->device = 7; }, "the files and the database", false},
+      {[](TakeoverFacts* f) { f->directory->disks[0].free_files = 2; }, "inodes", true},
+      {[](TakeoverFacts* f) { f->directory->in_the_way = "2026"; }, "/files/2026 is a link", true},
       {[](TakeoverFacts* f) { f->database->occupant = Occupant::kForeign; }, "not that of", true},
       {[](TakeoverFacts* f) { f->database->sessions = 1; }, "a program uses", true},
-      {[](TakeoverFacts* f) { f->directory->free_bytes = 99; }, "the files need", true},
+      {[](TakeoverFacts* f) { f->directory->disks[0].free_bytes = 99; }, "the files need", true},
       {[](TakeoverFacts* f) { f->directory->missing_user = "app"; }, "no user app", true},
       {[](TakeoverFacts* f) { f->unfinished_source = "postgres/x"; }, "first copy", true},
       {[](TakeoverFacts* f) { f->agent_lacks.emplace_back(Code::kIo, Msg("no agent")); }, "agent",
@@ -64,6 +79,40 @@ TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
     EXPECT_THAT(plan.lacks[0].result.message(), HasSubstr(one.words));
     EXPECT_EQ(plan.lacks[0].blocks, one.blocks) << one.words;
   }
+}
+
+TEST(TakeoverPlan, AcceptsOnlyALossThatItShowsAndThatIsNeeded) {
+  TakeoverFacts facts = ReadySite();
+  facts.accept_loss = true;
+  EXPECT_FALSE(PlanTakeover(facts).may_lose_rows);
+  facts.database->extensions = {.missing = {"postgis"}, .not_agreed = {"earthdistance"}};
+  const TakeoverPlan plan = PlanTakeover(facts);
+  ASSERT_EQ(plan.lacks.size(), 2U);
+  EXPECT_TRUE(plan.may_lose_rows);
+  EXPECT_FALSE(plan.lacks[0].blocks);
+  EXPECT_TRUE(plan.lacks[1].blocks);
+  EXPECT_THAT(plan.lacks[1].result.hint(),
+              HasSubstr("kembarctl takeover --dry-run --remember --extension earthdistance"));
+}
+
+TEST(Departure, ASourceIsElsewhereIfItHasMovedAwayOrAnotherAgentLives) {
+  const Seat here{.host = "jambi", .place = "host=/run port=5432 dbname=epns"};
+  const Seat there{.host = "tebo", .place = here.place};
+  OwnSourceFacts own{.host = "jambi", .place = "dbname=epns", .is_database = true};
+  const auto is_elsewhere = [&own](const Seat& seat, const Seat& former, bool offered = false) {
+    WriterItems items{.claim = Claim{"id", seat, former}};
+    if (offered) items.move = WriterOrder{.of = "id", .time_us = 1};
+    return IsRecordedElsewhere(items, own, 2);
+  };
+  EXPECT_TRUE(is_elsewhere(there, here));
+  EXPECT_FALSE(is_elsewhere(there, here, /*offered=*/true));
+  EXPECT_FALSE(is_elsewhere(here, there));
+  EXPECT_FALSE(is_elsewhere(here, here));
+  EXPECT_FALSE(is_elsewhere(there, {}));  // this may be the new server of a lost one
+  own.writer_lives = true;
+  EXPECT_TRUE(is_elsewhere(there, {}));
+  own.writer_is_ours = true;
+  EXPECT_FALSE(is_elsewhere(here, {}));
 }
 
 TEST(TakeoverPlan, WarnsOfANewerServerAndLetsTheOfficeReturnToItsOwn) {

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/leave.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <filesystem>
+#include <map>
+#include <memory>
+
+#include "node/service/clock.h"
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "tools/recover/handover.h"
+#include "tools/site/local_postgres.h"
+#include "tools/site/site_files.h"
+#include "tools/site/this_server.h"
+#include "tools/takeover/survey.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr int64_t kWriterLivesMs = 90'000;  // a capture reports every 30 s
+
+// A DSN need not name all that the agent has found out.
+bool IsOwnSeat(const Seat& seat, const OwnSourceFacts& own) {
+  if (seat.host != own.host) return false;
+  if (!own.is_database)
+    return std::filesystem::path(seat.place) / "" == std::filesystem::path(own.place) / "";
+  std::map<std::string, std::string> theirs = postgres::KeywordsOf(seat.place),
+                                     ours = postgres::KeywordsOf(own.place);
+  return std::ranges::all_of(std::array{"host", "port", "dbname"}, [&](const char* key) {
+    return ours[key].empty() || ours[key] == theirs[key];
+  });
+}
+
+// Returns the connection of a role that may drop the agent's slot.
+Result<std::unique_ptr<postgres::Connection>> ConnectForSlot(const std::string& dsn) {
+  std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
+  keywords.emplace("port", kUsualPostgresPort);
+  std::error_code error;
+  const bool local =
+      keywords["host"].empty() || std::filesystem::equivalent(keywords["host"], kSocketDir, error);
+  if (local && ::geteuid() == 0) return ConnectToLocal({"postgres", keywords["port"]});
+  return postgres::Connection::Open({dsn, "kembarctl"});
+}
+
+// SPSE would stand still here if it were started again.
+Status CheckNoCommitWaits(postgres::Connection* connection, const agent::PostgresConfig& config) {
+  ASSIGN_OR_RETURN(const postgres::Value names,
+                   connection->QueryValue("SHOW synchronous_standby_names"));
+  if (postgres::Text(names).find(config.application_name) == std::string::npos) return {};
+  return {Code::kPrecondition, Msg("commits of this PostgreSQL wait for the agent"),
+          Msg("as its superuser: ALTER SYSTEM RESET synchronous_standby_names; SELECT "
+              "pg_reload_conf()")};
+}
+
+// The server needs a moment to notice that the agent has ended.
+Result<bool> DropOwnSlot(postgres::Connection* connection, const std::string& slot,
+                         const client::Deadline& deadline) {
+  for (client::Backoff backoff;;) {
+    const Result<postgres::Rows> dropped = connection->Query(
+        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1",
+        {slot});
+    if (dropped.ok()) return !dropped->empty();
+    constexpr std::string_view kInUse = "55006";
+    if (connection->sqlstate() != kInUse || !backoff.Wait(deadline)) return dropped.status();
+  }
+}
+
+Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline) {
+  if (config_dir == kConfigDir && HasSystemd())
+    RETURN_IF_ERROR(RunToEnd({"systemctl", "disable", "--now", "kembar-agent"}));
+  const std::string file = config_dir + "/agent.toml";
+  const int process = DaemonProcess("kembar-agent", file);
+  if (process != 0 && ::kill(process, SIGTERM) != 0) return SystemError(Msg("stop the agent"));
+  for (client::Backoff backoff; DaemonRuns("kembar-agent", file);) {
+    if (!backoff.Wait(deadline))
+      return {Code::kTimeout, Msg("the agent has not stopped"), Msg("type the command again")};
+  }
+  return {};
+}
+
+client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file) {
+  return file.config.log.empty() || file.config.log == handle.options().log
+             ? handle
+             : handle.OfLog(file.config.log);
+}
+
+}  // namespace
+
+bool IsRecordedElsewhere(const WriterItems& items, const OwnSourceFacts& own, int64_t now_us) {
+  if (!items.claim || own.writer_is_ours || items.IsMoving(now_us)) return false;
+  return own.writer_lives ||
+         (IsOwnSeat(items.claim->former, own) && !IsOwnSeat(items.claim->seat, own));
+}
+
+Result<Departure> FindDeparture(const client::LogHandle& given, const std::string& config_dir) {
+  const std::string path = config_dir + "/agent.toml";
+  if (std::error_code error; !std::filesystem::exists(path, error)) return Departure();
+  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(path));
+  const client::LogHandle handle = HandleOfAgent(given, file);
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
+  std::map<std::string, std::string> places;
+  if (file.config.postgres) places[file.config.postgres->Source()] = file.dsn;
+  if (file.config.documents)
+    places[kDocumentsSources + file.config.documents->options.name] = file.documents;
+  Departure departure{.still_here = file.config.sink             ? "[sink]"
+                                    : file.config.documents_sink ? "[documents_sink]"
+                                                                 : ""};
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  for (const auto& [source, place] : places) {
+    const auto status = std::ranges::find(view.sources, source, &v1::SourceStatus::source);
+    const WriterItems items = writers.contains(source) ? writers.at(source) : WriterItems();
+    const Seat seat = items.claim.value_or(Claim()).seat;
+    const bool near = seat.host == client::HostName() && seat.pid > 0;
+    const bool gone = near && ::kill(static_cast<pid_t>(seat.pid), 0) != 0 && errno == ESRCH;
+    const OwnSourceFacts own{
+        .host = client::HostName(),
+        .place = place,
+        .is_database = source.starts_with(kDatabaseSources),
+        .writer_lives =
+            status != view.sources.end() && status->silent_ms() < kWriterLivesMs && !gone,
+        .writer_is_ours = near && seat.pid == DaemonProcess("kembar-agent", path)};
+    if (IsRecordedElsewhere(items, own, WallUs())) {
+      departure.elsewhere.push_back({source, seat.host});
+    } else {
+      departure.still_here = source;
+    }
+  }
+  return departure;
+}
+
+Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir) {
+  const std::string path = config_dir + "/agent.toml";
+  if (std::error_code error; !std::filesystem::exists(path, error)) return Left();
+  if (::access(config_dir.c_str(), W_OK) != 0) {
+    return Status(Code::kDenied, Msg("no file can be written in {}", {config_dir}),
+                  Msg("type the command with sudo"));
+  }
+  ASSIGN_OR_RETURN(const Departure departure, FindDeparture(handle, config_dir));
+  if (!departure.IsComplete()) {
+    return Status(
+        Code::kPrecondition,
+        Msg("the agent of this server is still needed for {}", {departure.still_here}),
+        Msg("type this only on the server that SPSE has left, when the takeover has ended"));
+  }
+  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(path));
+  std::unique_ptr<postgres::Connection> connection;
+  if (file.config.postgres) {
+    ASSIGN_OR_RETURN(connection, ConnectForSlot(file.dsn));
+    RETURN_IF_ERROR(CheckNoCommitWaits(connection.get(), *file.config.postgres));
+  }
+  Audience* const audience = handle.audience();
+  for (const SourceElsewhere& one : departure.elsewhere)
+    audience->Note(Msg("The agent on {} records {} now.", {one.host, one.source}));
+  audience->Note(
+      Msg("The agent of this server is switched off, and loses its replication slot. The database "
+          "and the files stay."));
+  RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to continue:", {"leave"}), "leave"));
+  RETURN_IF_ERROR(StopOwnAgent(config_dir, handle.deadline()));
+  Left left{.sources = departure.elsewhere};
+  if (connection) {
+    const std::string slot = file.config.postgres->slot;
+    ASSIGN_OR_RETURN(const bool dropped, DropOwnSlot(connection.get(), slot, handle.deadline()));
+    if (dropped) left.slot = slot;
+  }
+  // Until here, the guard has needed this file.
+  const std::string retired = config_dir + "/" + kRetiredAgentFile;
+  if (std::rename(path.c_str(), retired.c_str()) != 0) return SystemError(Msg("rename {}", {path}));
+  RETURN_IF_ERROR(SyncDirectory(config_dir));
+  if (const Status told = ForgetRefusals(HandleOfAgent(handle, file)); !told.ok())
+    audience->Warn(told);
+  return left;
+}
+
+}  // namespace kembar::admin

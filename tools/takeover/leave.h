@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// leave.h — the server that the office has left. Its agent.toml names sources that another agent
+// records now.
+//
+// Thread-safety: none. IsRecordedElsewhere is pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/schema/writer.h"
+#include "tools/client/log_handle.h"
+
+namespace kembar::admin {
+
+// One source of this server's agent.toml, and what is known of its writer.
+struct OwnSourceFacts {
+  std::string host;   // of this server
+  std::string place;  // the directory, or the DSN
+  bool is_database = false;
+  bool writer_lives = false;    // it has reported lately, and its process is not known to be gone
+  bool writer_is_ours = false;  // its process is the one that runs with this agent.toml
+};
+// Whether the source has moved away from this server, or another agent is at work on it. False
+// while a person has offered it to the next agent.
+bool IsRecordedElsewhere(const WriterItems& items, const OwnSourceFacts& own, int64_t now_us);
+
+struct SourceElsewhere {
+  std::string source, host;
+};
+struct Departure {
+  std::vector<SourceElsewhere> elsewhere;
+  std::string still_here;  // a source or warm copy that this agent must go on with; empty: none
+  bool IsComplete() const { return !elsewhere.empty() && still_here.empty(); }
+};
+// Without an agent.toml, nothing is elsewhere.
+Result<Departure> FindDeparture(const client::LogHandle& handle, const std::string& config_dir);
+
+struct Left {
+  std::vector<SourceElsewhere> sources;  // empty: there was no agent
+  std::string slot;                      // that was dropped; empty: there was none
+};
+// Asks, stops the agent, drops its replication slot, and puts agent.toml aside. The database and
+// the files stay. It may be repeated after an interruption.
+Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir);
+
+}  // namespace kembar::admin
