@@ -66,11 +66,13 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   facts.node_uuid = store->node_uuid();
   facts.wall_us = WallUs();
   spot_checks->AddTroubles(&logs);
+  const std::set<std::string> uncounted = package_counter->Uncounted();
   const std::map<std::string, PackageCounts> counts = package_counter->Counts();
   const DiskUse space = disk->Space();
   for (auto& [log, status] : logs) {
     LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
     if (counts.contains(log)) known.packages = counts.at(log);
+    known.uncounted = !known.packages && uncounted.contains(log);
     if (space.logs.contains(log)) known.space = space.logs.at(log);
   }
   const std::shared_ptr<const NodeConfig> at = Current();

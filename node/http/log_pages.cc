@@ -85,7 +85,7 @@ Result<std::vector<NeededDocument>> LogAccess::DocumentsOf(const TenderInfo& ten
   ASSIGN_OR_RETURN(std::vector<NeededDocument> documents,
                    DocumentsOfPackage(*sight.store, sight.scope, tender.package));
   std::ranges::stable_sort(documents, {}, [](const NeededDocument& document) {
-    return std::pair(!IsLack(document.flaw), document.item);
+    return std::pair(!document.lacks(), document.item);
   });
   return documents;
 }
@@ -142,7 +142,7 @@ void BeginStaffDetails(const std::vector<Alarm>& alarms, HtmlPage* page) {
     bool cut = false;
     page->Html("<li>");
     page->State(SeverityOf(alarm), page->StaffSentence(alarm, &cut));
-    page->Html("<small>{}", {SiteName(PatternIn(page->language, InfoOf(alarm.condition).advice))});
+    page->Html("<small>{}", {SiteName(TextIn(page->language, AdviceOf(alarm)))});
     LinkToRunbook(alarm, page);
     if (cut) {
       page->Html(" ");

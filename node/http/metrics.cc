@@ -185,6 +185,7 @@ void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
     m.With("state", "incomplete").Gauge("packages", help, counts->incomplete);
     m.With("state", "at-risk").Gauge("packages", help, counts->at_risk);
     m.With("state", "unproven").Gauge("packages", help, counts->unproven);
+    m.With("state", "arriving").Gauge("packages", help, counts->arriving);
     m.Gauge("packages_counted_index", "Packages are counted up to this record.", counts->as_of);
   }
   for (const SourceSeen& source : log.sources) {
@@ -216,6 +217,13 @@ void AddAlarms(const MetricGroup& m, const NodeSnapshot& snapshot) {
     const MetricGroup alarm = m.With("log", what.first).With("id", info.id);
     alarm.With("severity", SeverityName(info.severity))
         .Gauge("alarm", "Alarms by condition; those of the node itself have no log.", count);
+  }
+  std::map<std::pair<std::string, Condition>, uint64_t> notes;
+  for (const Alarm& note : NodeNotes(snapshot)) ++notes[{note.log, note.condition}];
+  for (const auto& [what, count] : notes) {
+    m.With("log", what.first)
+        .With("id", InfoOf(what.second).id)
+        .Gauge("note", "Notes by condition; they ask nobody to act.", count);
   }
   for (const auto& [log, facts] : snapshot.logs) {
     const LogVerdict verdict = VerdictOf(snapshot, log, alarms);

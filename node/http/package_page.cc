@@ -70,7 +70,7 @@ class PackagePage : HtmlPage {
   }
 
   void Flaws() {
-    const auto is_lack = [](const NeededDocument& one) { return IsLack(one.flaw); };
+    const auto is_lack = [](const NeededDocument& one) { return one.lacks(); };
     const auto lacks = static_cast<size_t>(std::ranges::count_if(documents_, is_lack));
     if (lacks == 0) return;
     Html("<ol>");
@@ -79,7 +79,7 @@ class PackagePage : HtmlPage {
     }
     Html("</ol>\n");
     const auto is_lost = [this](const NeededDocument& one) {
-      return IsLack(one.flaw) &&
+      return one.lacks() &&
              (one.flaw != Flaw::kNotWhole || SitesOfDocument(access_.sight, one).empty());
     };
     Paragraph(
@@ -137,7 +137,7 @@ class PackagePage : HtmlPage {
            {ToHex(document.sha256), DatedMoment(document.received_us),
             BytesText(document.size, language)});
     }
-    const bool fine = !IsLack(document.flaw) && sites.size() > 1;
+    const bool fine = document.arriving || (!IsLack(document.flaw) && sites.size() > 1);
     State(fine ? Severity::kOk : Severity::kWarning, WhereText(document, sites));
   }
 

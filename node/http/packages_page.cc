@@ -33,6 +33,7 @@ std::string_view StateNameOf(const PackageInfo& package) {
     case PackageState::kComplete: return "complete";
     case PackageState::kIncomplete: return "incomplete";
     case PackageState::kUnproven: return "unproven";
+    case PackageState::kArriving: return "arriving";
     case PackageState::kAtRisk: break;
   }
   return "at-risk";

@@ -64,6 +64,7 @@ class StatusPage : HtmlPage {
       return End(NodeLine(node_, *this), reader_.account);
     }
     WholeVerdict();
+    NotesSection();
     SitesSection();
     if (access_.ok()) {
       PackagesSection(*access_, seen_, this);
@@ -152,6 +153,19 @@ class StatusPage : HtmlPage {
       State(Severity::kWarning, IncompleteSentence(stake));
       Html("</ul>\n");
     }
+  }
+
+  // A note can name the packages of all work units.
+  void NotesSection() {
+    std::vector<Alarm> notes = NodeNotes(node_);
+    std::erase_if(notes, [this](const Alarm& note) { return note.log != log_; });
+    if (notes.empty() || !reader_.SeesAll()) return;
+    Section(Words("Notes"), Say(Words("These ask nobody to act.")));
+    for (Alarm& note : notes) {
+      if (!access_.ok()) note.subjects.clear();  // this reader is shown no packages
+      Paragraph(SiteName(TextIn(language, NoteMsg(note))) + ".");
+    }
+    EndSection();
   }
 
   void LinkToStatement() {
@@ -261,7 +275,8 @@ class StatusPage : HtmlPage {
       const std::pair<uint64_t, Words> others[] = {
           {counts.incomplete, Words("{} incomplete")},
           {counts.at_risk, Words("{} perhaps at one site only")},
-          {counts.unproven, Words("{} unproven")}};
+          {counts.unproven, Words("{} unproven")},
+          {counts.arriving, Words("{} arriving")}};
       for (const auto& [count, words] : others) {
         if (count > 0) line += " · " + Say(words, {Number(count)});
       }
@@ -286,6 +301,7 @@ class StatusPage : HtmlPage {
     const std::pair<std::string_view, Words> claims[] = {
         {"source", Words("data has been recorded")},
         {"sites", Words("the other site holds it all")},
+        {"packages", Words("the packages are counted")},
         {"drill", Words("no restore drill has failed or is late")},
         {"alarms", Words("no alarm is open")}};
     for (const auto& [known, words] : claims) {

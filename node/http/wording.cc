@@ -38,8 +38,9 @@ std::string WithoutLeftOut(std::string text) {
 bool TellsNothingOfPackages(const Alarm& alarm) {
   using enum Condition;
   constexpr Condition kHarmless[] = {
-      kSourceSilent, kSourceLate, kSourceStale,   kNoMoment,  kCaptureBehind, kCaptureFarBehind,
-      kCanaryOld,    kLeftOut,    kDiskFillsSoon, kDrillLate, kAuditLate,     kStandbySilent};
+      kSourceSilent,     kSourceLate,    kSourceStale, kNoMoment,      kCaptureBehind,
+      kCaptureFarBehind, kCanaryOld,     kLeftOut,     kDiskFillsSoon, kDrillLate,
+      kAuditLate,        kStandbySilent, kNoNotifier};
   const auto is_left_out = [](const std::string& value) { return value == kLeftOutValue; };
   return std::ranges::count(kHarmless, alarm.condition) > 0 ||
          std::ranges::all_of(alarm.values, is_left_out);
@@ -142,6 +143,7 @@ std::string Wording::StateWord(const PackageInfo& package) const {
     case PackageState::kComplete: return Say(Words("Complete"));
     case PackageState::kIncomplete: return Say(Words("Incomplete"));
     case PackageState::kUnproven: return Say(Words("Unproven"));
+    case PackageState::kArriving: return Say(Words("Arriving"));
     case PackageState::kAtRisk: break;
   }
   return Say(Words("At risk"));
@@ -163,6 +165,11 @@ std::string Wording::PackageSentence(const PackageInfo& package,
       return Say(Words("This package lacks {}."), {Documents(package.missing_documents)});
     case PackageState::kUnproven:
       return Say(Words("Nothing proves that the files of this package are all there."));
+    case PackageState::kArriving:
+      return Say(
+          Words(
+              "{} {file is|files are} on {its|their} way. Nobody needs to upload anything again."),
+          {Number(package.arriving_documents)});
     case PackageState::kAtRisk: break;
   }
   return Say(Words("This package is perhaps at one site only."));
@@ -184,6 +191,7 @@ std::string Wording::DocumentName(const NeededDocument& document) const {
 
 std::string Wording::WhereText(const NeededDocument& document,
                                const std::vector<std::string>& sites) const {
+  if (document.arriving) return Say(Words("Arriving"));
   if (sites.empty()) {
     return IsLack(document.flaw) ? Say(Words("Missing")) : Say(Words("Not checked yet"));
   }
@@ -192,7 +200,8 @@ std::string Wording::WhereText(const NeededDocument& document,
 }
 
 Severity SeverityOfPackage(const PackageInfo& package) {
-  const bool fine = !package.gone && package.state == PackageState::kComplete;
+  const bool fine = !package.gone && (package.state == PackageState::kComplete ||
+                                      package.state == PackageState::kArriving);
   return fine ? Severity::kOk : Severity::kWarning;
 }
 

@@ -53,12 +53,29 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
     to->set_silent_ms(source.silent_ms);
     for (const Alarm& alarm : source.alarms) to->add_troubles(ReadableText(AlarmText(alarm)));
   }
+  out->set_uncounted(in.uncounted);
   if (!in.packages) return;
   v1::PackageTotals* totals = out->mutable_packages();
   totals->set_complete(in.packages->complete);
   totals->set_incomplete(in.packages->incomplete);
   totals->set_at_risk(in.packages->at_risk);
   totals->set_unproven(in.packages->unproven);
+  totals->set_arriving(in.packages->arriving);
+}
+
+// The logs share the room for subjects, so that the answer of a hub stays small.
+void AddAlarmsAndNotes(const NodeFacts& facts, v1::StatusResponse* out) {
+  const size_t bytes_max =
+      std::clamp<size_t>((size_t{1} << 20) / std::max<size_t>(facts.logs.size(), 1),
+                         size_t{1} << 10, size_t{256} << 10);
+  for (Alarm& alarm : NodeAlarms(facts)) {
+    alarm.subjects = FewSubjects(alarm.subjects, bytes_max);
+    ToProto(alarm, facts.node, out->add_alarms());
+  }
+  for (Alarm& note : NodeNotes(facts)) {
+    note.subjects = FewSubjects(note.subjects, bytes_max);
+    ToProto(note, facts.node, out->add_notes());
+  }
 }
 
 Status CheckText(const char* field, const std::string& text) {
@@ -151,9 +168,7 @@ class AdminService final : public v1::Admin::Service {
     response->set_wall_us(facts.wall_us);
     response->set_scrubbed_us(facts.disk_health.scrubbed_us);
     response->set_disk_full_us(facts.disk_full_us);
-    for (const Alarm& alarm : NodeAlarms(facts)) {
-      ToProto(alarm, parts_.node, response->add_alarms());
-    }
+    AddAlarmsAndNotes(facts, response);
     for (const auto& [log, known] : facts.logs) {
       v1::LogStatus* to = response->add_logs();
       ToProto(log, known, to);

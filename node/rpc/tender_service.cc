@@ -9,6 +9,8 @@
 #include "node/rpc/lost_records.h"
 #include "node/rpc/proof_calls.h"
 #include "node/rpc/services.h"
+#include "node/service/clock.h"
+#include "node/view/arrivals.h"
 #include "node/view/bulk_read.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/utf8.h"
@@ -20,7 +22,7 @@ namespace {
 
 constexpr size_t kAnswerBytes = size_t{512} << 10;  // approximate; one entry may be larger
 
-static_assert(ToProtoEnum<v1::PackageState>(PackageState::kUnproven) == v1::PACKAGE_STATE_UNPROVEN);
+static_assert(ToProtoEnum<v1::PackageState>(PackageState::kArriving) == v1::PACKAGE_STATE_ARRIVING);
 static_assert(ToProtoEnum<v1::Assignment>(Assignment::kByRows) == v1::ASSIGNMENT_BY_ROWS);
 static_assert(ToProtoEnum<v1::Flaw>(Flaw::kHashDiffers) == v1::FLAW_HASH_DIFFERS);
 
@@ -37,6 +39,7 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_state(ToProtoEnum<v1::PackageState>(in.state));
   out->set_assignment(ToProtoEnum<v1::Assignment>(in.assignment));
   out->set_unchecked_documents(in.unchecked_documents);
+  out->set_arriving_documents(in.arriving_documents);
 }
 
 void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
@@ -52,6 +55,7 @@ void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
   if (in.sha256 != kUnknown) out->set_sha256(std::string(AsBytes(in.sha256)));
   out->set_stated_size(in.stated_size);
   out->set_algorithm(in.algorithm);
+  out->set_arriving(in.arriving);
 }
 
 void ToProto(const ItemVersion& in, v1::ItemVersion* out) {
@@ -128,6 +132,7 @@ class TenderService final : public v1::Tender::Service {
                             grpc::ServerWriter<v1::ListPackagesResponse>* writer) override {
     return Stream(call, *request, writer, [&](InventoryScope scope, auto& answers) {
       scope.with_gone = request->with_deleted();
+      RETURN_IF_ERROR(AddArrivals(*request, &scope));
       return ForEachPackage(store_, scope, [&](const PackageInfo& package) {
         ToProto(package, answers.current()->add_packages());
         return answers.Added(package.package.size() + package.title.size() + package.value.size() +
@@ -138,7 +143,8 @@ class TenderService final : public v1::Tender::Service {
 
   grpc::Status ShowPackage(grpc::ServerContext* call, const v1::ShowPackageRequest* request,
                            grpc::ServerWriter<v1::ShowPackageResponse>* writer) override {
-    return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
+    return Stream(call, *request, writer, [&](InventoryScope scope, auto& answers) {
+      RETURN_IF_ERROR(AddArrivals(*request, &scope));
       ASSIGN_OR_RETURN(const PackageInfo package, FindPackage(store_, scope, request->package()));
       ToProto(package, answers.current()->mutable_package());
       ASSIGN_OR_RETURN(const std::vector<NeededDocument> documents,
@@ -280,6 +286,16 @@ class TenderService final : public v1::Tender::Service {
       Answers<Response> answers(writer, parts_.entries_per_answer);
       return answers.Finish(list(scope, answers));
     });
+  }
+
+  // Restores do not ask for this, and at a named moment nothing is on its way.
+  template <class Request>
+  Status AddArrivals(const Request& request, InventoryScope* scope) const {
+    if (!request.with_arriving() || request.as_of().at_case() != v1::AsOf::AT_NOT_SET) return {};
+    ASSIGN_OR_RETURN(const auto statuses, parts_.engine->ReadStatus(scope->log));
+    ASSIGN_OR_RETURN(scope->arriving_after, ArrivingAfter(store_, scope->log, scope->as_of,
+                                                          statuses.at(scope->log), WallUs()));
+    return {};
   }
 
   Result<InventoryScope> Scope(const std::string& log, const v1::AsOf& as_of) const {

@@ -5,6 +5,8 @@
 #include <chrono>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
+#include "node/view/arrivals.h"
 
 namespace kembar {
 namespace {
@@ -29,6 +31,13 @@ LogSight Catalog::Sight(const std::string& log, const ReplicaStatus& status) con
                            .documents = ledgers_->Documents(log)},
                  .node = node_,
                  .certified = certified_};
+  const Result<uint64_t> after =
+      ArrivingAfter(*sight.store, log, status.commit_index, status, WallUs());
+  if (after.ok()) {
+    sight.scope.arriving_after = *after;
+  } else {
+    LogWarning("arrivals_unknown log={} error=\"{}\"", log, after.status().ToString());
+  }
   if (status.role == Role::kMirror) sight.others = {status.primary};
   for (const PeerStatus& peer : status.peers) {
     if (peer.member && status.role != Role::kMirror) sight.others.push_back(peer.name);
@@ -84,7 +93,10 @@ Result<SharedTenders> Catalog::ReadList(const Key& key) const {
   ASSIGN_OR_RETURN(LogSight sight, Sight(key.first));
   // The settings of today also say how the records of an earlier moment are read.
   ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(sight));
-  if (key.second != 0) sight.scope.as_of = std::min(sight.scope.as_of, key.second);
+  if (key.second != 0) {
+    sight.scope.as_of = std::min(sight.scope.as_of, key.second);
+    sight.scope.arriving_after = UINT64_MAX;
+  }
   ASSIGN_OR_RETURN(list.tenders, ReadTenders(sight, settings, [this] { return !stopping_; }));
   return std::make_shared<const TenderList>(std::move(list));
 }

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/view/package_counts.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "node/view/arrivals.h"
 #include "replicator/content/file_finder.h"
 #include "replicator/schema/items.h"
 
@@ -14,9 +17,10 @@ namespace kembar {
 namespace {
 
 // To count half a million files takes many seconds. The alarms must not be outdated for a quarter
-// of an hour after that, so a pause of more than this grows only by the smaller factor.
+// of an hour after that, so the pauses of a round grow beyond this only by the smaller factor.
 constexpr int64_t kRestLongUs = 30'000'000;
 constexpr int64_t kLongRestFactor = 4;
+constexpr int64_t kAwaitedPauseMs = 20;  // until the follower has looked at a log
 constexpr int64_t kLoosePauseFactor = 200;
 // Alarms report rows and documents that belong to no package. Counting them stops at this multiple
 // of the others, because the exact number no longer matters.
@@ -26,6 +30,15 @@ constexpr std::string_view kOwnRows = "row/kembar.";  // the canary of the agent
 
 }  // namespace
 
+void PackageCounter::Start() {
+  const std::vector<std::string> logs = engine_->Logs();
+  {
+    const MutexLock lock(&mutex_);
+    uncounted_ = {logs.begin(), logs.end()};
+  }
+  thread_.Run([this] { Run(); });
+}
+
 void PackageCounter::Stop() {
   stopping_ = true;
   thread_.Stop();
@@ -34,6 +47,11 @@ void PackageCounter::Stop() {
 std::map<std::string, PackageCounts> PackageCounter::Counts() const {
   MutexLock lock(&mutex_);
   return counts_;
+}
+
+std::set<std::string> PackageCounter::Uncounted() const {
+  MutexLock lock(&mutex_);
+  return uncounted_;
 }
 
 // ---- What the follower reports -----------------------------------------------------------------
@@ -71,13 +89,24 @@ Status PackageCounter::Forget(const std::string& log) {
   const MutexLock lock(&mutex_);
   changes_.erase(log);
   counts_.erase(log);
+  uncounted_.erase(log);
   return {};
 }
 
 // ---- Counting ----------------------------------------------------------------------------------
 
+int64_t PackageCounter::RestUs(int64_t took_us, bool awaited) {
+  if (awaited) return options_.first_pause_factor * took_us;
+  round_took_us_ += took_us;
+  const int64_t budget_us = std::min(options_.pause_factor * round_took_us_,
+                                     kRestLongUs + kLongRestFactor * round_took_us_);
+  return budget_us - std::exchange(round_rested_us_, budget_us);
+}
+
 void PackageCounter::Run() {
+  const std::set<std::string> awaited = Uncounted();
   if (round_.empty()) {
+    round_took_us_ = round_rested_us_ = 0;
     // This fails only while the engine stops. Then what is known about the logs must stay.
     if (auto statuses = engine_->ReadStatus({}); statuses.ok()) {
       round_ = *std::move(statuses);
@@ -86,15 +115,16 @@ void PackageCounter::Run() {
   }
   int64_t rest_us = 0;
   while (!round_.empty() && rest_us == 0) {
-    const auto next = round_.extract(round_.begin());
+    const auto is_awaited = [&awaited](const auto& one) { return awaited.contains(one.first); };
+    const auto first = awaited.empty() ? round_.end() : std::ranges::find_if(round_, is_awaited);
+    const auto next = round_.extract(first == round_.end() ? round_.begin() : first);
     const std::string& name = next.key();
     Log& log = logs_[name];
     const int64_t begin_us = MonoUs();
     const Result<bool> counted = Count(name, std::move(next.mapped()), &log);
     if (stopping_) return;
     if (!counted.ok() || *counted) {
-      const int64_t took_us = MonoUs() - begin_us;
-      rest_us = std::min(options_.pause_factor * took_us, kRestLongUs + kLongRestFactor * took_us);
+      rest_us = RestUs(MonoUs() - begin_us, counted.ok() && awaited.contains(name));
     }
     const std::string before = std::exchange(log.told, counted.status().message());
     if (counted.ok()) continue;
@@ -102,10 +132,19 @@ void PackageCounter::Run() {
       LogError("packages_uncounted log={} error=\"{}\"", name, counted.status().ToString());
     }
     const MutexLock lock(&mutex_);
-    if (changes_.contains(name)) changes_[name].all = true;
+    if (changes_.contains(name)) {
+      changes_[name].all = true;
+      uncounted_.insert(name);
+    }
     counts_.erase(name);  // the old counts may be wrong
   }
-  if (round_.empty()) rest_us += options_.pause_ms * 1'000;
+  if (round_.empty()) {
+    const auto is_unread = [this](const std::string& name) {
+      return logs_.contains(name) && logs_.at(name).told.empty();
+    };
+    const bool soon = std::ranges::any_of(Uncounted(), is_unread);
+    rest_us += std::min(options_.pause_ms, soon ? kAwaitedPauseMs : INT64_MAX) * 1'000;
+  }
   thread_.At(EventLoop::Clock::now() + std::chrono::microseconds(rest_us), [this] { Run(); });
 }
 
@@ -122,30 +161,83 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
     ASSIGN_OR_RETURN(auto fresh, engine_->ReadStatus(name));
     status = std::move(fresh.at(name));
   }
-  InventoryScope scope{.log = name, .as_of = changes.applied.index};
+  InventoryScope scope{.log = name, .as_of = changes.applied.index, .mark_lacks = true};
   scope.others = OtherSitesOf(status, options_.told ? options_.told(name) : Told());
   if (options_.documents) scope.documents = options_.documents(name);
-  if (!changes.all && scope == log->judged) return false;
+  if (!changes.all && scope == log->judged && log->arriving.empty()) return false;
   ASSIGN_OR_RETURN(const Assignment assignment,
                    AssignmentOfLog(*engine_->store(), name, scope.as_of));
   if (std::exchange(log->assignment, assignment) != assignment) changes.all = true;
   RETURN_IF_ERROR(ReadAgain(changes, scope, log));
-  PackageCounts counts{.as_of = scope.as_of};
-  for (const auto& [package, known] : log->packages) {
-    counts.rows += known.items;
-    counts.documents += known.documents;
-    switch (WithDamage(scope, package, Judge(scope, known.last_index, known.needed))) {
-      case PackageState::kComplete: ++counts.complete; break;
-      case PackageState::kIncomplete: ++counts.incomplete; break;
-      case PackageState::kAtRisk: ++counts.at_risk; break;
-      case PackageState::kUnproven: ++counts.unproven; break;
-    }
-  }
+  RETURN_IF_ERROR(FindArriving(status, scope, log));
+  PackageCounts counts = CountStates(scope, *log);
   RETURN_IF_ERROR(AddLoose(name, log, &counts));
   log->judged = std::move(scope);
   const MutexLock lock(&mutex_);
   if (changes_.contains(name)) counts_[name] = counts;  // otherwise the log was removed meanwhile
+  uncounted_.erase(name);
   return true;
+}
+
+Status PackageCounter::FindArriving(const ReplicaStatus& status, InventoryScope scope,
+                                    Log* log) const {
+  const auto is_flawed = [](const auto& one) { return one.second.needed.flawed; };
+  if (log->arriving.empty() && std::ranges::none_of(log->packages, is_flawed)) return {};
+  const Store& store = *engine_->store();
+  ASSIGN_OR_RETURN(scope.arriving_after,
+                   ArrivingAfter(store, scope.log, scope.as_of, status, WallUs()));
+  PackageNames names = std::exchange(log->arriving, {});
+  for (const auto& [name, known] : log->packages) {
+    const uint64_t newest = std::max(known.last_index, known.needed.attachments_to);
+    if (known.needed.flawed && newest > scope.arriving_after) names.insert(name);
+  }
+  return ForPackages(store, scope, names, [&](const PackageInfo& package) {
+    Take(package, scope.as_of, log);
+    if (package.needed.arriving) log->arriving.insert(package.package);
+    return !stopping_;
+  });
+}
+
+PackageCounts PackageCounter::CountStates(const InventoryScope& scope, const Log& log) {
+  PackageCounts counts{.as_of = scope.as_of};
+  std::multimap<uint64_t, std::string, std::greater<>> lacks;
+  for (const auto& [package, known] : log.packages) {
+    counts.rows += known.items;
+    counts.documents += known.documents;
+    const PackageState state =
+        WithDamage(scope, package, Judge(scope, known.last_index, known.needed));
+    switch (state) {
+      case PackageState::kComplete: ++counts.complete; break;
+      case PackageState::kIncomplete: ++counts.incomplete; break;
+      case PackageState::kAtRisk: ++counts.at_risk; break;
+      case PackageState::kUnproven: ++counts.unproven; break;
+      case PackageState::kArriving: ++counts.arriving; break;
+    }
+    if (state != PackageState::kIncomplete) continue;
+    for (const NameId lack : known.lacks) {
+      lacks.emplace(known.lacks_since, MarkedSubject(package, fmt::format("{:x}", lack)));
+    }
+    // What the log has of it must be whole here, whatever else it lacks.
+    NeededDocuments held{.records = known.needed.records};
+    std::erase(held.records, uint64_t{0});
+    if (known.lacks.empty() ||
+        WithDamage(scope, package, Judge(scope, 0, held)) == PackageState::kIncomplete) {
+      lacks.emplace(UINT64_MAX, MarkedSubject(package, kLackedHere));
+    }
+  }
+  std::vector<std::string> subjects;
+  subjects.reserve(lacks.size());
+  for (auto& lack : lacks) subjects.push_back(std::move(lack.second));
+  counts.lacks = std::make_shared<const std::vector<std::string>>(std::move(subjects));
+  return counts;
+}
+
+void PackageCounter::Take(const PackageInfo& package, uint64_t as_of, Log* log) {
+  Package& known = log->packages[package.package];
+  const uint64_t since = known.lacks == package.lacks ? known.lacks_since : as_of;
+  known = {package.last_index, package.items, package.documents,
+           package.needed,     package.lacks, since};
+  if (package.gone) log->packages.erase(package.package);
 }
 
 // Rows and documents that a package needs are not loose, although they are in "-".
@@ -198,9 +290,7 @@ Status PackageCounter::AddLoose(const std::string& name, Log* log, PackageCounts
 Status PackageCounter::ReadAgain(const Changes& changes, const InventoryScope& scope,
                                  Log* log) const {
   const auto take = [&](const PackageInfo& package) {
-    log->packages[package.package] = {package.last_index, package.items, package.documents,
-                                      package.needed};
-    if (package.gone) log->packages.erase(package.package);
+    Take(package, scope.as_of, log);
     return !stopping_;
   };
   if (changes.all) {

@@ -4,7 +4,7 @@
 // The counter remembers which documents each package needs. When records come, only their packages
 // are read again. When other sites or documents change, the packages are judged again from memory.
 // The first count after a start or a truncation reads the index of the whole log. A pause after
-// each count keeps the load small.
+// each count keeps the load small. The pauses of one round over all logs share one budget.
 //
 // Memory: about 150 bytes for each package and 24 for each document that it needs.
 //
@@ -16,9 +16,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_set>
 #include <utility>
+#include <vector>
 
 #include "node/engine/engine.h"
 #include "node/service/mutex.h"
@@ -36,6 +38,7 @@ struct PackageCounterOptions {
   int64_t pause_ms = 1'000;  // the pause between two rounds over all logs
   // The pause after any count, as a multiple of the time that the count took.
   int64_t pause_factor = 50;
+  int64_t first_pause_factor = 1;  // the same after a count that a verdict waits for
 };
 
 class PackageCounter final : public Fold {
@@ -45,13 +48,14 @@ class PackageCounter final : public Fold {
       : engine_(engine), options_(std::move(options)) {}
   ~PackageCounter() override { Stop(); }
 
-  void Start() {
-    thread_.Run([this] { Run(); });
-  }
+  void Start();
   void Stop();
 
   // Logs that have not been counted yet are left out.
   std::map<std::string, PackageCounts> Counts() const;
+  // The logs that were there at the start and have not been counted, and those whose count has
+  // failed. A log that is created later begins empty, so it is not among these.
+  std::set<std::string> Uncounted() const;
 
   Applied applied(const std::string& log) const override;
   Status Apply(const std::string& log, std::span<const RecordView> records,
@@ -71,12 +75,15 @@ class PackageCounter final : public Fold {
     uint64_t last_index = 0;
     uint64_t items = 0, documents = 0;
     NeededDocuments needed;
+    std::vector<NameId> lacks;  // see PackageInfo
+    uint64_t lacks_since = 0;   // the log had so many records when they last changed
   };
   // What is known about a log. Used by the counter's thread only.
   struct Log {
     std::map<std::string, Package> packages;
     InventoryScope judged;
     Assignment assignment = Assignment::kNotNeeded;
+    PackageNames arriving;       // time alone can make these incomplete
     uint64_t numbered_rows = 0;  // rows of tables of files, which belong to packages by numbers
     uint64_t loose_rows = 0, loose_documents = 0;  // rows and documents without a package
     int64_t loose_next_us = 0;                     // when to count the loose ones again; monotonic
@@ -87,6 +94,12 @@ class PackageCounter final : public Fold {
   void Run();
   // False: nothing has changed, so nothing was counted.
   Result<bool> Count(const std::string& name, ReplicaStatus status, Log* log);
+  // Reads the packages again that lack files of new rows, or have lacked them.
+  Status FindArriving(const ReplicaStatus& status, InventoryScope scope, Log* log) const;
+  static PackageCounts CountStates(const InventoryScope& scope, const Log& log);
+  static void Take(const PackageInfo& package, uint64_t as_of, Log* log);
+  // How long to rest after a count that took this time.
+  int64_t RestUs(int64_t took_us, bool awaited);
   Status ReadAgain(const Changes& changes, const InventoryScope& scope, Log* log) const;
   // Adds the rows and documents that belong to no package. There may be many, so they are counted
   // less often.
@@ -99,11 +112,13 @@ class PackageCounter final : public Fold {
   // The logs that are left in this round; counter's thread only. Their states are read together,
   // because each request interrupts the engine.
   std::map<std::string, ReplicaStatus> round_;
+  int64_t round_took_us_ = 0, round_rested_us_ = 0;  // counter's thread only
   std::atomic<bool> stopping_{false};
 
   mutable Mutex mutex_;
   std::map<std::string, Changes> changes_ GUARDED_BY(mutex_);
   std::map<std::string, PackageCounts> counts_ GUARDED_BY(mutex_);
+  std::set<std::string> uncounted_ GUARDED_BY(mutex_);
   EventLoop thread_{"kembar-packages"};
 };
 

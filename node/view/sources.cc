@@ -139,9 +139,18 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
   const std::string institution = InstitutionOfPerson(record.source);
   if (!institution.empty()) KeepNewest(&state->people, {key, record.source}, record.index);
   const bool ours = institution_.empty() || institution == institution_;
-  if (ours && record.item == AcknowledgedItem(node_, key)) {
-    KeepNewest(&state->acknowledged, key, record.index);
+  if (!ours || record.item != AcknowledgedItem(node_, key)) return;
+  if (!key.starts_with(kAcceptanceKeys)) return KeepNewest(&state->acknowledged, key, record.index);
+  // One that cannot be read accepts nothing, so its alarm stays.
+  std::optional<Acceptance> acceptance = DecodeAcceptance(record.payload);
+  if (!acceptance) return;
+  // The certificate says who it was, and not the payload.
+  if (!institution.empty()) {
+    acceptance->by = record.source.substr(record.source.rfind('/') + 1) + " (" + institution + ")";
   }
+  AcceptedGaps gaps = state->accepted ? *state->accepted : AcceptedGaps();
+  gaps.Add(*acceptance);
+  state->accepted = std::make_shared<const AcceptedGaps>(std::move(gaps));
 }
 
 void Sources::Take(const Record& record, Log* state) const {
@@ -246,6 +255,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
 // An acknowledgement of a loss counts only if it was appended after that loss.
 Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const {
   facts->incidents = IncidentAlarms(state.incidents);
+  facts->accepted = state.accepted;
   for (const auto& [key, index] : state.acknowledged) facts->acknowledged.insert(key);
   for (const EpochEntry& loss : facts->history.LatestLosses()) {
     const std::string key = LossKey(loss.epoch);

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -79,6 +80,8 @@ class Sources final : public Fold {
     std::map<std::string, uint64_t> acknowledged;
     // By Alarm::key and person: the newest record that acknowledges it, at any node.
     std::map<std::pair<std::string, std::string>, uint64_t> people;
+    // What our people have accepted at this node. It is replaced, because statuses share it.
+    std::shared_ptr<const AcceptedGaps> accepted;
   };
 
   // What the records up to `as_of` say.

@@ -32,7 +32,13 @@ void DescribeNotify(const std::string& config_file, const std::string& data, int
     const int64_t usual_us = FileWrittenUs(std::filesystem::path(kStateFolder) / kUndeliveredNote);
     ran_us = set_up_us == 0 ? 0 : std::max(ran_us, usual_us);
   }
-  if (set_up_us == 0 && ran_us == 0) return;
+  if (set_up_us == 0 && ran_us == 0) {
+    // `init` writes both files.
+    const bool by_init = FileWrittenUs(folder / "notify.draft.toml") != 0 ||
+                         (installed && FileWrittenUs(folder / "kembarctl.toml") != 0);
+    facts->no_notifier = by_init && FileWrittenUs(folder / "notify.toml") == 0;
+    return;
+  }
   facts->notified_us = ran_us;
   facts->notify_silent_ms = std::abs(facts->wall_us - std::max(ran_us, set_up_us)) / 1'000;
   // Its timer did not run while the server was off.

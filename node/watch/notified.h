@@ -13,8 +13,8 @@
 
 namespace kembar {
 
-// Sets `notified_us` and `notify_silent_ms`, by `wall_us`. `config_file` is the node's own, and
-// `data` its data directory.
+// Sets `no_notifier`, `notified_us` and `notify_silent_ms`, by `wall_us`. `config_file` is the
+// node's own, and `data` its data directory.
 void DescribeNotify(const std::string& config_file, const std::string& data, int64_t uptime_ms,
                     NodeFacts* facts);
 

@@ -4,6 +4,7 @@
 #include "kembar/v1/log.pb.h"
 #include "replicator/base/utf8.h"
 #include "replicator/core/replica.h"
+#include "replicator/health/gaps.h"
 
 namespace kembar {
 namespace {
@@ -199,11 +200,16 @@ void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out) {
                                                         : v1::SEVERITY_CRITICAL);
   out->set_log(in.log);
   out->set_node(node);
-  out->set_text(ReadableText(AlarmText(in)));
+  out->set_text(ReadableText(IsNote(in) ? NoteMsg(in).English() : AlarmText(in)));
   out->set_key(in.key);
   for (const std::string& value : in.values) out->add_values(ReadableText(value));
   out->set_source(ReadableText(in.source));
   out->set_since_us(in.since_us);
+  for (const std::string& subject : in.subjects) out->add_subjects(ReadableText(subject));
+  out->set_acceptable(info.demand == Demand::kActOrAccept);
+  out->set_accepted_by(ReadableText(in.accepted_by));
+  out->set_reason(ReadableText(in.reason));
+  out->set_command(ReadableText(in.command));
 }
 
 std::optional<Alarm> FromProto(const v1::Alarm& in) {
@@ -214,7 +220,11 @@ std::optional<Alarm> FromProto(const v1::Alarm& in) {
                .log = in.log(),
                .source = in.source(),
                .since_us = in.since_us(),
-               .key = in.key()};
+               .key = in.key(),
+               .subjects = {in.subjects().begin(), in.subjects().end()},
+               .accepted_by = in.accepted_by(),
+               .reason = in.reason(),
+               .command = in.command()};
 }
 
 Severity FromProto(v1::Severity in) {

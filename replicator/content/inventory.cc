@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <optional>
 #include <tuple>
 #include <unordered_map>
@@ -33,6 +34,7 @@ struct PackageNeed {
   FileEnd end;
   // Both are empty if a number leads to it. Then the attachments of `end` have them.
   std::string item = {}, row = {};
+  bool arriving = false;
 };
 
 // Reads packages, and finds the documents that they need.
@@ -77,7 +79,7 @@ class InventoryReader {
     if (package.empty()) return documents;
     RETURN_IF_ERROR(Packages(package, [](const PackageInfo&) { return true; }).status());
     for (const PackageNeed& need : needs_) {
-      if (only_lacking && !IsLack(need.end.flaw)) continue;
+      if (only_lacking && (!IsLack(need.end.flaw) || need.arriving)) continue;
       ASSIGN_OR_RETURN(documents.emplace_back(), Describe(need));
     }
     std::ranges::sort(documents, {}, [](const NeededDocument& one) {
@@ -157,8 +159,17 @@ class InventoryReader {
           std::ranges::any_of(needs_, [](const PackageNeed& need) { return !need.row.empty(); });
       package->assignment = refers ? Assignment::kByRows : *assignment_;
     }
+    RETURN_IF_ERROR(FindArriving(*package));
     for (PackageNeed& need : needs_) {
       FileEnd& end = need.end;
+      if (need.arriving) {
+        needed.arriving = true;
+        ++package->arriving_documents;
+        continue;
+      }
+      if (scope_.mark_lacks && IsLack(end.flaw) && end.flaw != Flaw::kNotWhole) {
+        ASSIGN_OR_RETURN(package->lacks.emplace_back(), MarkOfLack(package->package, need));
+      }
       needed.records.push_back(end.index);
       // Chunks come and go without a record, so Judge asks the ledger about them each time.
       needed.flawed = needed.flawed || IsLack(end.flaw);
@@ -172,6 +183,46 @@ class InventoryReader {
     package->state =
         WithDamage(scope_, package->package, Judge(scope_, package->last_index, needed));
     return {};
+  }
+
+  // Compares the package with its state at the moment of the documents. So a change of another
+  // column does not make a file arrive that was missing before, or that was lost since.
+  Status FindArriving(const PackageInfo& package) {
+    const auto may_come = [](const PackageNeed& need) {
+      const Flaw flaw = need.end.flaw;
+      return need.end.document != 0 && IsLack(flaw) && flaw != Flaw::kNotWhole;
+    };
+    const uint64_t then = scope_.arriving_after;
+    if (std::max(package.last_index, package.needed.attachments_to) <= then) return {};
+    if (std::ranges::none_of(needs_, may_come)) return {};
+    if (earlier_ == nullptr) {
+      earlier_scope_ = {.log = scope_.log, .as_of = then};
+      earlier_ = std::make_unique<InventoryReader>(store_, earlier_scope_);
+    }
+    earlier_->places_.clear();
+    const auto any = [](const PackageInfo&) { return true; };
+    if (then != 0) RETURN_IF_ERROR(earlier_->Packages(package.package, any).status());
+    for (PackageNeed& need : needs_) {
+      if (!may_come(need)) continue;
+      const auto place = earlier_->places_.find(need.end.document);
+      // A row that states a new size or hash waits for the new content.
+      need.arriving = place == earlier_->places_.end() ||
+                      (need.end.flaw != Flaw::kNoFile && need.end.last > then &&
+                       !IsLack(earlier_->needs_[place->second].end.flaw));
+    }
+    return {};
+  }
+
+  Result<NameId> MarkOfLack(const std::string& package, const PackageNeed& need) const {
+    ASSIGN_OR_RETURN(const NeededDocument lack, Describe(need));
+    if (lack.item.empty()) return IdOfName(lack.table + "/" + lack.number);
+    uint64_t newest = lack.index;  // or the file's deletion
+    for (const std::string& place : {package, std::string(kNoPackage)}) {
+      const auto version = FindItem(store_, scope_.log, scope_.as_of, place, lack.item);
+      if (version.status().code() != Code::kNotFound) RETURN_IF_ERROR(version.status());
+      if (version.ok()) newest = std::max(newest, version->index);
+    }
+    return IdOfName(lack.item + "@" + std::to_string(newest));
   }
 
   // A record that is damaged gives an empty one. The package's flaws already tell of it.
@@ -194,7 +245,8 @@ class InventoryReader {
                        .item = last.document.value_or(need.item),
                        .row = need.item.empty() ? first.row : need.row,
                        .index = end.index,
-                       .algorithm = std::string(HashName(last.stated.algorithm))};
+                       .algorithm = std::string(HashName(last.stated.algorithm)),
+                       .arriving = need.arriving};
     if (end.number.nth < holding.numbers.size()) {
       out.table = holding.numbers[end.number.nth].table;
       out.number = holding.numbers[end.number.nth].number;
@@ -214,6 +266,9 @@ class InventoryReader {
   const InventoryScope& scope_;
   FileFinder finder_;
   std::optional<Assignment> assignment_;  // that of the log; read when a package first needs it
+  // The log as of scope_.arriving_after; made when a package first needs it.
+  InventoryScope earlier_scope_;
+  std::unique_ptr<InventoryReader> earlier_;
   // About the current package:
   std::vector<PackageNeed> needs_;
   std::unordered_map<NameId, size_t> places_;  // where each document is in needs_
@@ -249,6 +304,7 @@ PackageState Judge(const InventoryScope& scope, uint64_t last_index,
     if (MissingHere(scope, record)) return PackageState::kIncomplete;
     checked = checked && record <= scope.documents.checked_to;
   }
+  if (needed.arriving) return PackageState::kArriving;
   const auto holds = [&](const SiteHolds& site) { return HoldsWhole(site, last_index, needed); };
   const auto holding = std::ranges::count_if(scope.others.sites, holds);
   const bool enough = std::cmp_greater_equal(holding, scope.others.needed);

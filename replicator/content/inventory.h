@@ -39,6 +39,7 @@ enum class PackageState : uint8_t {
   kIncomplete,  // a document that it needs is missing, is not whole here, or differs from its row
   kAtRisk,      // not known to be whole at other sites, or not yet checked here
   kUnproven,    // it would be complete, but nothing shows that its files are all there
+  kArriving,    // it lacks nothing but files that are on their way; see InventoryScope
 };
 
 // The documents that a package needs, its own and those of other packages that its rows refer to.
@@ -50,6 +51,7 @@ struct NeededDocuments {
   uint64_t attachments_to = 0;  // the newest attachment that leads to them
   bool flawed = false;          // one of them has a flaw that makes the package incomplete
   bool unproven = false;        // see PackageState::kUnproven
+  bool arriving = false;        // some files are on their way; they are not among `records`
 };
 
 struct PackageInfo {
@@ -67,6 +69,10 @@ struct PackageInfo {
   NeededDocuments needed;
   Assignment assignment = Assignment::kNotNeeded;
   uint64_t unchecked_documents = 0;  // needed documents with Flaw::kUnchecked
+  uint64_t arriving_documents = 0;   // they do not count as missing
+  // With InventoryScope::mark_lacks: a number for each document that the log lacks, or that
+  // differs. It is the same at all sites, and changes if the file comes back and is lost again.
+  std::vector<NameId> lacks = {};
 };
 
 // The latest version of one item, and how many there are.
@@ -97,6 +103,10 @@ struct InventoryScope {
   OtherSites others;        // default: none is known
   DocumentsHere documents;  // from the ledger; default: none is checked
   bool with_gone = false;   // ForEachPackage also visits the packages whose items are all deleted
+  // A file that a package has needed only since a later record than this one is not missing, but
+  // arriving. Default: nothing is arriving.
+  uint64_t arriving_after = UINT64_MAX;
+  bool mark_lacks = false;
   bool operator==(const InventoryScope&) const = default;
 };
 

@@ -31,13 +31,16 @@ class AlarmJudge {
  public:
   explicit AlarmJudge(const NodeFacts& facts) : facts_(facts) {}
 
+  // Returns the alarms and the notes.
   std::vector<Alarm> Run() {
     JudgeNode();
     for (const auto& [name, log] : facts_.logs) {
       log_ = name;
+      accepted_ = log.accepted.get();
       JudgeLog(log);
       JudgeMembers(log);
       JudgeContents(log);
+      if (facts_.no_notifier) RaiseAll({{Condition::kNoNotifier, {facts_.node}}});
     }
     return WorstFirst(std::move(alarms_));
   }
@@ -46,14 +49,20 @@ class AlarmJudge {
   Alarm& Raise(Condition condition, std::vector<std::string> values = {}) {
     return alarms_.emplace_back(Alarm{condition, std::move(values), log_});
   }
+  // Of these, what a person has accepted becomes a note.
   void RaiseAll(const std::vector<Alarm>& alarms) {
-    for (const Alarm& alarm : alarms) alarms_.emplace_back(alarm).log = log_;
+    for (const Alarm& alarm : alarms) {
+      for (Alarm& part : accepted_ != nullptr ? accepted_->Split(alarm) : std::vector{alarm}) {
+        alarms_.emplace_back(std::move(part)).log = log_;
+      }
+    }
   }
   // Raises an alarm that lasts until a person at this site acknowledges it for this occasion.
   void RaiseUntilAcknowledged(const LogFacts& log, Condition condition, const std::string& value,
                               const std::string& occasion) {
     const std::string key = std::string(InfoOf(condition).id) + "/" + occasion;
-    if (!log.acknowledged.contains(key)) Raise(condition, {value}).key = key;
+    if (log.acknowledged.contains(key)) return;
+    RaiseAll({{.condition = condition, .values = {value}, .key = key}});
   }
   // For Alarm::since_us. A negative `ms_ago` is not known.
   int64_t Since(int64_t ms_ago) const { return ms_ago < 0 ? 0 : facts_.wall_us - ms_ago * 1'000; }
@@ -105,7 +114,7 @@ class AlarmJudge {
     }
   }
 
-  void JudgeLog(const ReplicaStatus& status) {
+  void JudgeLog(const LogFacts& status) {
     if (!status.hard.alarm.empty()) Raise(Condition::kLogStopped, {status.hard.alarm});
     if (!status.trouble.empty() && status.trouble != status.hard.alarm) {
       Raise(Condition::kLogStopped, {status.trouble});
@@ -117,6 +126,8 @@ class AlarmJudge {
       case LogState::kSolo: Raise(Condition::kSolo); break;
       case LogState::kNoPrimary:
         Raise(Condition::kNoPrimary).since_us = Since(status.primary_contact_ms_ago);
+        alarms_.back().command =
+            LostSiteCommand(status.primary, facts_.node, !status.sources.empty());
         break;
     }
     for (const PeerStatus& peer : status.peers) {
@@ -153,7 +164,9 @@ class AlarmJudge {
                              std::to_string(end->last_index), std::to_string(end->found_us));
     }
     if (log.packages && log.packages->incomplete > 0) {
-      Raise(Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)});
+      Alarm alarm{Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)}};
+      if (log.packages->lacks) alarm.subjects = *log.packages->lacks;
+      RaiseAll({alarm});
     }
     if (!log.began_empty.empty() && facts_.not_mounted.empty()) {
       RaiseUntilAcknowledged(log, Condition::kBeganEmpty, log.began_empty, facts_.node_uuid);
@@ -179,7 +192,7 @@ class AlarmJudge {
     Raise(Condition::kQuotaNear, {std::to_string(percent), Mebibytes(space.quota_bytes)});
   }
 
-  // With a missing or wrong mapping, the log looks complete but protects no tender.
+  // With a missing or wrong mapping, all data is at both sites, but no package tells of it.
   void JudgeCoverage(const LogFacts& log, const PackageCounts& counts) {
     if (counts.all() == 0) {
       if (counts.loose_rows + counts.loose_documents > 0) Raise(Condition::kNoPackages);
@@ -223,7 +236,8 @@ class AlarmJudge {
   }
 
   const NodeFacts& facts_;
-  std::string log_;  // the log that is judged; empty: the node itself
+  std::string log_;                         // the log that is judged; empty: the node itself
+  const AcceptedGaps* accepted_ = nullptr;  // in that log
   std::vector<Alarm> alarms_;
 };
 
@@ -237,6 +251,16 @@ std::vector<Alarm> CertificateAlarms(int64_t seconds_left) {
            {std::to_string(seconds_left / kDayS)}}};
 }
 
-std::vector<Alarm> NodeAlarms(const NodeFacts& facts) { return AlarmJudge(facts).Run(); }
+std::vector<Alarm> NodeAlarms(const NodeFacts& facts) {
+  std::vector<Alarm> alarms = AlarmJudge(facts).Run();
+  std::erase_if(alarms, IsNote);
+  return alarms;
+}
+
+std::vector<Alarm> NodeNotes(const NodeFacts& facts) {
+  std::vector<Alarm> notes = AlarmJudge(facts).Run();
+  std::erase_if(notes, [](const Alarm& alarm) { return !IsNote(alarm); });
+  return notes;
+}
 
 }  // namespace kembar

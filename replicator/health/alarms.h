@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,6 +21,7 @@
 #include "replicator/health/damage.h"
 #include "replicator/health/disk_space.h"
 #include "replicator/health/drill.h"
+#include "replicator/health/gaps.h"
 #include "replicator/health/proof.h"
 #include "replicator/health/signing.h"
 #include "replicator/log/lost_end.h"
@@ -45,8 +47,12 @@ struct PackageCounts {
   uint64_t rows = 0, loose_rows = 0;
   uint64_t documents = 0, loose_documents = 0;
   uint64_t unproven = 0;
+  uint64_t arriving = 0;
+  // A subject (gaps.h) for each thing that an incomplete package lacks, the newest first. May be
+  // null.
+  std::shared_ptr<const std::vector<std::string>> lacks = {};
 
-  uint64_t all() const { return complete + incomplete + at_risk + unproven; }
+  uint64_t all() const { return complete + incomplete + at_risk + unproven + arriving; }
 };
 
 // One log, as this node sees it.
@@ -71,6 +77,9 @@ struct LogFacts : ReplicaStatus {
   std::optional<LostEnd> lost_end = {};
   LogDamage damage = {};
   SigningFacts signing = {};
+  std::shared_ptr<const AcceptedGaps> accepted = {};  // by people of this site; may be null
+  // The node has not looked at the packages that it had at its start, or their count has failed.
+  bool uncounted = false;
 };
 
 // The bucket in which a node keeps its packs.
@@ -105,6 +114,7 @@ struct NodeFacts {
   // again. Both are 0 if it is not set up.
   int64_t notified_us = 0;
   int64_t notify_silent_ms = 0;
+  bool no_notifier = false;           // `init` has set this server up, and it has no notify.toml
   int64_t certificate_s = INT64_MAX;  // seconds until this node's certificate expires
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
   std::string access_mistake;         // its entries that have no effect; empty: none
@@ -135,5 +145,7 @@ std::vector<Alarm> CertificateAlarms(int64_t seconds_left);
 
 // Returns the worst alarm first.
 std::vector<Alarm> NodeAlarms(const NodeFacts& facts);
+// What is worth knowing, but asks nobody to act.
+std::vector<Alarm> NodeNotes(const NodeFacts& facts);
 
 }  // namespace kembar

@@ -23,6 +23,16 @@ constexpr ConditionInfo Row(Condition condition, std::string_view id, Severity s
   return {id, sentence, advice, condition, severity, runbook, unhealthy};
 }
 
+// A note keeps the severity with which the nodes of older releases raise it.
+constexpr ConditionInfo AsNote(ConditionInfo row) {
+  row.demand = Demand::kNothing;
+  return row;
+}
+constexpr ConditionInfo Acceptable(ConditionInfo row) {
+  row.demand = Demand::kActOrAccept;
+  return row;
+}
+
 // Advice that several rows give.
 inline constexpr Words kMakeRoom =
     Words("make room on the disk or enlarge it; never delete anything in Kembar's own folder");

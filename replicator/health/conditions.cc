@@ -10,6 +10,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
 #include "replicator/health/condition_table.h"
+#include "replicator/health/gaps.h"
 
 namespace kembar {
 namespace {
@@ -34,6 +35,7 @@ Alarm AlarmOf(const Json& entry) try {
   if (const auto since = ParseTime(entry.value("since", "")); since.ok()) alarm.since_us = *since;
   if (const ConditionInfo* info = FindCondition(id, alarm.values.size())) {
     alarm.condition = info->condition;
+    alarm.subjects = entry.value("subjects", std::vector<std::string>());
     return alarm;
   }
   std::string text = id;
@@ -42,6 +44,10 @@ Alarm AlarmOf(const Json& entry) try {
   return alarm;
 } catch (const Json::exception&) {
   return {Condition::kCaptureFails, {"its report cannot be read"}};
+}
+
+bool IsAmong(Condition condition, std::initializer_list<Condition> any) {
+  return std::ranges::count(any, condition) > 0;
 }
 
 }  // namespace
@@ -76,6 +82,47 @@ const ConditionInfo* FindCondition(std::string_view id, size_t places) {
 
 Severity SeverityOf(const Alarm& alarm) { return InfoOf(alarm.condition).severity; }
 
+bool IsNote(const Alarm& alarm) {
+  return InfoOf(alarm.condition).demand == Demand::kNothing || !alarm.accepted_by.empty();
+}
+
+Msg AdviceOf(const Alarm& alarm) {
+  if (alarm.command.empty()) return InfoOf(alarm.condition).advice;
+  return Msg("call that site; only if it is lost: {}", {alarm.command});
+}
+
+std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures) {
+  const std::string command = captures ? "kembarctl takeover" : "kembarctl failover";
+  return command + " --to " + heir + (lost.empty() || lost == heir ? "" : " --without " + lost);
+}
+
+bool Explains(Condition cause, Condition symptom) {
+  using enum Condition;
+  if (cause == symptom) return false;
+  const bool of_line = IsAmong(symptom, {kStalled, kFarBehind, kBehind, kLagUnknown, kCatchingUp,
+                                         kNotHeld, kNotCosigned, kStandbySilent});
+  const bool of_capture = IsAmong(symptom, {kSourceStale, kSourceLate, kCaptureBehind,
+                                            kCaptureFarBehind, kCanaryOld, kWalKept});
+  // While the log takes no records, no agent can report.
+  if (IsAmong(cause, {kNoPrimary, kStalled, kNeededNodeSilent})) {
+    return of_line || of_capture || IsAmong(symptom, {kSourceSilent, kCaptureFails});
+  }
+  if (IsAmong(cause, {kSolo, kNodeSilent})) return of_line;
+  if (IsAmong(cause, {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails, kWriterStopped,
+                      kFilesNotRecorded, kTablesNotCaptured, kSchemaNotCaptured})) {
+    return of_capture;
+  }
+  const bool incident = IsAmong(
+      cause, {kFilesLost, kRowsLost, kDirectoryHidden, kDatabaseSetBack, kDatabaseMadeAnew});
+  return incident && IsAmong(symptom, {kStandbyAtLastGood, kPackagesIncomplete, kSourceStale});
+}
+
+bool ComesWithRestart(Condition condition) {
+  using enum Condition;
+  return IsAmong(condition, {kStopping, kNoPrimary, kStalled, kSolo, kNeededNodeSilent, kNodeSilent,
+                             kLagUnknown, kCatchingUp, kNotHeld, kNotCounted});
+}
+
 // Values are sent and stored as English writes them.
 Msg AlarmMsg(const Alarm& alarm) {
   std::vector<Msg> values;
@@ -96,16 +143,20 @@ Msg AlarmMsg(const Alarm& alarm) {
 
 std::string AlarmLines(const Alarm& alarm) {
   const ConditionInfo& info = InfoOf(alarm.condition);
+  if (IsNote(alarm)) return "note: " + PlainLine(NoteMsg(alarm).English()) + "\n";
   return std::string(SeverityName(info.severity)) + ": " + PlainLine(AlarmText(alarm)) +
-         "\n  what to do: " + std::string(info.advice.english) + "\n";
+         "\n  what to do: " + PlainLine(AdviceOf(alarm).English()) + "\n";
 }
 
 std::string EncodeTrouble(const std::vector<Alarm>& alarms) {
+  constexpr size_t kSubjectBytesMax = size_t{8} << 10;  // a node reads only 64 KiB of a report
   Json list = Json::array();
   for (const Alarm& alarm : alarms) {
     list.push_back({{"id", InfoOf(alarm.condition).id},
                     {"values", alarm.values},
                     {"since", JsonTime(alarm.since_us)}});
+    if (alarm.subjects.empty()) continue;
+    list.back()["subjects"] = FewSubjects(alarm.subjects, kSubjectBytesMax);
   }
   return list.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

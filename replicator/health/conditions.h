@@ -53,6 +53,7 @@ enum class Condition : uint8_t {
   kHookFailed,
   kUndelivered,
   kNotifySilent,
+  kNoNotifier,  // about a log
   // A node raises these about a log.
   kLogStopped,
   kNoPrimary,
@@ -103,6 +104,7 @@ enum class Condition : uint8_t {
   kNotProtectedYet,
   kNoMoment,
   kNotHeld,
+  kNotCounted,
   // Only kembarctl raises these, because it asks several nodes.
   kFailoverUnfinished,
   kSecondPrimary,
@@ -158,6 +160,13 @@ enum class Condition : uint8_t {
   kSourceQuiet,
 };
 
+// What a condition asks of people.
+enum class Demand : uint8_t {
+  kAct,          // it is an alarm
+  kActOrAccept,  // it is an alarm, until a person accepts the gap (gaps.h). Then it is a note
+  kNothing,      // it is a note: it is shown, but sends no message, and the log stays safe
+};
+
 struct ConditionInfo {
   std::string_view id;  // the name for programs, such as "no-primary"
   Words sentence;       // each "{}" in it stands for a value of the alarm
@@ -166,6 +175,7 @@ struct ConditionInfo {
   Severity severity;
   uint8_t runbook = 0;     // which section of docs/runbook.md says more, counted from 1; 0: none
   bool unhealthy = false;  // the process itself is in trouble: /healthz answers 503
+  Demand demand = Demand::kAct;
 };
 
 // All of them, in the order of the enumeration.
@@ -184,8 +194,25 @@ struct Alarm {
   // (AcknowledgedItem in replicator/schema/items.h). Empty: the alarm ends with its cause.
   std::string key = {};
   // The packages, tables or files that it is about. A new one is news, whatever was told before.
+  // gaps.h says how a subject is written.
   std::vector<std::string> subjects = {};
+  // Not empty: this person has accepted the gap for this reason, so it is a note.
+  std::string accepted_by = {};
+  std::string reason = {};
+  // The command that the advice names, if it depends on the log; empty: the table's advice holds.
+  std::string command = {};
 };
+
+bool IsNote(const Alarm& alarm);
+// What to do.
+Msg AdviceOf(const Alarm& alarm);
+// The runbook's command for a lost primary site. A log that `captures` nothing has no office to
+// take over.
+std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures);
+// Whether `symptom` follows from `cause`, so that one act ends both, and one message tells of both.
+bool Explains(Condition cause, Condition symptom);
+// Whether a restart of a node brings this condition about for some seconds.
+bool ComesWithRestart(Condition condition);
 
 Severity SeverityOf(const Alarm& alarm);
 // The sentence with the alarm's values. For a capture it also gives the source and the start time.
@@ -193,11 +220,13 @@ Msg AlarmMsg(const Alarm& alarm);
 inline std::string AlarmText(const Alarm& alarm, Language language = Language::kEnglish) {
   return TextIn(language, AlarmMsg(alarm));
 }
-// For /healthz: one line with the severity and the sentence, and one with the advice.
+// For /healthz: one line with the severity and the sentence, and one with the advice. A note has
+// one line.
 std::string AlarmLines(const Alarm& alarm);
 
 // Encodes a capture's alarms for the log (item "trouble/SOURCE") as a JSON list of
-// {"id","values","since"}. The agent appends it, and the nodes of all sites raise these alarms.
+// {"id","values","since"}, with "subjects" if there are any. The agent appends it, and the nodes of
+// all sites raise these alarms.
 std::string EncodeTrouble(const std::vector<Alarm>& alarms);
 // Never fails: an alarm that this version does not know is shown as a failing capture.
 std::vector<Alarm> DecodeTrouble(std::string_view payload, const std::string& source);

@@ -34,8 +34,8 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("find out why the capture fails")),
     Row(kCanaryOld, "canary-old", kCritical, 0, Words("no canary has come into the log for {} s"),
         Words("check the agent and the source")),
-    Row(kCanaryOff, "canary-off", kWarning, 0, Words("no canary is written: {}"),
-        Words("give the agent the right to write its canary")),
+    Acceptable(Row(kCanaryOff, "canary-off", kWarning, 0, Words("no canary is written: {}"),
+                   Words("give the agent the right to write its canary"))),
     Row(kFilesNotRecorded, "files-not-recorded", kCritical, 0,
         Words("{} {file or directory|files or directories} of {} cannot be recorded"),
         Words("they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, are too "
@@ -43,9 +43,9 @@ constexpr ConditionInfo kAgentRows[] = {
     Row(kUploadDamaged, "upload-damaged", kCritical, 0,
         Words("the disk has damaged {} {file|files} among the uploads, such as {}"),
         Words("the log has the good version: kembarctl restore documents --overwrite")),
-    Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,
-        Words("tables are not captured: {}"),
-        Words("remove the cause, or exclude the table; it is tried again")),
+    Acceptable(Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,
+                   Words("tables are not captured: {}"),
+                   Words("remove the cause, or exclude the table; it is tried again"))),
     Row(kSchemaNotCaptured, "schema-not-captured", kCritical, 0,
         Words("the schema is not captured: {}"),
         Words("remove the cause: without the schema, new tables cannot be restored")),
@@ -58,9 +58,10 @@ constexpr ConditionInfo kAgentRows[] = {
     Row(kDocumentRecordsUnreadable, "document-records-unreadable", kWarning, 0,
         Words("{} {record|records} of documents could not be read when the log was last read"),
         Words("kembarctl package list --state incomplete lists their packages")),
-    Row(kUnwatched, "unwatched", kWarning, 0,
+    Acceptable(Row(
+        kUnwatched, "unwatched", kWarning, 0,
         Words("{} {directory is|directories are} not watched: changes there are found every {} s"),
-        Words("raise fs.inotify.max_user_watches")),
+        Words("raise fs.inotify.max_user_watches"))),
     Row(kWalFillsDisk, "wal-fills-disk", kCritical, 0,
         Words("the database server keeps {} MiB of WAL for the capture: its disk may fill"),
         Words("find out why the capture does not advance, or drop its slot")),
@@ -118,8 +119,9 @@ constexpr ConditionInfo kAgentRows[] = {
     Row(kStandbyLeftOut, "standby-left-out", kWarning, 0,
         Words("the standby lacks {} {part|parts} that its server refused, such as {}"),
         Words("remove the cause there; then let the sink fill a new, empty database")),
-    Row(kSourceQuiet, "source-quiet", kWarning, 0,
-        Words("the log's newest transaction is {} s old"), Words("is the source still captured?")),
+    AsNote(Row(kSourceQuiet, "source-quiet", kWarning, 0,
+               Words("the log's newest transaction is {} s old"),
+               Words("is the source still captured?"))),
 };
 
 }  // namespace

@@ -88,6 +88,11 @@ constexpr ConditionInfo kNodeRows[] = {
     Row(kNotifySilent, "notify-silent", kWarning, 0,
         Words("kembar-notify does not run, so nobody gets messages from this site"),
         Words("on that server: systemctl enable --now kembar-notify.timer")),
+    Acceptable(Row(kNoNotifier, "no-notifier", kWarning, 0,
+                   Words("{} can tell nobody of an alarm, because it has no notify.toml"),
+                   Words("on that server, copy /etc/kembar/notify.draft.toml to notify.toml, and "
+                         "enter the receivers. If other monitoring watches it: kembarctl "
+                         "acknowledge NODE --id no-notifier"))),
     Row(kUndelivered, "undelivered", kWarning, 0, Words("an alarm did not reach everybody: {}"),
         Words("tell those people yourself, and check /etc/kembar/notify.toml")),
 };

@@ -51,6 +51,10 @@ class SafetyJudge {
     verdict_.primary = facts_.primary;
     JudgeSources();
     JudgeSites();
+    if (facts_.uncounted) {
+      symptoms_.push_back({Condition::kNotCounted});
+      AddFailed("packages", 0, symptoms_.back());
+    }
     JudgeHelpers();
     for (const ArchiveReport& archive : facts_.archives) JudgeArchive(archive);
     const bool quiet = facts_.alarms.empty() && facts_.other_alarms == Severity::kOk;
@@ -208,12 +212,13 @@ LogVerdict JudgeSafety(const VerdictFacts& facts) { return SafetyJudge(facts).Ru
 
 bool IsGap(Condition condition) {
   return condition == Condition::kNoSource || condition == Condition::kNotProtectedYet ||
-         condition == Condition::kNoMoment || condition == Condition::kNotHeld;
+         condition == Condition::kNoMoment || condition == Condition::kNotHeld ||
+         condition == Condition::kNotCounted;
 }
 
 PartProof NotifierProof(const std::string& site, int64_t ran_us, const std::vector<Alarm>& alarms) {
-  const Alarm* const broken =
-      FindAlarmOf(alarms, {Condition::kNotifySilent, Condition::kUndelivered});
+  const Alarm* const broken = FindAlarmOf(
+      alarms, {Condition::kNotifySilent, Condition::kUndelivered, Condition::kNoNotifier});
   return {.name = site, .time_us = ran_us, .fresh = broken == nullptr};
 }
 
@@ -227,6 +232,7 @@ LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
                      .mirrors_needed = primary ? known.control.config.MirrorsOfQuorum() : 1U,
                      .drills = known.drills};
   facts.archives = known.archives;
+  facts.uncounted = known.uncounted;
   for (const Alarm& alarm : alarms) {
     if (alarm.log.empty() || alarm.log == log) facts.alarms.push_back(alarm);
   }

@@ -27,12 +27,13 @@ struct VerdictFacts {
   // The worst open alarm whose condition this version does not know.
   Severity other_alarms = Severity::kOk;
   std::vector<ArchiveReport> archives = {};
+  bool uncounted = false;  // no node has looked whether the packages are whole
 };
 
 // One thing that must hold.
 struct Evidence {
-  // "source", "capture/SOURCE", "sites", "standby/AGENT/KIND", "notify/SITE", "drill",
-  // "archive/NAME" or "alarms"
+  // "source", "capture/SOURCE", "sites", "packages", "standby/AGENT/KIND", "notify/SITE",
+  // "drill", "archive/NAME" or "alarms"
   std::string name;
   bool ok = false;
   int64_t time_us = 0;  // the time of the fact; 0: it has none

@@ -44,6 +44,10 @@ struct NeededDocument {
   Digest sha256{};             // of the whole file
   uint64_t stated_size = 0;    // set for kSizeDiffers: what the application states
   std::string algorithm = {};  // of the hash that the application states; empty: it states none
+  // Its row is newer than the moment of the documents, so the flaw is no lack yet.
+  bool arriving = false;
+
+  bool lacks() const { return IsLack(flaw) && !arriving; }
 };
 
 }  // namespace kembar

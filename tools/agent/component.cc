@@ -9,8 +9,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cmath>
 #include <memory>
+#include <thread>
 #include <type_traits>
 
 #include "node/service/clock.h"
@@ -18,8 +20,10 @@
 #include "replicator/base/escape.h"
 #include "tools/agent/carried.h"
 #include "tools/agent/incident_watcher.h"
+#include "tools/agent/postgres/log_client.h"
 #include "tools/agent/writer_watch.h"
 #include "tools/client/cluster.h"
+#include "tools/client/reader.h"
 #include "tools/documents/deletions.h"
 
 namespace kembar::agent {
@@ -189,7 +193,76 @@ std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
   return WorstFirst(std::move(alarms));
 }
 
+// When the log got the last audit of this source. Without one, when the log began.
+Result<int64_t> AuditOwedSince(const AgentConfig& config, const std::string& source) {
+  LogClient log(config, source, client::Millis(3'000));
+  RETURN_IF_ERROR(log.Connect());
+  const std::string item = kAuditPrefix + source;
+  int64_t since_us = 0;
+  RETURN_IF_ERROR(
+      log.List({.package = kNoPackage, .item_prefix = item}, [&](const restore::Version& version) {
+        if (version.item == item) since_us = version.time_us;
+        return Status::Ok();
+      }));
+  if (since_us == 0) {
+    ASSIGN_OR_RETURN(const FoundLog found, LogFinder(config, {}, "audit").Find());
+    since_us = found.status.begun_us();
+  }
+  if (since_us == 0) return Status(Code::kUnavailable, Msg("the state of the log is not known"));
+  return std::min(since_us, WallUs());
+}
+
+// Runs until `stop`. `since_us` receives the result of AuditOwedSince.
+void AskForOwedAudit(const std::stop_token& stop, const AgentConfig& config,
+                     const std::string& source, int64_t every_s, const std::function<void()>& ask,
+                     std::atomic<int64_t>* since_us) {
+  constexpr int64_t kAgainS = 5, kLookEveryS = 600;
+  int64_t asked_for_us = 0, wait_s = 0;
+  do {
+    const Result<int64_t> since = AuditOwedSince(config, source);
+    wait_s = kAgainS;
+    if (!since.ok()) {
+      LogDebug("cannot read the last audit of {}: {}", source, since.status().ToString());
+      continue;
+    }
+    const int64_t before_us = since_us->exchange(*since);
+    // After an audit of this process, the capture's own period is right.
+    if (before_us != 0 && *since > before_us) return since_us->store(0);
+    const int64_t rest_s = every_s - (WallUs() - *since) / 1'000'000;
+    if (rest_s <= 0 && std::exchange(asked_for_us, *since) != *since) ask();
+    wait_s = rest_s > 0 ? std::min(rest_s, kLookEveryS) : 6 * kAgainS;
+  } while (client::WaitUnlessStopped(
+      stop, std::chrono::steady_clock::now() + std::chrono::seconds(wait_s)));
+}
+
 }  // namespace
+
+Component WithAuditsOwed(Component capture, const AgentConfig& config, const std::string& source,
+                         int64_t every_s) {
+  if (every_s == 0) return capture;
+  struct Owed {
+    std::atomic<int64_t> since_us{0};    // 0: not known, or nothing is owed
+    std::atomic<int64_t> working_us{0};  // since when this process has a moment
+  };
+  const auto owed = std::make_shared<Owed>();
+  const auto run = [=](const std::stop_token& stop) {
+    const std::jthread asking([&](const std::stop_token& ends) {
+      AskForOwedAudit(ends, config, source, every_s, capture.ask_audit, &owed->since_us);
+    });
+    return capture.run(stop);
+  };
+  const auto report = [=](MetricsPage* page) {
+    constexpr double kFirstAuditS = 3'600;  // the audit that was asked for has this time
+    Report said = capture.report(page);
+    if (said.captured_us != 0 && owed->working_us == 0) owed->working_us = WallUs();
+    const bool told = std::ranges::count(said.alarms, Condition::kAuditLate, &Alarm::condition) > 0;
+    if (!told && owed->working_us != 0 && AgeSeconds(owed->working_us, WallUs()) > kFirstAuditS) {
+      AddAuditAlarms(0, owed->since_us, every_s, WallUs(), &said.alarms);
+    }
+    return said;
+  };
+  return {run, report, capture.ask_audit};
+}
 
 HttpAnswer HealthOf(const std::vector<Report>& reports) {
   std::string text;
@@ -208,8 +281,9 @@ void SourceMetrics::Health(const Report& report, std::initializer_list<const cha
                 {{"source", source}, {"state", state}});
   }
   for (const Severity severity : {Severity::kCritical, Severity::kWarning}) {
-    const auto count = std::ranges::count_if(
-        report.alarms, [severity](const Alarm& alarm) { return SeverityOf(alarm) == severity; });
+    const auto count = std::ranges::count_if(report.alarms, [severity](const Alarm& alarm) {
+      return SeverityOf(alarm) == severity && !IsNote(alarm);
+    });
     page->Gauge(prefix + "alarms", "Alarms, as /healthz lists them.", count,
                 {{"source", source}, {"severity", std::string(SeverityName(severity))}});
   }
@@ -344,6 +418,7 @@ Component MakeDocuments(const AgentConfig& config, FirstStart first) {
   source->gate = writer;
   Component writing = WriterWatch::Around(writer, {run, report, [source] { source->AskAudit(); }},
                                           [source] { source->Wake(); });
+  writing = WithAuditsOwed(std::move(writing), config, options.Source(), options.audit_every_s);
   source->desk = std::make_shared<documents::DeletionDesk>();
   return WithIncidents(std::move(writing), config, options.Source(), options.incidents,
                        source->desk);

@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <initializer_list>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -38,6 +39,9 @@ struct Report {
   // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
   std::string standby = {};
   bool undecided = false;  // a capture that does not know yet whether it is its source's writer
+  // A capture of a database sets this. While tables are not captured, it is told which of them a
+  // person has accepted, so that they do not hold its moment back.
+  std::function<void(std::set<std::string> tables)> on_accepted = {};
 };
 
 struct Component {
@@ -66,6 +70,12 @@ Component MakeDocuments(const AgentConfig& config, FirstStart first);
 // [sink] keeps a warm standby database, [documents_sink] a directory.
 Component MakeSink(const AgentConfig& config);
 Component MakeDocumentsSink(const AgentConfig& config);
+
+// A capture counts the period of its audits from its own start. This asks for its first audit when
+// that is due by the log, and raises the alarm if none comes. So a server that restarts every day
+// has audits too.
+Component WithAuditsOwed(Component capture, const AgentConfig& config, const std::string& source,
+                         int64_t every_s);
 
 // These pure functions return the report that follows from `status`, and add its metrics to `page`.
 Report ReportOf(const documents::SourceStatus& status, const documents::SourceOptions& options,
@@ -108,7 +118,7 @@ struct SourceMetrics {
 };
 
 // Adds alarms if the last audit found differences, and if the next one is overdue. `audit_us` is
-// when the last one began (0: there was none yet).
+// when the last one began, or since when the first is owed (0: that is not known).
 void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int64_t now_us,
                     std::vector<Alarm>* alarms);
 // Formats seconds without a fraction, such as "17". An infinite age becomes "inf".

@@ -10,6 +10,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "proto/wire/credentials.h"
+#include "replicator/health/gaps.h"
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/client/reader.h"
@@ -51,6 +52,7 @@ class LogReporter {
     }
     for (const Report& report : reports) {
       if (report.source.starts_with(kDatabaseSources)) RaiseHarm(report, !written.ok(), now);
+      if (written.ok()) TellAccepted(report, now);
     }
   }
 
@@ -127,6 +129,32 @@ class LogReporter {
     return drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
   }
 
+  // The primary site decides, as it does by `exclude`. Its node knows who may accept a gap.
+  void TellAccepted(const Report& report, LookTime now) {
+    const auto& alarms = report.alarms;
+    if (!report.on_accepted || now.mono_ms < ask_accepted_ms_ ||
+        std::ranges::count(alarms, Condition::kTablesNotCaptured, &Alarm::condition) == 0) {
+      return;
+    }
+    ask_accepted_ms_ = now.mono_ms + kMomentSoonMs;
+    client::Cluster cluster(config_.nodes);
+    cluster.LookOnlyFor(log_->log());
+    const Status asked = cluster.Refresh();
+    if (!asked.ok()) return LogDebug("cannot ask for accepted gaps: {}", asked.ToString());
+    const client::NodeView* const node = cluster.BestReader(log_->log());
+    if (node == nullptr) return;
+    std::set<std::string> tables;
+    for (const v1::Alarm& note : node->status.notes()) {
+      if (note.id() != InfoOf(Condition::kTablesNotCaptured).id) continue;
+      if (note.log() != log_->log() || note.source() != report.source) continue;
+      for (const std::string& name :
+           SubjectNames({note.subjects().begin(), note.subjects().end()})) {
+        tables.insert(name);
+      }
+    }
+    report.on_accepted(std::move(tables));
+  }
+
   void RaiseHarm(const Report& report, bool log_is_closed, LookTime now) {
     std::vector<Alarm> alarms;
     if (log_is_closed) alarms = report.alarms;
@@ -147,6 +175,7 @@ class LogReporter {
   size_t last_count_ = 0;                       // how many reports the last look had
   std::optional<int64_t> raised_ms_;            // when the nodes were last told of harm directly
   int64_t denied_until_ms_ = 0;
+  int64_t ask_accepted_ms_ = 0;
 };
 
 }  // namespace

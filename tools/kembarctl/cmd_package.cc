@@ -19,7 +19,6 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
-#include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
 #include "tools/recover/package_names.h"
 #include "tools/recover/package_past.h"
@@ -33,6 +32,7 @@ std::string PackageStateText(v1::PackageState state) {
     case v1::PACKAGE_STATE_INCOMPLETE: return Msg("incomplete").English();
     case v1::PACKAGE_STATE_AT_RISK: return Msg("at-risk").English();
     case v1::PACKAGE_STATE_UNPROVEN: return Msg("unproven").English();
+    case v1::PACKAGE_STATE_ARRIVING: return Msg("arriving").English();
     default: return "unknown";
   }
 }
@@ -45,6 +45,7 @@ Json PackageJson(const v1::Package& package) {
               {"items", package.items()},
               {"documents", package.documents()},
               {"missing_documents", package.missing_documents()},
+              {"arriving_documents", package.arriving_documents()},
               {"last_index", package.last_index()},
               {"last_time", JsonTime(package.last_time_us())},
               {"state", PackageStateText(package.state())},
@@ -100,10 +101,14 @@ Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter
 }
 
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  ASSIGN_OR_RETURN(std::vector<v1::Package> packages, log->Packages(as_of));
-  return ListAnswer(std::move(packages), filter);
+  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
+  auto request = client::RequestFor<v1::ListPackagesRequest>(context->handle.log());
+  ASSIGN_OR_RETURN(*request.mutable_as_of(), context->AsOf());
+  request.set_with_arriving(true);
+  ASSIGN_OR_RETURN(const auto listed,
+                   client::ReadWhole(node->tender, &v1::Tender::Stub::ListPackages, request)
+                       .Prepend(Msg("list packages of log {}", {request.log()})));
+  return ListAnswer({listed.packages().begin(), listed.packages().end()}, filter);
 }
 
 // SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the codes of tenders, the
@@ -300,7 +305,11 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
                      : json["state"] == "complete"
                          ? Say("Whole: {} of {} documents are stored in {}.", counts)
                          : Say("Incomplete: {} of {} documents are stored in {}.", counts);
-  if (json["state"] == "unproven" || (files.empty() && json["assignment"] == "none")) {
+  if (json["state"] == "arriving") {
+    text = Say("Arriving") + ": " +
+           Say("{} {file is|files are} on {its|their} way. Nobody needs to upload anything again.",
+               {CountMsg(json["arriving_documents"].get<uint64_t>())});
+  } else if (json["state"] == "unproven" || (files.empty() && json["assignment"] == "none")) {
     text = Say("Unproven: {}", {caveat});
   } else if (!caveat.empty()) {
     text += "\n" + caveat;
@@ -322,6 +331,7 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
 Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   ASSIGN_OR_RETURN(auto request, Prepare<v1::ShowPackageRequest>(context, options.package));
   request.set_with_payload(options.payload);
+  request.set_with_arriving(true);
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(
       const auto shown,
@@ -385,7 +395,7 @@ void AddPackageCommands(CommandLine* line) {
       .Is({.group = Group::kEveryDay, .brief = Words("Is a package whole?")});
   line->Add("package list", Msg("All packages with title, value and state"), RunPackageList, filter)
       .Option("--state", &filter->states, Msg("Only packages in this state; may be repeated"),
-              {.choices = {"complete", "incomplete", "at-risk", "unproven"}})
+              {.choices = {"complete", "incomplete", "at-risk", "unproven", "arriving"}})
       .Option("--min-value", &filter->min_value,
               Msg("Only packages worth at least this many rupiah, such as 50,000,000,000"),
               {.amount = true})

@@ -5,6 +5,7 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
+#include "replicator/log/record_time.h"
 #include "tools/kembarctl/page.h"
 
 namespace kembar::admin {
@@ -26,7 +27,7 @@ Result<Answer> DescribeLog(Context* context) {
   request.set_to(log.control_index());
   int64_t time_us = 0;
   const auto take = [&time_us](const v1::Record& record) {
-    time_us = record.time_us();
+    time_us = RecordTime(record);
     return true;
   };
   const auto stubs = context->handle.cluster()->Stubs(node->address);

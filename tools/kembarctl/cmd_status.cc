@@ -63,6 +63,7 @@ Result<std::vector<HubLog>> AllLogs(Context* context) {
       logs.push_back({&node, &log});
     }
     for (const v1::Alarm& alarm : node.status.alarms()) {
+      if (const auto known = FromProto(alarm); known && IsNote(*known)) continue;  // an older node
       const auto [place, is_new] = places.try_emplace(alarm.log(), logs.size());
       if (is_new) logs.push_back({&node});
       HubLog& log = logs[place->second];
@@ -85,18 +86,18 @@ Json HubJson(const std::vector<HubLog>& logs) {
     const v1::LogStatus& status = *log.status;
     const v1::Alarm& alarm = log.alarm ? *log.alarm : v1::Alarm::default_instance();
     const v1::PackageTotals& count = status.packages();
-    return {
-        {"log", status.log()},
-        {"node", log.node->name},
-        {"primary", status.primary()},
-        {"state", LogStateText(status.state())},
-        {"severity", SeverityName(log.severity())},
-        {"safe", log.verdict.safe},
-        {"safe_until", TimeOrNull(log.verdict.safe_until_us)},
-        {"alarm", alarm.text()},
-        {"since", TimeOrNull(alarm.since_us())},
-        {"packages", count.complete() + count.incomplete() + count.at_risk() + count.unproven()},
-        {"incomplete", count.incomplete()}};
+    return {{"log", status.log()},
+            {"node", log.node->name},
+            {"primary", status.primary()},
+            {"state", LogStateText(status.state())},
+            {"severity", SeverityName(log.severity())},
+            {"safe", log.verdict.safe},
+            {"safe_until", TimeOrNull(log.verdict.safe_until_us)},
+            {"alarm", alarm.text()},
+            {"since", TimeOrNull(alarm.since_us())},
+            {"packages", count.complete() + count.incomplete() + count.at_risk() +
+                             count.unproven() + count.arriving()},
+            {"incomplete", count.incomplete()}};
   });
 }
 
@@ -237,12 +238,26 @@ Result<v1::AppendResponse> AppendStatement(Context* context, const std::string& 
                              Dump({{"by", client::Actor()}, {"reason", context->selected.reason}}));
 }
 
+struct AcknowledgeOptions {
+  std::string node;
+  std::string id;  // empty: all alarms that last until they are acknowledged
+};
+
+// The gaps of an alarm that its node lets a person accept.
+std::vector<std::string> AcceptableGaps(const v1::Alarm& alarm) {
+  const std::optional<Alarm> known = FromProto(alarm);
+  return known && alarm.acceptable() ? GapsOf(*known) : std::vector<std::string>();
+}
+
 // A node reads an acknowledgement a moment after it is committed. Waits for that, so that a `check`
 // after this command does not show the alarms. An alarm that needs a second person may stay.
-void WaitUntilEnded(Context* context, const std::string& node, const std::set<std::string>& keys) {
+// `ended` has keys and gaps.
+void WaitUntilEnded(Context* context, const std::string& node, const std::set<std::string>& ended) {
   const client::Deadline give_up = context->handle.deadline().Within(client::Millis(3'000));
+  const auto is_ended = [&ended](const std::string& name) { return ended.contains(name); };
   const auto is_one = [&](const v1::Alarm& alarm) {
-    return alarm.log() == context->handle.log() && keys.contains(alarm.key());
+    return alarm.log() == context->handle.log() &&
+           (is_ended(alarm.key()) || std::ranges::any_of(AcceptableGaps(alarm), is_ended));
   };
   client::Backoff backoff;
   while (true) {
@@ -253,32 +268,94 @@ void WaitUntilEnded(Context* context, const std::string& node, const std::set<st
   Note(Msg("note: {} still raises an acknowledged alarm", {node}));
 }
 
-Result<Answer> RunAcknowledge(Context* context, const std::string& typed) {
-  ASSIGN_OR_RETURN(const client::NodeView* view, context->handle.Site(typed));
-  const std::string node = view->name;  // the item must spell the name as the node does
+// Says why `--id` has ended nothing. It is no error to repeat the command.
+Status ExplainNothingEnded(const client::NodeView& view, const std::string& log,
+                           const std::string& id) {
+  for (const v1::Alarm& alarm : view.status.alarms()) {
+    if (alarm.id() != id || (!alarm.log().empty() && alarm.log() != log)) continue;
+    const std::optional<Alarm> known = FromProto(alarm);
+    if (known && IsNote(*known)) continue;
+    const bool too_old = known && !alarm.acceptable() && !GapsOf(*known).empty();
+    if (too_old) {
+      return {Code::kPrecondition, Msg("{} is too old to take an accepted gap", {view.name}),
+              Msg("upgrade it, as docs/upgrade.md says")};
+    }
+    return {Code::kPrecondition,
+            Msg("the alarm {} cannot be accepted: it ends with its cause", {id}),
+            known ? AdviceOf(*known) : Msg()};
+  }
+  const auto row = std::ranges::find(Conditions(), id, &ConditionInfo::id);
+  if (row == Conditions().end()) {
+    return {Code::kNotFound, Msg("no alarm has the id {}", {id}),
+            Msg("this shows the ids: kembarctl --output json status")};
+  }
+  if (row->condition >= Condition::kNoSource && row->condition <= Condition::kOwnCertificateEnds) {
+    return {Code::kPrecondition,
+            Msg("the alarm {} cannot be accepted: it ends with its cause", {id}), row->advice};
+  }
+  return {};
+}
+
+// Each site accepts a gap for itself, so that no office can silence the institution that mirrors
+// it.
+void NameOtherSites(Context* context, const std::string& node, const std::string& id) {
+  const std::string& log = context->handle.log();
+  for (const client::NodeView& other : client::OfLog(context->handle.cluster()->nodes(), log)) {
+    const auto is_it = [&](const v1::Alarm& one) { return one.id() == id && one.log() == log; };
+    const auto& alarms = other.status.alarms();
+    if (other.name == node || std::none_of(alarms.begin(), alarms.end(), is_it)) continue;
+    Note(Msg("note: {} raises this alarm too. Somebody of that site types: {}",
+             {other.name, "kembarctl acknowledge " + other.name + " --id " + id}));
+  }
+}
+
+Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& options) {
+  ASSIGN_OR_RETURN(const client::NodeView* found, context->handle.Site(options.node));
+  const client::NodeView view = *found;
+  const std::string& node = view.name;  // the item must spell the name as the node does
   const Identity* const self = OwnIdentity();
   if (self != nullptr &&
-      (self->kind != Identity::Kind::kPerson || self->institution != view->institution)) {
+      (self->kind != Identity::Kind::kPerson || self->institution != view.institution)) {
     return Status(Code::kDenied,
-                  Msg("only people of {} can end the alarms of {}", {view->institution, node}),
+                  Msg("only people of {} can end the alarms of {}", {view.institution, node}),
                   Msg("somebody of that site types this command"));
   }
+  const std::string& id = options.id;
   Json alarms = Json::array();
-  std::set<std::string> keys;
+  std::set<std::string> ended;
   std::vector<std::string> items;
-  for (const v1::Alarm& alarm : view->status.alarms()) {
-    if (alarm.key().empty() || alarm.log() != context->handle.log()) continue;
-    if (alarm.key().starts_with(kSignedAlarmKeys)) {
-      RETURN_IF_ERROR(AcknowledgeAtNode(context, view->address, alarm.key()));
+  Acceptance acceptance{.by = client::Actor(), .reason = context->selected.reason};
+  for (const v1::Alarm& alarm : view.status.alarms()) {
+    if (alarm.log() != context->handle.log() || (!id.empty() && alarm.id() != id)) continue;
+    const auto gaps = id.empty() ? std::vector<std::string>() : AcceptableGaps(alarm);
+    if (gaps.empty() && alarm.key().empty()) continue;
+    if (!gaps.empty()) {
+      acceptance.gaps.insert(acceptance.gaps.end(), gaps.begin(), gaps.end());
+    } else if (alarm.key().starts_with(kSignedAlarmKeys)) {
+      RETURN_IF_ERROR(AcknowledgeAtNode(context, view.address, alarm.key()));
     } else {
       items.push_back(AcknowledgedItem(node, alarm.key()));
     }
-    alarms.push_back({{"id", alarm.id()}, {"text", alarm.text()}});
-    keys.insert(alarm.key());
+    const std::string text = gaps.empty() ? alarm.text() : NoteMsg(*FromProto(alarm)).English();
+    alarms.push_back({{"id", alarm.id()}, {"text", text}});
+    if (!alarm.key().empty()) ended.insert(alarm.key());
+  }
+  if (!id.empty() && alarms.empty()) {
+    RETURN_IF_ERROR(ExplainNothingEnded(view, context->handle.log(), id));
+  }
+  if (!acceptance.gaps.empty()) {
+    if (acceptance.reason.find_first_not_of(" \t") == std::string::npos) {
+      return Status(Code::kInvalid, Msg("whoever accepts a gap must say why"),
+                    Msg("add --reason \"TEXT\""));
+    }
+    const std::string item = AcknowledgedItem(node, AcceptanceKey(id));
+    RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, EncodeAcceptance(acceptance)).status());
+    ended.insert(acceptance.gaps.begin(), acceptance.gaps.end());
   }
   // These come last, because a log that is stopped takes no records.
   for (const std::string& item : items) RETURN_IF_ERROR(AppendStatement(context, item).status());
-  WaitUntilEnded(context, node, keys);
+  WaitUntilEnded(context, node, ended);
+  if (!id.empty()) NameOtherSites(context, node, id);
   return Answer{{{"node", node}, {"acknowledged", std::move(alarms)}},
                 Stack({Each("acknowledged", Line("acknowledged: {text}")),
                        Line("{acknowledged:size} {alarm|alarms} of {node} acknowledged")})};
@@ -319,6 +396,7 @@ Result<Answer> ShowStatusOfLog(Context* context) { return ShowStatus(context); }
 
 void AddStatusCommands(CommandLine* line) {
   const auto check = std::make_shared<CheckOptions>();
+  const auto seen = std::make_shared<AcknowledgeOptions>();
   const auto word = std::make_shared<std::string>();
   line->Add("status", Msg("Show the state of the log and of each node"), RunStatus)
       .Is({.group = Group::kEveryDay, .brief = Words("Is the data safe?")});
@@ -342,8 +420,10 @@ void AddStatusCommands(CommandLine* line) {
   line->Add("acknowledge",
             Msg("Confirm that you have seen a warning of your site's node: quarantine, or an "
                 "accepted loss"),
-            RunAcknowledge, word)
-      .Option("node", word.get(), Msg("The node of your site"), kRequired)
+            RunAcknowledge, seen)
+      .Option("node", &seen->node, Msg("The node of your site"), kRequired)
+      .Option("--id", &seen->id,
+              Msg("Only this alarm. A known gap, such as packages-incomplete, becomes a note"))
       .Shared({"--reason"});
   line->Add("source", Msg("List the captures that feed the log; move or retire one"));
   line->Add("source list", Msg("List all captures, and when each was last heard"), RunSourceList);

@@ -15,6 +15,15 @@
 #include "tools/terminal/format.h"
 
 namespace kembar::admin {
+namespace {
+
+NeededDocument NeededOrArriving(const v1::NeededDocument& sent) {
+  NeededDocument one = client::NeededFrom(sent);
+  one.arriving = sent.arriving();
+  return one;
+}
+
+}  // namespace
 
 std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown) {
   std::set<std::string> differing;
@@ -41,7 +50,7 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
   std::map<std::string, size_t> places;
   for (size_t place = 0; place < items.size(); ++place) places[items[place]["item"]] = place;
   for (const v1::NeededDocument& sent : shown.documents()) {
-    const NeededDocument one = client::NeededFrom(sent);
+    const NeededDocument one = NeededOrArriving(sent);
     if (one.index != 0) {
       // The package may still have the deletion of a document that has moved to another one.
       const size_t place = places.try_emplace(one.item, items.size()).first->second;
@@ -53,12 +62,12 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
                 {"kind", KindText(v1::RECORD_KIND_PUT)},
                 {"bytes", one.size},
                 {"sha256", ToHex(one.sha256)},
-                {"missing", IsLack(one.flaw)},
+                {"missing", one.lacks()},
                 {"needed_by", one.row}};
       }
-      item["flaw"] = FlawName(one.flaw);
+      item["flaw"] = FlawName(one.arriving ? Flaw::kNone : one.flaw);
     }
-    if (one.flaw == Flaw::kNone) continue;
+    if (one.flaw == Flaw::kNone || one.arriving) continue;
     (*json)["flaws"].push_back({{"flaw", FlawName(one.flaw)},
                                 {"item", one.item},
                                 {"row", one.row},
@@ -76,7 +85,7 @@ std::string CaveatOf(const v1::Package& package) {
 std::string FlawLines(const v1::ShowPackageResponse& shown) {
   std::string lines;
   for (const v1::NeededDocument& sent : shown.documents()) {
-    const NeededDocument one = client::NeededFrom(sent);
+    const NeededDocument one = NeededOrArriving(sent);
     if (IsLack(one.flaw)) lines += Printable(TextIn(ReaderLanguage(), FlawMsg(one))) + "\n";
   }
   return lines;

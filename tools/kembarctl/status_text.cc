@@ -70,15 +70,14 @@ Summary ExplainTwoPrimaries(const LogView& view, const std::string& other) {
 
 // A log that captures nothing has no office to take over.
 Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror, bool captures) {
-  const std::string sites = " --to " + mirror.name + " --without " + primary.name;
-  const std::string failover = "kembarctl failover" + sites;
+  const std::string failover = LostSiteCommand(primary.name, mirror.name, /*captures=*/false);
   Summary summary{
       .verdict = Silence(primary),
-      .next = Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
-              Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
-              Say("The server is lost:    {}",
-                  {captures ? Msg("kembarctl takeover{}", {sites}) : Msg::Plain(failover)}) +
-              (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : ""),
+      .next =
+          Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
+          Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
+          Say("The server is lost:    {}", {LostSiteCommand(primary.name, mirror.name, captures)}) +
+          (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : ""),
       .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);
@@ -100,6 +99,9 @@ Summary ExplainLostMirror(const LogView& view, const NodeRow& mirror) {
       .covered = {Condition::kStalled, Condition::kSolo, Condition::kNeededNodeSilent,
                   Condition::kNodeSilent, Condition::kLagUnknown, Condition::kBehind,
                   Condition::kFarBehind, Condition::kLeftOut}};
+  if (left_out) {
+    summary.next += "\n  " + Say("Its server is new: {}", {"kembarctl invite " + mirror.name});
+  }
   if (mirror.data_to_us) {
     summary.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
                          {MomentMsg(*mirror.data_to_us), SiteName(view.primary)})};
@@ -107,7 +109,7 @@ Summary ExplainLostMirror(const LogView& view, const NodeRow& mirror) {
   return summary;
 }
 
-// The alarm in the reader's language, with the sites that raise it.
+// The alarm or the note in the reader's language, with the sites that raise it.
 std::string AlarmOf(const AlarmRow& row, const LogView& view) {
   std::string text = Say(Msg::Finished(row.text));
   if (row.alarm) {
@@ -115,7 +117,7 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
     for (std::string& value : alarm.values) {
       if (FindRow(view, value) != nullptr) value = SiteName(value);
     }
-    text = AlarmText(alarm, ReaderLanguage());
+    text = Say(NoteMsg(alarm));
   }
   // An alarm that all sites raise needs no site names.
   const bool everywhere = row.nodes.empty() || row.nodes.size() == view.nodes.size();
@@ -154,8 +156,7 @@ Summary Summarise(const LogView& view) {
   }
   const AlarmRow& worst = view.alarms.front();
   Summary summary{.verdict = AlarmOf(worst, view)};
-  if (worst.alarm)
-    summary.next = PatternIn(ReaderLanguage(), InfoOf(worst.alarm->condition).advice);
+  summary.next = Printable(Say(AdviceFor(worst)));
   return WithMoment(view, std::move(summary));
 }
 
@@ -171,6 +172,12 @@ std::string OtherAlarms(const LogView& view, const Summary& summary) {
   if (shown <= kAlarmsShown) return text;
   const std::string more = FormatCount(shown - kAlarmsShown);
   return text + Say("{} more: {}", {more, "kembarctl --output json status"}) + "\n";
+}
+
+std::string NoteLines(const LogView& view) {
+  std::string text;
+  for (const AlarmRow& row : view.notes) text += Say("Note: {}.", {AlarmOf(row, view)}) + "\n";
+  return text;
 }
 
 // Names the sites that are known to keep features off. That is no alarm: the data is safe.
@@ -224,7 +231,8 @@ std::vector<Cells> Facts(const LogView& view) {
     table.push_back({Say("Packages"), Say("{} whole", {CountMsg(counter->packages->complete())}),
                      count(counter->packages->incomplete(), Words("{} incomplete")),
                      count(counter->packages->at_risk(), Words("{} perhaps at one site only")),
-                     count(counter->packages->unproven(), Words("{} unproven"))});
+                     count(counter->packages->unproven(), Words("{} unproven")),
+                     count(counter->packages->arriving(), Words("{} arriving"))});
   }
   if (const Drill& last = view.drills.last; last.time_us != 0) {
     const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());
@@ -279,7 +287,7 @@ std::string StatusText(const LogView& view) {
   const Summary summary = Summarise(view);
   std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
   for (const std::string& line : summary.lines) text += line + "\n";
-  text += OtherAlarms(view, summary) + FeaturesOff(view);
+  text += OtherAlarms(view, summary) + NoteLines(view) + FeaturesOff(view);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
           TableText(Facts(view), TerminalWidth());
   if (!summary.next.empty()) text += "\n" + NextText(summary.next);

@@ -8,6 +8,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/gaps.h"
 
 namespace kembar::notify {
 namespace {
@@ -26,6 +27,8 @@ constexpr Words kNoMomentKnown =
     Words("No moment is known up to which the other site has everything.");
 constexpr Words kLogsSafe =
     Words("{} of {} logs are safe now. The moment of each: kembarctl log list");
+constexpr size_t kNamesToldMax = 50;
+constexpr size_t kNoteLinesMax = 20;
 constexpr size_t kVerdictLinesMax = 5;
 constexpr size_t kAlarmBytesMax = 1'500;  // so that one long text does not push out the others
 constexpr size_t kSubjectBytesMax = 120;
@@ -55,33 +58,52 @@ std::string_view LoudSeverity(const std::string& severity, Language language) {
 
 enum class Tense : uint8_t { kBegunNow, kOverNow, kStillThere };
 
-std::string AlarmLine(const Notice& alarm, Tense tense, Language language) {
-  const std::string whole = PlainLine(alarm.text.In(language));
+std::string ShortLine(const std::string& line) {
+  const std::string whole = PlainLine(line);
   std::string text(HeadOf(whole, kAlarmBytesMax));
-  if (text.size() < whole.size()) text += "…";
+  return text.size() < whole.size() ? text + "…" : text;
+}
+
+// An alarm with `subjects` that are news counts from the first of them.
+std::string AlarmLine(const Notice& alarm, const std::vector<std::string>& subjects, Tense tense,
+                      Language language) {
+  std::string text = ShortLine(alarm.text.In(language));
+  int64_t later = subjects.empty() ? 0 : INT64_MAX;
+  for (const std::string& one : subjects) later = std::min(later, alarm.subjects.at(one).from);
+  if (!SubjectNames(subjects).empty()) {
+    const Msg names = SubjectsMsg(subjects, kNamesToldMax);
+    text += ". " + ShortLine(TextIn(language, Msg("New: {}", {names})));
+  }
   if (tense == Tense::kStillThere) return Fill(PatternIn(language, kLasting), {text});
   if (tense == Tense::kOverNow) {
     return Fill(PatternIn(language, kOver), {ClockText(alarm.last, language), text});
   }
-  return Fill(PatternIn(language, kBegun),
-              {std::string(LoudSeverity(alarm.severity, language)),
-               ClockText(alarm.first, language), text, PlainLine(alarm.advice.In(language))});
+  return Fill(PatternIn(language, kBegun), {std::string(LoudSeverity(alarm.severity, language)),
+                                            ClockText(alarm.first + later, language), text,
+                                            PlainLine(alarm.advice.In(language))});
 }
 
 // One line for each alarm, or for each kind of alarm.
-void AddAlarmLines(const Memory& memory, const std::vector<std::string>& keys, Tense tense,
-                   Language language, bool sum_up, Letter* letter) {
-  std::map<std::pair<bool, std::string>, std::vector<const Notice*>> kinds;  // critical ones first
+void AddAlarmLines(const Memory& memory, const News& news, Tense tense, Language language,
+                   bool sum_up, Letter* letter) {
+  const std::vector<std::string>& keys =
+      tense == Tense::kBegunNow ? news.begun
+                                : (tense == Tense::kOverNow ? news.over : news.lasting);
+  std::map<std::pair<bool, std::string>, std::vector<std::string>> kinds;  // critical ones first
   for (const std::string& key : keys) {
     const Notice& alarm = memory.alarms.at(key);
     const bool alike = sum_up && !alarm.log.empty();
-    kinds[{alarm.severity != "critical", alike ? alarm.id : key}].push_back(&alarm);
+    kinds[{alarm.severity != "critical", alike ? alarm.id : key}].push_back(key);
   }
   for (const auto& [kind, alarms] : kinds) {
-    std::string& line = letter->emplace_back(AlarmLine(*alarms.front(), tense, language));
+    const std::string& key = alarms.front();
+    const auto subjects =
+        news.subjects.contains(key) ? news.subjects.at(key) : std::vector<std::string>();
+    std::string& line =
+        letter->emplace_back(AlarmLine(memory.alarms.at(key), subjects, tense, language));
     if (alarms.size() == 1) continue;
     std::set<std::string> logs;
-    for (const Notice* alarm : alarms) logs.insert(alarm->log);
+    for (const std::string& one : alarms) logs.insert(memory.alarms.at(one).log);
     std::string names;
     for (const std::string& log : logs) names += (names.empty() ? "" : ", ") + PlainLine(log);
     line += Fill(PatternIn(language, kAlike), {std::to_string(alarms.size()), names});
@@ -113,17 +135,28 @@ void AddVerdictLines(const Memory& memory, const News& news,
   letter->insert(letter->end(), lines.begin(), lines.end());
 }
 
+void AddNoteLines(const std::vector<Remark>& notes, Language language, Letter* letter) {
+  for (size_t i = 0; i < std::min(notes.size(), kNoteLinesMax); ++i) {
+    const std::string text = ShortLine(notes[i].log + ": " + notes[i].text.In(language));
+    letter->push_back(TextIn(language, Msg("Note: {}.", {text})));
+  }
+  if (notes.size() <= kNoteLinesMax) return;
+  const Msg more("{} more: {}", {notes.size() - kNoteLinesMax, "kembarctl --log NAME status"});
+  letter->push_back(TextIn(language, more));
+}
+
 Letter LinesOf(const Memory& memory, const News& news, Language language, bool sum_up,
-               const std::map<std::string, LogSafety>& logs) {
+               const std::map<std::string, LogSafety>& logs, const std::vector<Remark>& notes) {
   Letter letter;
-  AddAlarmLines(memory, news.begun, Tense::kBegunNow, language, sum_up, &letter);
-  AddAlarmLines(memory, news.over, Tense::kOverNow, language, sum_up, &letter);
+  AddAlarmLines(memory, news, Tense::kBegunNow, language, sum_up, &letter);
+  AddAlarmLines(memory, news, Tense::kOverNow, language, sum_up, &letter);
   if (news.weekly) {
     const auto is_safe = [](const auto& log) { return log.second.safe; };
     const bool well =
         news.begun.empty() && news.lasting.empty() && std::ranges::all_of(logs, is_safe);
     letter.emplace_back(PatternIn(language, (well ? kAllWell : kNotWell)));
-    AddAlarmLines(memory, news.lasting, Tense::kStillThere, language, sum_up, &letter);
+    AddAlarmLines(memory, news, Tense::kStillThere, language, sum_up, &letter);
+    AddNoteLines(notes, language, &letter);
   }
   if (!letter.empty()) AddVerdictLines(memory, news, logs, language, &letter);
   return letter;
@@ -189,11 +222,12 @@ std::string HeaderText(std::string_view text, std::string_view special) {
 }  // namespace
 
 Letter WriteLetter(const std::string& site, const Memory& memory, const News& news,
-                   Language language, const std::map<std::string, LogSafety>& logs) {
-  Letter letter = LinesOf(memory, news, language, false, logs);
+                   Language language, const std::map<std::string, LogSafety>& logs,
+                   const std::vector<Remark>& notes) {
+  Letter letter = LinesOf(memory, news, language, false, logs, notes);
   size_t bytes = 0;
   for (const std::string& line : letter) bytes += line.size() + 1;
-  if (bytes > kChatBytesMax) letter = LinesOf(memory, news, language, true, logs);
+  if (bytes > kChatBytesMax) letter = LinesOf(memory, news, language, true, logs, notes);
   if (!letter.empty())
     letter.front().insert(0, Fill(PatternIn(language, kFrom), {PlainLine(site)}));
   return letter;
@@ -231,7 +265,8 @@ std::string MailMessage(const Mail& mail, const Letter& letter, int64_t now,
   }
   std::string to;
   for (const std::string& address : mail.to) to += (to.empty() ? "" : ",\r\n ") + address;
-  const std::string_view subject = HeadOf(letter.front(), kSubjectBytesMax);
+  std::string_view subject = HeadOf(letter.front(), kSubjectBytesMax);
+  if (subject.size() < letter.front().size()) subject = subject.substr(0, subject.rfind(' '));
   std::string message;
   const auto header = [&message](const std::string& name, const std::string& value) {
     message += name + ": " + value + "\r\n";

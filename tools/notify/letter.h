@@ -21,10 +21,11 @@ inline constexpr size_t kChatMessagesMax = 10;
 
 // The lines of a message, the worst news first. If they would not fit into one message of a chat,
 // the alarms of each kind are summed up in one line that names their logs. The last lines give
-// the verdict of those `logs` that the news is about.
+// the verdict of those `logs` that the news is about. Only the weekly report has the `notes`.
 using Letter = std::vector<std::string>;
 Letter WriteLetter(const std::string& site, const Memory& memory, const News& news,
-                   Language language, const std::map<std::string, LogSafety>& logs = {});
+                   Language language, const std::map<std::string, LogSafety>& logs = {},
+                   const std::vector<Remark>& notes = {});
 
 // The letter as at most kChatMessagesMax texts of at most kChatBytesMax bytes. `addresses` are
 // those of the configuration: they call nobody in a chat, so they are written as they are.

@@ -126,7 +126,7 @@ int Notify(const NotifyOptions& options) {
     for (const Status& warning : config->warnings) Complain(warning.Told(), false);
     // Without its memory it tells everything again, which is better than silence.
     if (!options.test) memory = DecodeMemory(ContentOrNothing(options.state));
-    const Seen seen = WatchLogs(*config);
+    const Seen seen = WatchLogs(*config, memory);
     RunRound(*config, seen, WallUs() / 1'000'000, &memory);
     for (const auto& [name, reason] : memory.undelivered) {
       const auto notice = UndeliveredNotice(name, reason);

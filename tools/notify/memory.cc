@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cctype>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 namespace kembar::notify {
 namespace {
@@ -19,14 +20,160 @@ bool IsHidden(const std::string& key, const Notice& alarm, const Seen& seen) {
 Notice DecodeNotice(const nlohmann::json& json) {
   const std::string text = json.at("text");
   const std::string advice = json.at("advice");
-  return {.severity = json.at("severity").get<std::string>(),
-          .log = json.value("log", ""),
-          .id = json.value("id", ""),
-          .text = {text, json.value("text_indonesian", text)},
-          .advice = {advice, json.value("advice_indonesian", advice)},
-          .first = json.at("first").get<int64_t>(),
-          .last = json.at("last").get<int64_t>()};
+  Notice notice{.severity = json.at("severity").get<std::string>(),
+                .log = json.value("log", ""),
+                .id = json.value("id", ""),
+                .text = {text, json.value("text_indonesian", text)},
+                .advice = {advice, json.value("advice_indonesian", advice)},
+                .first = json.at("first").get<int64_t>(),
+                .last = json.at("last").get<int64_t>(),
+                .source = json.value("source", "")};
+  using Spans = std::map<std::string, std::pair<int64_t, int64_t>>;
+  for (const auto& [subject, span] : json.value("subjects", Spans())) {
+    notice.subjects[subject] = {span.first, span.second};
+  }
+  if (json.contains("away_s")) notice.away_s = json["away_s"].get<int64_t>();
+  return notice;
 }
+
+void RenameAlarm(const std::string& from, const std::string& to, Memory* memory) {
+  auto entry = memory->alarms.extract(from);
+  if (entry.empty()) return;
+  entry.key() = to;
+  memory->alarms.insert(std::move(entry));
+  for (auto& [name, receiver] : memory->receivers) {
+    if (receiver.known.erase(from) > 0) receiver.known.insert(to);
+  }
+}
+
+bool HasBecomeNote(const Notice& alarm, const Seen& seen) {
+  return std::ranges::any_of(seen.notes, [&alarm](const Remark& note) {
+    const auto is_in_note = [&note](const auto& one) { return note.subjects.contains(one.first); };
+    return note.log == alarm.log && note.id == alarm.id &&
+           (alarm.subjects.empty() || std::ranges::any_of(alarm.subjects, is_in_note));
+  });
+}
+
+// So a subject that comes back is news again.
+void ForgetWhatIsGone(const std::map<std::string, Notice>& alarms, Memory::Receiver* receiver) {
+  std::erase_if(receiver->known, [&](const std::string& key) { return !alarms.contains(key); });
+  std::erase_if(receiver->subjects, [&](const auto& one) { return !alarms.contains(one.first); });
+  for (auto& [key, known] : receiver->subjects) {
+    const Notice& alarm = alarms.at(key);
+    std::erase_if(known,
+                  [&alarm](const std::string& one) { return !alarm.subjects.contains(one); });
+  }
+}
+
+// Decides what one receiver is told in one run.
+class NewsFinder {
+ public:
+  NewsFinder(const std::map<std::string, Notice>& alarms, const Memory::Receiver& receiver,
+             const Seen& seen, int64_t now)
+      : receiver_(receiver), seen_(seen), now_(now) {
+    for (const auto& [key, alarm] : alarms) {
+      const auto row = std::ranges::find(Conditions(), alarm.id, &ConditionInfo::id);
+      logs_[alarm.log].push_back({&key, &alarm, row == Conditions().end() ? nullptr : &*row,
+                                  seen.alarms.contains(key), receiver.known.contains(key),
+                                  NewSubjects(key)});
+    }
+  }
+
+  News Run() const {
+    News news{.weekly = now_ - receiver_.weekly >= kWeekS || receiver_.weekly - now_ >= kWeekS};
+    for (const auto& [log, alarms] : logs_) {
+      std::vector<const Entry*> due;
+      for (const Entry& one : alarms) {
+        if (IsDue(one) && !IsExplained(one, alarms)) due.push_back(&one);
+      }
+      for (const Entry& one : alarms) {
+        // What asks for the same act goes into the same message, although it could still wait.
+        const auto goes_with = [&one](const Entry* told) {
+          return told == &one || Follows(one, *told) ||
+                 (told->alarm->id == one.alarm->id && one.row != nullptr);
+        };
+        if (one.IsUntold() && std::ranges::any_of(due, goes_with)) {
+          news.begun.push_back(*one.key);
+          if (!one.subjects.empty()) news.subjects[*one.key] = one.subjects;
+        } else if (IsOver(one, alarms)) {
+          news.over.push_back(*one.key);
+        } else if (news.weekly && (one.there || one.known)) {
+          news.lasting.push_back(*one.key);
+        }
+      }
+    }
+    return news;
+  }
+
+ private:
+  struct Entry {
+    const std::string* key;
+    const Notice* alarm;
+    const ConditionInfo* row;  // null: this version has no such condition
+    bool there, known;
+    std::vector<std::string> subjects;  // those that are there, and that the receiver does not know
+
+    bool IsUntold() const { return there && (!known || !subjects.empty()); }
+  };
+
+  std::vector<std::string> NewSubjects(const std::string& key) const {
+    std::vector<std::string> subjects;
+    const auto alarm = seen_.alarms.find(key);
+    if (alarm == seen_.alarms.end()) return subjects;
+    const auto known = receiver_.subjects.find(key);
+    for (const auto& subject : alarm->second.subjects) {
+      if (known != receiver_.subjects.end() && known->second.contains(subject.first)) continue;
+      subjects.push_back(subject.first);
+    }
+    return subjects;
+  }
+
+  static bool Follows(const Entry& symptom, const Entry& cause) {
+    const std::string &one = symptom.alarm->source, &other = cause.alarm->source;
+    return symptom.row != nullptr && cause.row != nullptr &&
+           (one.empty() || other.empty() || one == other) &&
+           Explains(cause.row->condition, symptom.row->condition);
+  }
+
+  bool IsDue(const Entry& one) const {
+    if (!one.IsUntold()) return false;
+    const Notice& alarm = *one.alarm;
+    const int64_t age = now_ - alarm.first;
+    const int64_t away_s = alarm.away_s.value_or(-1);
+    if (away_s >= 0 && away_s < kRestartS && age < kRestartsAgainS) return false;
+    if (alarm.severity == "critical") return true;
+    if (one.subjects.empty()) return age >= kWarningAfterS;
+    return std::ranges::any_of(one.subjects, [&](const std::string& subject) {
+      return age - alarm.subjects.at(subject).from >= kWarningAfterS;
+    });
+  }
+
+  // The receiver was asked for this act already. A new subject, and a worse severity, are news.
+  bool IsExplained(const Entry& one, const std::vector<Entry>& others) const {
+    return one.subjects.empty() && std::ranges::any_of(others, [&](const Entry& cause) {
+             return cause.known && now_ - cause.alarm->last < kSymptomEndsS &&
+                    Follows(one, cause) &&
+                    (cause.alarm->severity == "critical" || one.alarm->severity != "critical");
+           });
+  }
+
+  // A cause and its symptoms end a little after each other, and share this message too.
+  bool IsOver(const Entry& one, const std::vector<Entry>& others) const {
+    const auto has_ended = [this](const Entry& any) {
+      return now_ - any.alarm->last >= kOverAfterS;
+    };
+    if (!one.known || !has_ended(one) || IsHidden(*one.key, *one.alarm, seen_)) return false;
+    return std::ranges::none_of(others, [&](const Entry& other) {
+      return other.known && !other.there && !has_ended(other) &&
+             (Follows(one, other) || Follows(other, one));
+    });
+  }
+
+  const Memory::Receiver& receiver_;
+  const Seen& seen_;
+  const int64_t now_;
+  std::map<std::string, std::vector<Entry>> logs_;
+};
 
 }  // namespace
 
@@ -59,40 +206,63 @@ Notice UndeliveredNotice(const std::string& receiver, const std::string& reason)
           .advice = {"see /etc/kembar/notify.toml", "periksa /etc/kembar/notify.toml"}};
 }
 
+bool Memory::WantsAnotherLook(const Seen& seen) const {
+  // The first run sends its weekly report in any case.
+  return !receivers.empty() && std::ranges::any_of(seen.alarms, [this](const auto& entry) {
+    const Notice& alarm = entry.second;
+    return alarm.severity == "critical" && alarm.away_s.value_or(0) < 0 &&
+           !alarms.contains(entry.first);
+  });
+}
+
 void Memory::Remember(const Seen& seen, int64_t now) {
   for (const auto& [key, alarm] : seen.alarms) {
+    if (!alarms.contains(key)) RenameAlarm(alarm.former_key, key, this);
     const auto before = alarms.find(key);
-    // If the clock was set back, a warning must not wait for it.
-    const int64_t first = before == alarms.end() ? now : std::min(before->second.first, now);
-    Notice& kept = alarms[key] = alarm;
-    kept.first = first;
-    kept.last = now;
+    Notice kept = alarm;
+    kept.first = kept.last = now;
+    if (before != alarms.end()) {
+      // If the clock was set back, a warning must not wait for it.
+      kept.first = std::min(before->second.first, now);
+      kept.subjects = before->second.subjects;
+    }
+    const int64_t age = now - kept.first;
+    for (const auto& subject : alarm.subjects) {
+      Notice::Span& span =
+          kept.subjects.try_emplace(subject.first, Notice::Span{age, age}).first->second;
+      span = {std::min(span.from, age), age};
+    }
+    std::erase_if(kept.subjects,
+                  [age](const auto& subject) { return age - subject.second.to >= kOverAfterS; });
+    alarms[key] = std::move(kept);
   }
+  // Two restarts do not add up to an alarm, and a gap that was accepted is not "over".
+  std::erase_if(alarms, [&](const auto& entry) {
+    const std::string& key = entry.first;
+    if (seen.alarms.contains(key)) return false;
+    const auto knows = [&key](const auto& one) { return one.second.known.contains(key); };
+    return HasBecomeNote(entry.second, seen) ||
+           (entry.second.away_s && std::ranges::none_of(receivers, knows));
+  });
+  for (auto& entry : receivers) ForgetWhatIsGone(alarms, &entry.second);
 }
 
 News Memory::NewsFor(const std::string& receiver, const Seen& seen, int64_t now) const {
   const auto found = receivers.find(receiver);
   const Receiver its = found == receivers.end() ? Receiver() : found->second;
-  News news{.weekly = now - its.weekly >= kWeekS || its.weekly - now >= kWeekS};
-  for (const auto& [key, alarm] : alarms) {
-    const bool there = seen.alarms.contains(key);
-    const bool known = its.known.contains(key);
-    const bool urgent = alarm.severity == "critical" || now - alarm.first >= kWarningAfterS;
-    if (there && !known && urgent) {
-      news.begun.push_back(key);
-    } else if (known && now - alarm.last >= kOverAfterS && !IsHidden(key, alarm, seen)) {
-      news.over.push_back(key);
-    } else if (news.weekly && (there || known)) {
-      news.lasting.push_back(key);
-    }
-  }
-  return news;
+  return NewsFinder(alarms, its, seen, now).Run();
 }
 
 void Memory::Told(const std::string& receiver, const News& news, int64_t now) {
   Receiver& its = receivers[receiver];
   its.known.insert(news.begun.begin(), news.begun.end());
-  for (const std::string& key : news.over) its.known.erase(key);
+  for (const auto& [key, subjects] : news.subjects) {
+    its.subjects[key].insert(subjects.begin(), subjects.end());
+  }
+  for (const std::string& key : news.over) {
+    its.known.erase(key);
+    its.subjects.erase(key);
+  }
   if (news.weekly) its.weekly = now;
 }
 
@@ -119,10 +289,16 @@ std::string EncodeMemory(const Memory& memory) {
                    {"text_indonesian", alarm.text.indonesian},
                    {"advice_indonesian", alarm.advice.indonesian},
                    {"first", alarm.first},
-                   {"last", alarm.last}};
+                   {"last", alarm.last},
+                   {"source", alarm.source}};
+    for (const auto& [subject, span] : alarm.subjects) {
+      alarms[key]["subjects"][subject] = json::array({span.from, span.to});
+    }
+    if (alarm.away_s) alarms[key]["away_s"] = *alarm.away_s;
   }
   for (const auto& [name, receiver] : memory.receivers) {
-    receivers[name] = {{"known", receiver.known}, {"weekly", receiver.weekly}};
+    receivers[name] = {
+        {"known", receiver.known}, {"weekly", receiver.weekly}, {"subjects", receiver.subjects}};
   }
   for (const auto& [name, reason] : memory.undelivered) {
     const Notice alarm = UndeliveredNotice(name, reason);
@@ -141,8 +317,10 @@ Memory DecodeMemory(std::string_view text) {
       memory.alarms[entry.key()] = DecodeNotice(entry.value());
     }
     for (const auto& entry : all["receivers"].items()) {
-      memory.receivers[entry.key()] = {entry.value().at("known").get<std::set<std::string>>(),
-                                       entry.value().at("weekly").get<int64_t>()};
+      memory.receivers[entry.key()] = {
+          entry.value().at("known").get<std::set<std::string>>(),
+          entry.value().at("weekly").get<int64_t>(),
+          entry.value().value("subjects", Memory::Receiver().subjects)};
     }
     for (const auto& entry : all["undelivered"].items()) {
       const std::string said = entry.value().at(1);

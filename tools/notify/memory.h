@@ -7,18 +7,25 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "replicator/text/texts.h"
+#include "replicator/health/conditions.h"
 
 namespace kembar::notify {
 
 // A warning that goes by itself wakes nobody. An alarm that comes and goes is one alarm.
 inline constexpr int64_t kWarningAfterS = int64_t{15} * 60;
 inline constexpr int64_t kOverAfterS = int64_t{10} * 60;
+// A site that is away for less than this may be restarting. One that restarts again and again is
+// told when all runs of this longer time have missed it.
+inline constexpr int64_t kRestartS = 20;
+inline constexpr int64_t kRestartsAgainS = 110;
+// After its cause has ended, a symptom has this time to end too.
+inline constexpr int64_t kSymptomEndsS = 150;
 inline constexpr int64_t kWeekS = int64_t{7} * 24 * 3600;
 
 // The name of a receiver of mail is this, followed by its address.
@@ -46,6 +53,23 @@ struct Notice {
   Phrase advice;
   int64_t first = 0;  // when it was first and last seen
   int64_t last = 0;
+  // When each subject was first and last seen, in seconds after `first`.
+  struct Span {
+    int64_t from = 0, to = 0;
+  };
+  std::map<std::string, Span> subjects = {};
+  std::string source = {};  // the capture that it is about; may be empty
+  // A restart could be the cause, and the site has been away for so long; negative: nobody knows.
+  std::optional<int64_t> away_s = {};
+  std::string former_key = {};  // its key in the state file of an older release; may be empty
+};
+
+// A note of a log. Only the weekly report tells of it.
+struct Remark {
+  std::string log;
+  std::string id;
+  Phrase text;
+  std::set<std::string> subjects = {};
 };
 
 // The verdict of a log.
@@ -59,6 +83,7 @@ struct Seen {
   std::map<std::string, Notice> alarms;  // by a key that stays the same while the alarm lasts
   std::set<std::string> unknown_logs;    // their state could not be asked for; "": that of all
   std::map<std::string, LogSafety> logs = {};
+  std::vector<Remark> notes = {};
 };
 
 // The key of an alarm: its log, its id, and its English text without the numbers, which change.
@@ -72,6 +97,8 @@ struct News {
   std::vector<std::string> over;
   bool weekly = false;
   std::vector<std::string> lasting;  // for the weekly report: all others that are there
+  // For alarms that have begun: the subjects that the receiver has not heard of.
+  std::map<std::string, std::vector<std::string>> subjects = {};
 
   bool empty() const { return begun.empty() && over.empty() && !weekly; }
   bool operator==(const News&) const = default;
@@ -81,12 +108,16 @@ struct Memory {
   struct Receiver {
     std::set<std::string> known;  // the alarms that it was told of, and that are not over for it
     int64_t weekly = 0;           // when it got the last weekly report
+    std::map<std::string, std::set<std::string>> subjects = {};  // those it knows, by alarm
   };
   std::map<std::string, Notice> alarms;
   std::map<std::string, Receiver> receivers;
   // The receivers that the last run could not reach, each with the reason.
   std::map<std::string, std::string> undelivered;
 
+  // Whether a site is away for the first time, and nobody knows since when. Then only another look
+  // tells a restart from a loss.
+  bool WantsAnotherLook(const Seen& seen) const;
   void Remember(const Seen& seen, int64_t now);
   News NewsFor(const std::string& receiver, const Seen& seen, int64_t now) const;
   void Told(const std::string& receiver, const News& news, int64_t now);

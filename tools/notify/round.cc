@@ -54,7 +54,8 @@ void AddMailErrands(const Mail& mail, const Seen& seen, int64_t now, Memory* mem
 std::vector<std::string> RunErrand(const Config& config, const Memory& memory, const Seen& seen,
                                    const Errand& errand, int64_t now) {
   const Language language = errand.mail != nullptr ? errand.mail->language : errand.hook->language;
-  const Letter letter = WriteLetter(config.site, memory, errand.news, language, seen.logs);
+  const Letter letter =
+      WriteLetter(config.site, memory, errand.news, language, seen.logs, seen.notes);
   if (errand.mail != nullptr) {
     std::map<std::string, std::string> failed = PostMail(
         *errand.mail, errand.addresses, MailMessage(*errand.mail, letter, now, RandomUuid()));

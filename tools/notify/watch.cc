@@ -2,9 +2,12 @@
 #include "tools/notify/watch.h"
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 
 #include "proto/wire/credentials.h"
 #include "replicator/base/utf8.h"
+#include "replicator/schema/items.h"
 #include "tools/client/cluster.h"
 #include "tools/status/log_view.h"
 
@@ -34,6 +37,7 @@ class Answers {
     for (client::NodeView& node : bare_) {
       node.status.clear_logs();
       node.status.clear_alarms();
+      node.status.clear_notes();
     }
   }
 
@@ -47,6 +51,9 @@ class Answers {
       if (const v1::LogStatus* const its = whole.Log(log)) *status.add_logs() = *its;
       for (const v1::Alarm& alarm : whole.status.alarms()) {
         if (alarm.log().empty() || alarm.log() == log) *status.add_alarms() = alarm;
+      }
+      for (const v1::Alarm& note : whole.status.notes()) {
+        if (note.log().empty() || note.log() == log) *status.add_notes() = note;
       }
     }
     return nodes;
@@ -67,7 +74,64 @@ void AddUnknownLog(const std::string& log, const Status& why, Seen* seen) {
       .log = log,
       .id = "unknown",
       .text = InBoth(Msg("{}: the state is not known: {}", {name, why.Told()})),
-      .advice = InBoth(Words("check whether both sites run"))};
+      .advice = InBoth(Words("check whether both sites run")),
+      .away_s = -1};
+}
+
+// For how long the members of a log have not been in contact or in step; -1: nobody knows.
+int64_t AwaySeconds(const admin::LogView& view) {
+  int64_t away_s = view.nodes.empty() ? -1 : 0;
+  for (const admin::NodeRow& row : view.nodes) {
+    if (!row.counts && row.role != admin::NodeRole::kPrimary) continue;
+    if (!row.contact_ms_ago) return -1;
+    away_s = std::max(
+        {away_s, *row.contact_ms_ago / 1'000, static_cast<int64_t>(row.lag_seconds.value_or(0))});
+  }
+  return view.config.members().empty() ? -1 : away_s;
+}
+
+bool IsAboutIncident(const Alarm& alarm) {
+  return alarm.condition >= Condition::kFilesLost &&
+         alarm.condition <= Condition::kDatabaseMadeAnew;
+}
+
+// The text of an alarm changes with its subjects, so it is no part of such a key. Each incident has
+// a key of its own.
+std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row) {
+  const std::string begin = log + " " + row.id + " ";
+  if (row.alarm && IsAboutIncident(*row.alarm)) {
+    return begin + row.alarm->source + " " + row.alarm->values.front();
+  }
+  if (row.alarm && !row.alarm->subjects.empty()) return begin + row.alarm->source;
+  return AlarmKey(log, row.id, ReadableText(row.text));
+}
+
+std::string CaptureOfAlarm(const Alarm& alarm) {
+  using enum Condition;
+  const Condition is = alarm.condition;
+  if (is == kSourceSilent || is == kSourceLate || is == kSourceStale) return alarm.values.front();
+  return alarm.source.starts_with(kStandbyPrefix) ? "" : alarm.source;
+}
+
+// Two sites can raise one alarm with different subjects.
+void AddAlarmRow(const admin::LogView& view, const admin::AlarmRow& row, Seen* seen) {
+  const std::string text = ReadableText(row.text);  // the state file is JSON
+  const std::string indonesian = row.alarm ? AlarmText(*row.alarm, Language::kIndonesian) : text;
+  const std::string key = KeyOfRow(view.log, row);
+  Notice notice{.severity = std::string(SeverityName(row.severity)),
+                .log = view.log,
+                .id = row.id,
+                .text = {view.log + ": " + text, view.log + ": " + indonesian},
+                .advice = InBoth(admin::AdviceFor(row)),
+                .former_key = AlarmKey(view.log, row.id, text)};
+  if (row.alarm) {
+    for (const std::string& subject : row.alarm->subjects) notice.subjects[subject] = {};
+    notice.source = CaptureOfAlarm(*row.alarm);
+    if (ComesWithRestart(row.alarm->condition)) notice.away_s = AwaySeconds(view);
+  }
+  Notice& kept = seen->alarms[key];
+  if (kept.subjects.size() <= notice.subjects.size()) std::swap(kept, notice);
+  kept.subjects.merge(notice.subjects);
 }
 
 void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen) {
@@ -79,27 +143,18 @@ void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen
     if (row.id == InfoOf(Condition::kNotifySilent).id && row.nodes == std::vector{site}) continue;
     // That is this program's own note, which it tells in its own words.
     if (row.id == InfoOf(Condition::kUndelivered).id && row.nodes == std::vector{site}) continue;
-    const std::string text = ReadableText(row.text);  // the state file is JSON
-    const Words advice = row.alarm ? InfoOf(row.alarm->condition).advice : Words{};
-    seen->alarms[AlarmKey(view.log, row.id, text)] = {
-        .severity = std::string(SeverityName(row.severity)),
-        .log = view.log,
-        .id = row.id,
-        .text = {view.log + ": " + text,
-                 view.log + ": " +
-                     (row.alarm ? AlarmText(*row.alarm, Language::kIndonesian) : text)},
-        .advice = InBoth(advice)};
+    AddAlarmRow(view, row, seen);
+  }
+  for (const admin::AlarmRow& row : view.notes) {
+    Remark& note = seen->notes.emplace_back(Remark{view.log, row.id, InBoth(admin::NoteOf(row))});
+    if (row.alarm) note.subjects = {row.alarm->subjects.begin(), row.alarm->subjects.end()};
   }
 }
 
-}  // namespace
-
-Seen WatchLogs(const Config& config) {
+Seen LookAtLogs(const Config& config, const Status& certified) {
   client::Cluster cluster(config.nodes);
   if (config.logs.size() == 1) cluster.LookOnlyFor(config.logs.front());
-  Status asked = UseTls({.certificate = config.certificate, .authorities = config.authorities});
-  if (asked.ok()) asked = cluster.Refresh();
-
+  const Status asked = certified.ok() ? cluster.Refresh() : certified;
   const std::set<std::string> held = cluster.Logs();
   std::vector<std::string> logs = config.logs;
   if (logs.empty()) logs.assign(held.begin(), held.end());
@@ -120,6 +175,20 @@ Seen WatchLogs(const Config& config) {
     }
   }
   return seen;
+}
+
+}  // namespace
+
+Seen WatchLogs(const Config& config, const Memory& memory) {
+  const Status certified =
+      UseTls({.certificate = config.certificate, .authorities = config.authorities});
+  const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(kRestartS);
+  while (true) {
+    Seen seen = LookAtLogs(config, certified);
+    const bool again = certified.ok() && memory.WantsAnotherLook(seen);
+    if (!again || std::chrono::steady_clock::now() >= give_up) return seen;
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
 }
 
 }  // namespace kembar::notify

@@ -9,7 +9,8 @@
 namespace kembar::notify {
 
 // A log whose state cannot be asked for has a critical alarm that says so. This function sets the
-// program's certificate, so it is called once.
-Seen WatchLogs(const Config& config);
+// program's certificate, so it is called once. It looks again for up to kRestartS while `memory`
+// wants that.
+Seen WatchLogs(const Config& config, const Memory& memory);
 
 }  // namespace kembar::notify

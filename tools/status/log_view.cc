@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 
 #include "proto/wire/convert.h"
@@ -56,6 +57,7 @@ void SetContact(const std::vector<NodeReport>& reports, NodeRow* row) {
     if (ms_ago < 0) return;
     const int64_t time = report.node->status.wall_us() - ms_ago * 1000;
     row->last_contact_us = std::max(row->last_contact_us.value_or(time), time);
+    row->contact_ms_ago = std::min(row->contact_ms_ago.value_or(ms_ago), ms_ago);
     if (connected && ms_ago <= kSilenceMs) row->linked = true;
   };
   for (const NodeReport& report : reports) {
@@ -155,24 +157,43 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   return row;
 }
 
-// Adds the alarms that the nodes raise. Ignores nodes that were removed from the log.
+// What several nodes say alike has one row, with the subjects of all.
+void AddSaid(const v1::Alarm& alarm, bool is_note, LogView* view) {
+  if (!alarm.log().empty() && alarm.log() != view->log) return;
+  const std::optional<Alarm> known = FromProto(alarm);
+  // An older node raises as an alarm what is a note today.
+  std::vector<AlarmRow>& rows = is_note || (known && IsNote(*known)) ? view->notes : view->alarms;
+  // Compare the values too: the texts differ if two nodes noticed the alarm at different times.
+  auto row = std::ranges::find_if(rows, [&](const AlarmRow& r) {
+    const bool same = known && r.alarm && r.alarm->values == known->values &&
+                      r.alarm->accepted_by == known->accepted_by &&
+                      r.alarm->reason == known->reason;
+    return r.id == alarm.id() && (same || r.text == alarm.text());
+  });
+  if (row == rows.end()) {
+    row = rows.insert(row, {alarm.id(), FromProto(alarm.severity()), alarm.text(), {}, known});
+  } else if (known && row->alarm) {
+    std::vector<std::string>& subjects = row->alarm->subjects;
+    std::set<std::string> have(subjects.begin(), subjects.end());
+    for (const std::string& subject : known->subjects) {
+      if (have.insert(subject).second) subjects.push_back(subject);
+    }
+  }
+  row->nodes.push_back(alarm.node());
+}
+
+// Adds the alarms and the notes of the nodes. Ignores nodes that were removed from the log.
 void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (view->nodes[i].role == NodeRole::kRemoved) continue;
-    for (const v1::Alarm& alarm : nodes[i].status.alarms()) {
-      if (!alarm.log().empty() && alarm.log() != view->log) continue;
-      const std::optional<Alarm> known = FromProto(alarm);
-      // Compare the values too: the texts differ if two nodes noticed the alarm at different times.
-      auto row = std::find_if(view->alarms.begin(), view->alarms.end(), [&](const AlarmRow& r) {
-        const bool same = known && r.alarm && r.alarm->values == known->values;
-        return r.id == alarm.id() && (same || r.text == alarm.text());
-      });
-      if (row == view->alarms.end()) {
-        const Severity severity = FromProto(alarm.severity());
-        row = view->alarms.insert(row, {alarm.id(), severity, alarm.text(), {}, known});
-      }
-      row->nodes.push_back(alarm.node());
-    }
+    for (const v1::Alarm& alarm : nodes[i].status.alarms()) AddSaid(alarm, false, view);
+    for (const v1::Alarm& note : nodes[i].status.notes()) AddSaid(note, true, view);
+  }
+  // The mirror with the most records should take over, and an older node names no command.
+  const NodeRow* const heir = BestMirror(*view);
+  for (AlarmRow& row : view->alarms) {
+    if (heir == nullptr || !row.alarm || row.alarm->condition != Condition::kNoPrimary) continue;
+    row.alarm->command = LostSiteCommand(view->primary, heir->name, !view->sources.empty());
   }
 }
 
@@ -318,7 +339,8 @@ Json PackagesJson(const std::optional<v1::PackageTotals>& packages) {
   return {{"complete", packages->complete()},
           {"incomplete", packages->incomplete()},
           {"at_risk", packages->at_risk()},
-          {"unproven", packages->unproven()}};
+          {"unproven", packages->unproven()},
+          {"arriving", packages->arriving()}};
 }
 
 Json ProtocolsJson(const std::optional<Release>& release) {
@@ -416,11 +438,16 @@ Json StatusJson(const LogView& view) {
   std::vector<AlarmRow> open = view.alarms;
   std::erase_if(open, [](const AlarmRow& row) { return row.gap; });
   const Json alarms = ListOf(open, [](const AlarmRow& row) -> Json {
-    return {{"id", row.id},
-            {"severity", SeverityName(row.severity)},
-            {"text", row.text},
-            {"nodes", row.nodes},
-            {"advice", row.alarm ? InfoOf(row.alarm->condition).advice.english : ""}};
+    return {
+        {"id", row.id},
+        {"severity", SeverityName(row.severity)},
+        {"text", row.text},
+        {"nodes", row.nodes},
+        {"advice", AdviceFor(row).English()},
+        {"subjects", row.alarm ? SubjectNames(row.alarm->subjects) : std::vector<std::string>()}};
+  });
+  const Json notes = ListOf(view.notes, [](const AlarmRow& row) -> Json {
+    return {{"id", row.id}, {"text", NoteOf(row).English()}, {"nodes", row.nodes}};
   });
   static constexpr std::string_view kRoles[] = {"", "primary", "mirror", "left-out",
                                                 "removed"};  // as NodeRole
@@ -458,6 +485,7 @@ Json StatusJson(const LogView& view) {
                {"sync_mirrors", view.config.sync_mirrors()},
                {"left_out", ListOf(view.config.left_out(), &v1::Member::name)},
                {"alarms", alarms},
+               {"notes", notes},
                {"sources", SourcesJson(view)},
                {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
                {"features", features},

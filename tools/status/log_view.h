@@ -39,6 +39,7 @@ struct NodeRow {
   std::optional<uint64_t> lag_bytes;  // reported by the primary
   std::optional<double> lag_seconds;
   std::optional<int64_t> last_contact_us;  // its last contact with any other node of the log
+  std::optional<int64_t> contact_ms_ago;   // the same, measured without any wall clock
   // The site can restore all that the sources accepted before this time.
   std::optional<int64_t> data_to_us;
   std::optional<v1::PackageTotals> packages;
@@ -93,7 +94,14 @@ struct LogView {
   std::vector<AlarmRow> alarms;  // why the log is not safe, the worst first
   DrillsSeen drills;
   LogVerdict verdict = {};
+  std::vector<AlarmRow> notes = {};  // they ask nobody to act
 };
+
+// What to do about an alarm; empty: this version does not know it.
+inline Msg AdviceFor(const AlarmRow& row) { return row.alarm ? AdviceOf(*row.alarm) : Msg(); }
+inline Msg NoteOf(const AlarmRow& row) {
+  return row.alarm ? NoteMsg(*row.alarm) : Msg::Finished(row.text);
+}
 
 // What a node says about the drills of a log.
 DrillsSeen DrillsOf(const v1::LogStatus& log);

@@ -20,7 +20,7 @@ std::vector<Alarm> KnownAlarmsAt(const client::NodeView& node, const std::string
   for (const v1::Alarm& alarm : node.status.alarms()) {
     if (!alarm.log().empty() && alarm.log() != log) continue;
     if (std::optional<Alarm> known = FromProto(alarm)) {
-      alarms.push_back(*std::move(known));
+      if (!IsNote(*known)) alarms.push_back(*std::move(known));
     } else if (others != nullptr) {
       *others = std::min(*others, FromProto(alarm.severity()), IsWorse);
     }
@@ -119,6 +119,9 @@ VerdictFacts ProofOfNodes(const std::vector<const client::NodeView*>& nodes,
   facts.primary = primary ? best->name : status.primary();
   facts.mirrors_needed = primary ? std::min(config.sync_mirrors(), mirrors) : 1;
   facts.drills = DrillsOf(status);
+  // What the log lacks is the same at all sites. What only one site lacks is in its proof.
+  facts.uncounted = std::ranges::all_of(
+      holders, [&log](const client::NodeView* node) { return node->Log(log)->uncounted(); });
   for (const std::string& one : status.archives()) {
     facts.archives.push_back(DecodeArchiveReport(one));
   }

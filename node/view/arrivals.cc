@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/view/arrivals.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <optional>
+
+#include "replicator/health/reports.h"
+#include "replicator/log/items.h"
+#include "replicator/log/record_time.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+constexpr uint64_t kNothingArrives = UINT64_MAX;
+constexpr int64_t kCaptureStoppedUs = 90'000'000;  // a capture reports every 30 s
+constexpr int64_t kPrimaryLostMs = 30'000;
+constexpr int64_t kReportTravelsUs = 10'000'000;
+
+// The newest report of each capture of documents that is not retired, by its name.
+Result<std::map<std::string, uint64_t>> DocumentReports(const Store& store, const std::string& log,
+                                                        uint64_t as_of) {
+  std::map<std::string, uint64_t> reports;
+  for (const std::string prefix : {kProgressPrefix, kRetiredPrefix}) {
+    const ItemRange range{.package = kNoPackage,
+                          .item_prefix = prefix + std::string(kDocumentsSources),
+                          .as_of = as_of,
+                          .brief = true};
+    RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
+      const std::string source = version.item.substr(prefix.size());
+      if (prefix == kProgressPrefix) {
+        reports[source] = version.index;
+      } else if (reports.contains(source) && reports[source] < version.index) {
+        reports.erase(source);
+      }
+      return Visit::kNextItem;
+    }));
+  }
+  return reports;
+}
+
+// The moment of a report by the primary's clock, which also gives rows their times. 0: the first
+// copy is not finished. Nothing: the capture has stopped, or names no moment.
+std::optional<int64_t> MomentOfLivingCapture(const Record& record, int64_t now_us) {
+  const int64_t taken_us = RecordTime(record);
+  const std::optional<CaptureReport> report = DecodeCaptureReport(record.payload);
+  if (!report || std::abs(now_us - taken_us) > kCaptureStoppedUs) return std::nullopt;
+  if (report->until_us == 0) return 0;
+  const int64_t latest_us = taken_us - report->behind_ms * 1'000;
+  return std::clamp(report->until_us, latest_us - kReportTravelsUs, latest_us);
+}
+
+}  // namespace
+
+Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint64_t as_of,
+                               const ReplicaStatus& status, int64_t now_us) {
+  const bool lost =
+      status.state == LogState::kNoPrimary && status.primary_contact_ms_ago > kPrimaryLostMs;
+  if (lost || as_of == 0) return kNothingArrives;
+  ASSIGN_OR_RETURN(const auto reports, DocumentReports(store, log, as_of));
+  if (reports.empty()) return kNothingArrives;
+  int64_t moment_us = INT64_MAX;
+  for (const auto& [source, index] : reports) {
+    const Result<Record> record = ReadRecord(store, log, index);
+    if (record.status().code() == Code::kCorrupt) return kNothingArrives;  // it proves nothing
+    RETURN_IF_ERROR(record.status());
+    const std::optional<int64_t> its_us = MomentOfLivingCapture(*record, now_us);
+    if (!its_us) return kNothingArrives;
+    moment_us = std::min(moment_us, *its_us);
+  }
+  ASSIGN_OR_RETURN(const uint64_t at_moment, IndexAtTime(store, log, as_of, moment_us));
+  for (const EpochEntry& entry : status.history.entries()) {
+    if (SamePrimary(entry.epoch, status.history.LastEpoch())) {
+      return std::max(at_moment, entry.first_index);
+    }
+  }
+  return at_moment;
+}
+
+}  // namespace kembar

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// arrivals.h — which rows are newer than the moment of the documents, so that their files may still
+// be on their way (docs/documents.md).
+//
+// Thread-safety: a pure function over a store, which may be read from any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "replicator/core/replica.h"
+#include "replicator/log/store.h"
+
+namespace kembar {
+
+// Returns the value of InventoryScope::arriving_after for the log up to `as_of`, which is its end
+// or was a moment ago. Nothing is arriving if no documents are captured, if their capture has
+// stopped, or if the primary site is lost. Nor is a file whose row an earlier primary has taken.
+Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint64_t as_of,
+                               const ReplicaStatus& status, int64_t now_us);
+
+}  // namespace kembar

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/gaps.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "replicator/base/join.h"
+#include "replicator/base/utf8.h"
+#include "replicator/schema/attachment.h"
+
+namespace kembar {
+namespace {
+
+constexpr char kMarkBegins = '\t';
+constexpr size_t kNamesInNote = 5;
+constexpr size_t kReasonBytesMax = 1'000;
+
+// An alarm without subjects has one gap. An older agent names its tables only in the values.
+std::vector<std::string> SubjectsOrWhole(const Alarm& alarm) {
+  if (!alarm.subjects.empty()) return alarm.subjects;
+  const bool named = alarm.condition == Condition::kTablesNotCaptured ||
+                     alarm.condition == Condition::kNoDocuments ||
+                     alarm.condition == Condition::kPackagesIncomplete;
+  return {MarkedSubject("", named ? Join(alarm.values, " ") : "")};
+}
+
+bool IsLackedHere(const std::string& subject) {
+  return subject.ends_with(MarkedSubject("", kLackedHere));
+}
+
+std::string GapName(const Alarm& alarm, const std::string& subject) {
+  return std::string(InfoOf(alarm.condition).id) + " " + alarm.source + " " + ReadableText(subject);
+}
+
+// The sentence must not count or name what is no longer among the subjects.
+Alarm WithOnly(Alarm alarm, std::vector<std::string> subjects) {
+  if (alarm.subjects.size() <= subjects.size()) return alarm;
+  alarm.subjects = std::move(subjects);
+  if (alarm.condition == Condition::kPackagesIncomplete) {
+    alarm.values = {std::to_string(SubjectNames(alarm.subjects).size())};
+  } else if (alarm.condition == Condition::kTablesNotCaptured) {
+    alarm.values = {SubjectsMsg(alarm.subjects, kNamesInNote).English()};
+  }
+  return alarm;
+}
+
+}  // namespace
+
+std::string MarkedSubject(std::string_view name, std::string_view mark) {
+  return std::string(name) + kMarkBegins + std::string(mark);
+}
+
+std::vector<std::string> SubjectNames(const std::vector<std::string>& subjects) {
+  std::vector<std::string> names;
+  std::set<std::string_view> named;
+  for (const std::string_view subject : subjects) {
+    const std::string_view name = subject.substr(0, subject.rfind(kMarkBegins));
+    if (!name.empty() && named.insert(name).second) names.emplace_back(name);
+  }
+  return names;
+}
+
+Msg SubjectsMsg(const std::vector<std::string>& subjects, size_t names_max) {
+  std::vector<std::string> names = SubjectNames(subjects);
+  if (names.size() <= names_max) return Msg::Plain(Join(names, ", "));
+  const size_t more = names.size() - names_max;
+  names.resize(names_max);
+  return Msg::Plain(Join(names, ", ")) + " " + Msg("and {} more", {CountMsg(more)});
+}
+
+std::vector<std::string> FewSubjects(const std::vector<std::string>& subjects, size_t bytes_max) {
+  std::vector<std::string> few;
+  size_t bytes = 0;
+  NameId rest = 0;
+  for (const std::string& subject : subjects) {
+    bytes += subject.size();
+    if (bytes <= bytes_max) {
+      few.push_back(subject);
+    } else {
+      rest += IdOfName(subject);
+    }
+  }
+  if (few.size() < subjects.size()) few.push_back(MarkedSubject("", std::to_string(rest)));
+  return few;
+}
+
+Msg NoteMsg(const Alarm& note) {
+  Msg text = AlarmMsg(note);
+  if (note.condition == Condition::kPackagesIncomplete && !note.subjects.empty()) {
+    text += ": " + SubjectsMsg(note.subjects, kNamesInNote);
+  }
+  if (note.accepted_by.empty()) return text;
+  return Msg("{}; accepted by {}: {}", {text, note.accepted_by, note.reason});
+}
+
+std::string AcceptanceKey(std::string_view id) {
+  return std::string(kAcceptanceKeys) + std::string(id);
+}
+
+std::string EncodeAcceptance(const Acceptance& acceptance) {
+  const nlohmann::ordered_json json = {
+      {"by", acceptance.by}, {"reason", acceptance.reason}, {"gaps", acceptance.gaps}};
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+std::optional<Acceptance> DecodeAcceptance(std::string_view payload) try {
+  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
+  const auto text = [&json](const char* key) {
+    return ReadableText(json.at(key).get<std::string>().substr(0, kReasonBytesMax));
+  };
+  return Acceptance{text("by"), text("reason"), json.at("gaps").get<std::vector<std::string>>()};
+} catch (const nlohmann::json::exception&) {
+  return std::nullopt;
+}
+
+std::vector<std::string> GapsOf(const Alarm& alarm) {
+  std::vector<std::string> gaps;
+  if (InfoOf(alarm.condition).demand != Demand::kActOrAccept) return gaps;
+  for (const std::string& subject : SubjectsOrWhole(alarm)) {
+    if (!IsLackedHere(subject)) gaps.push_back(GapName(alarm, subject));
+  }
+  return gaps;
+}
+
+void AcceptedGaps::Add(const Acceptance& acceptance) {
+  const std::string by = acceptance.by.empty() ? "?" : acceptance.by;
+  const auto word = std::make_shared<const Word>(Word{++added_, by, acceptance.reason});
+  for (const std::string& gap : acceptance.gaps) gaps_[gap] = word;
+  while (gaps_.size() > kGapsMax) {
+    uint64_t oldest = added_;
+    for (const auto& gap : gaps_) oldest = std::min(oldest, gap.second->number);
+    std::erase_if(gaps_, [oldest](const auto& gap) { return gap.second->number == oldest; });
+  }
+}
+
+std::vector<Alarm> AcceptedGaps::Split(const Alarm& alarm) const {
+  if (InfoOf(alarm.condition).demand != Demand::kActOrAccept) return {alarm};
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> parts;  // by the word
+  for (std::string& subject : SubjectsOrWhole(alarm)) {
+    const auto gap = IsLackedHere(subject) ? gaps_.end() : gaps_.find(GapName(alarm, subject));
+    const Word open;
+    const Word& word = gap == gaps_.end() ? open : *gap->second;
+    parts[{word.by, word.reason}].push_back(std::move(subject));
+  }
+  std::vector<Alarm> split;
+  for (auto& [word, subjects] : parts) {
+    Alarm& part = split.emplace_back(WithOnly(alarm, std::move(subjects)));
+    part.accepted_by = word.first;
+    part.reason = word.second;
+  }
+  return split;
+}
+
+}  // namespace kembar
